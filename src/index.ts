@@ -92,6 +92,51 @@ export type { ListedLock } from './client/lock/locks-client.ts';
 export { Mutex } from './client/lock/mutex.ts';
 export { ReadWriteLock } from './client/lock/read-write-lock.ts';
 export { Semaphore } from './client/lock/semaphore.ts';
+export { defineCollection } from './client/collection/define-collection.ts';
+export type {
+  CollectionOptions,
+  CollectionSchema,
+  CollectionTypes,
+  DefinedCollection,
+  DocumentOf,
+  IndexOptions,
+  IndexPath,
+  IndexValue,
+  KeyField,
+  SchemaValue,
+  ValueAtPath,
+  ValuesAtPaths,
+} from './client/collection/define-collection.ts';
+export { Collection } from './client/collection/collection.ts';
+export type { CollectionOperations } from './client/collection/collection.ts';
+export { CollectionsClient } from './client/collection/collections-client.ts';
+export type { UntypedCollection } from './client/collection/collections-client.ts';
+export type {
+  AnyIndexRange,
+  DocumentPage,
+  IndexRange,
+  PageOptions as DocumentPageOptions,
+  ValueBounds,
+} from './client/collection/index-range.ts';
+export type { LiveChange, LiveQuery, LiveQueryOptions } from './client/collection/live-query.ts';
+export { TransactionCollection } from './client/collection/transaction-collection.ts';
+export type {
+  DocumentOptions,
+  DocumentPatch,
+  DocumentUpdate,
+  UpsertOptions,
+} from './client/collection/transaction-collection.ts';
+export type {
+  Collation,
+  CollectionDefinition,
+  CollectionLimits,
+  CollectionQuota,
+  CollectionStatus,
+  DocumentKey,
+  IndexDefinition,
+  IndexStatus,
+  IndexViolation,
+} from './core/machine/collection/collection-types.ts';
 export { defineJob } from './client/jobs/define-job.ts';
 export type { DefinedJob, JobOptions, ResultOf as JobResultOf } from './client/jobs/define-job.ts';
 export type { JobSchema, JobValueOf, Shape as JobShape } from './client/jobs/job-shape.ts';

@@ -14,6 +14,9 @@ import type { Bytes } from './bytes.ts';
 import { SocketChannel } from './calls/socket-channel.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
+import { Collection } from './collection/collection.ts';
+import { CollectionsClient } from './collection/collections-client.ts';
+import type { CollectionTypes, DefinedCollection } from './collection/define-collection.ts';
 import { type NodeReport, fetchAllStatuses } from './fetch-all-statuses.ts';
 import { GatewayClient } from './gateway-client.ts';
 import type { DefinedJob } from './jobs/define-job.ts';
@@ -53,7 +56,10 @@ export class Client implements AsyncDisposable {
   readonly #channel: ClusterChannel;
   /** Job workers that this client started and that are still open. */
   readonly #workers = new Set<AsyncDisposable>();
+  readonly #collections = new WeakMap<object, unknown>();
   readonly kv: KvClient;
+  /** Administration of collections: list, drop and quotas. */
+  readonly collections: CollectionsClient;
   /** Leases. Keys attached to a lease are deleted when it expires. */
   readonly leases: LeasesClient;
   /** Mutexes, read-write locks, semaphores, elections, barriers and counters. */
@@ -85,6 +91,7 @@ export class Client implements AsyncDisposable {
   constructor(options: ClientOptions = {}, channel?: ClusterChannel) {
     this.#channel = channel ?? new SocketChannel(socketSettings(options));
     this.kv = new KvClient(this.#channel);
+    this.collections = new CollectionsClient(this.#channel);
     this.leases = new LeasesClient(this.#channel);
     this.locks = new LocksClient(this.#channel, this.leases);
     this.registry = new RegistryClient(this.#channel);
@@ -186,6 +193,13 @@ export class Client implements AsyncDisposable {
     job: DefinedJob<Input, Result, Sent, Returned>,
   ): JobClient<Input, Result, Sent, Returned> {
     return new JobClient(this.#channel, job, this.#workers);
+  }
+
+  /** Returns the client for a collection, defined with `defineCollection`: documents with indexes and live queries. */
+  collection<Types extends CollectionTypes>(defined: DefinedCollection<Types>): Collection<Types> {
+    if (!this.#collections.has(defined))
+      this.#collections.set(defined, new Collection(this.#channel, defined));
+    return this.#collections.get(defined) as Collection<Types>;
   }
 
   /** Returns a message queue. A queue exists as long as it contains messages. */

@@ -1,3 +1,4 @@
+import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { NodeId, Revision } from '../../lib/base/flavor.ts';
@@ -140,8 +141,10 @@ export class Watches {
       this.#subscribe(watch);
       return;
     }
-    const { to, only } = watch.target;
-    watch.push(revision, to === undefined && only === undefined ? batch : batch.only(watch.target));
+    const { machine, to, only } = watch.target;
+    // Every node that has collections applies these options, and selects a live query's events by more than their keys.
+    const isFiltered = machine === COLLECTIONS || (to === undefined && only === undefined);
+    watch.push(revision, isFiltered ? batch : batch.only(watch.target));
   }
 
   /** Handles the end of a subscription. The node sends no more events for it. */

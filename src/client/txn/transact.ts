@@ -1,3 +1,4 @@
+import { RANGE_LIMIT_MAX } from '../../core/machine/kv/kv-limits.ts';
 import type { KvResult } from '../../core/machine/kv/kv-types.ts';
 import type { TxnComparison, TxnRequest, TxnResult } from '../../core/machine/txn/txn-requests.ts';
 import { prefixEnd } from '../../core/records/records.ts';
@@ -5,11 +6,15 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { pause, performance } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import { type Bytes, fromBinary, toBinary, toKey, toValue } from '../bytes.ts';
-import { checkOptionNames } from '../calls/option-names.ts';
+import { checkOptionNames, refuseUnknownOptions } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { CollectionChannel } from '../collection/collection-channel.ts';
+import { collectionError, isCollectionRefusal } from '../collection/collection-errors.ts';
+import type { CollectionTypes, DefinedCollection } from '../collection/define-collection.ts';
+import { TransactionCollection } from '../collection/transaction-collection.ts';
 import { toBounds } from '../kv/key-requests.ts';
 import { refusal } from '../kv/key-results.ts';
-import type { KeyRange, PutOptions } from '../kv/key-types.ts';
+import type { KeyRange, PutOptions, RangeOptions } from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import { KvClient } from '../kv/kv-client.ts';
 import type { CallOptions } from '../options.ts';
@@ -88,6 +93,7 @@ export class Transaction {
   readonly #compare: TxnComparison[] = [];
   readonly #writes = new Map<string, { readonly request: object; readonly after: Bytes | undefined }>();
   readonly #others: object[] = [];
+  readonly #collections = new Map<string, { readonly defined: object; readonly view: unknown }>();
   #isOver = false;
   #revision: number | undefined;
 
@@ -116,28 +122,50 @@ export class Transaction {
     return this.#read.get(name);
   }
 
-  /** Reads all keys of a range, in order. */
-  async range(range: KeyRange): Promise<readonly KeyValue[]> {
+  /**
+   * Reads the keys of a range in order: all of them, or the first `limit`. Only changes within the part that was read
+   * make the transaction retry.
+   */
+  async range(
+    range: KeyRange,
+    options: Pick<RangeOptions, 'limit' | 'reverse'> = {},
+  ): Promise<readonly KeyValue[]> {
+    refuseUnknownOptions(options, { call: 'range()', known: { limit: true, reverse: true } });
+    const { limit = Infinity, reverse = false } = options;
+    if (!(limit >= 1 && Math.floor(limit) === limit))
+      throw new StoreError('BAD_REQUEST', `limit must be a positive whole number, not ${limit}`);
     const bounds = toBounds(range);
     const [from, to]: readonly [string, Bound] =
       'prefix' in bounds ? [bounds.prefix, prefixEnd(bounds.prefix)] : [bounds.from, bounds.to];
-    const found = new Map<string, KeyValue>();
-    for (let next: string | undefined = from; next !== undefined;) {
-      const rest: KeyRange = { from: fromBinary(next), ...(to !== undefined && { to: fromBinary(to) }) };
-      const page = await this.#kv.range(rest, this.#options());
-      for (const entry of page.entries) found.set(toBinary(entry.keyBytes), entry);
-      const last = page.entries.at(-1);
-      const end: Bound = page.next === undefined || last === undefined ? to : `${toBinary(last.keyBytes)}\0`;
-      this.#compareRange(next, end, page.entries.length, page.revision);
-      next = page.next === undefined ? undefined : end;
-    }
-    for (const [key, { after }] of this.#writes) {
-      if (key < from || (to !== undefined && key >= to)) continue;
+    const writes = [...this.#writes].filter(([key]) => key >= from && (to === undefined || key < to));
+    // Each buffered deletion may remove a key that is read.
+    const wanted = limit + writes.filter(([, { after }]) => after === undefined).length;
+    const found = await this.#readRange(from, to, wanted, reverse);
+    for (const [key, { after }] of writes) {
       const entry = bufferedEntry(key, after);
       if (entry === undefined) found.delete(key);
       else found.set(key, entry);
     }
-    return [...found].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, entry]) => entry);
+    const sorted = [...found].sort(([left], [right]) => (left < right !== reverse ? -1 : 1));
+    return sorted.slice(0, limit).map(([, entry]) => entry);
+  }
+
+  /** Returns a collection whose reads and writes belong to this transaction. */
+  collection<Types extends CollectionTypes>(defined: DefinedCollection<Types>): TransactionCollection<Types> {
+    const known = this.#collections.get(defined.name);
+    if (known?.defined === defined) return known.view as TransactionCollection<Types>;
+    if (known !== undefined)
+      throw new StoreError(
+        'BAD_REQUEST',
+        `a transaction uses only one definition of ${JSON.stringify(defined.name)}`,
+      );
+    const view = new TransactionCollection<Types>(new CollectionChannel(this.#channel, defined), {
+      options: this.#options,
+      compare: (comparison) => this.#compare.push(comparison),
+      add: (request) => this.do({ request, shape: () => undefined }),
+    });
+    this.#collections.set(defined.name, { defined, view });
+    return view;
   }
 
   /** Sets a key when the transaction commits. */
@@ -206,6 +234,28 @@ export class Transaction {
       throw new StoreError('BAD_REQUEST', 'the transaction has finished: await all of its operations');
   }
 
+  /** Reads up to `wanted` keys of a range page by page, and adds the comparisons for the part that each page covers. */
+  async #readRange(
+    start: string,
+    end: Bound,
+    wanted: number,
+    reverse: boolean,
+  ): Promise<Map<string, KeyValue>> {
+    const found = new Map<string, KeyValue>();
+    for (let [from, to] = [start, end]; ;) {
+      const rest: KeyRange = { from: fromBinary(from), ...(to !== undefined && { to: fromBinary(to) }) };
+      const limit = Math.min(wanted - found.size, RANGE_LIMIT_MAX);
+      const { entries, next, revision } = await this.#kv.range(rest, { ...this.#options(), limit, reverse });
+      for (const entry of entries) found.set(toBinary(entry.keyBytes), entry);
+      const last = next === undefined ? undefined : entries.at(-1);
+      const edge = last === undefined ? undefined : toBinary(last.keyBytes) + (reverse ? '' : '\0');
+      if (reverse) this.#compareRange(edge ?? from, to, entries.length, revision);
+      else this.#compareRange(from, edge ?? to, entries.length, revision);
+      if (edge === undefined || found.size >= wanted) return found;
+      [from, to] = reverse ? [from, edge] : [edge, to];
+    }
+  }
+
   /** Adds comparisons that detect a change to a range: its key count must be the same, and no key may be newer. */
   #compareRange(from: string, to: Bound, keys: number, revision: number): void {
     const range = to === undefined ? { from } : { from, to };
@@ -225,6 +275,7 @@ function failureOf(
   { message, part, result }: Extract<TxnResult, { readonly kind: 'refused' }>,
   writes: number,
 ): StoreError {
+  if (isCollectionRefusal(result)) return collectionError(result);
   const refused = result as KvResult | undefined;
   // Only key writes, which come first, have KV refusal reasons. Later operations belong to other state machines.
   const isWrite = Number(/^success\[(\d+)\]$/.exec(part)?.[1]) < writes;

@@ -1,6 +1,7 @@
 import { alerts } from './alerts/alerts.ts';
 import { auth } from './auth/auth.ts';
 import { backup } from './backup/backup.ts';
+import { collections } from './collection/collection.ts';
 import { gateway } from './gateway/gateway.ts';
 import { createKv } from './kv/kv.ts';
 import { leaderPreference } from './leader/leader-preference.ts';
@@ -26,6 +27,7 @@ export function builtInMachines(limits?: { readonly valueBytesMax: number }): re
     alerts,
     auth,
     backup,
+    collections,
     gateway,
     maintenanceMode,
     leaderPreference,

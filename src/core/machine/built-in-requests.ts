@@ -1,6 +1,7 @@
 import { ALERT_REQUESTS } from './alerts/alerts-requests.ts';
 import { AUTH_REQUESTS } from './auth/auth-requests.ts';
 import { BACKUP_REQUESTS } from './backup/backup-requests.ts';
+import { COLLECTION_REQUESTS } from './collection/collection-requests.ts';
 import { GATEWAY_REQUESTS } from './gateway/gateway-requests.ts';
 import { KV_REQUESTS } from './kv/kv-requests.ts';
 import { LEADER_REQUESTS } from './leader/leader-requests.ts';
@@ -22,6 +23,7 @@ const ALL: readonly Requests[] = [
   ALERT_REQUESTS,
   AUTH_REQUESTS,
   BACKUP_REQUESTS,
+  COLLECTION_REQUESTS,
   GATEWAY_REQUESTS,
   MACHINES_REQUESTS,
   MAINTENANCE_MODE_REQUESTS,

@@ -140,6 +140,15 @@ export class Fields {
     return value === 0 ? 0 : value;
   }
 
+  /**
+   * Reads a value that the caller checks.
+   *
+   * @internal
+   */
+  any(name: string): unknown {
+    return this.#take(name);
+  }
+
   boolean(name: string): boolean {
     const value = this.#take(name);
     if (typeof value !== 'boolean') malformed(`${this.#name(name)} must be true or false`);

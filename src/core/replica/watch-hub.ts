@@ -2,6 +2,8 @@ import type { Revision } from '../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { selectsKey } from '../../lib/base/key-selection.ts';
 import type { Principal } from '../machine/auth/auth-types.ts';
+import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
+import { LiveQueryFilter } from '../machine/collection/live-query-filter.ts';
 import type { StoreEvent } from '../machine/command.ts';
 import type { EventsRead } from '../machine/history/read-events.ts';
 import type { WantsKey } from '../machine/history/recent-changes.ts';
@@ -53,6 +55,8 @@ interface Subscription {
 /** A group of watches with the same selection (state machine, keys and options). Events are filtered once per group. */
 interface Audience {
   readonly selection: WatchTarget;
+  /** Selects the events of a live query, which their keys do not. */
+  readonly filter: LiveQueryFilter | undefined;
   size: number;
 }
 
@@ -206,7 +210,11 @@ export class WatchHub {
 
   /** Whether any watch selects the key. Events of other keys are skipped when the history is read. */
   readonly #wants: WantsKey = (machine, key) => {
-    this.#watched ??= new WatchedKeys(Array.from(this.#audiences.values(), ({ selection }) => selection));
+    this.#watched ??= new WatchedKeys(
+      Array.from(this.#audiences.values(), ({ selection, filter }) =>
+        filter === undefined ? selection : { machine: COLLECTIONS, ...filter.keys },
+      ),
+    );
     return this.#watched.has(machine, key);
   };
 
@@ -218,7 +226,7 @@ export class WatchHub {
     let output = shared?.get(audience);
     if (output?.after !== after) {
       const { selection } = audience;
-      const selected = events.filter((event) => selects(selection, event));
+      const selected = events.filter((event) => selects(audience, event));
       const reported = selection.previous === true ? history.withPrevious(selected) : selected;
       output = { kind: 'events', watches: [], after, revision: reached, events: reported };
       shared?.set(audience, output);
@@ -260,7 +268,8 @@ export class WatchHub {
     const name = nameOf(selection);
     const known = this.#audiences.get(name);
     if (known !== undefined) return known;
-    const audience = { selection, size: 0 };
+    const filter = selection.machine === COLLECTIONS ? LiveQueryFilter.of(selection) : undefined;
+    const audience = { selection, filter, size: 0 };
     this.#audiences.set(name, audience);
     this.#watched = undefined;
     return audience;
@@ -299,9 +308,13 @@ function nameOf({ machine, prefix, key, to, only, previous, progress }: WatchTar
   return JSON.stringify([machine, prefix, key, to, only, previous, progress]);
 }
 
-function selects(selection: WatchTarget, { machine, key, kind }: StoreEvent): boolean {
-  const isKind = selection.only === undefined || selection.only === kind;
-  return machine === selection.machine && isKind && selectsKey(selection, key);
+function selects({ selection, filter }: Audience, event: StoreEvent): boolean {
+  const isKind = selection.only === undefined || selection.only === event.kind;
+  return (
+    event.machine === selection.machine &&
+    isKind &&
+    (filter?.selects(event) ?? selectsKey(selection, event.key))
+  );
 }
 
 /** The set of keys that at least one watch selects. It may have false positives, but never false negatives. */

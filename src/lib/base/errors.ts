@@ -34,6 +34,13 @@ export type ErrorCode =
   | 'JOB_UNKNOWN'
   | 'MACHINE_FAILED'
   | 'VERSION_UNSUPPORTED'
+  // collections
+  | 'DUPLICATE'
+  | 'COLLECTION_UNKNOWN'
+  | 'INDEX_UNKNOWN'
+  | 'INDEX_NOT_READY'
+  | 'INDEX_FAILED'
+  | 'DEFINITION_CONFLICT'
   // members and leadership
   | 'MEMBER_UNKNOWN'
   | 'MEMBER_EXISTS'
@@ -132,6 +139,22 @@ export const ERROR_FACTS: Readonly<Record<ErrorCode, ErrorFacts>> = {
     'The state machine threw or exceeded its time limit; its changes were rolled back.',
   ),
   VERSION_UNSUPPORTED: refused('Upgrade every node to the newer release, one at a time; then try again.'),
+  DUPLICATE: refused('Change the value, or update the document that has it.'),
+  COLLECTION_UNKNOWN: refused(
+    'Check the name with `npx kvorum collection list`. The first write creates a collection.',
+  ),
+  INDEX_UNKNOWN: refused(
+    'Add the index to the definition, and call `ready()` as a user who may write the collection.',
+  ),
+  INDEX_NOT_READY: later(
+    'Wait for the backfill with `ready()`. `npx kvorum collection show` has its progress.',
+  ),
+  INDEX_FAILED: refused(
+    'Correct the documents that `npx kvorum collection show` names, then call `ready()` again.',
+  ),
+  DEFINITION_CONFLICT: refused(
+    'Give the changed index a new name, and drop the old one once no deployment defines it.',
+  ),
   MEMBER_UNKNOWN: refused('List the members, and correct the id.'),
   MEMBER_EXISTS: refused('Choose another id and address, or remove the member that has them first.'),
   MEMBER_REMOVED: refused('This node was removed from its cluster: join again with an empty directory.'),
@@ -187,6 +210,8 @@ export interface StoreErrorOptions {
   readonly retryAfterMs?: number;
   /** See `StoreError.compactedRevision`. */
   readonly compactedRevision?: number | undefined;
+  /** See `StoreError.indexName`. */
+  readonly indexName?: string | undefined;
 }
 
 /** The only error class that users of Kvorum see. Its code says what a caller can do. */
@@ -200,6 +225,8 @@ export class StoreError extends Error {
   declare readonly retryAfterMs?: number;
   /** With REVISION_COMPACTED: history before this revision has been compacted and cannot be read. Absent if unknown. */
   declare readonly compactedRevision?: number;
+  /** The index or key field of a collection that the error concerns, such as the violated one with DUPLICATE. */
+  declare readonly indexName?: string;
 
   constructor(code: ErrorCode, message: string, options: StoreErrorOptions = {}) {
     super(message, options.cause === undefined ? {} : { cause: options.cause });
@@ -208,6 +235,7 @@ export class StoreError extends Error {
     this.advice = options.advice ?? ERROR_FACTS[code].advice;
     if (options.retryAfterMs !== undefined) this.retryAfterMs = options.retryAfterMs;
     if (options.compactedRevision !== undefined) this.compactedRevision = options.compactedRevision;
+    if (options.indexName !== undefined) this.indexName = options.indexName;
   }
 
   /** Whether retrying the same request is safe and may help. */

@@ -3,7 +3,7 @@
  * `{"$date":"2030-01-01T00:00:00.000Z"}`. All other values are plain JSON, which other languages can read and write.
  */
 import { types } from 'node:util';
-import { isRecord } from '../base/is-object.ts';
+import { isObject, isRecord } from '../base/is-object.ts';
 
 const READERS = new Map<string, (content: never) => unknown>([
   ['$date', (text: string | null) => new Date(text ?? Number.NaN)],
@@ -45,10 +45,16 @@ export function toTypedJson(value: unknown): string {
  */
 export function fromTypedJson(text: string): unknown {
   if (text === '') return undefined;
-  return JSON.parse(text, (_, value: unknown) => {
-    if (!isRecord(value)) return value;
-    const [tag = '', ...others] = Object.keys(value);
-    const read = others.length === 0 ? READERS.get(tag) : undefined;
-    return read === undefined ? value : read(value[tag] as never);
-  });
+  return fromTaggedValue(JSON.parse(text));
+}
+
+/** Converts the tagged values in the result of `JSON.parse`, in place. This is several times faster than a reviver. */
+export function fromTaggedValue(value: unknown): unknown {
+  if (!isObject(value)) return value;
+  const fields = value as Record<string, unknown>;
+  const names = Object.keys(fields);
+  for (const name of names) if (isObject(fields[name])) fields[name] = fromTaggedValue(fields[name]);
+  const [tag = ''] = names;
+  const read = names.length === 1 ? READERS.get(tag) : undefined;
+  return read === undefined ? value : read(fields[tag] as never);
 }

@@ -1,7 +1,9 @@
 import { prefixEnd } from '../../records/records.ts';
 import { largestValueIn } from '../batch/admit-batch.ts';
 import { type Batch, unpackBatch } from '../batch/batch-requests.ts';
+import { indexSpan } from '../collection/collection-fields.ts';
 import { checkedCommand } from '../custom-value-limits.ts';
+import { field, readFields } from '../field.ts';
 import { KEY_BYTES_MAX } from '../kv/kv-limits.ts';
 import type { KvCommand, KvPut, KvRead } from '../kv/kv-types.ts';
 import { leaseId } from '../lease/lease-requests.ts';
@@ -54,8 +56,23 @@ const EXCLUDED_MACHINES: Readonly<Record<string, string>> = {
   sessions: 'session commands are not allowed in a transaction',
 };
 
+const DOCUMENTS = {
+  ...indexSpan,
+  count: field.integer({ min: 0 }),
+  revision: field.optional(field.integer({ min: 0 })),
+};
+
 const COMPARATORS = ['=', '!=', '<', '>'] as const;
-const TARGETS = ['value', 'version', 'createRevision', 'modRevision', 'lease', 'count', 'fence'] as const;
+const TARGETS = [
+  'value',
+  'version',
+  'createRevision',
+  'modRevision',
+  'lease',
+  'count',
+  'fence',
+  'documents',
+] as const;
 
 /** Parses one transaction, and rejects it if it has more than TXN_PARTS_MAX comparisons and operations in total. */
 class TxnReader {
@@ -161,6 +178,7 @@ function readComparison(path: string, item: unknown): TxnComparison {
   const fields = new Fields(path, item);
   const target = fields.oneOf('target', TARGETS);
   if (target === 'fence') return fields.finish({ target, ...readLock(fields) });
+  if (target === 'documents') return fields.finish({ target, ...readFields(fields, DOCUMENTS) });
   const is = fields.oneOf('is', COMPARATORS);
   const keys = readKeys(fields);
   if (target === 'count' && 'key' in keys) malformed(`${path} can only count the keys of a range`);

@@ -1,5 +1,7 @@
 import { PROTOCOL_11 } from '../../../lib/base/version.ts';
 import { type Batch, unpackBatch } from '../batch/batch-requests.ts';
+import { COLLECTIONS } from '../collection/collection-requests.ts';
+import type { DocumentsComparison } from '../collection/collection-types.ts';
 import { KV } from '../kv/kv-requests.ts';
 import type { KvCommand, KvQueryRequest, KvRead } from '../kv/kv-types.ts';
 import { type Fence, LOCKS } from '../lock/lock-requests.ts';
@@ -49,6 +51,7 @@ export type KeyComparison = ComparedKeys & Compared & { readonly is: Comparator 
 
 export type TxnComparison =
   | KeyComparison
+  | DocumentsComparison
   /** Checks a fencing token: true while the lock is held with that token. */
   | ({ readonly target: 'fence' } & Fence);
 
@@ -145,6 +148,7 @@ export const TXN_REQUESTS: Requests<Txn, TxnResult, Txn, TxnResult> = {
 
 function requireForComparison(comparison: TxnComparison, asked: PermissionCheck): void {
   if (comparison.target === 'fence') asked.key(LOCKS, 'write', comparison.lock);
+  else if (comparison.target === 'documents') asked.key(COLLECTIONS, 'read', comparison.collection);
   else if ('key' in comparison) asked.key(KV, 'read', comparison.key);
   else asked.range(KV, 'read', comparison.from, comparison.to);
 }

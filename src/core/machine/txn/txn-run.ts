@@ -5,6 +5,8 @@ import { sizeOf } from '../../records/size-of.ts';
 import type { ReadSpaces } from '../../records/spaces.ts';
 import { AppliedAt } from '../applied-at.ts';
 import { isBuiltIn } from '../built-in-requests.ts';
+import { areDocumentsUnchanged } from '../collection/collection-query.ts';
+import { COLLECTIONS } from '../collection/collection-requests.ts';
 import { checkEvents, checkResult, recordLimits } from '../custom-value-limits.ts';
 import { type CrossMachineEvent, newRevision } from '../history/revision-record.ts';
 import type { KvCommand, KvRead, KvResult } from '../kv/kv-types.ts';
@@ -115,11 +117,14 @@ class TxnRun {
   txn({ compare, success, failure }: Txn, path = ''): TxnDone {
     const records = this.#spaces.space('kv');
     this.#list = `${path}compare`;
+    const visit = (): void => this.#countRangeKeys('compared', 1);
     const succeeded = compare.every((comparison, at) => {
       this.#item = at;
+      if (comparison.target === 'documents')
+        return areDocumentsUnchanged(this.#spaces.space(COLLECTIONS), comparison, visit);
       return comparison.target === 'fence'
         ? isHeld(this.#spaces.space(LOCKS), comparison)
-        : evaluateComparison(comparison, records, () => this.#countRangeKeys('compared', 1));
+        : evaluateComparison(comparison, records, visit);
     });
     const list = `${path}${succeeded ? 'success' : 'failure'}`;
     const results = (succeeded ? success : failure).map((operation, at) => {

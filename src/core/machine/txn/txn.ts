@@ -1,5 +1,6 @@
 import { present } from '../../../lib/base/assert.ts';
 import { PROTOCOL_13, PROTOCOL_12, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { COLLECTIONS } from '../collection/collection-requests.ts';
 import type { Command } from '../command.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
 import type { AnyMachine, Machine, Parsed } from '../machine.ts';
@@ -48,7 +49,7 @@ export function createTxn(machines: Machines): Machine<Txn, TxnResult | BatchTxn
         : { ...applied, result: packTxnResult(applied.result, at.revision) };
     },
     query: (_, txn, spaces) => readTxn(txn, machines, present(spaces, 'this machine reads the keys of kv')),
-    spacesFor: () => [...MVCC_SPACES, LOCKS],
+    spacesFor: () => [...MVCC_SPACES, LOCKS, COLLECTIONS],
     mayGrow: (txn) => growingParts(unpackTxn(txn)).length > 0,
     usesReserve: (txn) =>
       growingParts(unpackTxn(txn)).every(([machine, body]) => machine?.usesReserve?.(body) === true),
@@ -62,9 +63,17 @@ export function createTxn(machines: Machines): Machine<Txn, TxnResult | BatchTxn
 
 /** Returns the cluster version that a transaction needs, apart from what each of its operations needs. */
 function ownVersionNeeded(txn: Txn): number {
-  if (txn.puts !== undefined) return PROTOCOL_13;
+  if (txn.puts !== undefined || comparesDocuments(txn)) return PROTOCOL_13;
   if (!hasTwo(txn, ({ machine }) => machine)) return PROTOCOL_11;
   return hasTwo(txn, aboutOf) ? PROTOCOL_13 : PROTOCOL_12;
+}
+
+function comparesDocuments({ compare, success, failure }: Txn): boolean {
+  const isNested = (operation: TxnOperation): boolean =>
+    operation.kind === 'txn' && comparesDocuments(operation);
+  return (
+    compare.some(({ target }) => target === 'documents') || success.some(isNested) || failure.some(isNested)
+  );
 }
 
 /** Parses a transaction that is sent as a query, and must therefore be read-only. */

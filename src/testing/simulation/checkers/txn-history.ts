@@ -172,7 +172,11 @@ class Attempt {
 
   /** Evaluates a comparison. Only those that the workload sends are supported. */
   #holds(comparison: TxnComparison): boolean {
-    claim(comparison.target !== 'fence', NAME, () => 'the workload sends no fences');
+    claim(
+      comparison.target !== 'fence' && comparison.target !== 'documents',
+      NAME,
+      () => 'the workload compares only keys',
+    );
     const keys = 'key' in comparison ? [comparison.key] : this.#within(comparison.from, comparison.to);
     if (comparison.target === 'count') return compare(keys.length, comparison.is, comparison.than);
     const compared = keys.length === 0 ? [undefined] : keys;

@@ -1,0 +1,157 @@
+import { isDocumentKey } from '../../core/machine/collection/collection-fields.ts';
+import { DOCUMENT_KEY_BYTES_MAX } from '../../core/machine/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import type {
+  CollectionCommand,
+  CollectionDefinition,
+  CollectionQuery,
+  CollectionQueryResult,
+  CollectionResult,
+  DocumentKey,
+  WriteDocument,
+} from '../../core/machine/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/collection/document-json.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import type { Reply } from '../calls/call.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import type { CallOptions, ReadOptions } from '../options.ts';
+import { accepted, isCollectionRefusal, KEY_ADVICE } from './collection-errors.ts';
+import type { DefinedCollection } from './define-collection.ts';
+import { type Fieldset, ttlOf, unsetPaths } from './document-shape.ts';
+import type { PageSpan } from './index-range.ts';
+
+/** The result of a query of this kind, and the revision that it reflects. */
+type Read<Kind> = Extract<CollectionQueryResult, { readonly kind: Kind }> & { readonly revision: number };
+
+/** A page as it is stored. `last` is the position of its last document, if more follow. */
+export interface StoredPage {
+  readonly documents: JsonObject[];
+  readonly last: string | undefined;
+  readonly revision: number;
+}
+
+/** Sends the requests of one collection, and gives the cluster its definition when the cluster lacks it. */
+export class CollectionChannel {
+  readonly cluster: ClusterChannel;
+  readonly defined: DefinedCollection;
+  readonly definition: CollectionDefinition;
+  /** Id of the collection to which the definition was applied; undefined until then. */
+  #id: number | undefined;
+
+  constructor(cluster: ClusterChannel, defined: DefinedCollection) {
+    this.cluster = cluster;
+    this.defined = defined;
+    this.definition = { key: defined.key, indexes: defined.indexes };
+  }
+
+  /**
+   * Returns the command that writes a checked document, without the definition.
+   *
+   * @throws StoreError BAD_REQUEST, VALUE_TOO_LARGE
+   */
+  writeOf(mode: WriteDocument['mode'], document: Fieldset, ttlMs: number | undefined): WriteDocument {
+    const { name: collection, shape } = this.defined;
+    const text = shape.serialize(document);
+    const unset = mode === 'merge' ? unsetPaths({ ...document }) : [];
+    return {
+      kind: 'write',
+      collection,
+      mode,
+      document: text,
+      ...(unset.length > 0 && { unset }),
+      ...(ttlMs !== undefined && { ttlMs: ttlOf(ttlMs) }),
+    };
+  }
+
+  /**
+   * Returns the fields by which a request names a document.
+   *
+   * @throws StoreError KEY_INVALID
+   */
+  address(key: unknown): {
+    readonly collection: string;
+    readonly keyField: string;
+    readonly key: DocumentKey;
+  } {
+    const { name: collection, key: keyField } = this.defined;
+    if (isDocumentKey(key)) return { collection, keyField, key };
+    const given =
+      typeof key === 'string' ? JSON.stringify(key.slice(0, DOCUMENT_KEY_BYTES_MAX / 16)) : typeof key;
+    const message = `the key ${keyField} of a document of ${JSON.stringify(collection)} cannot be ${given}`;
+    throw new StoreError('KEY_INVALID', message, { advice: KEY_ADVICE });
+  }
+
+  /** Sends a write. It carries the definition until the cluster has confirmed it, so no write waits for another. */
+  async write(write: WriteDocument, options: CallOptions): Promise<{ created: boolean; revision: number }> {
+    const id = this.#id;
+    const body = id === undefined ? { ...write, definition: this.definition } : { ...write, id };
+    const { result, revision } = await this.cluster.command(COLLECTIONS, () => body, options, sameReply);
+    if (id !== undefined && isCollectionRefusal(result) && result.reason === 'undefined') {
+      this.#id = undefined;
+      return this.write(write, options);
+    }
+    const written = accepted<CollectionResult & { readonly kind: 'written' }>(result);
+    this.#id = written.id;
+    return { created: written.created, revision };
+  }
+
+  /** @param retry - whether to build failed indexes again */
+  async define({ retry, ...options }: CallOptions & { readonly retry: boolean }): Promise<void> {
+    const { name: collection } = this.defined;
+    const command = { kind: 'define', collection, definition: this.definition, retry } as const;
+    this.#id = (await sendCommand<'defined'>(this.cluster, command, options)).id;
+  }
+
+  /** Sends a query. If it needs an index that the cluster lacks, and the user may write, defines that index first. */
+  async read<Query extends CollectionQuery>(
+    query: Query,
+    options: ReadOptions,
+  ): Promise<Read<Query['kind']>> {
+    try {
+      return await sendQuery(this.cluster, query, options);
+    } catch (unknown) {
+      if (!(unknown instanceof StoreError && unknown.code === 'INDEX_UNKNOWN')) throw unknown;
+      const { consistency: _, maxStaleMs: __, from: ___, ...call } = options;
+      await this.define({ ...call, retry: false }).catch((error: unknown) => {
+        throw error instanceof StoreError && error.code === 'DENIED' ? unknown : error;
+      });
+      return sendQuery(this.cluster, query, call);
+    }
+  }
+
+  async page(page: PageSpan, options: ReadOptions): Promise<StoredPage> {
+    const { documents, last, revision } = await this.read({ kind: 'page', ...page }, options);
+    return { documents: JSON.parse(documents) as JsonObject[], last, revision };
+  }
+}
+
+/** Sends a command, and throws the error for a refusal. */
+export function sendCommand<Kind extends CollectionResult['kind']>(
+  cluster: ClusterChannel,
+  command: CollectionCommand,
+  options: CallOptions,
+): Promise<Extract<CollectionResult, { readonly kind: Kind }>> {
+  return cluster.command(
+    COLLECTIONS,
+    () => command,
+    options,
+    ({ result }) => accepted(result),
+  );
+}
+
+/** Sends a query, and throws the error for a refusal. */
+export function sendQuery<Query extends CollectionQuery>(
+  cluster: ClusterChannel,
+  query: Query,
+  options: ReadOptions,
+): Promise<Read<Query['kind']>> {
+  const shape = ({ result, revision }: Reply): Read<Query['kind']> => ({
+    ...accepted<Read<Query['kind']>>(result),
+    revision,
+  });
+  return cluster.query(COLLECTIONS, () => query, options, shape);
+}
+
+function sameReply(reply: Reply): Reply {
+  return reply;
+}

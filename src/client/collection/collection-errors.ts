@@ -1,0 +1,123 @@
+import {
+  COLLECTIONS_MAX,
+  DOCUMENT_BYTES_MAX,
+  DOCUMENT_KEY_BYTES_MAX,
+  INDEX_VALUES_BYTES_MAX,
+  INDEXES_MAX,
+} from '../../core/machine/collection/collection-limits.ts';
+import type {
+  CollectionRefused,
+  IndexDefinition,
+  IndexStatus,
+  IndexViolation,
+} from '../../core/machine/collection/collection-types.ts';
+import { unreachable } from '../../lib/base/assert.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { isObject } from '../../lib/base/is-object.ts';
+
+/** Maximum number of violations that an error message lists. */
+const VIOLATIONS_SHOWN_MAX = 5;
+
+/** Whether a result is the refusal of a collection. */
+export function isCollectionRefusal(result: unknown): result is CollectionRefused {
+  return isObject(result) && result['kind'] === 'refused' && 'collection' in result && 'reason' in result;
+}
+
+/** Returns a result, or throws the error for a refusal. */
+export function accepted<Result>(result: unknown): Result {
+  if (isCollectionRefusal(result)) throw collectionError(result);
+  return result as Result;
+}
+
+/** Converts a refusal to an error, whose `cause` is the refusal. */
+export function collectionError(refused: CollectionRefused): StoreError {
+  const name = JSON.stringify(refused.collection);
+  const error = (code: StoreError['code'], message: string, advice?: string, index?: string): StoreError =>
+    new StoreError(code, message, { cause: refused, advice, indexName: index });
+  switch (refused.reason) {
+    case 'duplicate': {
+      const { index, on } = refused;
+      const by = index === undefined ? 'the key' : `the unique index ${index}`;
+      const message = `another document of ${name} has the same ${on.join(' and ')} (${by})`;
+      return error('DUPLICATE', message, undefined, index ?? on[0]);
+    }
+    case 'key-invalid':
+      return error('KEY_INVALID', `the key ${refused.field} of a document of ${name} is invalid`, KEY_ADVICE);
+    case 'not-indexable': {
+      const message = `the index ${refused.index} of ${name} cannot hold the value of ${refused.field}`;
+      return error('BAD_REQUEST', message, INDEXABLE_ADVICE, refused.index);
+    }
+    case 'index-values-too-large': {
+      const message = `${refused.field} is too long for the index ${refused.index} of ${name}, which holds ${INDEX_VALUES_BYTES_MAX} bytes per document`;
+      return error('VALUE_TOO_LARGE', message, 'Index a prefix or a hash of the value.', refused.index);
+    }
+    case 'document-too-large': {
+      const message = `the document of ${name} would have ${refused.bytes} bytes of at most ${DOCUMENT_BYTES_MAX}`;
+      return error('VALUE_TOO_LARGE', message, 'Split the document, or store large values elsewhere.');
+    }
+    case 'key-conflict': {
+      const message = `the key of ${name} is the field ${refused.stored}, and cannot change`;
+      return error(
+        'DEFINITION_CONFLICT',
+        message,
+        'Use that key, or copy the documents to a new collection.',
+      );
+    }
+    case 'index-conflict': {
+      const message = `the index ${refused.stored.name} of ${name} is already defined as ${describeIndex(refused.stored)}`;
+      return error('DEFINITION_CONFLICT', message, undefined, refused.stored.name);
+    }
+    case 'index-unknown':
+      return error('INDEX_UNKNOWN', `${name} has no index ${refused.index}`, undefined, refused.index);
+    case 'index-not-ready':
+      return notReadyError(refused.collection, refused.status);
+    case 'quota': {
+      const message = `the quota of the collection ${name} is full: it allows ${refused.max} ${refused.unit}`;
+      return error('NO_SPACE', message, 'Delete documents, or raise the quota.');
+    }
+    case 'undefined':
+      return error('COLLECTION_UNKNOWN', `there is no collection ${name}`);
+    case 'too-many-collections':
+      return error(
+        'NO_SPACE',
+        `a cluster has at most ${COLLECTIONS_MAX} collections`,
+        'Drop unused collections.',
+      );
+    case 'too-many-indexes':
+      return error('NO_SPACE', `${name} may have at most ${INDEXES_MAX} indexes`, 'Drop unused indexes.');
+    default:
+      return unreachable(refused);
+  }
+}
+
+/** Returns the error for an index that is building or has failed. Its `cause` is the status. */
+export function notReadyError(collection: string, status: IndexStatus): StoreError {
+  const { name, state, backfilled = 0, violations, violationCount } = status;
+  const index = `the index ${name} of ${JSON.stringify(collection)}`;
+  const options = { cause: status, indexName: name };
+  if (state !== 'failed')
+    return new StoreError(
+      'INDEX_NOT_READY',
+      `${index} is still being built: it has ${backfilled} documents`,
+      options,
+    );
+  const shown = violations.slice(0, VIOLATIONS_SHOWN_MAX).map(describeViolation);
+  const more = violationCount > shown.length ? `; and ${violationCount - shown.length} more` : '';
+  return new StoreError('INDEX_FAILED', `${index} could not be built: ${shown.join('; ')}${more}`, options);
+}
+
+/** Describes an index, such as `unique on email`. */
+export function describeIndex({ on, unique, collation }: IndexDefinition): string {
+  return `${unique ? 'unique ' : ''}on ${on.join(', ')}${collation === 'binary' ? ' (binary)' : ''}`;
+}
+
+export function describeViolation(violation: IndexViolation): string {
+  const key = JSON.stringify(violation.key);
+  return 'other' in violation
+    ? `${key} has the same values as ${JSON.stringify(violation.other)}`
+    : `${key} has a value of ${violation.field} that an index cannot hold`;
+}
+
+export const KEY_ADVICE: string = `A key is a finite number, or text of 1 to ${DOCUMENT_KEY_BYTES_MAX} bytes.`;
+export const INDEXABLE_ADVICE =
+  'An index holds text, numbers, dates, booleans, bytes and null, but not NaN, an invalid date, an object or a list.';

@@ -1,0 +1,98 @@
+import type {
+  CollectionLimits,
+  CollectionQuota,
+  CollectionStatus,
+  DocumentKey,
+} from '../../core/machine/collection/collection-types.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import type { CallOptions, ReadOptions } from '../options.ts';
+import { sendCommand, sendQuery } from './collection-channel.ts';
+import { collectionError } from './collection-errors.ts';
+import { Collection } from './collection.ts';
+import type { IndexValue } from './define-collection.ts';
+import { DocumentShape } from './document-shape.ts';
+
+/** The types of a collection whose schema is unknown. */
+export interface UntypedCollection {
+  readonly document: Readonly<Record<string, unknown>>;
+  readonly input: Readonly<Record<string, unknown>>;
+  readonly key: DocumentKey;
+  readonly indexes: Readonly<Record<string, readonly IndexValue[]>>;
+}
+
+/** Administers collections by name, for operators and tools. Applications use `Client.collection`. */
+export class CollectionsClient {
+  readonly #channel: ClusterChannel;
+
+  constructor(channel: ClusterChannel) {
+    this.#channel = channel;
+  }
+
+  /** Lists the collections in name order, or only those whose name starts with `prefix`. */
+  async list({ prefix = '', ...options }: ReadOptions & { readonly prefix?: string } = {}): Promise<
+    readonly CollectionStatus[]
+  > {
+    const all: CollectionStatus[] = [];
+    for (;;) {
+      const page = await sendQuery(
+        this.#channel,
+        { kind: 'list', prefix, after: all.at(-1)?.name ?? '' },
+        options,
+      );
+      all.push(...page.collections);
+      if (!page.more) return all;
+    }
+  }
+
+  /** Returns a collection's size, quota and indexes; undefined if it does not exist. */
+  async describe(collection: string, options: ReadOptions = {}): Promise<CollectionStatus | undefined> {
+    return (await sendQuery(this.#channel, { kind: 'describe', collection }, options)).status;
+  }
+
+  /**
+   * Returns a client for a collection as the cluster knows it. Without a schema, it accepts every document that has a key.
+   *
+   * @throws StoreError COLLECTION_UNKNOWN
+   */
+  async open(name: string, options: ReadOptions = {}): Promise<Collection<UntypedCollection>> {
+    const status = await this.describe(name, options);
+    if (status === undefined)
+      throw collectionError({ kind: 'refused', collection: name, reason: 'undefined' });
+    const indexes = status.indexes.map(({ name: index, on, unique, collation }) => ({
+      name: index,
+      on,
+      unique,
+      collation,
+    }));
+    const shape = new DocumentShape(name, 'any');
+    return new Collection<UntypedCollection>(this.#channel, {
+      name,
+      key: status.key,
+      indexes,
+      ttlMs: undefined,
+      shape,
+    });
+  }
+
+  /** Drops a collection with its documents and indexes, but not its quota. Returns whether it existed. */
+  async drop(collection: string, options: CallOptions = {}): Promise<boolean> {
+    return (await sendCommand<'done'>(this.#channel, { kind: 'drop', collection }, options)).existed;
+  }
+
+  /** Drops an index. A deployment that still defines it creates it again. Returns whether it existed. */
+  async dropIndex(collection: string, index: string, options: CallOptions = {}): Promise<boolean> {
+    return (await sendCommand<'done'>(this.#channel, { kind: 'drop-index', collection, index }, options))
+      .existed;
+  }
+
+  /** Replaces the quota of a collection, which need not exist yet. Empty limits remove it. Returns whether there was one. */
+  async limit(collection: string, limits: CollectionLimits, options: CallOptions = {}): Promise<boolean> {
+    return (await sendCommand<'done'>(this.#channel, { ...limits, kind: 'limit', collection }, options))
+      .existed;
+  }
+
+  /** Lists the quotas of collections, with their usage. */
+  async quotas(options: ReadOptions = {}): Promise<readonly CollectionQuota[]> {
+    return (await sendQuery(this.#channel, { kind: 'quotas' }, options)).quotas;
+  }
+}

@@ -1,0 +1,167 @@
+import { collectionDefinition, collectionName } from '../../core/machine/collection/collection-fields.ts';
+import type {
+  Collation,
+  CollectionDefinition,
+  DocumentKey,
+} from '../../core/machine/collection/collection-types.ts';
+import type { BodyOf, FieldMap } from '../../core/machine/field.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import type { StandardSchema } from '../../lib/codec/standard-schema.ts';
+import { refuseUnknownOptions } from '../calls/option-names.ts';
+import { shapeOf } from '../jobs/job-shape.ts';
+import { DocumentShape, ttlOf } from './document-shape.ts';
+
+/** Describes a document: a schema of zod, valibot, arktype or a similar library, or an object of `field` types. */
+export type CollectionSchema = FieldMap | StandardSchema;
+
+/** The type that a schema accepts (`input`), or that it produces and the collection stores (`output`). */
+export type SchemaValue<Schema, Side extends 'input' | 'output'> = Schema extends StandardSchema
+  ? NonNullable<Schema['~standard']['types']>[Side]
+  : Schema extends FieldMap
+    ? BodyOf<Schema>
+    : never;
+
+/** A value that an index can hold. */
+export type IndexValue = string | number | bigint | boolean | Date | Uint8Array | null;
+
+/** The paths of a document's fields that an index can be on, such as `status` or `address.city`. */
+export type IndexPath<Document, Depth extends unknown[] = []> = Depth['length'] extends 4
+  ? never
+  : Document extends IndexValue | readonly unknown[] | undefined
+    ? never
+    : {
+        [Name in keyof Document & string]:
+          | (unknown extends Document[Name]
+              ? Name | `${Name}.${string}`
+              : [Extract<Document[Name], IndexValue>] extends [never]
+                ? never
+                : Name)
+          | `${Name}.${IndexPath<Document[Name], [...Depth, unknown]>}`;
+      }[keyof Document & string];
+
+/** The type of the indexed values at a path. */
+export type ValueAtPath<Document, Path> = unknown extends Document
+  ? IndexValue
+  : Document extends unknown
+    ? Path extends keyof Document
+      ? unknown extends Document[Path]
+        ? IndexValue
+        : Extract<Document[Path], IndexValue>
+      : Path extends `${infer Name extends keyof Document & string}.${infer Rest}`
+        ? ValueAtPath<Document[Name], Rest>
+        : never
+    : never;
+
+/** The types of the indexed values at these paths. */
+export type ValuesAtPaths<Document, Paths> = {
+  readonly [At in keyof Paths]: ValueAtPath<Document, Paths[At]>;
+};
+
+/** The names of the fields that can be a document's primary key. */
+export type KeyField<Document> = {
+  [Name in keyof Document & string]: Document[Name] extends DocumentKey ? Name : never;
+}[keyof Document & string];
+
+/** The definition of an index. */
+export interface IndexOptions<Path = string> {
+  /** The fields by which the index sorts. A document that lacks one of them is not in the index. */
+  readonly on: readonly [Path, ...Path[]];
+  /** Whether no two documents may have the same values, unless one of them is null. */
+  readonly unique?: boolean;
+  /** How text sorts: `alphabetical` (the default) as in a dictionary, or `binary` by code point. */
+  readonly collation?: Collation;
+}
+
+/** The definition of a collection, which all services that use it share. */
+export interface CollectionOptions<Schema, Key, Indexes> {
+  readonly schema: Schema;
+  /** The field with the primary key, which is text or a number. Its name also names the index that sorts by it. */
+  readonly key: Key;
+  /** Secondary indexes by name. */
+  readonly indexes?: Indexes;
+  /** Default TTL of inserts and upserts. Without it, documents do not expire. */
+  readonly ttlMs?: number;
+}
+
+/** The types of a collection, which `defineCollection` infers. */
+export interface CollectionTypes {
+  /** A stored document. */
+  readonly document: unknown;
+  /** A document before its schema has applied defaults and transformations. */
+  readonly input: unknown;
+  readonly key: DocumentKey;
+  /** For each index and for the key field, the types of the indexed values. */
+  readonly indexes: object;
+}
+
+/** A collection created by `defineCollection`. */
+export interface DefinedCollection<
+  Types extends CollectionTypes = CollectionTypes,
+> extends CollectionDefinition {
+  readonly name: string;
+  readonly ttlMs: number | undefined;
+  /** Type-level marker only; this property does not exist at runtime. */
+  readonly types?: Types;
+  /** @internal */
+  readonly shape: DocumentShape;
+}
+
+/** The type of a collection's documents: `DocumentOf<typeof tickets>`. */
+export type DocumentOf<Defined> = Defined extends DefinedCollection<infer Types> ? Types['document'] : never;
+
+/**
+ * Defines a collection of documents. `Client.collection` reads and writes it, and creates it with the first write.
+ *
+ * ```ts
+ * export const tickets = defineCollection('tickets', {
+ *   schema: z.object({ id: z.string(), email: z.string() }),
+ *   key: 'id',
+ *   indexes: { byEmail: { on: ['email'], unique: true } },
+ * });
+ * ```
+ *
+ * @throws StoreError BAD_REQUEST if a name or an option is invalid
+ */
+export function defineCollection<
+  const Schema extends CollectionSchema,
+  const Key extends KeyField<SchemaValue<Schema, 'output'>>,
+  const Indexes extends Readonly<Record<string, IndexOptions<IndexPath<SchemaValue<Schema, 'output'>>>>> =
+    // oxlint-disable-next-line typescript/no-generated-empty-object-type -- a collection without indexes has no index names
+    Record<never, never>,
+>(
+  name: string,
+  options: CollectionOptions<Schema, Key, Indexes>,
+): DefinedCollection<{
+  document: SchemaValue<Schema, 'output'>;
+  input: SchemaValue<Schema, 'input'>;
+  key: ValueAtPath<SchemaValue<Schema, 'output'>, Key> & DocumentKey;
+  indexes: { [Name in keyof Indexes]: ValuesAtPaths<SchemaValue<Schema, 'output'>, Indexes[Name]['on']> } & {
+    [Name in Key]: readonly [ValueAtPath<SchemaValue<Schema, 'output'>, Key>];
+  };
+}> {
+  const known = { schema: true, key: true, indexes: true, ttlMs: true } as const;
+  refuseUnknownOptions(options, { call: 'defineCollection()', known });
+  const { schema, key, ttlMs } = options;
+  const indexes = Object.entries<IndexOptions>(options.indexes ?? {}).map(([index, given]) => {
+    refuseUnknownOptions(given, {
+      call: `the index ${index}`,
+      known: { on: true, unique: true, collation: true },
+    });
+    return {
+      name: index,
+      on: given.on,
+      unique: given.unique ?? false,
+      collation: given.collation ?? 'alphabetical',
+    };
+  });
+  const what = `the collection ${JSON.stringify(name)}`;
+  shapeOf(what, NAME_AND_DEFINITION).write({ name, definition: { key, indexes } });
+  ttlOf(ttlMs);
+  const shape = new DocumentShape(name, schema);
+  const unknown = [key, ...indexes.flatMap(({ on }) => on)].find((path) => !shape.mayHave(path));
+  if (unknown !== undefined)
+    throw new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(unknown)}`);
+  return { name, key, indexes, ttlMs, shape };
+}
+
+const NAME_AND_DEFINITION = { name: collectionName, definition: collectionDefinition };

@@ -1,0 +1,230 @@
+import { PAGE_DOCUMENTS_MAX } from '../../core/machine/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import type {
+  CollectionCommand,
+  DocumentKey,
+  DocumentsComparison,
+  IndexSpan,
+  WriteDocument,
+} from '../../core/machine/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/collection/document-json.ts';
+import { encodeKey, primaryIndex } from '../../core/machine/collection/index-keys.ts';
+import { byteOrder } from '../../lib/base/binary-string.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { fromTypedJson } from '../../lib/codec/typed-json.ts';
+import { refuseUnknownOptions } from '../calls/option-names.ts';
+import type { CallOptions } from '../options.ts';
+import type { CollectionChannel } from './collection-channel.ts';
+import type { CollectionTypes } from './define-collection.ts';
+import { type Fieldset, patched } from './document-shape.ts';
+import {
+  type DocumentPage,
+  type IndexRange,
+  PAGE_OPTIONS,
+  type PageOptions,
+  Pager,
+  positionOf,
+  RANGE_OPTIONS,
+  spanOf,
+  untyped,
+} from './index-range.ts';
+
+/** Options of a write. */
+export interface DocumentOptions {
+  /** Time after which the document expires; Infinity for never. Without it, an existing document keeps its expiry time. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** Options of an upsert. */
+export interface UpsertOptions extends DocumentOptions {
+  /** Whether to remove the stored fields that the document omits, including those of a newer schema. */
+  readonly replace?: boolean | undefined;
+}
+
+/** Some fields of a document. Objects are merged recursively, and `undefined` removes a field. */
+export type DocumentPatch<Value> = Value extends Date | Uint8Array | Iterable<unknown>
+  ? Value
+  : Value extends object
+    ? { readonly [Name in keyof Value]?: DocumentPatch<Value[Name]> | undefined }
+    : Value;
+
+/** A patch, or a function that returns the changed document. It may run several times, so it must have no side effects. */
+export type DocumentUpdate<Types extends CollectionTypes> =
+  | DocumentPatch<Types['input']>
+  | ((document: Types['document']) => Types['input']);
+
+/**
+ * The transaction to which a collection adds its reads and writes.
+ *
+ * @internal
+ */
+export interface TransactionHost {
+  options(): CallOptions;
+  compare(comparison: DocumentsComparison): void;
+  add(operation: object): void;
+}
+
+/** A collection within `Client.transact`. Its methods are those of `Collection`, and its reads see its writes. */
+export class TransactionCollection<Types extends CollectionTypes = CollectionTypes> {
+  readonly #channel: CollectionChannel;
+  readonly #host: TransactionHost;
+  /** Text of each document as it was first read; undefined if it did not exist. */
+  readonly #read = new Map<DocumentKey, string | undefined>();
+  /** Text of each written document; undefined after a deletion. */
+  readonly #written = new Map<DocumentKey, string | undefined>();
+  #hasDefinition = false;
+
+  /** @internal */
+  constructor(channel: CollectionChannel, host: TransactionHost) {
+    this.#channel = channel;
+    this.#host = host;
+  }
+
+  async get(key: Types['key']): Promise<Types['document'] | undefined> {
+    await this.#load(key);
+    const text = this.#textOf(key);
+    return text === undefined ? undefined : this.#channel.defined.shape.read(JSON.parse(text));
+  }
+
+  /** Adds a document. If it is a duplicate, `transact` fails with DUPLICATE. */
+  async insert(document: Types['input'], options: DocumentOptions = {}): Promise<Types['document']> {
+    refuseUnknownOptions(options, { call: 'insert()', known: { ttlMs: true } });
+    const { shape, ttlMs } = this.#channel.defined;
+    return this.#write('insert', shape.check(document), options.ttlMs ?? ttlMs);
+  }
+
+  async upsert(
+    document: Types['input'],
+    options: UpsertOptions = {},
+  ): Promise<{ readonly created: boolean }> {
+    refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
+    const { shape, key: keyField, ttlMs } = this.#channel.defined;
+    const checked = shape.check(document);
+    const { key } = this.#channel.address(checked[keyField]);
+    await this.#load(key);
+    const stored = this.#textOf(key);
+    const isMerged = stored !== undefined && options.replace !== true;
+    const merged = isMerged ? (patched(fromTypedJson(stored), { ...checked }) as Fieldset) : checked;
+    this.#write('replace', merged, options.ttlMs ?? ttlMs);
+    return { created: stored === undefined };
+  }
+
+  async update(
+    key: Types['key'],
+    change: DocumentUpdate<Types>,
+    options: DocumentOptions = {},
+  ): Promise<Types['document'] | undefined> {
+    refuseUnknownOptions(options, { call: 'update()', known: { ttlMs: true } });
+    await this.#load(key);
+    const text = this.#textOf(key);
+    if (text === undefined) return undefined;
+    const { shape, key: keyField, name } = this.#channel.defined;
+    const current = shape.read(JSON.parse(text));
+    const changed: unknown =
+      typeof change === 'function'
+        ? (change as (document: unknown) => unknown)(current)
+        : patched(current, change);
+    const invalid = (problem: string): StoreError =>
+      new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
+    if (changed === undefined || changed instanceof Promise)
+      throw invalid('needs a patch, or a synchronous function that returns the document');
+    const updated = shape.updated(fromTypedJson(text) as Fieldset, changed);
+    if (updated[keyField] !== key) throw invalid(`cannot change the key ${keyField}`);
+    return this.#write('replace', updated, options.ttlMs);
+  }
+
+  async delete(key: Types['key']): Promise<boolean> {
+    await this.#load(key);
+    if (this.#textOf(key) === undefined) return false;
+    this.#add({ kind: 'delete', ...this.#channel.address(key) });
+    this.#written.set(key, undefined);
+    return true;
+  }
+
+  /** Reads a page. The transaction is retried if that page changes, but not for changes after it. */
+  async query<Index extends keyof Types['indexes'] & string>(
+    index: Index,
+    range?: IndexRange<Types['indexes'][Index]> & PageOptions,
+  ): Promise<DocumentPage<Types['document']>> {
+    const options = untyped(range);
+    refuseUnknownOptions<object>(options, { call: 'query()', known: { ...RANGE_OPTIONS, ...PAGE_OPTIONS } });
+    const { defined } = this.#channel;
+    const pager = new Pager(spanOf(defined, index, options), options);
+    const { limit, reverse, ...span } = pager.page;
+    // Each written document may take the place of one that is read.
+    const wanted = { ...pager.page, limit: Math.min(PAGE_DOCUMENTS_MAX, limit + this.#written.size) };
+    const { documents, last, revision } = await this.#channel.page(wanted, this.#host.options());
+    const covered =
+      last === undefined ? span : reverse ? { ...span, from: last } : { ...span, to: `${last}\0` };
+    this.#host.compare({ target: 'documents', ...covered, count: documents.length, revision });
+    const unwritten = documents.filter((json) => !this.#written.has(json[defined.key] as DocumentKey));
+    const found = this.#within(covered, [...unwritten, ...parsed(this.#written.values())]);
+    found.sort((one, other) => (reverse ? -1 : 1) * byteOrder(one.position, other.position));
+    const cursor = pager.cursorAt(found.length > limit ? found[limit - 1]?.position : last);
+    return { documents: found.slice(0, limit).map(({ json }) => defined.shape.read(json)), cursor, revision };
+  }
+
+  /** Counts documents. The transaction is retried if that number changes. */
+  async count<Index extends keyof Types['indexes'] & string>(
+    index?: Index,
+    range?: IndexRange<Types['indexes'][Index]>,
+  ): Promise<number> {
+    refuseUnknownOptions<object>(untyped(range), { call: 'count()', known: RANGE_OPTIONS });
+    const span = spanOf(this.#channel.defined, index, untyped(range));
+    const written = new Map(this.#written);
+    const { count } = await this.#channel.read({ kind: 'count', ...span }, this.#host.options());
+    this.#host.compare({ target: 'documents', ...span, count });
+    // An inserted document that was not read does not exist yet, or the transaction fails.
+    const replaced = parsed(Array.from(written.keys(), (key) => this.#read.get(key)));
+    return count - this.#within(span, replaced).length + this.#within(span, parsed(written.values())).length;
+  }
+
+  /** Reads a document, unless the transaction already knows it. */
+  async #load(key: DocumentKey): Promise<void> {
+    const address = this.#channel.address(key);
+    if (this.#written.has(key) || this.#read.has(key)) return;
+    const { document, revision } = await this.#channel.read(
+      { kind: 'get', ...address },
+      this.#host.options(),
+    );
+    if (this.#read.has(key)) return;
+    this.#read.set(key, document);
+    const from = encodeKey(key);
+    const span = {
+      collection: address.collection,
+      index: primaryIndex(address.keyField),
+      from,
+      to: `${from}\0`,
+    };
+    this.#host.compare({ target: 'documents', ...span, count: Number(document !== undefined), revision });
+  }
+
+  #textOf(key: DocumentKey): string | undefined {
+    return (this.#written.has(key) ? this.#written : this.#read).get(key);
+  }
+
+  #write(mode: WriteDocument['mode'], document: Fieldset, ttlMs: number | undefined): Fieldset {
+    const { key } = this.#channel.address(document[this.#channel.defined.key]);
+    const write = this.#channel.writeOf(mode, document, ttlMs);
+    this.#add(this.#hasDefinition ? write : { ...write, definition: this.#channel.definition });
+    this.#hasDefinition = true;
+    this.#written.set(key, write.document);
+    return fromTypedJson(write.document) as Fieldset;
+  }
+
+  #add(body: CollectionCommand): void {
+    this.#host.add({ kind: 'command', machine: COLLECTIONS, body });
+  }
+
+  /** Returns the documents that are in a span, with their positions. */
+  #within(span: IndexSpan, documents: readonly JsonObject[]): { json: JsonObject; position: string }[] {
+    return documents.flatMap((json) => {
+      const position = positionOf(span.index, json[this.#channel.defined.key] as DocumentKey, json);
+      return position !== undefined && position >= span.from && position < span.to ? { json, position } : [];
+    });
+  }
+}
+
+function parsed(texts: Iterable<string | undefined>): readonly JsonObject[] {
+  return [...texts].flatMap((text) => (text === undefined ? [] : [JSON.parse(text) as JsonObject]));
+}

@@ -1,0 +1,30 @@
+/** Limits of collections. They affect command results, so they must be equal on all nodes. */
+
+/** Maximum number of collections, and of collection quotas. */
+export const COLLECTIONS_MAX = 10_000;
+/** Maximum length of the name of a collection or an index. */
+export const COLLECTION_NAME_LENGTH_MAX = 128;
+/** Maximum number of indexes of one collection. */
+export const INDEXES_MAX = 32;
+/** Maximum number of fields in one index. */
+export const INDEX_FIELDS_MAX = 8;
+/** Maximum length of a field's path, such as `address.city`. */
+export const FIELD_PATH_LENGTH_MAX = 256;
+/** Maximum size of a document as JSON, in bytes. */
+export const DOCUMENT_BYTES_MAX: number = 1024 * 1024;
+/** Maximum nesting depth of a document. */
+export const DOCUMENT_DEPTH_MAX = 60;
+/** Maximum size of a document's key in bytes. */
+export const DOCUMENT_KEY_BYTES_MAX = 1_024;
+/** Maximum size in bytes of the values that one index holds for a document. Text with upper case or accents counts twice. */
+export const INDEX_VALUES_BYTES_MAX = 4_096;
+/** Maximum number of documents in one page. */
+export const PAGE_DOCUMENTS_MAX = 1_000;
+/** Approximate maximum size of a page in bytes. The first document is returned even if it is larger. */
+export const PAGE_DOCUMENT_BYTES_MAX: number = 1024 * 1024;
+/** Maximum number of documents that a failed index names. It counts all of them. */
+export const VIOLATIONS_NAMED_MAX = 100;
+/** Maximum number of records in one step of a backfill or a drop. A document counts once more for each KiB. */
+export const STEP_RECORDS_MAX = 1_000;
+/** Log time between two such steps, in which other commands run. */
+export const STEP_PAUSE_MS = 10;

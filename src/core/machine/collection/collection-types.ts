@@ -1,0 +1,183 @@
+/**
+ * Commands, queries, results and events of the state machine `kvorum-collection`. A document is the text of a JSON
+ * object in the format of `typed-json.ts`. Positions in an index are binary strings; see `index-keys.ts`.
+ */
+
+/** The primary key of a document. */
+export type DocumentKey = string | number;
+
+/** How an index orders text: as a dictionary does, or by code point. */
+export type Collation = 'alphabetical' | 'binary';
+
+/** An index as the cluster knows it. */
+export interface IndexDefinition {
+  readonly name: string;
+  /** Paths of the indexed fields, such as `address.city`. */
+  readonly on: readonly string[];
+  readonly unique: boolean;
+  readonly collation: Collation;
+}
+
+/** The part of a collection's definition that the cluster knows. Schemas stay in the clients. */
+export interface CollectionDefinition {
+  /** Name of the field that holds the primary key. */
+  readonly key: string;
+  readonly indexes: readonly IndexDefinition[];
+}
+
+/** Quota of a collection. An omitted field means no limit. */
+export interface CollectionLimits {
+  readonly documentsMax?: number | undefined;
+  /** Maximum total size of the documents as JSON, in bytes. */
+  readonly bytesMax?: number | undefined;
+}
+
+/** A document that prevents an index from becoming ready. */
+export type IndexViolation =
+  /** In a unique index, the document has the same values as `other`. */
+  | { readonly key: DocumentKey; readonly other: DocumentKey }
+  /** The field has a value that no index can hold, or the indexed values are too large. */
+  | { readonly key: DocumentKey; readonly field: string };
+
+export interface IndexStatus extends IndexDefinition {
+  /** Only a `ready` index serves queries and enforces uniqueness. */
+  readonly state: 'building' | 'ready' | 'failed';
+  /** Number of documents that the backfill has passed; present while the index is building. */
+  readonly backfilled?: number;
+  /** The first violations that the backfill found. */
+  readonly violations: readonly IndexViolation[];
+  readonly violationCount: number;
+}
+
+export interface CollectionStatus extends CollectionDefinition {
+  readonly name: string;
+  readonly indexes: readonly IndexStatus[];
+  readonly documents: number;
+  /** Total size of the documents as JSON, in bytes. */
+  readonly bytes: number;
+  readonly quota?: CollectionLimits;
+}
+
+export interface CollectionQuota extends CollectionLimits {
+  readonly collection: string;
+  readonly documents: number;
+  readonly bytes: number;
+}
+
+export interface WriteDocument {
+  readonly kind: 'write';
+  readonly collection: string;
+  /** `insert` needs a new key. `merge` keeps the stored fields that the document omits, and `replace` does not. */
+  readonly mode: 'insert' | 'merge' | 'replace';
+  readonly document: string;
+  /** With `merge`: paths of the stored fields to remove. */
+  readonly unset?: readonly (readonly string[])[] | undefined;
+  /** The document's TTL; 0 for none. If omitted, an existing document keeps its expiry time. */
+  readonly ttlMs?: number | undefined;
+  /** Applied before the write, as by `define`. */
+  readonly definition?: CollectionDefinition | undefined;
+  /** Instead of `definition`: the id of the collection to which the sender has already applied its definition. */
+  readonly id?: number | undefined;
+}
+
+export interface DefineCollection {
+  /** Creates the collection and the indexes that it lacks, and runs one step of their backfill. It removes nothing. */
+  readonly kind: 'define';
+  readonly collection: string;
+  readonly definition: CollectionDefinition;
+  /** Whether to build the failed indexes of the definition again. */
+  readonly retry?: boolean | undefined;
+}
+
+export type CollectionCommand =
+  | WriteDocument
+  | DefineCollection
+  | {
+      readonly kind: 'delete';
+      readonly collection: string;
+      readonly keyField: string;
+      readonly key: DocumentKey;
+    }
+  | { readonly kind: 'drop'; readonly collection: string }
+  | { readonly kind: 'drop-index'; readonly collection: string; readonly index: string }
+  /** Replaces the quota of a collection, which need not exist. Without limits, removes the quota. */
+  | ({ readonly kind: 'limit'; readonly collection: string } & CollectionLimits);
+
+/** Why a request was refused. `index` is absent where the primary key is meant. */
+export type CollectionRefusal =
+  | { readonly reason: 'duplicate'; readonly index?: string; readonly on: readonly string[] }
+  | { readonly reason: 'key-invalid'; readonly field: string }
+  | { readonly reason: 'not-indexable'; readonly index: string; readonly field: string }
+  | { readonly reason: 'index-values-too-large'; readonly index: string; readonly field: string }
+  | { readonly reason: 'document-too-large'; readonly bytes: number }
+  | { readonly reason: 'key-conflict'; readonly stored: string }
+  | { readonly reason: 'index-conflict'; readonly stored: IndexDefinition }
+  | { readonly reason: 'index-unknown'; readonly index: string }
+  | { readonly reason: 'index-not-ready'; readonly status: IndexStatus }
+  | { readonly reason: 'quota'; readonly unit: 'documents' | 'bytes'; readonly max: number }
+  /** `undefined`: the collection does not exist, or has another id than the write expects. */
+  | { readonly reason: 'undefined' | 'too-many-collections' | 'too-many-indexes' };
+
+export type CollectionRefused = { readonly kind: 'refused'; readonly collection: string } & CollectionRefusal;
+
+export type CollectionResult =
+  | { readonly kind: 'written'; readonly id: number; readonly created: boolean }
+  | { readonly kind: 'defined'; readonly id: number }
+  /** The result of `delete`, `drop`, `drop-index` and `limit`: whether there was a document, collection, index or quota. */
+  | { readonly kind: 'done'; readonly existed: boolean }
+  | CollectionRefused;
+
+/** The positions of an index from `from` (inclusive) to `to` (exclusive). */
+export interface IndexSpan {
+  readonly collection: string;
+  /** The index as the sender defines it; for the primary key, with an empty name. */
+  readonly index: IndexDefinition;
+  readonly from: string;
+  readonly to: string;
+}
+
+export type CollectionQuery =
+  | {
+      readonly kind: 'get';
+      readonly collection: string;
+      readonly keyField: string;
+      readonly key: DocumentKey;
+    }
+  | ({ readonly kind: 'page'; readonly limit: number; readonly reverse: boolean } & IndexSpan)
+  | ({ readonly kind: 'count' } & IndexSpan)
+  | { readonly kind: 'describe'; readonly collection: string }
+  /** Lists a page of the collections with a name prefix, in order, after the name `after`. */
+  | { readonly kind: 'list'; readonly prefix: string; readonly after: string }
+  | { readonly kind: 'quotas' };
+
+export type CollectionQueryResult =
+  | { readonly kind: 'get'; readonly document?: string }
+  /** `documents` is a JSON array. `last` is the position of its last document, if more follow. */
+  | { readonly kind: 'page'; readonly documents: string; readonly last?: string }
+  | { readonly kind: 'count'; readonly count: number }
+  | { readonly kind: 'describe'; readonly status?: CollectionStatus }
+  | { readonly kind: 'list'; readonly collections: readonly CollectionStatus[]; readonly more: boolean }
+  | { readonly kind: 'quotas'; readonly quotas: readonly CollectionQuota[] }
+  | CollectionRefused;
+
+/** A comparison of a transaction: the span has `count` documents, and none was written after `revision`, if given. */
+export interface DocumentsComparison extends IndexSpan {
+  readonly target: 'documents';
+  readonly count: number;
+  readonly revision?: number | undefined;
+}
+
+/**
+ * The value of the events `put`, `delete` and `expire`, whose key is `collection/key`. `before` and `after` list the
+ * document's values in each ready index, as `index#values`, so that a node can filter live queries.
+ *
+ * The events `define`, `drop`, `drop-index` and `limit` have the key `collection/`. Their value is the name of the
+ * index, or null.
+ */
+export interface DocumentChange {
+  readonly key: DocumentKey;
+  /** Absent if the document was removed. */
+  readonly document?: string;
+  readonly before: readonly string[];
+  readonly after: readonly string[];
+}
