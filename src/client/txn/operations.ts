@@ -48,7 +48,7 @@ export const op = {
     const command = putCommand(key, value, options);
     return {
       request: command instanceof LazyBody ? (command.make() as object) : command,
-      shape: (result, place) => asPut(key, { result, ...place }),
+      shape: options.previous === true ? shapeOfPut(key) : SHAPE_OF_PLAIN_PUT,
     };
   },
 
@@ -91,6 +91,13 @@ export const op = {
    */
   command: command as CommandMaker,
 } as const;
+
+function shapeOfPut(key: Bytes): Operation<PutResult>['shape'] {
+  return (result, { revision, index }) => asPut(key, { result, revision, index });
+}
+
+/** Only a previous value needs the key. Sharing one function saves a large transaction thousands of closures. */
+const SHAPE_OF_PLAIN_PUT = shapeOfPut('');
 
 interface CommandMaker {
   <Definition, const Command extends CommandsOf<Definition>>(

@@ -17,13 +17,13 @@ import {
 } from './isolation/expire-backoff.ts';
 import { KV } from './kv/kv-requests.ts';
 import type { KvCommand } from './kv/kv-types.ts';
-import { applyPlainPut, applyPlainPuts, isPlainPut } from './kv/plain-put.ts';
+import { applyPlainPut, isPlainPut } from './kv/plain-put.ts';
 import { FAILURE_MESSAGE_MAX } from './limits.ts';
 import type { AnyMachine, At, MachineEvent } from './machine.ts';
 import { addGrowth, quotaViolation } from './quota/key-growth.ts';
 import type { RootState } from './root-records.ts';
-import { packTxnResult, unpackTxn } from './txn/txn-batch-requests.ts';
-import { type Txn, TXN, type TxnResult } from './txn/txn-requests.ts';
+import { runTxnOfPuts } from './txn/txn-batch.ts';
+import { type Txn, TXN } from './txn/txn-requests.ts';
 
 /** The state and the outcome after a command. */
 export interface MachineStep {
@@ -99,28 +99,8 @@ function runPlainPuts(
     const put = command as KvCommand;
     return isPlainPut(put) ? applyPlainPut(tree, state, put.key, put.value, at, history) : undefined;
   }
-  if (machine.name !== TXN) return undefined;
-  const { compare, success } = unpackTxn(command as Txn);
-  if (success.length < TXN_PUTS_MIN || !success.every(isPlainPut)) return undefined;
-  if (compare.length > 0) {
-    // Earlier cluster versions have a lower limit for compared keys than a query has.
-    if (at.clusterVersion < PROTOCOL_13) return undefined;
-    const checked = machine.query(
-      tree.space(TXN),
-      { kind: 'txn', compare, success: [], failure: [] },
-      tree,
-    ) as TxnResult;
-    if (checked.kind !== 'txn' || !checked.succeeded) return undefined;
-  }
-  const step = applyPlainPuts(tree, state, success, at, history);
-  if (step === undefined) return undefined;
-  const done = { kind: 'txn', succeeded: true, results: step.outcome.result } as const;
-  const result = (command as Txn).puts === undefined ? done : packTxnResult(done, step.outcome.revision);
-  return { ...step, outcome: { ...step.outcome, result }, resultBytes: sizeOf(result) };
+  return machine.name === TXN ? runTxnOfPuts(machine, tree, state, command as Txn, at, history) : undefined;
 }
-
-/** A shorter transaction gains too little from the fast path to risk evaluating its comparisons twice. */
-const TXN_PUTS_MIN = 4;
 
 /**
  * Lets a state machine process its deadlines. The events get their own revision. An exception rolls the changes back,

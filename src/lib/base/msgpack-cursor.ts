@@ -85,6 +85,24 @@ export class MsgpackCursor {
     return all < 0x80;
   }
 
+  /** Like `writeAscii`, for a text that is given as a range of bytes. */
+  copyAscii(source: Uint8Array, from: number, to: number): boolean {
+    const { bytes, at: start } = this;
+    const length = to - from;
+    if (length > 0xff) return false;
+    if (length < 0x20) bytes[this.at++] = 0xa0 | length;
+    else this.#writeByte(0xd9, length);
+    const { at } = this;
+    let all = 0;
+    for (let character = 0; character < length; character++) {
+      const code = source[from + character] ?? 0;
+      bytes[at + character] = code;
+      all |= code;
+    }
+    this.at = all < 0x80 ? at + length : start;
+    return all < 0x80;
+  }
+
   /** Writes a byte array of fewer than 65,536 bytes. */
   writeBytes(value: Uint8Array): void {
     if (value.length < 0x100) this.#writeByte(0xc4, value.length);

@@ -1,4 +1,3 @@
-import { hashOfBytes } from '../../../lib/base/hash.ts';
 import type { RecordSpace } from '../../records/record-space.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import { sizeOf } from '../../records/size-of.ts';
@@ -9,7 +8,13 @@ import { PlainPuts } from '../kv/plain-put.ts';
 import type { At } from '../machine.ts';
 import type { RootState } from '../root-records.ts';
 import type { MachineStep } from '../run-machine.ts';
-import { type Batch, BatchReader, type BatchWrite, type WriteOutcome } from './batch-requests.ts';
+import {
+  type Batch,
+  BatchReader,
+  type BatchWrite,
+  keyHashesOf,
+  type WriteOutcome,
+} from './batch-requests.ts';
 
 /** From this many writes, prefetching pays off even in a small store: other work has evicted its records from the cache. */
 const PREFETCH_WRITES_MIN = 16;
@@ -49,10 +54,7 @@ export function applyBatch(
 /** Prefetches the records of a batch's packed puts, so that their CPU cache misses overlap. */
 function prefetchBatch(records: RecordSpace, batch: Batch): void {
   if (batch.count < PREFETCH_WRITES_MIN && !records.isFarApart) return;
-  const hashes = new Int32Array(batch.count);
-  const reader = new BatchReader(batch);
-  for (let at = 0; reader.next(); at++) hashes[at] = hashOfBytes(batch.bytes, reader.keyFrom, reader.keyTo);
-  records.table.lookAhead(hashes);
+  records.table.lookAhead(keyHashesOf(batch));
 }
 
 function addOutcome(outcomes: (number | WriteOutcome)[], { outcome }: MachineStep): void {

@@ -9,6 +9,7 @@
 import { binaryText } from '../../../lib/base/binary-string.ts';
 import type { ErrorCode } from '../../../lib/base/errors.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
+import { hashOfBytes } from '../../../lib/base/hash.ts';
 import { PROTOCOL_13 } from '../../../lib/base/version.ts';
 import { KV } from '../kv/kv-requests.ts';
 import type { KvDelete, KvPut } from '../kv/kv-types.ts';
@@ -175,6 +176,14 @@ export class BatchReader {
     const key = binaryText(bytes, this.keyFrom, this.keyTo);
     return { kind: 'put', key, value: bytes.subarray(this.keyTo, this.valueTo) };
   }
+}
+
+/** Returns the hash of each packed put's key, as the record table computes it. */
+export function keyHashesOf(batch: Batch): Int32Array {
+  const hashes = new Int32Array(batch.count);
+  const reader = new BatchReader(batch);
+  for (let at = 0; reader.next(); at++) hashes[at] = hashOfBytes(batch.bytes, reader.keyFrom, reader.keyTo);
+  return hashes;
 }
 
 /** Returns the items of a batch, in order. */

@@ -1,4 +1,4 @@
-import { present } from '../../../lib/base/assert.ts';
+import { assert, present } from '../../../lib/base/assert.ts';
 import { fromOrderedKey, orderedKey } from '../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
@@ -9,7 +9,7 @@ import { PackedValue } from '../../records/record-packer.ts';
 import type { RecordSpace } from '../../records/record-space.ts';
 import type { ReadRecords } from '../../records/records.ts';
 import { sizeOf, sizeOfRecord } from '../../records/size-of.ts';
-import { RecentChanges } from './recent-changes.ts';
+import { type ChangedKeys, RecentChanges } from './recent-changes.ts';
 import type { EventRecord, HistoryRecord, NewRevision, RevisionRecord } from './revision-record.ts';
 
 /** Name of the history's record space. */
@@ -27,6 +27,9 @@ const RECORD_BYTES_MAX = 16 * 1024;
  */
 const PACKED_BYTES_MAX = 15 * 1024;
 const EMPTY_BYTES: number = sizeOf([]);
+const ONE_REVISION_HEADER_BYTES: number = encodedArrayHeaderLength(1);
+/** A large revision stays in its buffer if it fills this fraction of it. Otherwise a copy saves memory. */
+const IN_PLACE_SHARE_MIN = 7 / 8;
 
 /** The recent changes of each history, tracked from the first change made in this process. */
 const RECENT = new WeakMap<ReadRecords, RecentChanges>();
@@ -91,6 +94,8 @@ export class OpenRecord implements Draft {
   #revisions: (RevisionRecord | undefined)[] = [];
   /** Encoding of the first revisions; undefined until a revision is appended encoded. */
   #encoded: MsgpackCursor | undefined;
+  /** The buffer of a large revision, which begins with space for the record's header. */
+  #large: Uint8Array | undefined;
   /** End offset of each revision in `#encoded`. */
   readonly #ends: number[] = [];
   #bytes = EMPTY_BYTES;
@@ -144,10 +149,12 @@ export class OpenRecord implements Draft {
    * codec and cluster version 11.
    *
    * @param bytes - size of the revision, by `sizeOf`; its texts must be binary strings
+   * @param encodedMax - upper bound of the encoded length; a character of a binary string takes at most two bytes
    */
-  beginEncoded(bytes: number): MsgpackCursor {
-    // A large revision is alone in its record. A character of a binary string takes at most two bytes.
-    this.#encoded ??= new MsgpackCursor(bytes > PACKED_BYTES_MAX ? new Uint8Array(2 * bytes) : this.#buffer);
+  beginEncoded(bytes: number, encodedMax: number = 2 * bytes): MsgpackCursor {
+    // A large revision is alone in its record, so its buffer can become the record.
+    if (bytes > PACKED_BYTES_MAX) this.#large = new Uint8Array(ONE_REVISION_HEADER_BYTES + encodedMax);
+    this.#encoded ??= new MsgpackCursor(this.#large?.subarray(ONE_REVISION_HEADER_BYTES) ?? this.#buffer);
     const out = this.#encoded;
     while (this.#ends.length < this.#revisions.length) {
       out.writeEncoded(this.#codec.lend(this.#revisions[this.#ends.length]));
@@ -159,11 +166,13 @@ export class OpenRecord implements Draft {
   /**
    * Like `append`, for the revision that was written after `beginEncoded`.
    *
-   * @param machine - state machine of the changed key; undefined unless the revision changes exactly one key
+   * @param keys - all keys that the revision changes, which belong to `machine`
    */
-  endEncoded(machine: string | undefined, key: string, bytes: number): number {
-    this.#ends.push(present(this.#encoded, 'an encoded revision was begun').at);
-    return this.#add(undefined, machine, key, bytes);
+  endEncoded(machine: string, keys: ChangedKeys, bytes: number): number {
+    const { at, bytes: buffer } = present(this.#encoded, 'an encoded revision was begun');
+    assert(at <= buffer.length, 'an encoded revision fits into its buffer');
+    this.#ends.push(at);
+    return this.#add(undefined, machine, keys, bytes);
   }
 
   settle(): void {
@@ -176,9 +185,14 @@ export class OpenRecord implements Draft {
     this.#records.derived = this.#firsts;
   }
 
-  #add(record: RevisionRecord | undefined, machine: string | undefined, key: string, bytes: number): number {
+  #add(
+    record: RevisionRecord | undefined,
+    machine: string | undefined,
+    keys: ChangedKeys,
+    bytes: number,
+  ): number {
     const before = this.#revisions.length === 0 ? 0 : this.#bytes;
-    this.#recent.note(this.#first + this.#revisions.length, machine, key);
+    this.#recent.note(this.#first + this.#revisions.length, machine, keys);
     this.#revisions.push(record);
     this.#bytes += bytes;
     return this.#bytes - before;
@@ -188,11 +202,14 @@ export class OpenRecord implements Draft {
     const { bytes, at } = this.beginEncoded(0);
     const count = this.#revisions.length;
     const length = encodedArrayHeaderLength(count) + at;
-    const large = Math.max(length, this.#bytes) > CHUNK_BYTES_MAX ? new Uint8Array(length) : undefined;
+    const isLarge = Math.max(length, this.#bytes) > CHUNK_BYTES_MAX;
+    const own = isLarge && count === 1 ? this.#large : undefined;
+    const isInPlace = own !== undefined && length >= IN_PLACE_SHARE_MIN * own.length;
+    const large = isInPlace ? own.subarray(0, length) : isLarge ? new Uint8Array(length) : undefined;
     const out = new MsgpackCursor(large ?? bytes);
     if (large === undefined) out.seek(this.#records.putPacked(key, length, this.#bytes));
     out.writeArray(count);
-    out.writeEncoded(bytes.subarray(0, at));
+    if (!isInPlace) out.writeEncoded(bytes.subarray(0, at));
     if (large !== undefined)
       this.#records.putSized(key, new PackedValue(large, this.#bytes, this.#codec), this.#bytes);
   }

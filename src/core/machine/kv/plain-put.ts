@@ -17,8 +17,7 @@ import { AppliedAt } from '../applied-at.ts';
 import type { CommandOutcome } from '../command.ts';
 import { afterAppend, type EventHistoryLimits } from '../history/history.ts';
 import { HISTORY, openRecord } from '../history/open-record.ts';
-import type { EventRecord, RevisionRecord } from '../history/revision-record.ts';
-import { EVENTS_BYTES_MAX } from '../limits.ts';
+import type { RevisionRecord } from '../history/revision-record.ts';
 import type { At } from '../machine.ts';
 import { forgetImportSource, hasImportSource } from '../mvcc/import-keys.ts';
 import { clearTombstone } from '../mvcc/tombstones.ts';
@@ -29,7 +28,7 @@ import type { RootState } from '../root-records.ts';
 import { KV } from './kv-requests.ts';
 import type { KvPut, KvResult } from './kv-types.ts';
 
-type PutResult = Extract<KvResult, { kind: 'put' }>;
+export type PutResult = Extract<KvResult, { kind: 'put' }>;
 
 /** The `MachineStep` of applied puts. */
 export interface PlainPutStep<Result = PutResult> {
@@ -45,8 +44,8 @@ const KEY_BYTES_MAX = 1024;
 const VALUE_BYTES_MAX = 12 * 1024;
 
 /** Sizes by `sizeOf`, without the events, the key, the value and the replaced record. */
-const ROW_BYTES = sizeOf([0, 0, 0, new Uint8Array()]);
-const REVISION_BYTES = sizeOf([KV, []]);
+export const ROW_BYTES: number = sizeOf([0, 0, 0, new Uint8Array()]);
+export const REVISION_BYTES: number = sizeOf([KV, []]);
 const CREATING_BYTES = sizeOf(['put', '', [0, 0, 0, 0]]);
 const REPLACING_BYTES = sizeOf(['put', '', [0, 0, 0, 0, 0]]);
 const RESULT_BYTES = sizeOf({ kind: 'put', revision: 0, createRevision: 0, version: 0 });
@@ -106,7 +105,7 @@ export class PlainPuts {
     const at = this.#at;
     if (records.codec === undefined || state.epoch === undefined) return undefined;
     const replaced = records.packedRange(key);
-    const eventBytes = sizeOfEvent(records, key, value, replaced);
+    const eventBytes = sizeOfEvent(key.length, value.length, records.bytesOf(key), replaced);
     if (eventBytes === undefined) return undefined;
     if (this.#hasQuotas && !chargeQuotas(new AppliedAt(tree, state, at, at), [{ key, value }]))
       return undefined;
@@ -125,52 +124,26 @@ export class PlainPuts {
   }
 }
 
-/** Like `applyPlainPut`, for the puts of a transaction, which share one revision: 2 to 65,535 puts of distinct keys. */
-export function applyPlainPuts(
-  tree: RecordTree,
-  state: RootState,
-  puts: readonly KvPut[],
-  at: At,
-  limits: EventHistoryLimits,
-): Omit<PlainPutStep<readonly PutResult[]>, 'resultBytes'> | undefined {
-  const records = tree.space(KV);
-  if (records.codec === undefined || state.epoch === undefined) return undefined;
-  let bytes = REVISION_BYTES;
-  for (const { key, value } of puts)
-    bytes += sizeOfEvent(records, key, value, records.packedRange(key)) ?? Infinity;
-  if (bytes > EVENTS_BYTES_MAX) return undefined;
-  if (hasQuotas(tree) && !chargeQuotas(new AppliedAt(tree, state, at, at), puts)) return undefined;
-  const revision = state.revision + 1;
-  const open = openRecord(tree.space(HISTORY), state.revision, limits, bytes);
-  const out = beginRevision(open.beginEncoded(bytes), puts.length);
-  if (hasImportSource(at)) for (const { key } of puts) forgetImportSource(at, key);
-  const result = puts.map(({ key, value }) =>
-    put(records, key, value, records.packedRange(key), revision, at, out),
-  );
-  return {
-    state: afterAppend(tree, state, open, open.endEncoded(undefined, '', bytes), limits),
-    outcome: { kind: 'applied', result, revision, index: at.index },
-    added: { record: [KV, puts.map(({ key }): EventRecord => ['put', key, null])] },
-  };
-}
-
-/** Returns the size of a put's event, by `sizeOf`; undefined if the put needs the general path. */
-function sizeOfEvent(
-  records: RecordSpace,
-  key: string,
-  value: Uint8Array,
+/**
+ * Returns the size of a put's event, by `sizeOf`; undefined if the put needs the general path.
+ *
+ * @param replacedBytes - size of the key's record, by `sizeOf`; 0 if there is none
+ */
+export function sizeOfEvent(
+  keyLength: number,
+  valueLength: number,
+  replacedBytes: number,
   replaced: ByteRange | undefined,
 ): number | undefined {
-  const replacedBytes = records.bytesOf(key);
-  const valueBytes = Math.max(value.length, replacedBytes - ROW_BYTES);
-  if (key.length > KEY_BYTES_MAX || valueBytes > VALUE_BYTES_MAX) return undefined;
-  if (replacedBytes === 0) return CREATING_BYTES + key.length;
+  const valueBytes = Math.max(valueLength, replacedBytes - ROW_BYTES);
+  if (keyLength > KEY_BYTES_MAX || valueBytes > VALUE_BYTES_MAX) return undefined;
+  if (replacedBytes === 0) return CREATING_BYTES + keyLength;
   // The record of a key that expires has a fifth item.
   if (replaced === undefined || !cursor.seek(replaced).readsArrayOf(4)) return undefined;
-  return REPLACING_BYTES + key.length + replacedBytes;
+  return REPLACING_BYTES + keyLength + replacedBytes;
 }
 
-function hasQuotas(tree: RecordTree): boolean {
+export function hasQuotas(tree: RecordTree): boolean {
   return readQuotas(tree.space(QUOTAS)).prefixes.length > 0;
 }
 
@@ -179,7 +152,7 @@ function hasQuotas(tree: RecordTree): boolean {
  *
  * @param at - collects the growth, so it must not be used for anything else
  */
-function chargeQuotas(at: At, puts: readonly Pick<KvPut, 'key' | 'value'>[]): boolean {
+export function chargeQuotas(at: At, puts: readonly Pick<KvPut, 'key' | 'value'>[]): boolean {
   const records = AppliedAt.space(at, KV);
   for (const { key, value } of puts) {
     const replacedBytes = records.bytesOf(key);
@@ -192,7 +165,7 @@ function chargeQuotas(at: At, puts: readonly Pick<KvPut, 'key' | 'value'>[]): bo
 }
 
 /** Writes the part of a revision before its first event. */
-function beginRevision(out: MsgpackCursor, events: number): MsgpackCursor {
+export function beginRevision(out: MsgpackCursor, events: number): MsgpackCursor {
   out.writeArray(2);
   out.writeAscii(KV);
   out.writeArray(events);
@@ -200,7 +173,7 @@ function beginRevision(out: MsgpackCursor, events: number): MsgpackCursor {
 }
 
 /** Changes a key that `sizeOfEvent` has accepted, and writes the event to `out`. */
-function put(
+export function put(
   records: RecordSpace,
   key: string,
   value: Uint8Array,
@@ -209,43 +182,79 @@ function put(
   at: At,
   out: MsgpackCursor,
 ): PutResult {
-  const row = replaced !== undefined && cursor.seek(replaced).readsArrayOf(4) ? cursor : undefined;
-  const createRevision = row?.readNumber() ?? revision;
-  const previousRevision = row?.readNumber() ?? clearTombstone(at, key);
-  const version = (row?.readNumber() ?? 0) + 1;
-  assert(row === undefined || previousRevision < revision, 'revisions of a key rise');
+  beginEvent(out);
+  writeKey(out, records, key);
+  const result =
+    replaced === undefined
+      ? endCreatingEvent(out, revision, value.length, clearTombstone(at, key))
+      : endReplacingEvent(out, revision, value.length, replaced);
+  writeRecord(records.putPacked(key, recordLength(result, value), ROW_BYTES + value.length), result, value);
+  return result;
+}
+
+/** Writes the part of a put's event before its key. */
+export function beginEvent(out: MsgpackCursor): void {
   out.writeArray(3);
   out.writeAscii('put');
+}
+
+export function writeKey(out: MsgpackCursor, records: RecordSpace, key: string): void {
   if (!out.writeAscii(key)) out.writeEncoded(present(records.codec, 'the records are packed').lend(key));
-  out.writeArray(replaced === undefined ? 4 : 6);
+}
+
+/**
+ * Writes the part of an event after its key, for a key that does not exist.
+ *
+ * @param deleted - revision at which the key was deleted; 0 if that is not known
+ */
+function endCreatingEvent(
+  out: MsgpackCursor,
+  revision: number,
+  valueLength: number,
+  deleted: number,
+): PutResult {
+  out.writeArray(4);
+  out.writeNumber(revision);
+  out.writeNumber(1);
+  out.writeNumber(deleted);
+  out.writeNumber(valueLength);
+  return { kind: 'put', revision, createRevision: revision, version: 1 };
+}
+
+/** Writes the part of an event after its key, for a record that `sizeOfEvent` has accepted. */
+export function endReplacingEvent(
+  out: MsgpackCursor,
+  revision: number,
+  valueLength: number,
+  replaced: ByteRange,
+): PutResult {
+  cursor.seek(replaced).readsArrayOf(4);
+  const createRevision = cursor.readNumber();
+  const previousRevision = cursor.readNumber();
+  const version = cursor.readNumber() + 1;
+  assert(previousRevision < revision, 'revisions of a key rise');
+  out.writeArray(6);
   out.writeNumber(createRevision);
   out.writeNumber(version);
   out.writeNumber(previousRevision);
-  out.writeNumber(value.length);
-  if (replaced !== undefined) {
-    out.writeNumber(0);
-    out.writeEncoded(replaced.bytes.subarray(replaced.from, replaced.to));
-  }
-  writeRecord(records, key, createRevision, revision, version, value);
+  out.writeNumber(valueLength);
+  out.writeNumber(0);
+  out.writeEncoded(replaced.bytes.subarray(replaced.from, replaced.to));
   return { kind: 'put', revision, createRevision, version };
 }
 
-function writeRecord(
-  records: RecordSpace,
-  key: string,
-  createRevision: number,
-  modRevision: number,
-  version: number,
-  value: Uint8Array,
-): void {
+/** Returns the number of bytes that `writeRecord` writes. */
+export function recordLength({ createRevision, revision, version }: PutResult, value: Uint8Array): number {
   const numbers =
-    encodedNumberLength(createRevision) + encodedNumberLength(modRevision) + encodedNumberLength(version);
-  const out = cursor.seek(
-    records.putPacked(key, 1 + numbers + encodedBytesLength(value), ROW_BYTES + value.length),
-  );
+    encodedNumberLength(createRevision) + encodedNumberLength(revision) + encodedNumberLength(version);
+  return 1 + numbers + encodedBytesLength(value);
+}
+
+export function writeRecord(range: ByteRange, put: PutResult, value: Uint8Array): void {
+  const out = cursor.seek(range);
   out.writeArray(4);
-  out.writeNumber(createRevision);
-  out.writeNumber(modRevision);
-  out.writeNumber(version);
+  out.writeNumber(put.createRevision);
+  out.writeNumber(put.revision);
+  out.writeNumber(put.version);
   out.writeBytes(value);
 }

@@ -1,9 +1,10 @@
 /**
  * A large transaction of plain puts is sent as one atomic batch. Nodes then receive, log and replicate one byte array
- * instead of thousands of objects, and return one list of numbers.
+ * instead of thousands of objects, and return one byte array.
  */
 
 import { isBinary } from '../../../lib/base/binary-string.ts';
+import { encodedNumberLength, MsgpackCursor } from '../../../lib/base/msgpack-cursor.ts';
 import { isBatchWrite, packBatch, unpackBatch } from '../batch/batch-requests.ts';
 import type { KvPut, KvResult } from '../kv/kv-types.ts';
 import {
@@ -30,7 +31,9 @@ export function packTxn(body: unknown): unknown {
 function isSmallPut(operation: unknown): operation is KvPut {
   const { kind, key } = (operation ?? {}) as Partial<KvPut>;
   if (kind !== 'put' || typeof key !== 'string' || key === '' || !isBinary(key)) return false;
-  return Object.keys(operation as KvPut).length === 3 && isBatchWrite(operation as KvPut);
+  let fields = 0;
+  for (const _ in operation as KvPut) fields++;
+  return fields === 3 && isBatchWrite(operation as KvPut);
 }
 
 /** Returns a parsed transaction with its batch, if it has one, as the operations of `success`. */
@@ -42,23 +45,42 @@ export function unpackTxn(txn: Txn): Txn {
 /** Converts the result of a transaction that was sent with a batch. */
 export function packTxnResult(result: TxnResult, revision: number): TxnResult | BatchTxnDone {
   if (result.kind !== 'txn' || !result.succeeded) return result;
-  const numbers: number[] = [];
-  for (const { createRevision, version } of result.results as readonly Extract<KvResult, { kind: 'put' }>[])
-    numbers.push(createRevision, version);
-  return { kind: 'puts', revision, numbers };
+  const packer = new ResultPacker(result.results.length);
+  for (const put of result.results) packer.push(put as PutNumbers);
+  return packer.done(revision);
+}
+
+type PutNumbers = Pick<Extract<KvResult, { kind: 'put' }>, 'createRevision' | 'version'>;
+
+/** Builds a `BatchTxnDone` put by put. */
+export class ResultPacker {
+  readonly #out: MsgpackCursor;
+
+  constructor(puts: number) {
+    this.#out = new MsgpackCursor(new Uint8Array(2 * puts * encodedNumberLength(Number.MAX_SAFE_INTEGER)));
+  }
+
+  push({ createRevision, version }: PutNumbers): void {
+    this.#out.writeNumber(createRevision);
+    this.#out.writeNumber(version);
+  }
+
+  done(revision: number): BatchTxnDone {
+    return { kind: 'puts', revision, numbers: this.#out.bytes.slice(0, this.#out.at) };
+  }
 }
 
 /** The inverse of `packTxnResult`. Returns any other result unchanged. */
 export function unpackTxnResult(result: unknown): unknown {
   const { kind, revision, numbers } = (result ?? {}) as Partial<BatchTxnDone>;
-  if (kind !== 'puts' || !Array.isArray(numbers)) return result;
+  if (kind !== 'puts' || !(numbers instanceof Uint8Array)) return result;
   const results: unknown[] = [];
-  for (let at = 0; at < numbers.length; at += 2)
+  for (const cursor = new MsgpackCursor(numbers); cursor.at < numbers.length;)
     results.push({
       kind: 'put',
       revision,
-      createRevision: numbers[at] as number,
-      version: numbers[at + 1] as number,
+      createRevision: cursor.readNumber(),
+      version: cursor.readNumber(),
     });
   return { kind: 'txn', succeeded: true, results };
 }

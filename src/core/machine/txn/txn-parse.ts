@@ -1,16 +1,18 @@
 import { prefixEnd } from '../../records/records.ts';
 import { largestValueIn } from '../batch/admit-batch.ts';
-import { type Batch, unpackBatch } from '../batch/batch-requests.ts';
+import type { Batch } from '../batch/batch-requests.ts';
 import { indexSpan } from '../collection/collection-fields.ts';
 import { checkedCommand } from '../custom-value-limits.ts';
 import { field, readFields } from '../field.ts';
 import { KEY_BYTES_MAX } from '../kv/kv-limits.ts';
-import type { KvCommand, KvPut, KvRead } from '../kv/kv-types.ts';
+import type { KvCommand, KvRead } from '../kv/kv-types.ts';
 import { leaseId } from '../lease/lease-requests.ts';
 import { readLock } from '../lock/read-fence.ts';
 import type { AnyMachine, Parsed } from '../machine.ts';
 import { Fields, malformed, parseUnion } from '../parse.ts';
 import { checkDuplicateWrites } from './duplicate-writes.ts';
+import { unpackTxn } from './txn-batch-requests.ts';
+import { surveyPuts } from './txn-batch.ts';
 import {
   type Compared,
   type ComparedKeys,
@@ -109,11 +111,9 @@ class TxnReader {
     if (valueBytesMax === undefined) malformed(`${name} must have lengths that match its content`);
     if (txn.success.length > 0) malformed(`a transaction has either success or ${name}`);
     this.#count(batch.count);
-    const success = unpackBatch(batch) as KvPut[];
-    const largest = success.findIndex(({ value }) => value.length === valueBytesMax);
-    this.#operation(`txn.success[${largest}]`, success[largest], 1);
-    if (new Set(success.map(({ key }) => key)).size < success.length)
-      checkDuplicateWrites({ ...txn, success });
+    const { largest, largestAt, mayRepeatKey } = surveyPuts(batch, valueBytesMax);
+    this.#operation(`txn.success[${largestAt}]`, largest, 1);
+    if (mayRepeatKey) checkDuplicateWrites(unpackTxn({ ...txn, puts: batch }));
     return batch;
   }
 

@@ -1,5 +1,5 @@
 import { PROTOCOL_11 } from '../../../lib/base/version.ts';
-import { type Batch, unpackBatch } from '../batch/batch-requests.ts';
+import { type Batch, BatchReader } from '../batch/batch-requests.ts';
 import { COLLECTIONS } from '../collection/collection-requests.ts';
 import type { DocumentsComparison } from '../collection/collection-types.ts';
 import { KV } from '../kv/kv-requests.ts';
@@ -120,8 +120,8 @@ export type TxnResult =
 export interface BatchTxnDone {
   readonly kind: 'puts';
   readonly revision: number;
-  /** `createRevision` and `version` of each put. */
-  readonly numbers: readonly number[];
+  /** `createRevision` and `version` of each put, as consecutive msgpack numbers. */
+  readonly numbers: Uint8Array;
 }
 
 export const TXN = 'kvorum-txn';
@@ -129,7 +129,8 @@ export const TXN = 'kvorum-txn';
 /** A transaction requires the permissions for all its comparisons and operations, in both branches. */
 const txn = {
   needs: ({ compare, success, failure, puts }: Txn, asked: PermissionCheck): void => {
-    if (puts !== undefined) for (const put of unpackBatch(puts)) asked.command(KV, put);
+    if (puts !== undefined)
+      for (const reader = new BatchReader(puts); reader.next();) asked.command(KV, reader.item);
     for (const comparison of compare) requireForComparison(comparison, asked);
     for (const operation of [...success, ...failure]) requireForOperation(operation, asked);
   },

@@ -10,7 +10,10 @@ import {
 } from '../../../../src/core/machine/batch/batch-requests.ts';
 import { builtInMachines } from '../../../../src/core/machine/built-in-machines.ts';
 import type { CommandOutcome } from '../../../../src/core/machine/command.ts';
-import { DEFAULT_HISTORY_LIMITS } from '../../../../src/core/machine/history/history.ts';
+import {
+  DEFAULT_HISTORY_LIMITS,
+  type EventHistoryLimits,
+} from '../../../../src/core/machine/history/history.ts';
 import { readEvents } from '../../../../src/core/machine/history/read-events.ts';
 import { applyPlainPut } from '../../../../src/core/machine/kv/plain-put.ts';
 import { readRootState } from '../../../../src/core/machine/root-records.ts';
@@ -31,8 +34,8 @@ const password = {
 };
 
 /** A store with packed records, as on a node. `ada` may write the keys from `a` to `c`. */
-function opened(): Store {
-  const store = new Store(builtInMachines(), HISTORY);
+function opened(history: EventHistoryLimits = HISTORY): Store {
+  const store = new Store(builtInMachines(), history);
   store.tree = new RecordTree([], { codec: msgpackCodec, openRecordsMax: 2 });
   const auth = (body: object): unknown => store.run('kvorum-auth', body);
   store.upgrade();
@@ -106,8 +109,12 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 /** Runs the steps, and returns everything that a client, a peer, the disk or the audit log could observe. */
-function observe(steps: readonly Step[], path: 'fast' | 'general' | 'batch'): unknown[] {
-  const store = opened();
+function observe(
+  steps: readonly Step[],
+  path: 'fast' | 'general' | 'batch',
+  history?: EventHistoryLimits,
+): unknown[] {
+  const store = opened(history);
   const { tree } = store;
   const seen: unknown[] = [];
   const atEnd: (() => unknown)[] = [];
@@ -168,6 +175,60 @@ test('the fast and the general path give equal results, events, audit lines, rec
     }),
     { numRuns: 12 },
   );
+});
+
+const asRoot = (machine: string, body: object): Step => ({ kind: 'command', user: 'root', machine, body });
+
+test('large transactions that create, overwrite and resize keys give equal results on both paths', () => {
+  const keys = Array.from({ length: 200 }, (_, n) => (n % 50 === 0 ? `a/é${n}` : `a/${n}`));
+  const putAll = (length: number, byte: number): Step =>
+    asRoot('kvorum-txn', {
+      kind: 'txn',
+      success: keys.map((name) => ({ kind: 'put', key: name, value: new Uint8Array(length).fill(byte) })),
+    });
+  const steps: readonly Step[] = [
+    { kind: 'store' },
+    putAll(256, 1),
+    putAll(256, 2),
+    { kind: 'watch' },
+    putAll(256, 3),
+    { kind: 'store' },
+    asRoot('kv', { kind: 'delete', key: 'a/7' }),
+    putAll(256, 4),
+    { kind: 'view' },
+    putAll(256, 5),
+    putAll(255, 6),
+    { kind: 'clock', ms: 0, skip: 2 ** 32 },
+    putAll(255, 7),
+    putAll(255, 8),
+  ];
+  const history = DEFAULT_HISTORY_LIMITS;
+  const general = observe(steps, 'general', history);
+  expect(observe(steps, 'batch', history)).toEqual(general);
+  expect(observe(steps, 'fast', history)).toEqual(general);
+});
+
+test('a watch reads the history of an atomic batch only if it selects one of its keys', () => {
+  const store = opened(DEFAULT_HISTORY_LIMITS);
+  const putAll = (prefix: string): unknown => {
+    const success = Array.from({ length: 300 }, (_, n) => ({
+      kind: 'put',
+      key: `${prefix}${n}`,
+      value: Uint8Array.of(1),
+    }));
+    return store.run('kvorum-txn', packTxn({ kind: 'txn', success }));
+  };
+  const watch = (from: number, wanted: string): readonly string[] =>
+    readEvents(store.tree, from, Infinity, (_, name) => name === wanted).events.map((event) => event.key);
+  putAll('a/');
+  const first = store.revision;
+  store.run('kv', { kind: 'put', key: 'single', value: Uint8Array.of(1) });
+  const history = store.tree.space('history');
+  const { reads } = history;
+  expect([watch(first, 'other'), history.reads]).toEqual([[], reads]);
+  expect(watch(first, 'a/299')).toEqual(['a/299']);
+  putAll('b/');
+  expect([watch(first, 'a/0'), watch(first, 'b/0')]).toEqual([['a/0'], ['b/0']]);
 });
 
 type Send = (store: Store, writes: readonly BatchWrite[]) => readonly unknown[];

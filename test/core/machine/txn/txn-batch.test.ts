@@ -5,6 +5,7 @@ import { builtInMachines } from '../../../../src/core/machine/built-in-machines.
 import type { KvPut } from '../../../../src/core/machine/kv/kv-types.ts';
 import { packTxn } from '../../../../src/core/machine/txn/txn-batch-requests.ts';
 import { TXN } from '../../../../src/core/machine/txn/txn-requests.ts';
+import { hashOf } from '../../../../src/lib/base/hash.ts';
 import { PROTOCOL_13 } from '../../../../src/lib/base/version.ts';
 import { Store } from '../store.ts';
 
@@ -21,6 +22,13 @@ test.each([
   expect(packTxn(txn)).toMatchObject({ success: [], puts: { count: 65 } });
   expect(store.root.parseCommand(TXN, txn).kind).toBe('malformed');
   expect(store.root.parseCommand(TXN, packTxn(txn))).toEqual(store.root.parseCommand(TXN, txn));
+});
+
+test('distinct keys with the same hash are no duplicates', () => {
+  const [first, second] = ['costarring', 'liquid'];
+  expect(hashOf(first)).toBe(hashOf(second));
+  const txn = packTxn({ kind: 'txn', success: [put(first), ...PUTS, put(second)] });
+  expect(store.root.parseCommand(TXN, txn)).toMatchObject({ kind: 'parsed', value: { puts: { count: 66 } } });
 });
 
 test.each([
