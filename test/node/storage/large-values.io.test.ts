@@ -1,7 +1,17 @@
-import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import {
+  cp,
+  type FileHandle,
+  open,
+  readdir,
+  readFile,
+  rm,
+  stat,
+  truncate,
+  writeFile,
+} from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { StateContents } from '../../../src/node/storage/state-storage.ts';
 import { LevelState } from '../../../src/node/storage/state/level-state.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -71,6 +81,22 @@ test('a value that two records contain is stored once', async () => {
   expect((await contentsOf(directory)).records).toStrictEqual(
     summarized([['h/1', ['put', { value: bytes }]]]),
   );
+});
+
+test('a long state write is synced in steps, so that it does not delay the syncs of the log', async () => {
+  const directory = temporaryDirectory();
+  const stored = new StoredRecords();
+  const state = stateIn(directory);
+  await state.open();
+  const handle = await open(directory);
+  const datasync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'datasync');
+  onTestFinished(() => datasync.mockRestore());
+  await handle.close();
+  const records = Array.from({ length: 8 }, (_, at) => [`k/${at}`, value(at)] as const);
+  await writeAll(state, [records.map(([key, bytes]) => stored.change(key, bytes))]);
+  expect(datasync).toHaveBeenCalledTimes(4);
+  await state.close();
+  expect((await contentsOf(directory)).records).toStrictEqual(summarized(records));
 });
 
 test('a large value can be replaced by a small one, and a small one by a large one', async () => {

@@ -97,6 +97,11 @@ export class LargeFileWriter {
     return this.#waitingBytes;
   }
 
+  /** Bytes that have been added but are not on stable storage yet. */
+  get unsyncedBytes(): number {
+    return this.#length - this.#synced;
+  }
+
   /** Adds bytes to the next write, and returns their location. The bytes must not change until they are written. */
   add(bytes: Uint8Array, crc: number): ValueLocation {
     const place = { file: this.file, offset: this.#length, length: bytes.length, crc };

@@ -194,6 +194,16 @@ export class LargeValues {
     await this.#writer?.write();
   }
 
+  /** Bytes that have been added but are not on stable storage yet. */
+  get unsyncedBytes(): number {
+    return this.#writer?.unsyncedBytes ?? 0;
+  }
+
+  /** Flushes the bytes added so far to stable storage. Unlike `sync`, it may be called before their records are `put`. */
+  async syncAdded(): Promise<void> {
+    await this.#writer?.sync();
+  }
+
   /** Flushes all added bytes to stable storage. */
   async sync(): Promise<void> {
     await this.write();

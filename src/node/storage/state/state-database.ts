@@ -28,6 +28,11 @@ interface LevelDb {
 const UNMAPPED_BYTES_MIN: number = 8 * 1024 * 1024;
 /** Records processed before yielding to the event loop: about a millisecond of work. */
 const SLICE_RECORDS = 128;
+/**
+ * A state write syncs its value file each time it has added this many bytes. A sync of the log, and so every client's
+ * write, waits behind the bytes that the same disk is flushing.
+ */
+const SYNC_BYTES: number = 2 * 1024 * 1024;
 /** While a replacement state is being staged, its value files are synced each time this many bytes have been written. */
 const STAGED_BYTES_MAX: number = 16 * 1024 * 1024;
 const ENCODINGS = { keyEncoding: 'utf8', valueEncoding: 'view' } as const;
@@ -150,6 +155,7 @@ export class StateDatabase {
           const cut = packed === undefined ? this.#cut(change.value) : { rest: packed, parts: [] };
           await this.#putRow(batch, change, cut);
         }
+        if (this.#large.unsyncedBytes >= SYNC_BYTES) await this.#large.syncAdded();
         if (++slice % SLICE_RECORDS === 0) await nextRound();
       }
       await this.#putBlock(batch, blocks.take());
