@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { op } from '../../src/client/txn/operations.ts';
 import type { Measurements, Benchmark } from '../benchmark.ts';
+import { besidePacedPuts } from '../measure/beside-paced-puts.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { runPaced } from '../measure/paced-load.ts';
 import { exactCpuSeconds } from '../measure/usage.ts';
@@ -19,7 +20,8 @@ const WARM_UP_TURNS = 10;
 
 /**
  * Compares the cost of a put in a large transaction with that of a standalone put, and measures the latency of other
- * clients meanwhile.
+ * puts meanwhile. For `othersP99Ms`, they come from the client that sends the transactions, so they also wait while it
+ * builds one, and then queue behind it. For `otherProcessP99Ms`, they come from a client in another process.
  */
 export const LARGE_TXN_BENCHMARK: Benchmark = {
   name: 'large-txn',
@@ -27,6 +29,7 @@ export const LARGE_TXN_BENCHMARK: Benchmark = {
   bars: [
     { figure: 'cpuOverAlone', wants: 'at most', bar: 0.5, moonshot: 0.2 },
     { figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' },
+    { figure: 'otherProcessP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' },
   ],
   begin: async (bench) => {
     const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
@@ -50,11 +53,14 @@ async function measure(target: KvorumTarget): Promise<Measurements> {
   await runTxns(target);
   isOver = true;
   const { p99Ms } = await others;
+  await pause(REST_MS);
+  const separate = await besidePacedPuts(target.cluster.endpoints, OTHERS_PER_SECOND, () => runTxns(target));
   return {
     cpuOverAlone: together / TXNS / alone,
     aloneMicros: alone,
     togetherMicros: together / TXNS,
     othersP99Ms: p99Ms,
+    otherProcessP99Ms: separate.p99Ms,
   };
 }
 

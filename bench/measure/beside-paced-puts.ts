@@ -1,0 +1,27 @@
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import type { PacedResult } from './paced-load.ts';
+
+/** Runs `act` while a client in another process puts keys at a fixed rate. Returns that client's latency. */
+export async function besidePacedPuts(
+  endpoints: readonly string[],
+  perSecond: number,
+  act: () => Promise<void>,
+): Promise<PacedResult> {
+  const program = fileURLToPath(new URL('paced-writer.js', import.meta.url));
+  const child = fork(program, [String(perSecond), ...endpoints]);
+  const exited = new AbortController();
+  child.once('exit', () => exited.abort(new Error('the other client has exited')));
+  const reply = async (): Promise<unknown> => (await once(child, 'message', { signal: exited.signal }))[0];
+  try {
+    await reply();
+    await act();
+    child.send('stop');
+    const result = (await reply()) as PacedResult;
+    if (result.failures > 0) throw new Error(`${result.failures} puts of the other client failed`);
+    return result;
+  } finally {
+    child.kill();
+  }
+}
