@@ -32,6 +32,14 @@ export class EventBatch {
 }
 
 function bytesOf({ key, value }: StoreEvent): number {
-  const inner = typeof value === 'object' && value !== null && 'value' in value ? value.value : value;
-  return 128 + key.length + (inner instanceof Uint8Array ? inner.length : 0);
+  return 128 + key.length + contentBytes(value);
+}
+
+/** Returns the length of all text and bytes in a value. */
+function contentBytes(value: unknown): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return value.length;
+  if (typeof value !== 'object' || value === null) return 0;
+  let bytes = 0;
+  for (const inner of Object.values(value)) bytes += contentBytes(inner);
+  return bytes;
 }

@@ -3,6 +3,7 @@ import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { selectsKey } from '../../lib/base/key-selection.ts';
 import type { Principal } from '../machine/auth/auth-types.ts';
 import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
+import { LiveQueryEvents } from '../machine/collection/live-query-events.ts';
 import { LiveQueryFilter } from '../machine/collection/live-query-filter.ts';
 import type { StoreEvent } from '../machine/command.ts';
 import type { EventsRead } from '../machine/history/read-events.ts';
@@ -75,6 +76,8 @@ interface HistoryRead extends EventsRead, Compacted {
   readonly told: Map<Audience, SharedEvents>;
   /** Last progress notification (an output without events). Shared by all watches, whatever their selection. */
   notice?: SharedEvents;
+  /** The events as live queries search them; created for the first of these. */
+  live?: LiveQueryEvents;
 }
 
 interface SharedEvents extends WatchEvents {
@@ -219,13 +222,17 @@ export class WatchHub {
   };
 
   #advance(watch: Subscription, read: HistoryRead, history: HistorySource): void {
-    const { events, reached, told: reported } = read;
+    const { reached, told: reported } = read;
     const { id, audience, notifiedRevision: after } = watch;
     // Cache the output for sharing only if other watches have the same selection.
     const shared = audience.size > 1 ? reported : undefined;
     let output = shared?.get(audience);
     if (output?.after !== after) {
-      const { selection } = audience;
+      const { selection, filter } = audience;
+      const events =
+        filter === undefined
+          ? read.events
+          : (read.live ??= new LiveQueryEvents(read.events)).candidates(filter);
       const selected = events.filter((event) => selects(audience, event));
       const reported = selection.previous === true ? history.withPrevious(selected) : selected;
       output = { kind: 'events', watches: [], after, revision: reached, events: reported };

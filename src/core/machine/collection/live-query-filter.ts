@@ -10,17 +10,17 @@ export class LiveQueryFilter {
   /** The keys of all events that the live query may select. */
   readonly keys: KeySelection;
   /** The range of `index#values`. */
-  readonly #range: KeySelection;
+  readonly range: KeySelection;
   readonly #index: string;
 
   private constructor(collection: string, { key, to = '' }: KeySelection) {
     this.keys = { key: `${collection}/`, prefix: true };
-    this.#range = {
+    this.range = {
       key: key.slice(collection.length + 1),
       to: to.slice(collection.length + 1),
       prefix: false,
     };
-    this.#index = this.#range.key.split('#', 1)[0] ?? '';
+    this.#index = this.range.key.split('#', 1)[0] ?? '';
   }
 
   /** Returns the filter of a selection of collection events; undefined unless it is a live query. */
@@ -40,6 +40,6 @@ export class LiveQueryFilter {
 
   /** Whether a document with these entries, from a `DocumentChange`, is in the result. */
   contains(entries: readonly string[]): boolean {
-    return entries.some((entry) => selectsKey(this.#range, entry));
+    return entries.some((entry) => selectsKey(this.range, entry));
   }
 }
