@@ -14,7 +14,7 @@ import { type MemberErasure, readMemberErasures } from './member-erasures.ts';
 import { printErasure } from './print-erasure.ts';
 
 const HELP = `
-Delete the user or the keys first. The command then removes all deleted and overwritten data from the history, from stored results, and from the log and state files of every member. A member that is down does so when it returns.
+Delete the user, keys or documents first. The command then removes all deleted and overwritten data from the history, from stored results, and from the log and state files of every member. A member that is down does so when it returns.
 
 It lists the backups, shipped log segments, archives and open orders that may still hold such data, and \`backup run\` takes a new full backup. The exit status is 4 while a member is missing.`;
 
@@ -31,6 +31,7 @@ const FILLER_ENTRIES_MAX = 1_000;
 
 const STEPS: Readonly<Record<ErasureStep, string>> = {
   orders: "removing addresses from deleted users' orders",
+  collections: 'removing dropped collections and indexes',
   history: 'erasing the history',
   results: 'erasing stored results',
 };

@@ -7,6 +7,7 @@ import type {
   CollectionQuery,
   CollectionQueryResult,
   CollectionResult,
+  DefineCollection,
   DocumentKey,
   WriteDocument,
 } from '../../core/machine/collection/collection-types.ts';
@@ -22,6 +23,8 @@ import type { PageSpan } from './index-range.ts';
 
 /** The result of a query of this kind, and the revision that it reflects. */
 type Read<Kind> = Extract<CollectionQueryResult, { readonly kind: Kind }> & { readonly revision: number };
+
+export type DefineOptions = CallOptions & Pick<DefineCollection, 'retry' | 'backfilled'>;
 
 /** A page as it is stored. `last` is the position of its last document, if more follow. */
 export interface StoredPage {
@@ -95,10 +98,9 @@ export class CollectionChannel {
     return { created: written.created, revision };
   }
 
-  /** @param retry - whether to build failed indexes again */
-  async define({ retry, ...options }: CallOptions & { readonly retry: boolean }): Promise<void> {
+  async define({ retry, backfilled, ...options }: DefineOptions): Promise<void> {
     const { name: collection } = this.defined;
-    const command = { kind: 'define', collection, definition: this.definition, retry } as const;
+    const command = { kind: 'define', collection, definition: this.definition, retry, backfilled } as const;
     this.#id = (await sendCommand<'defined'>(this.cluster, command, options)).id;
   }
 

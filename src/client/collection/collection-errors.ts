@@ -4,6 +4,7 @@ import {
   DOCUMENT_KEY_BYTES_MAX,
   INDEX_VALUES_BYTES_MAX,
   INDEXES_MAX,
+  TXN_COLLECTION_WORK_MAX,
 } from '../../core/machine/collection/collection-limits.ts';
 import type {
   CollectionRefused,
@@ -85,6 +86,10 @@ export function collectionError(refused: CollectionRefused): StoreError {
       );
     case 'too-many-indexes':
       return error('NO_SPACE', `${name} may have at most ${INDEXES_MAX} indexes`, 'Drop unused indexes.');
+    case 'too-much-work': {
+      const message = `a transaction may change ${TXN_COLLECTION_WORK_MAX} documents and index entries, each of which counts once more per KiB`;
+      return error('BAD_REQUEST', message, 'Split the transaction, and call ready() before it.');
+    }
     default:
       return unreachable(refused);
   }
@@ -101,9 +106,16 @@ export function notReadyError(collection: string, status: IndexStatus): StoreErr
       `${index} is still being built: it has ${backfilled} documents`,
       options,
     );
+  if (status.lackedSpace === true) {
+    const advice = 'Free space or raise the limit; ready() then builds the index again.';
+    const message = `${index} could not be built: the store or the leader's disk became full`;
+    return new StoreError('INDEX_FAILED', message, { ...options, advice });
+  }
   const shown = violations.slice(0, VIOLATIONS_SHOWN_MAX).map(describeViolation);
   const more = violationCount > shown.length ? `; and ${violationCount - shown.length} more` : '';
-  return new StoreError('INDEX_FAILED', `${index} could not be built: ${shown.join('; ')}${more}`, options);
+  const why =
+    shown.length > 0 ? shown.join('; ') + more : 'documents violated it, some of which were deleted since';
+  return new StoreError('INDEX_FAILED', `${index} could not be built: ${why}`, options);
 }
 
 /** Describes an index, such as `unique on email`. */

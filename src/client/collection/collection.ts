@@ -15,7 +15,7 @@ import type { CallOptions, ReadOptions } from '../options.ts';
 import { PagedItems } from '../paged-items.ts';
 import type { Operation } from '../txn/operations.ts';
 import { transact } from '../txn/transact.ts';
-import { CollectionChannel, sendCommand, sendQuery } from './collection-channel.ts';
+import { CollectionChannel, type DefineOptions, sendCommand, sendQuery } from './collection-channel.ts';
 import { notReadyError } from './collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from './define-collection.ts';
 import {
@@ -91,8 +91,9 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     const { cluster, definition } = this.#channel;
     const describe = { kind: 'describe', collection: this.name } as const;
     let refusal: StoreError | undefined;
+    let backfilled: number | undefined;
     for (let retry = true; ; retry = false) {
-      if (refusal === undefined) refusal = await this.#define({ ...options, retry });
+      if (refusal === undefined) refusal = await this.#define({ ...options, retry, backfilled });
       const { status } = await sendQuery(cluster, describe, options);
       const indexes = definition.indexes.map(({ name }) =>
         status?.indexes.find((each) => each.name === name),
@@ -104,6 +105,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
         indexes.find((index) => index?.state === 'building');
       if (waiting !== undefined && (waiting.state === 'failed' || performance.now() >= endMs))
         throw notReadyError(this.name, waiting);
+      backfilled = waiting?.backfilled;
       await sleep(READY_POLL_MS, { signal: options.signal });
     }
   }
@@ -237,7 +239,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   }
 
   /** Applies the definition. Returns the error if the user may not write or the store is full, since it may not matter. */
-  async #define(options: CallOptions & { readonly retry: boolean }): Promise<StoreError | undefined> {
+  async #define(options: DefineOptions): Promise<StoreError | undefined> {
     try {
       await this.#channel.define(options);
       return undefined;

@@ -21,6 +21,7 @@ export class AppliedAt implements VersionedAt {
   readonly #epoch: Revision | undefined;
   readonly #compacted: Revision;
   #growth: Map<string, Growth> | undefined;
+  #work = 0;
 
   constructor(
     tree: RecordTree,
@@ -72,6 +73,11 @@ export class AppliedAt implements VersionedAt {
   /** Returns the command's quota usage changes by key prefix, for updating. Unlike `growth`, creates the map if needed. */
   static growing(at: At): Map<string, Growth> {
     return ((at as AppliedAt).#growth ??= new Map());
+  }
+
+  /** Adds to the work of the command, which all operations of a transaction share. Returns the total. */
+  static addWork(at: At, work: number): number {
+    return ((at as AppliedAt).#work += work);
   }
 
   /** Returns the last compacted revision. */

@@ -9,6 +9,8 @@ import type { ChangeObserver } from './applied-change.ts';
 import { parseBatch } from './batch/admit-batch.ts';
 import { BATCH_SINCE, isBatch } from './batch/batch-requests.ts';
 import { isBuiltIn } from './built-in-requests.ts';
+import { COLLECTIONS } from './collection/collection-requests.ts';
+import { stopBackfills } from './collection/collection-tasks.ts';
 import type { Command, CommandOutcome, LoggedCommand } from './command.ts';
 import { checkedCommand } from './custom-value-limits.ts';
 import { expireDue, firstDeadlineMs, type Rules } from './deadlines.ts';
@@ -147,7 +149,7 @@ export interface Root {
  * - raise the cluster version, or enable state machines
  * - activate a version of a state machine, or migrate its records
  * - skip revisions
- * - reclaim space in a full store, or set the store's size limit
+ * - reclaim space or stop backfills in a full store, or set the store's size limit
  * - record unresponsive voters, which spares then replace
  * - announce a transfer to a preferred leader
  */
@@ -327,6 +329,7 @@ function applyOne(
         );
     }
     setStateLimit(tree, logged.body);
+    stopBackfills(tree.space(COLLECTIONS), logged.body, logged);
     recordSpareObservation(tree, logged, place.index);
     recordPreferredTransfer(tree, logged);
     const skip = revisionsToSkip(logged.body);

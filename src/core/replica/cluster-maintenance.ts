@@ -1,5 +1,7 @@
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
 import { PROTOCOL_13 } from '../../lib/base/version.ts';
+import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
+import { backfillsToStop } from '../machine/collection/collection-tasks.ts';
 import type { AnyMachine } from '../machine/machine.ts';
 import type { MaintenanceMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -132,17 +134,20 @@ export class ClusterMaintenance {
    */
   due(tree: RecordTree, applied: Index, timeMs: number, now: Now, diskSpace: DiskCapacity): DueMaintenance {
     const enable = this.rollout.due(tree, applied);
+    const lacksSpace = isDiskSpaceLow(diskSpace) || this.spaceReclaimer.isFull(tree);
     // A migration may grow the records, so it pauses while there is no space. Reads still see the new shape.
     const step = this.migrations.due(tree, applied);
-    const migrate =
-      step && !isDiskSpaceLow(diskSpace) && !this.spaceReclaimer.isFull(tree) ? step : undefined;
+    const migrate = lacksSpace ? undefined : step;
+    const stop = lacksSpace ? backfillsToStop(tree.space(COLLECTIONS), timeMs) : undefined;
     const reclaim = this.spaceReclaimer.due(tree, applied, timeMs, diskSpace);
     const limit = this.stateLimit.due(() => this.spaceReclaimer.usedBytes(tree));
     const spares = this.#spareWatch.poll(tree, applied, now);
     const transfer = this.#preferredLeaders.poll(tree, applied, now);
     const audit = this.audits.due(applied);
     return {
-      bodies: [enable, migrate, reclaim, limit, spares, transfer, audit].filter((body) => body !== undefined),
+      bodies: [enable, migrate, stop, reclaim, limit, spares, transfer, audit].filter(
+        (body) => body !== undefined,
+      ),
       proposed: (index) => {
         if (enable !== undefined) this.rollout.onProposed(index);
         if (migrate !== undefined) this.migrations.onProposed(index);

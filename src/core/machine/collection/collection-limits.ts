@@ -28,3 +28,8 @@ export const VIOLATIONS_NAMED_MAX = 100;
 export const STEP_RECORDS_MAX = 1_000;
 /** Log time between two such steps, in which other commands run. */
 export const STEP_PAUSE_MS = 10;
+/**
+ * Maximum work of one transaction, which blocks the node while it runs. Each document and each index entry that it
+ * changes or backfills counts once, and once more for each KiB.
+ */
+export const TXN_COLLECTION_WORK_MAX = 20_000;

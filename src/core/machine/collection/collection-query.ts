@@ -28,7 +28,7 @@ import type {
   IndexStatus,
 } from './collection-types.ts';
 import { encodeKey } from './index-keys.ts';
-import { findIndex } from './indexes.ts';
+import { backfilledCount, findIndex } from './indexes.ts';
 
 export function queryCollection(records: CountedRecords, query: CollectionQuery): CollectionQueryResult {
   switch (query.kind) {
@@ -65,19 +65,19 @@ export function queryCollection(records: CountedRecords, query: CollectionQuery)
  * Whether the documents of a span are as a transaction has read them. A document that entered or changed is newer than
  * the read, and if none did, one that left lowers the count.
  *
- * @param visit - called for each document that is read
+ * @param visit - called for each document that is read, with the number of keys that take as long to compare
  */
 export function areDocumentsUnchanged(
   records: CountedRecords,
   comparison: DocumentsComparison,
-  visit: () => void,
+  visit: (keys: number) => void,
 ): boolean {
   try {
     const range = locate(records, comparison);
     if (countOf(records, range) !== comparison.count) return false;
     if (comparison.revision === undefined) return true;
-    for (const [, [revision]] of documentsOf(records, range, false)) {
-      visit();
+    for (const [, [revision, text]] of documentsOf(records, range, false)) {
+      visit(2 + (text.length >>> 10));
       if (revision > comparison.revision) return false;
     }
     return true;
@@ -185,8 +185,15 @@ function indexStatusOf(
   collection: CollectionRecord,
   index: IndexRecord,
 ): IndexStatus {
-  const { state, violations, violationCount, next } = index;
-  const status = { ...definitionOf(index), state, violations, violationCount };
-  const prefix = documentPrefix(collection);
-  return state === 'building' ? { ...status, backfilled: records.count(prefix, prefix + next) } : status;
+  const { state, violations, violationCount, lackedSpace } = index;
+  const status = {
+    ...definitionOf(index),
+    state,
+    violations,
+    violationCount,
+    ...(lackedSpace && { lackedSpace }),
+  };
+  return state === 'building'
+    ? { ...status, backfilled: backfilledCount(records, collection, index) }
+    : status;
 }

@@ -59,6 +59,7 @@ export class Refusal extends Error {
 
 export const COLLECTION_PREFIX = 'c';
 export const QUOTA_PREFIX = 'q';
+export const USAGE_PREFIX = 'u';
 const TASK_PREFIX = 't';
 const TASKS_END = 'u';
 const TASK_SUBJECT_AT = 8;
@@ -98,7 +99,7 @@ export function indexPrefix({ id }: IndexRecord): string {
 }
 
 export function usageKey({ id }: CollectionRecord): string {
-  return `u${idKey(id)}`;
+  return USAGE_PREFIX + idKey(id);
 }
 
 export function readUsage(records: ReadRecords, collection: CollectionRecord | undefined): Usage {
@@ -125,6 +126,11 @@ export function firstTask(records: ReadRecords): DueTask | undefined {
   for (const [key, task] of records.range<Task>(TASK_PREFIX, TASKS_END, { limit: 1 }))
     return { key, dueMs: fromOrderedKey(key.slice(1)), subject: key.slice(TASK_SUBJECT_AT), task };
   return undefined;
+}
+
+/** Returns the first tasks that are due by a log time. */
+export function tasksDueBy(records: ReadRecords, dueMs: number, limit: number): readonly Task[] {
+  return Array.from(records.range<Task>(TASK_PREFIX, taskKey(dueMs + 1, ''), { limit }), ([, task]) => task);
 }
 
 /** Five bytes, which last for 30 years of a thousand new indexes a second. */

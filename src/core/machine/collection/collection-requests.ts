@@ -55,7 +55,12 @@ export const COLLECTION_REQUESTS: Requests<
       needs: needs('write'),
     },
     define: {
-      fields: { collection, definition: collectionDefinition, retry: field.optional(field.boolean()) },
+      fields: {
+        collection,
+        definition: collectionDefinition,
+        retry: field.optional(field.boolean()),
+        backfilled: count,
+      },
       needs: needs('write'),
     },
     delete: { fields: { collection, keyField: path, key }, needs: needs('write') },

@@ -1,21 +1,34 @@
 /** The background work of collections: expiry of documents, backfills, and removal of dropped records. */
 
 import { present } from '../../../lib/base/assert.ts';
-import { prefixEnd, type Records } from '../../records/records.ts';
+import { isObject } from '../../../lib/base/is-object.ts';
+import { prefixEnd, type ReadRecords, type Records } from '../../records/records.ts';
 import { expireRecordsMax } from '../limits.ts';
 import type { At, MachineEvent } from '../machine.ts';
-import { STEP_RECORDS_MAX } from './collection-limits.ts';
+import { STEP_PAUSE_MS, STEP_RECORDS_MAX } from './collection-limits.ts';
 import {
   documentPrefix,
   type DocumentRecord,
   type DueTask,
   firstTask,
+  indexPrefix,
+  type IndexRecord,
   readCollection,
   taskKey,
+  tasksDueBy,
+  writeCollection,
 } from './collection-records.ts';
 import { removeDocument } from './documents.ts';
 import { decodeKey } from './index-keys.ts';
 import { backfillStep, isBuilding, scheduleBackfill, scheduleRemoval } from './indexes.ts';
+
+/** The body of a clock command by which the leader fails the backfills of these collections for lack of space. */
+export interface StopBackfills {
+  readonly stopBackfills: readonly string[];
+}
+
+/** Maximum number of tasks that are searched for the next steps of backfills and removals. */
+const SEARCHED_TASKS_MAX = 1_000;
 
 /** Runs the tasks that are due: a limited number of expirations, and at most one step of longer work. */
 export function runDueTasks(records: Records, at: At): readonly MachineEvent[] {
@@ -31,6 +44,37 @@ export function runDueTasks(records: Records, at: At): readonly MachineEvent[] {
     if (due.task.kind !== 'expire') break;
   }
   return events;
+}
+
+/** Whether records of dropped collections and indexes, or a backlog of expired documents, are still to be removed. */
+export function isRemoving(records: ReadRecords, timeMs: number): boolean {
+  const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
+  return tasks.length === SEARCHED_TASKS_MAX || tasks.some(({ kind }) => kind === 'remove');
+}
+
+/** Returns the command that stops the backfills which are about to continue; undefined if there are none. */
+export function backfillsToStop(records: ReadRecords, timeMs: number): StopBackfills | undefined {
+  const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
+  const names = tasks.flatMap((task) => (task.kind === 'backfill' ? task.collection : []));
+  return names.length === 0 ? undefined : { stopBackfills: names };
+}
+
+/**
+ * Applies a clock command's body if it is a `StopBackfills`. The indexes fail and free their space, since a paused
+ * backfill would keep the store full for all writers.
+ */
+export function stopBackfills(records: Records, body: unknown, at: Pick<At, 'timeMs'>): void {
+  if (!isObject(body) || !('stopBackfills' in body)) return;
+  for (const name of body['stopBackfills'] as readonly string[]) {
+    const collection = readCollection(records, name);
+    if (collection === undefined) continue;
+    const indexes = collection.indexes.map((index): IndexRecord => {
+      if (!isBuilding(index)) return index;
+      scheduleRemoval(records, indexPrefix(index), at);
+      return { ...index, state: 'failed', next: '', lackedSpace: true };
+    });
+    writeCollection(records, { ...collection, indexes });
+  }
 }
 
 function runTask(records: Records, { task, subject }: DueTask, at: At): readonly MachineEvent[] {

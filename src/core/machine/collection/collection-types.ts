@@ -44,9 +44,11 @@ export interface IndexStatus extends IndexDefinition {
   readonly state: 'building' | 'ready' | 'failed';
   /** Number of documents that the backfill has passed; present while the index is building. */
   readonly backfilled?: number;
-  /** The first violations that the backfill found. */
+  /** The first violations that the backfill found, except those of documents that were deleted since. */
   readonly violations: readonly IndexViolation[];
   readonly violationCount: number;
+  /** Present if the index has failed because the store or the leader's disk became full during the backfill. */
+  readonly lackedSpace?: true;
 }
 
 export interface CollectionStatus extends CollectionDefinition {
@@ -81,12 +83,17 @@ export interface WriteDocument {
 }
 
 export interface DefineCollection {
-  /** Creates the collection and the indexes that it lacks, and runs one step of their backfill. It removes nothing. */
+  /** Creates the collection and the indexes that it lacks, and starts their backfill. It removes nothing. */
   readonly kind: 'define';
   readonly collection: string;
   readonly definition: CollectionDefinition;
   /** Whether to build the failed indexes of the definition again. */
   readonly retry?: boolean | undefined;
+  /**
+   * Runs one step of a backfill that is still at this number of documents. So a client that waits for an index finishes
+   * it even where log time stands still, and many such clients cause only one step.
+   */
+  readonly backfilled?: number | undefined;
 }
 
 export type CollectionCommand =
@@ -116,7 +123,7 @@ export type CollectionRefusal =
   | { readonly reason: 'index-not-ready'; readonly status: IndexStatus }
   | { readonly reason: 'quota'; readonly unit: 'documents' | 'bytes'; readonly max: number }
   /** `undefined`: the collection does not exist, or has another id than the write expects. */
-  | { readonly reason: 'undefined' | 'too-many-collections' | 'too-many-indexes' };
+  | { readonly reason: 'undefined' | 'too-many-collections' | 'too-many-indexes' | 'too-much-work' };
 
 export type CollectionRefused = { readonly kind: 'refused'; readonly collection: string } & CollectionRefusal;
 

@@ -6,9 +6,10 @@
 
 import { unreachable } from '../../../lib/base/assert.ts';
 import { type CountedRecords, prefixEnd, type Records } from '../../records/records.ts';
+import { AppliedAt } from '../applied-at.ts';
 import { defineBuiltInMachine } from '../define-built-in-machine.ts';
 import type { Applied, At, Machine, MachineEvent } from '../machine.ts';
-import { COLLECTIONS_MAX } from './collection-limits.ts';
+import { COLLECTIONS_MAX, TXN_COLLECTION_WORK_MAX } from './collection-limits.ts';
 import { keyedCollection, queryCollection } from './collection-query.ts';
 import {
   COLLECTION_PREFIX,
@@ -34,7 +35,14 @@ import type {
   WriteDocument,
 } from './collection-types.ts';
 import { removeDocument, writeDocument } from './documents.ts';
-import { backfillStep, define, definitionEvent, isBuilding, scheduleRemoval } from './indexes.ts';
+import {
+  backfilledCount,
+  backfillStep,
+  define,
+  definitionEvent,
+  isBuilding,
+  scheduleRemoval,
+} from './indexes.ts';
 
 /** The records that a built-in state machine gets. */
 type Space = Records & CountedRecords;
@@ -66,14 +74,16 @@ export const collections: Machine<
 
 function applyCommand(records: Space, command: CollectionCommand, at: At): Applied<CollectionResult> {
   const name = command.collection;
+  if (AppliedAt.addWork(at, 0) >= TXN_COLLECTION_WORK_MAX) throw new Refusal({ reason: 'too-much-work' });
   switch (command.kind) {
     case 'write':
       return write(records, command, at);
     case 'define': {
       const { collection, events } = define(records, command, at);
       const result = { kind: 'defined', id: collection.id } as const;
-      // A client that waits for an index also advances it, so it finishes even where log time stands still.
-      const building = events.length > 0 ? [] : collection.indexes.filter(isBuilding);
+      const building = collection.indexes.filter(
+        (index) => isBuilding(index) && backfilledCount(records, collection, index) === command.backfilled,
+      );
       return { result, events: [...events, ...backfillStep(records, collection, building, at).events] };
     }
     case 'delete': {
@@ -107,6 +117,7 @@ function drop(records: Records, name: string, at: At): MachineEvent | undefined 
   if (collection === undefined) return undefined;
   records.delete(COLLECTION_PREFIX + name);
   records.delete(usageKey(collection));
+  AppliedAt.addWork(at, 1 + collection.indexes.length);
   for (const prefix of [documentPrefix(collection), ...collection.indexes.map(indexPrefix)])
     scheduleRemoval(records, prefix, at);
   return definitionEvent('drop', name, null);

@@ -3,9 +3,10 @@
 import { textKey } from '../../../lib/base/binary-string.ts';
 import { utf8Bytes } from '../../../lib/base/utf8-bytes.ts';
 import type { Records } from '../../records/records.ts';
+import { AppliedAt } from '../applied-at.ts';
 import type { At, MachineEvent } from '../machine.ts';
 import { isDocumentKey } from './collection-fields.ts';
-import { DOCUMENT_BYTES_MAX } from './collection-limits.ts';
+import { DOCUMENT_BYTES_MAX, INDEX_VALUES_BYTES_MAX } from './collection-limits.ts';
 import {
   type CollectionRecord,
   documentPrefix,
@@ -23,7 +24,7 @@ import {
 import type { DocumentChange, DocumentKey, WriteDocument } from './collection-types.ts';
 import { type JsonObject, mergeDocuments } from './document-json.ts';
 import { encodeKey, indexValues } from './index-keys.ts';
-import { addEntry, withViolations } from './indexes.ts';
+import { addEntry, forgetKey, withViolations } from './indexes.ts';
 
 /** One version of a document. */
 interface Version {
@@ -63,10 +64,11 @@ export function removeDocument(
 ): MachineEvent | undefined {
   const encoded = encodeKey(key);
   const before = readVersion(records, documentPrefix(collection) + encoded);
-  return (
-    before &&
-    eventOf(kind, collection, changeDocument(records, collection, { key, encoded }, before, undefined, at))
-  );
+  if (before === undefined) return undefined;
+  const change = changeDocument(records, collection, { key, encoded }, before, undefined, at);
+  const cleaned = forgetKey(records, collection, key);
+  if (cleaned !== collection) writeCollection(records, cleaned);
+  return eventOf(kind, collection, change);
 }
 
 interface EncodedKey {
@@ -93,6 +95,10 @@ function changeDocument(
     records.put(taskKey(after.expiresMs, recordKey), task);
   }
   const entries = updateIndexes(records, collection, encoded, before?.json, after?.json);
+  const length = (before?.text.length ?? 0) + (after?.text.length ?? 0);
+  // An index entry is at most about as long as the document.
+  const entryWork = 1 + (Math.min(length, INDEX_VALUES_BYTES_MAX) >>> 10);
+  AppliedAt.addWork(at, 1 + (length >>> 10) + collection.indexes.length * entryWork);
   // The codec turns -0 into 0, and the event must be the same before and after it is stored.
   const plainKey = key === 0 ? 0 : key;
   return after === undefined

@@ -1,6 +1,7 @@
 /** Defines collections and their indexes, and backfills new indexes in steps. */
 
 import { type CountedRecords, prefixEnd, type Records } from '../../records/records.ts';
+import { AppliedAt } from '../applied-at.ts';
 import type { At, MachineEvent } from '../machine.ts';
 import {
   COLLECTIONS_MAX,
@@ -28,11 +29,12 @@ import {
 import type {
   CollectionDefinition,
   DefineCollection,
+  DocumentKey,
   IndexDefinition,
   IndexViolation,
 } from './collection-types.ts';
 import type { JsonObject } from './document-json.ts';
-import { decodeKey, INDEX_END, type IndexValues, indexValues } from './index-keys.ts';
+import { decodeKey, encodeKey, INDEX_END, type IndexValues, indexValues } from './index-keys.ts';
 
 /** A collection after a change of its indexes, and the events of that change. */
 export interface Defined {
@@ -81,6 +83,16 @@ export function isBuilding({ state }: IndexRecord): boolean {
   return state === 'building';
 }
 
+/** Returns the number of documents that the backfill of an index has passed. */
+export function backfilledCount(
+  records: CountedRecords,
+  collection: CollectionRecord,
+  { next }: IndexRecord,
+): number {
+  const prefix = documentPrefix(collection);
+  return records.count(prefix, prefix + next);
+}
+
 /** Continues the backfill of these indexes by one step, which they share. */
 export function backfillStep(
   records: Records,
@@ -91,7 +103,7 @@ export function backfillStep(
   let collection = before;
   const events: MachineEvent[] = [];
   for (const index of indexes) {
-    const after = backfill(records, before, index, STEP_RECORDS_MAX / indexes.length);
+    const after = backfill(records, before, index, STEP_RECORDS_MAX / indexes.length, at);
     if (after.state === 'failed') scheduleRemoval(records, indexPrefix(after), at);
     if (!isBuilding(after)) events.push(definitionEvent('define', before.name, index.name));
     collection = withIndex(collection, after);
@@ -106,7 +118,7 @@ export function scheduleBackfill(records: Records, collection: CollectionRecord,
 }
 
 /** Schedules the removal of all records with a prefix. */
-export function scheduleRemoval(records: Records, prefix: string, at: At): void {
+export function scheduleRemoval(records: Records, prefix: string, at: Pick<At, 'timeMs'>): void {
   // The subject differs from that of a backfill, which may be due at the same time.
   records.put(taskKey(at.timeMs + STEP_PAUSE_MS, `-${prefix}`), { kind: 'remove' } satisfies Task);
 }
@@ -131,6 +143,26 @@ export function withViolations(index: IndexRecord, found: readonly IndexViolatio
   return { ...index, violations, violationCount: index.violationCount + found.length };
 }
 
+/** Removes a deleted document's key from the indexes that are not ready, so that an erasure leaves nothing of it. */
+export function forgetKey(records: Records, before: CollectionRecord, key: DocumentKey): CollectionRecord {
+  let collection = before;
+  for (const index of before.indexes) {
+    if (index.state === 'ready') continue;
+    const violations = index.violations.filter(
+      (each) => each.key !== key && !('other' in each && each.other === key),
+    );
+    let { next } = index;
+    if (next === encodeKey(key)) {
+      const prefix = documentPrefix(before);
+      const [following] = records.range(`${prefix}${next}\0`, prefix + INDEX_END, { limit: 1 });
+      next = following?.[0].slice(prefix.length) ?? INDEX_END;
+    }
+    if (next !== index.next || violations.length < index.violations.length)
+      collection = withIndex(collection, { ...index, next, violations });
+  }
+  return collection;
+}
+
 /** Returns the event for a change of a collection's indexes or quota. */
 export function definitionEvent(kind: string, collection: string, index: string | null): MachineEvent {
   return { kind, key: `${collection}/`, value: index };
@@ -142,6 +174,7 @@ function backfill(
   collection: CollectionRecord,
   index: IndexRecord,
   work: number,
+  at: At,
 ): IndexRecord {
   const prefix = documentPrefix(collection);
   // Collected first, since the records must not change during the iteration.
@@ -156,6 +189,7 @@ function backfill(
     found.push([key.slice(prefix.length), text]);
     left -= 1 + (text.length >>> 10);
   }
+  AppliedAt.addWork(at, 1 + work - left);
   const violations = found.flatMap(
     ([key, text]) => addEntry(records, index, indexValues(index, JSON.parse(text) as JsonObject), key) ?? [],
   );

@@ -1,7 +1,8 @@
 /**
  * Erasure removes the remains of deleted data from the replicated records. Clock commands run its steps, so it completes
  * even if its requester is gone:
- * 1. `orders`: waits until the shop has removed the addresses of deleted users from their orders.
+ * 1. `orders`, `collections`: waits until the shop has removed the addresses of deleted users from their orders, and
+ *    until the records of dropped collections and indexes are gone.
  * 2. `history`: removes all revisions up to the end of step 1.
  * 3. `results`: removes the results that sessions stored up to the end of step 2.
  *
@@ -10,6 +11,8 @@
 
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
+import { COLLECTIONS } from '../collection/collection-requests.ts';
+import { isRemoving } from '../collection/collection-tasks.ts';
 import { appendHistory, eraseHistory, type EventHistoryLimits } from '../history/history.ts';
 import { newRevision } from '../history/revision-record.ts';
 import { ERASURE_GRACE_MS, MVCC } from '../mvcc/mvcc-requests.ts';
@@ -47,10 +50,13 @@ export function continueErasure(
   if (pending === undefined || pending.dueMs > timeMs) return state;
   const dueMs = timeMs + ERASURE_GRACE_MS;
   switch (pending.step) {
-    case 'orders': {
-      const isShopBusy = (earliestMs(tree.space(SHOP_REQUESTS.name)) ?? Infinity) <= timeMs;
-      const next = { step: 'history', dueMs, requestIndex: pending.latestIndex, upTo: revision } as const;
-      if (!isShopBusy) putPendingErasure(records, { ...pending, ...next });
+    case 'orders':
+    case 'collections': {
+      if ((earliestMs(tree.space(SHOP_REQUESTS.name)) ?? Infinity) <= timeMs) return state;
+      const next = isRemoving(tree.space(COLLECTIONS), timeMs)
+        ? ({ step: 'collections' } as const)
+        : ({ step: 'history', dueMs, requestIndex: pending.latestIndex, upTo: revision } as const);
+      putPendingErasure(records, { ...pending, ...next });
       return state;
     }
     case 'history':

@@ -58,8 +58,11 @@ export interface Erasure {
   readonly wallMs: number;
 }
 
-/** What an erasure is removing: addresses in the orders of deleted users, the history, or the stored results of commands. */
-export type ErasureStep = 'orders' | 'history' | 'results';
+/**
+ * What an erasure is removing: addresses in the orders of deleted users, dropped collections and indexes, the history,
+ * or the stored results of commands.
+ */
+export type ErasureStep = 'orders' | 'collections' | 'history' | 'results';
 
 /** The erasures of a cluster. */
 export interface Erasures {

@@ -117,7 +117,7 @@ class TxnRun {
   txn({ compare, success, failure }: Txn, path = ''): TxnDone {
     const records = this.#spaces.space('kv');
     this.#list = `${path}compare`;
-    const visit = (): void => this.#countRangeKeys('compared', 1);
+    const visit = (keys = 1): void => this.#countRangeKeys('compared', keys);
     const succeeded = compare.every((comparison, at) => {
       this.#item = at;
       if (comparison.target === 'documents')
