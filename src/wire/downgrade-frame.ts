@@ -1,6 +1,7 @@
 import { BATCH_SINCE, isBatch } from '../core/machine/batch/batch-requests.ts';
 import { BUILT_IN_REQUESTS } from '../core/machine/built-in-requests.ts';
 import { type Requests, versionNeeded, withoutNewerFields } from '../core/machine/requests.ts';
+import { TXN } from '../core/machine/txn/txn-requests.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { FIRST_VERSION, PROTOCOL_11, PROTOCOL_13 } from '../lib/base/version.ts';
 import { hasExtendedWatchOptions, withoutExtendedWatchOptions } from './extended-watch-options.ts';
@@ -10,13 +11,27 @@ import type { ClientFrame } from './frames.ts';
 export function requiredVersionOf(frame: ClientFrame): number {
   if (frame.kind === 'skip-entry') return PROTOCOL_13;
   if (frame.kind === 'watch') {
-    return hasExtendedWatchOptions(frame)
-      ? PROTOCOL_11
-      : (BUILT_IN_REQUESTS.get(frame.machine)?.since ?? FIRST_VERSION);
+    return Math.max(hasExtendedWatchOptions(frame) ? PROTOCOL_11 : FIRST_VERSION, sinceOf(frame.machine));
   }
   if (frame.kind === 'command' && isBatch(frame.machine, frame.body)) return BATCH_SINCE;
   const request = requestIn(frame);
-  return request === undefined ? FIRST_VERSION : versionNeeded(request.requests, request.body);
+  if (request === undefined) return FIRST_VERSION;
+  const { requests, body } = request;
+  return Math.max(versionNeeded(requests, body), requests.name === TXN ? partsSince(body) : FIRST_VERSION);
+}
+
+/** Returns the version from which nodes run a state machine. */
+function sinceOf(machine: unknown): number {
+  return BUILT_IN_REQUESTS.get(String(machine))?.since ?? FIRST_VERSION;
+}
+
+/** Returns the version from which nodes run the state machines that an unvalidated transaction uses. */
+function partsSince(part: unknown): number {
+  if (!isObject(part)) return FIRST_VERSION;
+  if (part['target'] === 'documents') return PROTOCOL_13;
+  if (part['kind'] === 'command') return sinceOf(part['machine']);
+  const parts = [part['compare'], part['success'], part['failure']].flat();
+  return parts.reduce<number>((since, each) => Math.max(since, partsSince(each)), FIRST_VERSION);
 }
 
 /** Downgrades a frame to an earlier protocol version, by removing the newer features that the request does not need. */

@@ -1,4 +1,5 @@
 import { StoreError } from '../../lib/base/errors.ts';
+import { isBuiltIn } from './built-in-requests.ts';
 import type { AnyMachine } from './machine.ts';
 import { checkDefinitions } from './versions/definitions.ts';
 
@@ -22,7 +23,10 @@ export function machinesByName(machines: readonly AnyMachine[]): ReadonlyMap<str
     }
     if (RESERVED_NAMES.includes(name))
       throw new StoreError('CONFIG_INVALID', `the machine name ${name} is reserved`);
-    if (named.has(name)) throw new StoreError('CONFIG_INVALID', `there are two machines named ${name}`);
+    if (named.has(name)) {
+      const advice = isBuiltIn(name) ? 'A built-in state machine has this name. Rename yours.' : undefined;
+      throw new StoreError('CONFIG_INVALID', `there are two machines named ${name}`, { advice });
+    }
     checkDefinitions(machine);
     named.set(name, machine);
   }

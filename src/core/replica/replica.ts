@@ -309,7 +309,10 @@ export class Replica {
       case 'command':
         return this.#replyNow(this.#proposals.take(input, this.#state.tree));
       case 'query':
-        return this.#replyNow(this.#reads.take(input, this.#state, this.#now.monotonicMs));
+        return this.#replyNow(
+          this.#maintenance.versions.refuseQuery(input) ??
+            this.#reads.take(input, this.#state, this.#now.monotonicMs),
+        );
       case 'change-members':
       case 'leave-joint':
         return this.#replyNow(

@@ -1,9 +1,10 @@
 import type { NodeId, Term } from '../../lib/base/flavor.ts';
-import { FIRST_VERSION } from '../../lib/base/version.ts';
+import { FIRST_VERSION, PROTOCOL_13 } from '../../lib/base/version.ts';
+import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
 import { type RaiseVersion, readVersion } from '../machine/root-records.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
-import type { CallerId } from './input.ts';
+import type { CallerId, QueryInput } from './input.ts';
 import type { ReplicaReply } from './output.ts';
 
 /**
@@ -88,6 +89,13 @@ export class Versions {
       `${what} needs version ${needed}, but the cluster version is ${cluster}: ` +
       this.#behind(needed).join(', ');
     return { kind: 'error', caller, code: 'VERSION_UNSUPPORTED', message, leader };
+  }
+
+  /** Rejects a query of collections during an upgrade, as the members that are not upgraded yet would. */
+  refuseQuery({ caller, machine }: QueryInput): ReplicaReply | undefined {
+    if (machine !== COLLECTIONS || this.#cluster >= PROTOCOL_13 || !this.hasOlder(PROTOCOL_13))
+      return undefined;
+    return this.refuse(caller, `this query of ${machine}`, PROTOCOL_13);
   }
 
   /** The latest version that all members are known to support. */

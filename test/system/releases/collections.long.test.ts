@@ -1,0 +1,131 @@
+/** Collections on real nodes: during an upgrade from the last release without them, across a failover, and in an erasure. */
+
+import { expect, test } from 'vitest';
+import { builtCommit } from '../../../bench/targets/built-commit.ts';
+import { type Client, connect, op } from '../../../src/client/client.ts';
+import type { StoreError } from '../../../src/lib/base/errors.ts';
+import { PROTOCOL_12, PROTOCOL_13 } from '../../../src/lib/base/version.ts';
+import { run } from '../../cli/run-cli.ts';
+import { ticket, tickets } from '../../client/collection/fixture.ts';
+import { filesHolding, markOf } from '../../support/files-holding.ts';
+import { ProcessCluster } from '../processes/process-cluster.ts';
+
+const unchanged = {
+  target: 'documents',
+  collection: 'tickets',
+  index: { name: '', on: ['id'] },
+  from: '',
+  to: '',
+  count: 0,
+};
+
+const CALLS: readonly ((client: Client) => Promise<unknown>)[] = [
+  (client) => client.collection(tickets).ready(),
+  (client) => client.collection(tickets).insert(ticket(1)),
+  (client) => client.collection(tickets).upsert(ticket(1)),
+  (client) => client.collection(tickets).update('t1', { status: 'done' }),
+  (client) => client.collection(tickets).get('t1', { from: 'any' }),
+  (client) => client.collection(tickets).query('byEmail'),
+  (client) => client.collection(tickets).count(),
+  (client) => client.collection(tickets).delete('t1'),
+  async (client) => {
+    await using live = client.collection(tickets).watch();
+    await live.next();
+  },
+  (client) =>
+    client
+      .txn()
+      .do(op.put('a', ''), client.collection(tickets).op.insert(ticket(2)))
+      .commit(),
+  (client) => client.transact((tx) => tx.collection(tickets).insert(ticket(3))),
+  (client) => client.machine('kvorum-txn').command({ kind: 'txn', compare: [unchanged] }),
+  ({ collections }) => collections.list(),
+  ({ collections }) => collections.limit('tickets', {}),
+  ({ collections }) => collections.dropIndex('tickets', 'byEmail'),
+  ({ collections }) => collections.drop('tickets'),
+];
+
+/** Makes every call, and describes those that end otherwise than expected. */
+async function otherThan(expected: string, client: Client): Promise<readonly string[]> {
+  const wrong: string[] = [];
+  for (const call of CALLS) {
+    const code = await call(client).then(
+      () => 'done',
+      (error: StoreError) => error.code,
+    );
+    if (code !== expected) wrong.push(`${String(call)}: ${code}`);
+  }
+  return wrong;
+}
+
+test('collections are refused until the last node is upgraded, whichever node leads', async () => {
+  await using cluster = await ProcessCluster.create(3);
+  const { local, endpoints } = cluster;
+  local.program = (await builtCommit('3517d66e')).program;
+  await local.start();
+  await cluster.statusWhere(
+    await cluster.leader(),
+    'runs',
+    ({ clusterVersion }) => clusterVersion === PROTOCOL_12,
+  );
+  await using client = connect(endpoints, { timeoutMs: 60_000 });
+  expect(await otherThan('VERSION_UNSUPPORTED', client)).toEqual([]);
+  local.program = undefined;
+  await local.restart(1);
+  await cluster.statusWhere(1, 'has a leader', ({ leader }) => leader !== undefined);
+  for (const leader of [2, 1]) {
+    if ((await cluster.leader()) !== leader) await client.leader.transfer(leader);
+    expect(await otherThan('VERSION_UNSUPPORTED', client)).toEqual([]);
+  }
+  expect(await client.kv.get('a')).toBeUndefined();
+  expect(await run(['export'], { endpoints })).toMatchObject({ status: 0, stderr: '' });
+  for (const id of [2, 3]) await local.restart(id);
+  for (const id of local.ids)
+    await cluster.statusWhere(id, 'is upgraded', ({ clusterVersion }) => clusterVersion >= PROTOCOL_13);
+  expect(await client.collections.list()).toEqual([]);
+  expect(await otherThan('done', client)).toEqual([]);
+});
+
+test('live queries continue across a killed leader and an erasure, which leaves no deleted document in any file', async () => {
+  await using cluster = await ProcessCluster.start(3);
+  const { local, endpoints } = cluster;
+  await using client = connect(endpoints, { timeoutMs: 90_000 });
+  const collection = client.collection(tickets);
+  await collection.ready();
+  await using busy = collection.watch('byStatus', { equal: ['open'] });
+  await using idle = collection.watch('byEmail', { equal: ['late@example.com'] });
+  for (const live of [busy, idle]) expect((await live.next()).value).toMatchObject({ kind: 'ready' });
+  const late = idle.next();
+  const leader = await cluster.leader();
+  const numbers = Array.from({ length: 20 }, (_, at) => at);
+  const writing = Promise.all(
+    numbers.map(async (number) => {
+      await collection.insert(ticket(number));
+      for (let at = 1; at <= 10; at++) await collection.upsert(ticket(number, { createdAt: new Date(at) }));
+      await collection.upsert(ticket(number, { status: 'done' }));
+    }),
+  );
+  const seen = new Map(numbers.map((number) => [`t${number}`, [] as unknown[]]));
+  for (let count = 0; count < 12 * numbers.length; count++) {
+    if (count === 25) await local.kill(leader);
+    const { kind, key, document } = (await busy.next()).value;
+    seen.get(key)?.push(kind === 'change' ? document.createdAt.getTime() : kind);
+  }
+  await writing;
+  expect([...seen.values()]).toEqual(numbers.map(() => ['enter', 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 'leave']));
+
+  await local.start([leader]);
+  const marks = [markOf('j'), markOf('q')];
+  await collection.insert(ticket(50, { id: marks[0], email: marks[1], status: 'done' }));
+  await collection.delete(markOf('j'));
+  const holders = (): readonly string[] =>
+    local.ids.flatMap((id) => filesHolding(local.directory.dataPath(id), marks));
+  expect(holders()).not.toEqual([]);
+  expect(await run(['erase', '--yes', '--wait', '90s', '--timeout', '90s'], { endpoints })).toMatchObject({
+    status: 0,
+  });
+  expect(holders()).toEqual([]);
+  await collection.insert(ticket(51, { email: 'late@example.com' }));
+  for (const next of [late, busy.next()])
+    expect((await next).value).toMatchObject({ kind: 'enter', key: 't51' });
+});
