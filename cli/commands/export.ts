@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
 import type { KeyValue } from '../../src/client/kv/key-value.ts';
 import type { LeaseId } from '../../src/client/lease/lease-id.ts';
+import { StoreError } from '../../src/lib/base/errors.ts';
 import { plural } from '../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../connection/data-command.ts';
 import { toJsonBytes } from '../output/bytes-text.ts';
-import { printDone } from '../output/output.ts';
+import { note, printDone } from '../output/output.ts';
 import { writeOutputFile } from '../output/write-output-file.ts';
 import type { EntryLine } from '../shared/transfer/entry-line.ts';
 import { formatLeaseId } from './lease/lease-id.ts';
@@ -20,7 +21,7 @@ const MODE = 0o666;
 const PART_LENGTH = 65_536;
 
 const HELP = `
-Each line is one key, as JSON: its bytes and its remaining TTL. The export is a consistent snapshot, except that it omits keys that expire meanwhile. Services, the shop
+Each line is one key, as JSON: its bytes and its remaining TTL. The export is a consistent snapshot, except that it omits keys that expire meanwhile. Collections, services, the shop
 and the gateway configuration are not keys: npx kvorum backup save copies everything.`;
 
 /** Adds `kvorum export`, which writes keys as lines of JSON. */
@@ -34,6 +35,8 @@ export function addExportCommand(parent: Command): void {
     .option('--force', 'replace the file if it exists')
     .addHelpText('after', HELP);
   onCluster(command, async (work, file: string = '-', flags: ExportFlags) => {
+    if (flags.prefix === '' && (await hasCollections(work)))
+      note('warning: this exports only keys. Export each collection with `npx kvorum collection export`.');
     if (file === '-') {
       await writeKeys(work, flags.prefix, toStdout);
       return;
@@ -45,6 +48,16 @@ export function addExportCommand(parent: Command): void {
     );
     printDone(flags, { file, keys }, `${plural(keys, 'key')} written to ${file}`);
   });
+}
+
+/** Whether the store has collections, as far as its release and the user's permissions can show them. */
+async function hasCollections({ client, call }: CliContext): Promise<boolean> {
+  try {
+    return (await client.collections.list(call)).length > 0;
+  } catch (error) {
+    if (error instanceof StoreError && ['DENIED', 'VERSION_UNSUPPORTED'].includes(error.code)) return false;
+    throw error;
+  }
 }
 
 /** Writes to stdout and waits for the flush. Ignores write errors, because a global stdout handler exits on them. */

@@ -34,7 +34,7 @@ export function addAuditCommand(parent: Command): void {
     .option('--until <time>', 'up to this time, or to the end of this day', parseEnd)
     .option('--user <name>', 'only changes by this user')
     .option('--address <address>', 'only changes from this address')
-    .option('--machine <name>', 'only changes to this state machine, such as kv, registry or shop')
+    .option('--machine <name>', 'only changes to this state machine, such as kv, shop or kvorum-collection')
     .option('--prefix <prefix>', 'only changes of keys with this prefix')
     .option('--limit <count>', `print only the newest changes (a table: ${DEFAULT_TABLE_LIMIT})`, parseWhole);
   onCluster(command, async (work, key: string | undefined, flags: AuditFlags) => {

@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
 import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
+import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
@@ -116,13 +117,13 @@ function printDrillResult(
   { header, counts, address, tokenFile }: DrillCluster,
   { keys, tookMs, json, stays }: DrillResult,
 ): void {
-  const { services, users, products, orders } = counts;
+  const { collections, documents, services, users, products, orders } = counts;
   const { revision, takenMs } = header;
   const taken = new Date(takenMs).toISOString();
   const ageMs = Math.max(0, Date.now() - takenMs);
   const place = stays ? { endpoint: address, ...(tokenFile !== undefined && { tokenFile }) } : {};
   if (json) {
-    const found = { keys, services, users, products, orders };
+    const found = { keys, collections, documents, services, users, products, orders };
     printJson({ file, revision, taken, ageSeconds: Math.round(ageMs / 1_000), ...found, ...place });
     return;
   }
@@ -130,6 +131,8 @@ function printDrillResult(
     ['KEYS', 'SERVICES', 'USERS', 'PRODUCTS', 'ORDERS', 'REVISION', 'AGE'],
     [[...[keys, services, users, products, orders, revision].map(String), formatTime(ageMs)]],
   );
+  if (collections > 0)
+    note(`It has ${plural(collections, 'collection')} with ${plural(documents, 'document')}.`);
   note(`${file} works: a new cluster started from it in ${formatTime(tookMs)}`);
   if (!stays) return;
   const token = tokenFile === undefined ? '' : ` --token-file ${tokenFile}`;

@@ -20,10 +20,14 @@ With a directory, the command creates the first node of a new cluster there. Sta
 
 With --prefix instead, it restores the keys with this prefix into a running cluster. Existing keys are
 left unchanged, unless you add --overwrite. Gateway keys (kvorum/gateway/) are skipped, unless the prefix
-names them. Keys attached to leases are skipped too.
+names them. Keys attached to leases are skipped too, and collections are not keys.
 
 With --exact, the prefix becomes as it was: later keys are removed and changed values are replaced. The command shows
 a preview and asks; a script needs --yes. Keys that others write meanwhile are kept, and the exit status is then 6.`;
+
+const COLLECTIONS_NOTE =
+  'warning: --prefix restores only keys, not the collections in this backup. To restore one, start ' +
+  '`npx kvorum backup drill`, and copy it with `npx kvorum collection export` and `import`.';
 
 interface RestoreFlags extends PointFlags, ConfirmFlags, IdentityFlags {
   readonly prefix?: string;
@@ -105,7 +109,11 @@ async function restorePrefix(
   const { checkBackup } = await import('./backup-input.ts');
   if (file === '-') throw badUsage('--prefix needs a file, since the backup is checked first');
   const openBytes = backupOpener(file, flags, await identitiesOf(flags));
-  const { header, times } = await checkBackup(await openBytes());
+  const { BackupCounts } = await import('../../../src/node/backup/backup-counts.ts');
+  const counts = new BackupCounts();
+  const counting = { add: counts.add.bind(counts), run: () => Promise.resolve() };
+  const { header, times } = await checkBackup(await openBytes(), counting);
+  if (counts.collections > 0) note(COLLECTIONS_NOTE);
   if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags, client);
   const open = async (): Promise<Backup> => readBackup(await openBytes());
   if (flags.exact === true) {

@@ -4,6 +4,7 @@ import { type Metric, METRICS_TYPE, metricsText, single } from '../../lib/metric
 import { processMetrics } from '../../lib/process/process-metrics.ts';
 import type { NodeStatus } from '../../wire/client-frames.ts';
 import type { HttpRoute } from '../http/http.ts';
+import { collectionMetrics } from './collection-metrics.ts';
 import type { Metrics } from './metrics.ts';
 import { queueMetrics } from './queue-metrics.ts';
 import { replicaMetrics } from './replica-metrics.ts';
@@ -34,6 +35,7 @@ export function metricsRoute(source: MetricsSource): HttpRoute {
       text: metricsText([
         ...nodeMetrics(source),
         ...queueMetrics(source.records()),
+        ...collectionMetrics(source.records()),
         stateWrites(source.metrics),
         ...source.peerMetrics(),
         ...(await processMetrics()),

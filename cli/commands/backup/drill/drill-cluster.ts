@@ -77,16 +77,22 @@ export class DrillCluster implements AsyncDisposable {
   /**
    * Counts the keys through a client and compares the count with the backup's. Resolves to the count.
    *
-   * @throws StoreError BACKUP_CORRUPT if keys are missing
+   * @throws StoreError BACKUP_CORRUPT if keys or collections are missing
    */
   async check(): Promise<number> {
     await using client = await this.#connect();
     const keys = await client.kv.count({ prefix: '' }, { timeoutMs: START_TIMEOUT_MS });
-    const { lastingKeys } = this.counts;
+    const { lastingKeys, collections } = this.counts;
     if (keys < Math.min(lastingKeys, COUNT_MAX))
       throw new StoreError(
         'BACKUP_CORRUPT',
         `the new cluster has ${keys} keys; expected at least ${lastingKeys}`,
+      );
+    const listed = collections === 0 ? [] : await client.collections.list({ timeoutMs: START_TIMEOUT_MS });
+    if (listed.length < collections)
+      throw new StoreError(
+        'BACKUP_CORRUPT',
+        `the new cluster has ${listed.length} of ${collections} collections`,
       );
     return keys;
   }

@@ -23,7 +23,11 @@ import { UserCommand } from '../../../../cli/commands/backup/plan/user-command.t
 import { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import type { BackupReport, LogRange } from '../../../../src/core/machine/backup/backup-requests.ts';
+import { nodeConfig } from '../../../../src/node/config.ts';
+import { startNode } from '../../../../src/node/node.ts';
+import { fill, plainTickets, ticket, tickets } from '../../../client/collection/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { type Ended, run } from '../../run-cli.ts';
@@ -101,6 +105,46 @@ const failure = (status: number, text: string): object => ({ status, stderr: exp
 const restored = (revision: number): object => ({
   status: 0,
   stdout: expect.stringContaining(`"revision":${revision}}`),
+});
+
+test('a restore to the middle of a backfill completes the index, and no command omits collections silently', async () => {
+  const { cluster, client } = await openCluster(1);
+  const [folder, directory] = [temporaryDirectory(), temporaryDirectory()];
+  const shipping = new Shipping(client, inFolder(folder));
+  await shipping.based(1);
+  await fill(client.collection(plainTickets), 1_500);
+  // This write adds the indexes, whose first step does not reach all documents.
+  const { revision } = await client.collection(tickets).upsert(ticket(1_500));
+  await client.collection(tickets).delete('t7');
+  await shipping.put('a');
+  await shipping.stop();
+  const options = { endpoints: [cluster.address(1)] };
+  const file = join(directory, 'all.backup');
+  await run(['backup', 'save', file], options);
+  const [point, verified, drill, partial, exported] = await Promise.all([
+    run(['backup', 'restore', folder, join(directory, 'data'), '--revision', String(revision), '--json']),
+    run(['backup', 'verify', file]),
+    run(['backup', 'drill', file, '--check', '--json']),
+    run(['backup', 'restore', file, '--prefix', ''], options),
+    run(['export'], options),
+  ]);
+  expect([point, verified]).toMatchObject([{ status: 0 }, { status: 0 }]);
+  expect(JSON.parse(drill.stdout)).toMatchObject({ collections: 1, documents: 1_500 });
+  for (const ended of [partial, exported])
+    expect(ended).toMatchObject(failure(0, 'npx kvorum collection export'));
+
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const { clusterId } = JSON.parse(point.stdout) as { clusterId: string };
+  const node = await startNode(nodeConfig({ id: 1, clusterId, directory: join(directory, 'data'), address }));
+  onTestFinished(() => node.stop());
+  await using later = connect(address, { timeoutMs: 60_000 });
+  const states = async (): Promise<string> =>
+    (await later.collections.describe('tickets'))!.indexes.map(({ state }) => state).join();
+  await until('the backfill', async () => (await states()) === 'ready,ready');
+  expect(await later.collection(tickets).count('byEmail')).toBe(1_501);
+  await expect(later.collection(tickets).insert(ticket(999, { id: 'new' }))).rejects.toMatchObject({
+    code: 'DUPLICATE',
+  });
 });
 
 test('encrypted segments that a command has stored restore a time, a prefix and a drill', async () => {

@@ -1,0 +1,44 @@
+import {
+  COLLECTION_PREFIX,
+  type CollectionRecord,
+  readUsage,
+} from '../../core/machine/collection/collection-records.ts';
+import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import { prefixEnd } from '../../core/records/records.ts';
+import type { ReadSpaces } from '../../core/records/spaces.ts';
+import type { Metric } from '../../lib/metrics/metrics-text.ts';
+
+/** Maximum number of collections that have metrics: the first by name. */
+const COLLECTIONS_SHOWN_MAX = 1_000;
+const STATES = ['building', 'ready', 'failed'] as const;
+
+/** Returns the metrics of each collection. */
+export function collectionMetrics(spaces: ReadSpaces | undefined): readonly Metric[] {
+  const records = spaces?.space(COLLECTIONS);
+  const end = prefixEnd(COLLECTION_PREFIX);
+  const found =
+    records?.range<CollectionRecord>(COLLECTION_PREFIX, end, { limit: COLLECTIONS_SHOWN_MAX }) ?? [];
+  const collections =
+    records === undefined ? [] : Array.from(found, ([, each]) => ({ ...each, ...readUsage(records, each) }));
+  const gauge = (unit: 'documents' | 'bytes', name: string, help: string): Metric => ({
+    kind: 'gauge',
+    name,
+    help,
+    samples: collections.map((each) => ({ labels: { collection: each.name }, value: each[unit] })),
+  });
+  return [
+    gauge('documents', 'kvorum_collection_documents', 'Documents in a collection.'),
+    gauge('bytes', 'kvorum_collection_bytes', 'Size of the documents of a collection, as JSON.'),
+    {
+      kind: 'gauge',
+      name: 'kvorum_collection_indexes',
+      help: 'Indexes of a collection, by state.',
+      samples: collections.flatMap(({ name, indexes }) =>
+        STATES.map((state) => ({
+          labels: { collection: name, state },
+          value: indexes.filter((index) => index.state === state).length,
+        })),
+      ),
+    },
+  ];
+}
