@@ -69,7 +69,7 @@ test('request quotas count only data requests', () => {
   const machines = builtInMachines().map(({ name }) => name);
   expect(
     machines.filter((machine) => countsTowardsQuota({ machine, body: { kind: 'list' } })).sort(),
-  ).toEqual(['kv', 'kvorum-lease', 'kvorum-lock', 'kvorum-queue', 'registry', 'shop']);
+  ).toEqual(['kv', 'kvorum-collection', 'kvorum-lease', 'kvorum-lock', 'kvorum-queue', 'registry', 'shop']);
   for (const [machine, kind] of [
     ['registry', 'heartbeat'],
     ['kvorum-lease', 'keep-alive'],

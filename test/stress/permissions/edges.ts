@@ -38,7 +38,7 @@ export const KEYS: readonly string[] = [
   '\xff\xff',
 ];
 
-/** Names of services, whose events have keys such as `web/1`. */
+/** Names of services and collections, whose events have keys such as `web/1`. */
 export const SERVICES: readonly string[] = ['a', 'api', 'api-2', 'api.v2', 'b'];
 
 const BASE: readonly string[] = [

@@ -1,9 +1,11 @@
 import { bodyForLog } from '../../../src/core/machine/body-for-log.ts';
+import { LiveQueryFilter } from '../../../src/core/machine/collection/live-query-filter.ts';
 import type { StoreEvent } from '../../../src/core/machine/command.ts';
 import { eventsFrom } from '../../../src/core/machine/history/read-events.ts';
 import { type KeySelection, selectsKey } from '../../../src/lib/base/key-selection.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import type { Store } from '../../core/machine/store.ts';
+import { COLLECTIONS } from './collection-requests.ts';
 import { drawAccessRequest } from './compare.ts';
 import { Draw } from './draw.ts';
 import { mayOf, only } from './rules.ts';
@@ -97,7 +99,10 @@ class GuardedStore {
   }
 
   #seenBy(machine: string, selection: KeySelection): readonly StoreEvent[] {
-    return this.#events.filter((event) => event.machine === machine && selectsKey(selection, event.key));
+    const live = machine === COLLECTIONS ? LiveQueryFilter.of(selection) : undefined;
+    return this.#events.filter(
+      (event) => event.machine === machine && (live?.selects(event) ?? selectsKey(selection, event.key)),
+    );
   }
 
   #checkForLeaks(may: ReturnType<typeof mayOf>, asked: object, answer: unknown): LeakCheck {

@@ -1,4 +1,11 @@
 import { AUTH_COMMANDS, AUTH_QUERIES } from './auth-requests.ts';
+import {
+  COLLECTION_COMMANDS,
+  COLLECTION_QUERIES,
+  COLLECTIONS,
+  collectionWatch,
+  documentsComparison,
+} from './collection-requests.ts';
 import { type GeneratedRequest, type Draw, fixedRequest, type RequestGenerators, VALUE } from './draw.ts';
 import { SERVICES, SHOP_PARTS } from './edges.ts';
 import { KV_COMMANDS, KV_QUERIES, kvWatch } from './kv-requests.ts';
@@ -29,6 +36,7 @@ const MACHINES: Readonly<
   'kvorum-alerts': [shared.ALERT_COMMANDS, shared.ALERT_QUERIES],
   'kvorum-auth': [AUTH_COMMANDS, AUTH_QUERIES],
   'kvorum-backup': [shared.BACKUP_COMMANDS, shared.BACKUP_QUERIES],
+  [COLLECTIONS]: [COLLECTION_COMMANDS, COLLECTION_QUERIES],
   'kvorum-gateway': [shared.GATEWAY_COMMANDS, shared.GATEWAY_QUERIES],
   'kvorum-hold': [shared.HOLD_COMMANDS, shared.HOLD_QUERIES],
   'kvorum-leader': [shared.LEADER_COMMANDS, shared.LEADER_QUERIES],
@@ -119,6 +127,7 @@ function drawOperation(draw: Draw, isQuery: boolean, depth: number): GeneratedRe
 
 /** A comparison reveals information about the keys it names. */
 function drawComparison(draw: Draw): GeneratedRequest {
+  if (draw.chance(0.15)) return documentsComparison(draw);
   const key = draw.key();
   if (draw.chance(0.2)) {
     return {
@@ -147,6 +156,7 @@ interface DrawnWatch {
 
 /** A watch requires permission for everything it could return. */
 export function drawWatch(draw: Draw): DrawnWatch {
+  if (draw.chance(0.2)) return { machine: COLLECTIONS, ...collectionWatch(draw) };
   const machine = draw.pick(['kv', 'kv', 'kv', 'kvorum-lock', 'kvorum-queue', 'registry', 'shop', 'others']);
   const all: Need = (may) => may('read', machine, every);
   const isWhole = draw.chance(0.2);

@@ -1,4 +1,5 @@
 import type { Store } from '../../core/machine/store.ts';
+import { COLLECTIONS, DEFINITION } from './collection-requests.ts';
 import { KEYS, SERVICES } from './edges.ts';
 
 /** Returns a marker value that encodes where it is stored, so that it can be recognized in a response. */
@@ -34,6 +35,14 @@ export function fillWithSecrets(store: Store): ShopIds {
   for (const service of SERVICES) {
     const meta = { secret: secretTextOf('registry', service) };
     store.run('registry', { kind: 'register', service, id: '1', address: 'h', port: 1, meta });
+    const document = JSON.stringify({ id: 1, secret: secretTextOf(COLLECTIONS, service) });
+    store.run(COLLECTIONS, {
+      kind: 'write',
+      collection: service,
+      mode: 'insert',
+      document,
+      definition: DEFINITION,
+    });
   }
   const document = JSON.stringify({ secret: secretTextOf('kvorum-gateway', 'settings') });
   store.run('kvorum-gateway', { kind: 'apply', base: 0, document, author: 'ann', message: '' });

@@ -20,6 +20,8 @@ const MACHINES: readonly string[] = [
   'kv',
   'kv',
   'kv',
+  'kvorum-collection',
+  'kvorum-collection',
   'kvorum-lock',
   'kvorum-queue',
   'kvorum-lease',

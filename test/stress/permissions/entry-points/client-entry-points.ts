@@ -2,6 +2,7 @@ import { expectOk } from '../../../../src/client/access/request-node.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { createAuthority, issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
+import { ticket, tickets } from '../../../client/collection/fixture.ts';
 
 /**
  * A call of a client method that must be denied to a user without the permission, or the reason why the method requires
@@ -38,6 +39,8 @@ export const PARTS: Readonly<Record<string, (client: Client) => object>> = {
   'txn()': (client) => client.txn(),
   'queue()': (client) => client.queue('x'),
   'job()': (client) => client.job(JOB),
+  'collection()': (client) => client.collection(tickets),
+  collections: ({ collections }) => collections,
 };
 
 const OPENS = 'it only opens a part of the client';
@@ -60,6 +63,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   txn: OPENS,
   queue: OPENS,
   job: OPENS,
+  collection: OPENS,
   transact: (client) => client.transact((tx) => tx.get('x')),
   queues: (client) => client.queues(),
   status: (client) => client.status(client.endpoints[0] ?? ''),
@@ -263,4 +267,22 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'job().signalling': BUILDS,
   'job().work': (client) => client.job(JOB).work(() => undefined, { signals: false }).done,
   'job().result': (client) => client.job(JOB).result(1),
+
+  'collection().ready': (client) => client.collection(tickets).ready(),
+  'collection().get': (client) => client.collection(tickets).get('t1'),
+  'collection().insert': (client) => client.collection(tickets).insert(ticket(1)),
+  'collection().upsert': (client) => client.collection(tickets).upsert(ticket(1)),
+  'collection().update': (client) => client.collection(tickets).update('t1', {}),
+  'collection().delete': (client) => client.collection(tickets).delete('t1'),
+  'collection().query': (client) => client.collection(tickets).query('byEmail'),
+  'collection().scan': (client) => client.collection(tickets).scan(),
+  'collection().count': (client) => client.collection(tickets).count(),
+  'collection().watch': (client) => client.collection(tickets).watch('byEmail'),
+  'collections.list': ({ collections }) => collections.list(),
+  'collections.describe': ({ collections }) => collections.describe('x'),
+  'collections.open': ({ collections }) => collections.open('x'),
+  'collections.drop': ({ collections }) => collections.drop('x'),
+  'collections.dropIndex': ({ collections }) => collections.dropIndex('x', 'y'),
+  'collections.limit': ({ collections }) => collections.limit('x', {}),
+  'collections.quotas': ({ collections }) => collections.quotas(),
 };
