@@ -18,7 +18,7 @@ export const SITE: readonly string[] = ['test/system/peers/site/site.test.ts'];
 /** Run by `npm run test:kubernetes`: the control plane of Kubernetes needs most of a host. */
 export const KUBERNETES: readonly string[] = ['test/system/peers/kubernetes/**/*.test.ts'];
 
-/** Run by `npm run test:nodes` on several versions of Node: they depend on parts of it that are not documented. */
+/** Run by `npm run test:nodes` on several versions of Node: they depend on its Unicode data, or on undocumented parts. */
 export const NODES: readonly string[] = [
   'test/apps/gateway/https/client-certificates.io.test.ts',
   'test/apps/gateway/https/https.io.test.ts',
@@ -35,6 +35,7 @@ export const NODES: readonly string[] = [
   'test/apps/gateway/proxy/uploads.io.test.ts',
   'test/lib/tls/tls-port.io.test.ts',
   'test/client/access.io.test.ts',
+  'test/core/machine/collection/index-keys.test.ts',
   'test/node/ignored-upgrade.io.test.ts',
   'test/node/tls.io.test.ts',
   'test/node/tls-peers.io.test.ts',

@@ -164,7 +164,7 @@ function escaped(bytes: string): string {
  * `Intl.Collator` is no option, because its order changes between releases of Node.
  */
 const FOLDED =
-  /[A-Z\u00c0-\u017f\u01a0\u01a1\u01af\u01b0\u01cd-\u01dc\u0218-\u021b\u0386-\u03ce\u0400-\u045f\u0490\u1e00-\u1e95\u1ea0-\u1ef9]/g;
+  /[A-Z\u00c0-\u017f\u01a0\u01a1\u01af\u01b0\u01cd-\u01dc\u0218-\u021b\u0386-\u038a\u038c\u038e-\u03a1\u03a3-\u03ce\u0400-\u045f\u0490\u1e00-\u1e95\u1ea0-\u1ef9]/g;
 const ACCENTS = /[\u0300-\u036f]/g;
 /** Letters that do not fold to their base letter by decomposition. */
 const SPELLINGS: Readonly<Record<string, string>> = {
