@@ -33,7 +33,9 @@ export function toTypedJson(value: unknown): string {
     if (types.isMap(json)) return { $map: [...json] };
     if (types.isSet(json)) return { $set: [...json] };
     if (!isRecord(json) || !Object.keys(json).some((name) => READERS.has(name))) return json as unknown;
-    return { $object: Object.entries(json).filter(([, each]) => each !== undefined) };
+    // An object with a second field does not look like a tagged value.
+    const entries = Object.entries(json).filter(([, each]) => !isOmitted(each));
+    return entries.length === 1 && READERS.has(entries[0]?.[0] ?? '') ? { $object: entries } : json;
   });
   return text ?? '';
 }
@@ -57,4 +59,9 @@ export function fromTaggedValue(value: unknown): unknown {
   const [tag = ''] = names;
   const read = names.length === 1 ? READERS.get(tag) : undefined;
   return read === undefined ? value : read(fields[tag] as never);
+}
+
+/** Whether JSON omits a field with this value. */
+function isOmitted(value: unknown): boolean {
+  return value === undefined || typeof value === 'function' || typeof value === 'symbol';
 }

@@ -4,11 +4,19 @@ import { isRecord } from '../../../lib/base/is-object.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Whether a value is an object of fields, rather than an array or a tagged value such as `{"$date": …}`. */
-function hasFields(value: unknown): value is JsonObject {
-  if (!isRecord(value)) return false;
-  const [first, second] = Object.keys(value);
-  return second !== undefined || first === undefined || !TAG.test(first);
+/** Returns the fields of an object; undefined for an array or a tagged value such as `{"$date": …}`. */
+function fieldsOf(value: unknown): JsonObject | undefined {
+  if (!isRecord(value)) return undefined;
+  if (!looksTagged(value)) return value;
+  const entries = value['$object'];
+  const isEscaped =
+    Array.isArray(entries) && entries.every((entry) => Array.isArray(entry) && typeof entry[0] === 'string');
+  return isEscaped ? Object.fromEntries(entries) : undefined;
+}
+
+function looksTagged(object: JsonObject): boolean {
+  const [first = '', second] = Object.keys(object);
+  return second === undefined && TAG.test(first);
 }
 
 const TAG = /^\$(?:date|bytes|bigint|number|map|set|object)$/;
@@ -17,8 +25,10 @@ const TAG = /^\$(?:date|bytes|bigint|number|map|set|object)$/;
 export function valueAt(document: JsonObject, path: string): unknown {
   if (!path.includes('.')) return Object.hasOwn(document, path) ? document[path] : undefined;
   let value: unknown = document;
-  for (const name of path.split('.'))
-    value = hasFields(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+  for (const name of path.split('.')) {
+    const fields = fieldsOf(value);
+    value = fields !== undefined && Object.hasOwn(fields, name) ? fields[name] : undefined;
+  }
   return value;
 }
 
@@ -35,10 +45,11 @@ export function mergeDocuments(
       Object.entries(old).filter(([name]) => !removed.has(JSON.stringify([...path, name]))),
     );
     for (const [name, value] of Object.entries(patch)) {
-      const before = fields.get(name);
-      fields.set(name, hasFields(before) && hasFields(value) ? merge(before, value, [...path, name]) : value);
+      const [before, after] = [fieldsOf(fields.get(name)), fieldsOf(value)];
+      fields.set(name, before && after ? merge(before, after, [...path, name]) : value);
     }
-    return Object.fromEntries(fields);
+    const merged = Object.fromEntries(fields);
+    return path.length > 0 && looksTagged(merged) ? { $object: [...fields] } : merged;
   };
   return merge(stored, given, []);
 }
