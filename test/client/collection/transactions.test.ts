@@ -1,0 +1,114 @@
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { defineCollection } from '../../../src/client/collection/define-collection.ts';
+import { defineJob } from '../../../src/client/jobs/define-job.ts';
+import { op } from '../../../src/client/txn/operations.ts';
+import type { Transaction } from '../../../src/client/txn/transact.ts';
+import { fill, idsOf, open, ticket, tickets } from './fixture.ts';
+
+const notes = defineCollection('notes', {
+  schema: z.object({ id: z.number(), text: z.string() }),
+  key: 'id',
+});
+const mail = defineJob('mail', {});
+
+test.each(['txn', 'transact'])(
+  'a %s writes two collections, a key, a job and the shop, or nothing',
+  async (kind) => {
+    const store = open();
+    const [t, n] = [store.collection(tickets), store.collection(notes)];
+    const added = await store.shop.products.add({ name: 'tea', priceMinor: 250, stock: 2 });
+    if (added.kind === 'refused') throw new Error(added.message);
+    const { productId } = added.product;
+    const sell = async (id: number, email: string): Promise<unknown> => {
+      const others = [
+        op.put(`sale/${id}`, 'tea'),
+        store.job(mail).sending({}),
+        op.command('shop', { kind: 'update-product', productId, restock: -1 }),
+      ];
+      const [note, sold] = [{ id, text: 'tea' }, ticket(id, { email })];
+      if (kind === 'txn')
+        return (
+          await store
+            .txn()
+            .do(n.op.insert(note), ...others, t.op.insert(sold))
+            .commit()
+        ).kind;
+      const body = async (tx: Transaction): Promise<string> => {
+        await tx.collection(notes).insert(note);
+        for (const operation of others) tx.do(operation);
+        await tx.collection(tickets).insert(sold);
+        return 'success';
+      };
+      return store.transact(body).catch(() => 'refused');
+    };
+    // The second is a duplicate, and the fourth finds no stock.
+    const outcomes = [await sell(1, 'a'), await sell(2, 'a'), await sell(3, 'b'), await sell(4, 'c')];
+    expect(outcomes).toEqual(['success', 'refused', 'success', 'refused']);
+    expect(idsOf(await t.query('byEmail'))).toEqual(['t1', 't3']);
+    expect([await n.count(), await store.kv.count({ prefix: 'sale/' })]).toEqual([2, 2]);
+    expect(await store.queues()).toMatchObject([{ counts: { ready: 2 } }]);
+  },
+);
+
+test('write skew is impossible: of two that each close a ticket if another stays open, one does', async () => {
+  const store = open();
+  const t = store.collection(tickets);
+  await fill(t, 2);
+  const close = (mine: string, other: string) =>
+    store.transact(async (tx) => {
+      if ((await tx.collection(tickets).get(other))?.status === 'open')
+        await tx.collection(tickets).update(mine, { status: 'done' });
+    });
+  await Promise.all([close('t0', 't1'), close('t1', 't0')]);
+  expect(await t.count('byStatus', { equal: ['open'] })).toBe(1);
+});
+
+test.each(['count', 'query'])(
+  'phantoms are detected: racing inserts respect a maximum read by %s',
+  async (read) => {
+    const store = open();
+    const add = (_: unknown, number: number) =>
+      store.transact(async (tx) => {
+        const t = tx.collection(tickets);
+        const range = { equal: ['open'] } as const;
+        const count =
+          read === 'count'
+            ? await t.count('byStatus', range)
+            : idsOf(await t.query('byStatus', range)).length;
+        if (count < 3) await t.insert(ticket(number));
+      });
+    await Promise.all(Array.from({ length: 8 }, add));
+    expect(await store.collection(tickets).count()).toBe(3);
+  },
+);
+
+test('a transaction is not retried for writes outside the page and the documents that it has read', async () => {
+  const store = open();
+  const t = store.collection(tickets);
+  await fill(t, 4);
+  const body = async (tx: Transaction): Promise<unknown> => {
+    const [oldest = ''] = idsOf(
+      await tx.collection(tickets).query('byStatus', { equal: ['open'], limit: 1 }),
+    );
+    await Promise.all([t.insert(ticket(9)), t.delete('t1'), t.update('t2', { email: 'new' })]);
+    return tx.collection(tickets).update(oldest, { status: 'done' });
+  };
+  expect(await store.transact(body, { attemptsMax: 1 })).toMatchObject({ id: 't0', status: 'done' });
+});
+
+test.each(['deleted', 'expired', 'dropped'])(
+  'an update does not restore a document that was %s meanwhile',
+  async (how) => {
+    const store = open();
+    const t = store.collection(tickets);
+    await t.insert(ticket(0), { ttlMs: 1_000 });
+    const updated = await store.transact(async (tx) => {
+      const result = await tx.collection(tickets).update('t0', { status: 'done' });
+      if (how === 'expired') store.advance(1_000);
+      else await (how === 'deleted' ? t.delete('t0') : store.collections.drop('tickets'));
+      return result;
+    });
+    expect([updated, await t.count()]).toEqual([undefined, 0]);
+  },
+);

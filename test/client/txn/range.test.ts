@@ -1,0 +1,92 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { op } from '../../../src/client/txn/operations.ts';
+import type { Transaction } from '../../../src/client/txn/transact.ts';
+import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+
+const key = fc.constantFrom('a', 'a\0', 'aa', 'ab', 'b', 'ba', 'c', 'd');
+/** Each is a put, or a deletion if it has no value. */
+const writes = fc.array(fc.tuple(key, fc.option(fc.constantFrom('1', '2'), { nil: undefined, freq: 3 })));
+const anyRange = fc.oneof(
+  fc.record({ prefix: fc.constantFrom('', 'a', 'b') }),
+  fc.record({ from: key }),
+  fc.record({ from: fc.constantFrom('a', 'aa'), to: fc.constantFrom('ab', 'ba', 'z') }),
+);
+const anyOptions = fc.record(
+  { limit: fc.integer({ min: 1, max: 4 }), reverse: fc.boolean() },
+  { requiredKeys: [] },
+);
+
+test('a range returns the first keys as they are at the commit, with the writes of the transaction', async () => {
+  await fc.assert(
+    fc.asyncProperty(
+      writes,
+      writes,
+      writes,
+      anyRange,
+      anyOptions,
+      async (initial, own, concurrent, range, options) => {
+        await using store = memoryStore({ time: 'virtual' });
+        const write = async (list: typeof initial): Promise<void> => {
+          for (const [name, value] of list)
+            await (value === undefined ? store.kv.delete(name) : store.kv.put(name, value));
+        };
+        await write(initial);
+        let attempts = 0;
+        const read = await store.transact(async (tx) => {
+          for (const [name, value] of own) {
+            if (value === undefined) tx.delete(name);
+            else tx.put(name, value);
+          }
+          const entries = await tx.range(range, options);
+          if (attempts++ === 0) await write(concurrent);
+          tx.put('done', 'yes');
+          return entries.map((entry) => [entry.key, entry.text()]);
+        });
+        const isSelected = (name: string): boolean =>
+          'prefix' in range
+            ? name.startsWith(range.prefix)
+            : name >= range.from && !('to' in range && name >= range.to);
+        const expected = [...new Map([...initial, ...concurrent, ...own])]
+          .filter(([name, value]) => value !== undefined && isSelected(name))
+          .sort(([one], [other]) => (one < other === (options.reverse === true) ? 1 : -1));
+        expect(read).toEqual(expected.slice(0, options.limit));
+      },
+    ),
+    { numRuns: 60 },
+  );
+});
+
+test('a transaction takes the oldest or the newest of 12,000 keys, whatever happens to the others', async () => {
+  await using store = memoryStore({ time: 'virtual' });
+  const name = (number: number): string => `task/${String(number).padStart(5, '0')}`;
+  for (let from = 0; from < 12_000; from += 4_000)
+    await store
+      .txn()
+      .do(...Array.from({ length: 4_000 }, (_, at) => op.put(name(from + at), '')))
+      .commit();
+  const take = (limit: number, reverse: boolean) => async (tx: Transaction) => {
+    const entries = await tx.range({ prefix: 'task/' }, { limit, reverse });
+    await store.kv.put(name(reverse ? 1 : 11_998), 'changed');
+    tx.delete(entries[0]?.key ?? '');
+    return [entries.length, entries[0]?.key, entries.at(-1)?.key];
+  };
+  expect(await store.transact(take(1, false), { attemptsMax: 1, timeoutMs: Infinity })).toEqual([
+    1,
+    name(0),
+    name(0),
+  ]);
+  const several = await store.transact(take(11_000, true), { attemptsMax: 1, timeoutMs: Infinity });
+  expect(several).toEqual([11_000, name(11_999), name(1_000)]);
+});
+
+test.each([{ limit: 0 }, { limit: 1.5 }, { limit: '1' }, { max: 1 }])(
+  'a range refuses %o',
+  async (options) => {
+    await using store = memoryStore({ time: 'virtual' });
+    await expect(store.transact((tx) => tx.range({ prefix: '' }, options as object))).rejects.toMatchObject({
+      code: 'BAD_REQUEST',
+      message: expect.stringContaining(Object.keys(options).join()),
+    });
+  },
+);
