@@ -18,8 +18,9 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { accepted, isCollectionRefusal, KEY_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection } from './define-collection.ts';
-import { type Fieldset, ttlOf, unsetPaths } from './document-shape.ts';
+import { ttlOf } from './document-shape.ts';
 import type { PageSpan } from './index-range.ts';
+import { type Fieldset, own, unsetPaths } from './plain-objects.ts';
 
 /** The result of a query of this kind, and the revision that it reflects. */
 type Read<Kind> = Extract<CollectionQueryResult, { readonly kind: Kind }> & { readonly revision: number };
@@ -42,6 +43,10 @@ export class CollectionChannel {
   #id: number | undefined;
 
   constructor(cluster: ClusterChannel, defined: DefinedCollection) {
+    if (own(defined, 'shape') === undefined)
+      throw new StoreError('BAD_REQUEST', 'collection() needs the result of defineCollection()', {
+        advice: 'To use a collection by its name, without a schema, call `client.collections.open(name)`.',
+      });
     this.cluster = cluster;
     this.defined = defined;
     this.definition = { key: defined.key, indexes: defined.indexes };
@@ -78,8 +83,10 @@ export class CollectionChannel {
   } {
     const { name: collection, key: keyField } = this.defined;
     if (isDocumentKey(key)) return { collection, keyField, key };
+    const text =
+      typeof key === 'string' ? JSON.stringify(key.slice(0, DOCUMENT_KEY_BYTES_MAX / 16)) : undefined;
     const given =
-      typeof key === 'string' ? JSON.stringify(key.slice(0, DOCUMENT_KEY_BYTES_MAX / 16)) : typeof key;
+      text ?? (typeof key === 'number' || key === undefined || key === null ? key : `of type ${typeof key}`);
     const message = `the key ${keyField} of a document of ${JSON.stringify(collection)} cannot be ${given}`;
     throw new StoreError('KEY_INVALID', message, { advice: KEY_ADVICE });
   }

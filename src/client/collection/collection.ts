@@ -6,6 +6,7 @@ import type {
   DocumentKey,
   WriteDocument,
 } from '../../core/machine/collection/collection-types.ts';
+import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { performance } from '../../lib/process/node-globals.ts';
 import { sleep } from '../../lib/process/retry.ts';
@@ -14,7 +15,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { PagedItems } from '../paged-items.ts';
 import type { Operation } from '../txn/operations.ts';
-import { transact } from '../txn/transact.ts';
+import { type Transaction, transact } from '../txn/transact.ts';
 import { CollectionChannel, type DefineOptions, sendCommand, sendQuery } from './collection-channel.ts';
 import { notReadyError } from './collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from './define-collection.ts';
@@ -30,12 +31,18 @@ import {
   untyped,
 } from './index-range.ts';
 import { type LiveQuery, liveQuery, type LiveQueryOptions } from './live-query.ts';
-import type { DocumentOptions, DocumentUpdate, UpsertOptions } from './transaction-collection.ts';
+import type {
+  DocumentOptions,
+  DocumentUpdate,
+  TransactionCollection,
+  UpsertOptions,
+} from './transaction-collection.ts';
 
 /** Factories for the operations of `Client.txn` on one collection. */
 export interface CollectionOperations<Types extends CollectionTypes> {
   /** Adds a document, which is also the result. A duplicate makes the transaction refused. */
   insert(document: Types['input'], options?: DocumentOptions): Operation<Types['document']>;
+  /** Merges a document without reading the stored one. So it writes the defaults of omitted fields, and replaces lists. */
   upsert(document: Types['input'], options?: UpsertOptions): Operation<{ readonly created: boolean }>;
   /** Deletes a document. The result is whether it existed. */
   delete(key: Types['key']): Operation<boolean>;
@@ -51,7 +58,7 @@ const READY_POLL_MS = 50;
 /** A client for one collection, defined with `defineCollection`. Reads are linearizable unless their options say otherwise. */
 export class Collection<Types extends CollectionTypes = CollectionTypes> {
   readonly #channel: CollectionChannel;
-  /** The last update of each key that is in progress. */
+  /** The last transaction on each key that is in progress. */
   readonly #updates = new Map<DocumentKey, Promise<unknown>>();
   readonly name: string;
   /** Operations for `Client.txn`. */
@@ -133,15 +140,25 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
 
   /**
    * Adds a document, or merges it into the one with the same key. Stored fields that it omits stay, so that an old
-   * deployment keeps the fields of a new one. A field that is `undefined` is removed, and a list is replaced.
+   * deployment keeps the fields of a new one. A field that is `undefined` is removed, and a list is replaced. If the
+   * document has a list of objects or omits a field with a default, the upsert reads the stored one, as `update` does.
    */
   async upsert(
     document: Types['input'],
     options: UpsertOptions & CallOptions = {},
   ): Promise<{ readonly created: boolean; readonly revision: number }> {
     refuseUnknownOptions(options, { call: 'upsert()', known: { ...WRITE, replace: true } });
-    const { write } = this.#prepare(options.replace === true ? 'replace' : 'merge', document, options);
-    return this.#channel.write(write, callOf(options));
+    const { shape, key: keyField, ttlMs } = this.#channel.defined;
+    const merge = options.replace === true ? undefined : shape.upsert(document);
+    const checked = merge?.checked ?? shape.check(document);
+    const { key } = this.#channel.address(checked[keyField]);
+    const write = this.#channel.writeOf(merge ? 'merge' : 'replace', checked, options.ttlMs ?? ttlMs);
+    if (merge?.needsStored !== true) return this.#channel.write(write, callOf(options));
+    const { tx, created } = await this.#inTurn(key, options, async (collection, attempt) => ({
+      ...(await collection.upsert(document, { ttlMs: options.ttlMs })),
+      tx: attempt,
+    }));
+    return { created, revision: present(tx.revision, 'an upsert writes') };
   }
 
   /**
@@ -154,22 +171,9 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     options: DocumentOptions & CallOptions = {},
   ): Promise<Types['document'] | undefined> {
     refuseUnknownOptions(options, { call: 'update()', known: WRITE });
-    const { cluster, defined } = this.#channel;
-    const { ttlMs } = options;
-    const run = (): Promise<unknown> =>
-      transact(
-        cluster,
-        (tx) => tx.collection(defined as DefinedCollection<Types>).update(key, change, { ttlMs }),
-        callOf(options),
-      );
-    // Updates of one key take turns, since they would only conflict with each other.
-    const updated = this.#updates.get(key)?.then(run, run) ?? run();
-    this.#updates.set(key, updated);
-    try {
-      return await updated;
-    } finally {
-      if (this.#updates.get(key) === updated) this.#updates.delete(key);
-    }
+    return this.#inTurn(key, options, (collection) =>
+      collection.update(key, change, { ttlMs: options.ttlMs }),
+    );
   }
 
   /** Deletes a document. Returns whether it existed. */
@@ -224,6 +228,28 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     const given = untyped(options);
     refuseUnknownOptions<object>(given, { call: 'watch()', known });
     return liveQuery(this.#channel, spanOf(this.#channel.defined, index, given), given);
+  }
+
+  /** Runs a transaction on one key. Those of one key take turns, since they would only conflict with each other. */
+  async #inTurn<Result>(
+    key: DocumentKey,
+    options: CallOptions,
+    body: (collection: TransactionCollection<Types>, tx: Transaction) => Promise<Result>,
+  ): Promise<Result> {
+    const { cluster, defined } = this.#channel;
+    const run = (): Promise<Result> =>
+      transact(
+        cluster,
+        (tx) => body(tx.collection(defined as DefinedCollection<Types>), tx),
+        callOf(options),
+      );
+    const result = this.#updates.get(key)?.then(run, run) ?? run();
+    this.#updates.set(key, result);
+    try {
+      return await result;
+    } finally {
+      if (this.#updates.get(key) === result) this.#updates.delete(key);
+    }
   }
 
   async #query(index: string | undefined, options: QueryOptions): Promise<DocumentPage<unknown>> {

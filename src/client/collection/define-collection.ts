@@ -1,4 +1,8 @@
-import { collectionDefinition, collectionName } from '../../core/machine/collection/collection-fields.ts';
+import {
+  collectionDefinition,
+  collectionName,
+  INDEX_FIELDS,
+} from '../../core/machine/collection/collection-fields.ts';
 import type {
   Collation,
   CollectionDefinition,
@@ -6,6 +10,7 @@ import type {
 } from '../../core/machine/collection/collection-types.ts';
 import type { BodyOf, FieldMap } from '../../core/machine/field.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { isRecord } from '../../lib/base/is-object.ts';
 import type { StandardSchema } from '../../lib/codec/standard-schema.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import { shapeOf } from '../jobs/job-shape.ts';
@@ -33,7 +38,7 @@ export type IndexPath<Document, Depth extends unknown[] = []> = Depth['length'] 
         [Name in keyof Document & string]:
           | (unknown extends Document[Name]
               ? Name | `${Name}.${string}`
-              : [Extract<Document[Name], IndexValue>] extends [never]
+              : [Extract<Document[Name], NonNullable<IndexValue>>] extends [never]
                 ? never
                 : Name)
           | `${Name}.${IndexPath<Document[Name], [...Depth, unknown]>}`;
@@ -58,9 +63,8 @@ export type ValuesAtPaths<Document, Paths> = {
 };
 
 /** The names of the fields that can be a document's primary key. */
-export type KeyField<Document> = {
-  [Name in keyof Document & string]: Document[Name] extends DocumentKey ? Name : never;
-}[keyof Document & string];
+export type KeyField<Document> = string &
+  keyof { [Name in keyof Document as Document[Name] extends DocumentKey ? Name : never]: Name };
 
 /** The definition of an index. */
 export interface IndexOptions<Path = string> {
@@ -140,21 +144,23 @@ export function defineCollection<
   };
 }> {
   const known = { schema: true, key: true, indexes: true, ttlMs: true } as const;
+  const what = `the collection ${JSON.stringify(name)}`;
+  if (!isRecord(options) || !isRecord(options.indexes ?? {}))
+    throw new StoreError(
+      'BAD_REQUEST',
+      `${what} needs options such as { schema, key: 'id', indexes: { … } }`,
+    );
   refuseUnknownOptions(options, { call: 'defineCollection()', known });
   const { schema, key, ttlMs } = options;
   const indexes = Object.entries<IndexOptions>(options.indexes ?? {}).map(([index, given]) => {
-    refuseUnknownOptions(given, {
-      call: `the index ${index}`,
-      known: { on: true, unique: true, collation: true },
-    });
-    return {
-      name: index,
-      on: given.on,
-      unique: given.unique ?? false,
-      collation: given.collation ?? 'alphabetical',
-    };
+    const call = `the index ${index} of ${JSON.stringify(name)}`;
+    if (!isRecord(given))
+      throw new StoreError('BAD_REQUEST', `${call} needs options such as { on: ['email'] }`);
+    refuseUnknownOptions(given, { call, known: { on: true, unique: true, collation: true } });
+    const { on, unique = false, collation = 'alphabetical' } = given;
+    shapeOf(call, INDEX_FIELDS).write({ name: index, on, unique, collation });
+    return { name: index, on, unique, collation };
   });
-  const what = `the collection ${JSON.stringify(name)}`;
   shapeOf(what, NAME_AND_DEFINITION).write({ name, definition: { key, indexes } });
   ttlOf(ttlMs);
   const shape = new DocumentShape(name, schema);

@@ -5,11 +5,24 @@ import { TTL_MAX_MS } from '../../core/machine/kv/kv-limits.ts';
 import { Fields, parse } from '../../core/machine/parse.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject, isRecord } from '../../lib/base/is-object.ts';
-import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';
+import {
+  isStandardSchema,
+  type SchemaResult,
+  type StandardSchema,
+  validate,
+} from '../../lib/codec/standard-schema.ts';
 import { fromTaggedValue, toTypedJson } from '../../lib/codec/typed-json.ts';
+import { ForeignValues, knownFields } from './foreign-values.ts';
+import { type Fieldset, isPlain, nested, own, patched, unsetPaths } from './plain-objects.ts';
 
-/** A document, or an object in one. */
-export type Fieldset = Readonly<Record<string, unknown>>;
+/** The checked input of an upsert. */
+export interface Upsert {
+  readonly checked: Fieldset;
+  /** Whether merging `checked` could reset a stored field to its default, or strip unknown fields from a list. */
+  readonly needsStored: boolean;
+  /** Returns the document to store in place of `stored`. */
+  over(stored: Fieldset | undefined): Fieldset;
+}
 
 /**
  * Applies a schema to the documents of a collection. A write stores the schema's output. A read returns what is stored,
@@ -20,6 +33,10 @@ export class DocumentShape {
   /** Undefined accepts every document. */
   readonly #schema: StandardSchema | undefined;
   readonly #fields: FieldMap | undefined;
+  /** The schema in a form that strips unknown fields, which tells them from the fields that an update removes. */
+  #stripping: StandardSchema | undefined;
+  /** The paths, each with a type, at which the schema has accepted a value of a query. */
+  readonly #accepted = new Set<string>();
 
   constructor(collection: string, schema: StandardSchema | FieldMap | 'any') {
     this.#what = `the document of ${JSON.stringify(collection)}`;
@@ -52,8 +69,10 @@ export class DocumentShape {
       const fields = new Fields(this.#what, output);
       return fields.finish(readFields(fields, map));
     });
-    if (parsed.kind === 'parsed') return parsed.value;
-    throw new StoreError(parsed.code, parsed.message);
+    if (parsed.kind !== 'parsed') throw new StoreError(parsed.code, parsed.message);
+    // The readers omit a field that is explicitly undefined, but an upsert must remove it.
+    const unset = unsetPaths(output).map((path) => nested(path, undefined));
+    return unset.reduce(patched, parsed.value) as Fieldset;
   }
 
   /**
@@ -61,8 +80,9 @@ export class DocumentShape {
    *
    * @throws StoreError BAD_REQUEST if a value would not come back as it is, VALUE_TOO_LARGE
    */
-  serialize(document: Fieldset): string {
-    const problem = whyNotStorable({ ...document }, 0);
+  serialize(checked: Fieldset): string {
+    const document = { ...checked };
+    const problem = whyNotStorable(document, 0);
     if (problem !== undefined)
       throw new StoreError('BAD_REQUEST', `${this.#what} is invalid: ${problem.slice(1)}`);
     const text = toTypedJson(document);
@@ -81,30 +101,73 @@ export class DocumentShape {
   /** Converts a stored document, as `JSON.parse` returns it, in place. */
   read(json: unknown): Fieldset {
     const document = fromTaggedValue(json) as Fieldset;
-    if (this.#schema !== undefined) addMissing(document, this.#known(document));
+    if (this.#schema !== undefined) addMissing(document, outputOf(this.#schema, document));
     return document;
   }
 
   /**
-   * Returns the document to store after an update. Fields that this schema does not know stay as they are stored.
+   * Returns the document to store after an update. Fields that this schema does not know stay as they are stored, and
+   * so do unchanged values that it would transform again.
    *
    * @param changed - the document as the caller wants it
+   * @param patch - the fields that the caller has set, unless a function has changed the document
    */
-  updated(stored: Fieldset, changed: unknown): Fieldset {
-    const input = this.#fields === undefined ? changed : withoutUnknown(changed, this.#fields, stored);
-    return withUnknown(this.check(input), changed, stored, this.#known(stored)) as Fieldset;
+  updated(stored: Fieldset, changed: unknown, patch: unknown): Fieldset {
+    // A stored document that does not fit, for example because it lacks a new field, may fit with the changes.
+    const known = this.#known(stored) ?? this.#known(patched(stored, changed));
+    const foreign = new ForeignValues(stored, known);
+    try {
+      const output = this.check(
+        this.#fields === undefined ? changed : foreign.without(changed, this.#fields),
+      );
+      return foreign.restore(output, changed, patch) as Fieldset;
+    } catch (error) {
+      if (known !== undefined || this.#schema === undefined || !(error instanceof StoreError)) throw error;
+      if (this.#known(stored) !== undefined) throw error;
+      throw new StoreError(error.code, error.message, { advice: STORED_MISFIT_ADVICE });
+    }
   }
 
-  /** Returns a stored document as this schema sees it; undefined if it does not fit. */
-  #known(stored: Fieldset): unknown {
-    if (this.#fields !== undefined) return withoutUnknown(stored, this.#fields, stored);
-    const result = this.#schema?.['~standard'].validate(stored);
-    if (result === undefined || !('then' in result))
-      return result?.issues === undefined ? result?.value : undefined;
-    result.catch(() => undefined);
-    return undefined;
+  /** Checks the input of an upsert that merges. It may have the stored fields that this schema does not know. */
+  upsert(input: unknown): Upsert {
+    const fields = this.#fields;
+    const checked = this.check(knownFields(input, fields));
+    const needsStored =
+      fields === undefined
+        ? this.#schema !== undefined && hasMore(checked, input)
+        : hasMore(checked, input) || hasMore(input, checked);
+    const over = (stored: Fieldset | undefined): Fieldset => {
+      if (stored === undefined) return fields === undefined ? checked : this.check(input);
+      const changed = patched(stored, { ...(input as Fieldset) });
+      if (needsStored && this.#known(changed) !== undefined) return this.updated(stored, changed, input);
+      return patched(stored, { ...checked }) as Fieldset;
+    };
+    return { checked, needsStored, over };
+  }
+
+  /**
+   * Returns the type that the schema has at a path, if a query's value is such a date or number in another form, as from
+   * a URL. The query would silently find nothing.
+   */
+  expectedType(path: string, value: unknown): 'Date' | 'number' | undefined {
+    const schema = this.#schema;
+    const isSuspect = typeof value === 'number' || (typeof value === 'string' && /^-?\d/.test(value));
+    if (schema === undefined || !isSuspect || this.#accepted.has(typeof value + path)) return undefined;
+    if (!rejectsAt(schema, path, value)) return void this.#accepted.add(typeof value + path);
+    if (typeof value === 'string' && !rejectsAt(schema, path, Number(value))) return 'number';
+    return rejectsAt(schema, path, new Date(value)) ? undefined : 'Date';
+  }
+
+  /** Returns a document as this schema sees it; undefined if it does not fit. */
+  #known(document: unknown): unknown {
+    if (this.#schema === undefined) return knownFields(document, this.#fields);
+    this.#stripping ??= strippingOf(this.#schema);
+    return outputOf(this.#stripping, document);
   }
 }
+
+const STORED_MISFIT_ADVICE =
+  "The stored document does not fit the schema either. Correct it in the update, or use a schema that accepts its own output and other deployments' documents.";
 
 /**
  * Converts a TTL to the form of a write, where 0 stands for none.
@@ -121,19 +184,53 @@ export function ttlOf(ttlMs: number | undefined): number | undefined {
   );
 }
 
-/** Returns the paths of the fields that are explicitly undefined. */
-export function unsetPaths(value: unknown): readonly (readonly string[])[] {
-  if (!isPlain(value)) return [];
-  return Object.entries(value).flatMap(([name, each]) =>
-    each === undefined ? [[name]] : unsetPaths(each).map((path) => [name, ...path]),
+/** Validates a value that need not fit. Returns undefined if the schema throws or is asynchronous. */
+function attempt(schema: StandardSchema, value: unknown): SchemaResult<unknown> | undefined {
+  try {
+    const result = schema['~standard'].validate(value);
+    if (!('then' in result)) return result;
+    result.catch(() => undefined);
+  } catch {
+    // A transformation may throw for a value that is already its output.
+  }
+  return undefined;
+}
+
+function outputOf(schema: StandardSchema, value: unknown): unknown {
+  const result = attempt(schema, value);
+  return result?.issues === undefined ? result?.value : undefined;
+}
+
+/** Whether a schema reports an issue at a path, for a document that has only this value there. */
+function rejectsAt(schema: StandardSchema, path: string, value: unknown): boolean {
+  const issues = attempt(schema, nested(path.split('.'), value))?.issues ?? [];
+  return [...issues].some(
+    (issue) =>
+      Array.from(issue.path ?? [], (part) => String(typeof part === 'object' ? part.key : part)).join('.') ===
+      path,
   );
 }
 
-/** Merges objects recursively, as an upsert does. An undefined field of `patch` is undefined in the result. */
-export function patched(document: unknown, patch: unknown): unknown {
-  if (!isPlain(document) || !isPlain(patch)) return patch;
-  const changes = Object.entries(patch).map(([name, value]) => [name, patched(own(document, name), value)]);
-  return { ...document, ...Object.fromEntries(changes) };
+/** Unlike other libraries, arktype passes unknown fields through by default. */
+function strippingOf(
+  schema: StandardSchema & { onDeepUndeclaredKey?(rule: 'delete'): StandardSchema },
+): StandardSchema {
+  try {
+    return schema.onDeepUndeclaredKey?.('delete') ?? schema;
+  } catch {
+    // It refuses a union whose branches would strip different fields from one value.
+    return schema;
+  }
+}
+
+/** Whether a value has a field that another lacks, or a list of objects or lists. */
+function hasMore(value: unknown, other: unknown, depth = 0): boolean {
+  if (Array.isArray(value)) return value.some((item) => isPlain(item) || Array.isArray(item));
+  // `serialize` refuses a deeper value, which may contain itself.
+  if (depth > DOCUMENT_DEPTH_MAX) return true;
+  if (!isPlain(value)) return false;
+  const lacks = (name: string): boolean => !isObject(other) || !Object.hasOwn(other, name);
+  return Object.keys(value).some((name) => lacks(name) || hasMore(value[name], own(other, name), depth + 1));
 }
 
 function addMissing(stored: unknown, known: unknown): void {
@@ -146,48 +243,6 @@ function addMissing(stored: unknown, known: unknown): void {
       else if (known[name] !== undefined) (stored as Record<string, unknown>)[name] = known[name];
     }
   }
-}
-
-/** Adds the stored fields that the schema has dropped to its output. `known` is `stored` as the schema sees it. */
-function withUnknown(output: unknown, changed: unknown, stored: unknown, known: unknown): unknown {
-  if (Array.isArray(output) && Array.isArray(changed) && Array.isArray(stored)) {
-    if (output.length !== changed.length) return output;
-    // Items may have moved, so each keeps its own values of the fields that any stored item has.
-    const names = new Set(stored.filter(isPlain).flatMap((item) => Object.keys(item)));
-    return output.map((item, at) => {
-      const given: unknown = changed[at];
-      const kept = isPlain(given)
-        ? Object.fromEntries(Object.entries(given).filter(([name]) => names.has(name)))
-        : given;
-      return withUnknown(item, given, kept, undefined);
-    });
-  }
-  if (!isPlain(output) || !isPlain(stored)) return output;
-  const fields = new Map(Object.entries(output));
-  for (const [name, value] of Object.entries(stored)) {
-    const given = own(changed, name);
-    if (fields.has(name)) fields.set(name, withUnknown(fields.get(name), given, value, own(known, name)));
-    else if (given !== undefined || (isPlain(known) && !Object.hasOwn(known, name))) fields.set(name, value);
-  }
-  return Object.fromEntries(fields);
-}
-
-/** Omits the fields that are stored but not in the map. Other unknown fields stay, so that checking reports them. */
-function withoutUnknown(value: unknown, map: FieldMap | undefined, stored: unknown): unknown {
-  if (map === undefined) return value;
-  if (Array.isArray(value)) {
-    const all: unknown = Array.isArray(stored)
-      ? Object.fromEntries(stored.filter(isPlain).flatMap((item) => Object.entries(item)))
-      : {};
-    return value.map((item) => withoutUnknown(item, map, all));
-  }
-  if (!isPlain(value)) return value;
-  const kept = Object.entries(value).filter(
-    ([name]) => Object.hasOwn(map, name) || own(stored, name) === undefined,
-  );
-  return Object.fromEntries(
-    kept.map(([name, each]) => [name, withoutUnknown(each, map[name]?.fields, own(stored, name))]),
-  );
 }
 
 /** Returns `.path: reason` for the first value that JSON would change; undefined if there is none. */
@@ -206,17 +261,6 @@ function whyNotStorable(value: unknown, depth: number): string | undefined {
     if (problem !== undefined) return `.${name}${problem}`;
   }
   return undefined;
-}
-
-/** Whether a value is an object literal, of this realm or another. */
-function isPlain(value: unknown): value is Fieldset {
-  if (!isObject(value)) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
-}
-
-function own(object: unknown, name: string): unknown {
-  return isObject(object) && Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
 function isField(value: unknown): boolean {

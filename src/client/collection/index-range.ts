@@ -1,8 +1,10 @@
 /** Translates the ranges and cursors of queries to positions in an index. */
 
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/collection/collection-limits.ts';
+import {
+  INDEX_VALUES_BYTES_MAX,
+  PAGE_DOCUMENTS_MAX,
+} from '../../core/machine/collection/collection-limits.ts';
 import type {
-  CollectionDefinition,
   DocumentKey,
   IndexDefinition,
   IndexSpan,
@@ -20,17 +22,18 @@ import { prefixEnd } from '../../core/records/records.ts';
 import { orderedKey } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { hashOf } from '../../lib/base/hash.ts';
+import { isRecord } from '../../lib/base/is-object.ts';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import type { ReadOptions } from '../options.ts';
 import { INDEXABLE_ADVICE } from './collection-errors.ts';
-import type { IndexValue } from './define-collection.ts';
+import type { DefinedCollection, IndexValue } from './define-collection.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
-  readonly gt?: Value | undefined;
-  readonly gte?: Value | undefined;
-  readonly lt?: Value | undefined;
-  readonly lte?: Value | undefined;
+  readonly gt?: NonNullable<Value> | undefined;
+  readonly gte?: NonNullable<Value> | undefined;
+  readonly lt?: NonNullable<Value> | undefined;
+  readonly lte?: NonNullable<Value> | undefined;
   /** Selects text by its prefix. An alphabetical index ignores case and accents here. */
   readonly startsWith?: ([Extract<Value, string>] extends [never] ? never : string) | undefined;
 }
@@ -85,8 +88,10 @@ export const PAGE_OPTIONS = { limit: true, reverse: true, cursor: true } as cons
 export type QueryOptions = AnyIndexRange & PageOptions & ReadOptions;
 
 /** Drops the types that the caller's compiler has checked. */
-export function untyped(options: unknown = {}): QueryOptions {
-  return options as QueryOptions;
+export function untyped(options: unknown): QueryOptions {
+  if (options === undefined || options === null) return {};
+  if (isRecord(options)) return options;
+  throw new StoreError('BAD_REQUEST', 'the options of a query must be an object, such as { equal: [value] }');
 }
 
 const LIMIT_DEFAULT = 100;
@@ -98,7 +103,7 @@ const FINGERPRINT_LENGTH = 7;
  * @throws StoreError INDEX_UNKNOWN, BAD_REQUEST
  */
 export function spanOf(
-  collection: CollectionDefinition & { readonly name: string },
+  collection: DefinedCollection,
   indexName: string | undefined,
   { equal = [], gt, gte, lt, lte, startsWith }: AnyIndexRange,
 ): IndexSpan {
@@ -111,10 +116,13 @@ export function spanOf(
   if (equal.length + Number(hasBounds) > index.on.length)
     throw invalid(`has more values than the index has fields (${index.on.join(', ')})`);
   const encode = (value: IndexValue | undefined, at: number): string => {
-    const json: unknown =
-      typeof value === 'string' || value === undefined ? value : JSON.parse(toTypedJson(value));
-    const encoded = encodeValue(json, index.collation);
-    if (encoded === undefined) throw invalid(`has an invalid value of ${index.on[at]}`, INDEXABLE_ADVICE);
+    const field = index.on[at] ?? '';
+    const encoded = encodeValue(JSON.parse(toTypedJson(value) || '{}'), index.collation);
+    if (encoded === undefined) throw invalid(`has an invalid value of ${field}`, INDEXABLE_ADVICE);
+    if (encoded.length > INDEX_VALUES_BYTES_MAX)
+      throw invalid(`has a value of ${field} of more than ${INDEX_VALUES_BYTES_MAX} bytes`);
+    const expected = collection.shape.expectedType(field, value);
+    if (expected !== undefined) throw invalid(`needs a ${expected} for ${field}, not a ${typeof value}`);
     return encoded;
   };
   const start = Array.from(equal, encode).join('');
@@ -130,6 +138,8 @@ export function spanOf(
   }
   for (const [bound, value] of Object.entries({ gt, gte, lt, lte })) {
     if (value === undefined) continue;
+    if (value === null)
+      throw invalid(`has null for ${bound}`, 'Select null with `equal`. Any bound excludes it.');
     const encoded = encode(value, equal.length);
     const edge = bound === 'gt' || bound === 'lte' ? encoded + INDEX_END : encoded;
     const type = encoded.charAt(0);
@@ -155,7 +165,7 @@ export class Pager {
   /** @throws StoreError BAD_REQUEST */
   constructor(span: IndexSpan, { limit = LIMIT_DEFAULT, reverse = false, cursor }: PageOptions) {
     if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_DOCUMENTS_MAX) {
-      const message = `limit must be a whole number from 1 to ${PAGE_DOCUMENTS_MAX}, not ${limit}`;
+      const message = `limit must be a whole number from 1 to ${PAGE_DOCUMENTS_MAX}, not ${typeof limit === 'string' ? JSON.stringify(limit) : limit}`;
       throw new StoreError('BAD_REQUEST', message, { advice: 'Use the cursor, or `scan`, to read more.' });
     }
     this.#span = span;
@@ -200,10 +210,7 @@ export function positionOf(index: IndexDefinition, key: DocumentKey, json: JsonO
   return entry.kind === 'indexed' ? entry.values + encodeKey(key) : undefined;
 }
 
-function indexOf(
-  collection: CollectionDefinition & { readonly name: string },
-  name: string,
-): IndexDefinition {
+function indexOf(collection: DefinedCollection, name: string): IndexDefinition {
   if (name === collection.key) return primaryIndex(name);
   const index = collection.indexes.find((each) => each.name === name);
   if (index !== undefined) return index;

@@ -11,12 +11,12 @@ import type { JsonObject } from '../../core/machine/collection/document-json.ts'
 import { encodeKey, primaryIndex } from '../../core/machine/collection/index-keys.ts';
 import { byteOrder } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { isRecord } from '../../lib/base/is-object.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { CallOptions } from '../options.ts';
 import type { CollectionChannel } from './collection-channel.ts';
 import type { CollectionTypes } from './define-collection.ts';
-import { type Fieldset, patched } from './document-shape.ts';
 import {
   type DocumentPage,
   type IndexRange,
@@ -28,6 +28,7 @@ import {
   spanOf,
   untyped,
 } from './index-range.ts';
+import { type Fieldset, patched } from './plain-objects.ts';
 
 /** Options of a write. */
 export interface DocumentOptions {
@@ -99,12 +100,12 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   ): Promise<{ readonly created: boolean }> {
     refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
     const { shape, key: keyField, ttlMs } = this.#channel.defined;
-    const checked = shape.check(document);
+    const merge = options.replace === true ? undefined : shape.upsert(document);
+    const checked = merge?.checked ?? shape.check(document);
     const { key } = this.#channel.address(checked[keyField]);
     await this.#load(key);
     const stored = this.#textOf(key);
-    const isMerged = stored !== undefined && options.replace !== true;
-    const merged = isMerged ? (patched(fromTypedJson(stored), { ...checked }) as Fieldset) : checked;
+    const merged = merge?.over(fromTypedJson(stored ?? '') as Fieldset | undefined) ?? checked;
     this.#write('replace', merged, options.ttlMs ?? ttlMs);
     return { created: stored === undefined };
   }
@@ -120,15 +121,15 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     if (text === undefined) return undefined;
     const { shape, key: keyField, name } = this.#channel.defined;
     const current = shape.read(JSON.parse(text));
-    const changed: unknown =
-      typeof change === 'function'
-        ? (change as (document: unknown) => unknown)(current)
-        : patched(current, change);
+    const patch: unknown = typeof change === 'function' ? undefined : change;
+    const result = typeof change === 'function' ? (change as (document: unknown) => unknown)(current) : patch;
     const invalid = (problem: string): StoreError =>
       new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
-    if (changed === undefined || changed instanceof Promise)
+    if (!isRecord(result) || result instanceof Promise)
       throw invalid('needs a patch, or a synchronous function that returns the document');
-    const updated = shape.updated(fromTypedJson(text) as Fieldset, changed);
+    const changed = patch === undefined ? result : patched(current, { ...result });
+    // Read again, since the function may have changed its argument.
+    const updated = shape.updated(shape.read(JSON.parse(text)), changed, patch);
     if (updated[keyField] !== key) throw invalid(`cannot change the key ${keyField}`);
     return this.#write('replace', updated, options.ttlMs);
   }

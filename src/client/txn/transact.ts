@@ -152,6 +152,7 @@ export class Transaction {
 
   /** Returns a collection whose reads and writes belong to this transaction. */
   collection<Types extends CollectionTypes>(defined: DefinedCollection<Types>): TransactionCollection<Types> {
+    const channel = new CollectionChannel(this.#channel, defined);
     const known = this.#collections.get(defined.name);
     if (known?.defined === defined) return known.view as TransactionCollection<Types>;
     if (known !== undefined)
@@ -159,7 +160,7 @@ export class Transaction {
         'BAD_REQUEST',
         `a transaction uses only one definition of ${JSON.stringify(defined.name)}`,
       );
-    const view = new TransactionCollection<Types>(new CollectionChannel(this.#channel, defined), {
+    const view = new TransactionCollection<Types>(channel, {
       options: this.#options,
       compare: (comparison) => this.#compare.push(comparison),
       add: (request) => this.do({ request, shape: () => undefined }),

@@ -14,7 +14,7 @@ import {
   INDEX_VALUES_BYTES_MAX,
   INDEXES_MAX,
 } from './collection-limits.ts';
-import type { CollectionDefinition, DocumentKey, IndexSpan } from './collection-types.ts';
+import type { CollectionDefinition, DocumentKey, IndexDefinition, IndexSpan } from './collection-types.ts';
 
 const NAME = { max: COLLECTION_NAME_LENGTH_MAX, pattern: /^[\w.:-]*$/, rule: 'letters, digits and _ . : -' };
 
@@ -30,7 +30,13 @@ const index = {
   unique: withDefault(field.boolean(), false),
   collation: withDefault(field.oneOf('alphabetical', 'binary'), 'alphabetical'),
 };
-const indexes = field.list(field.object({ name: collectionName, ...index }), { max: INDEXES_MAX });
+
+/** The fields of an `IndexDefinition`. */
+export const INDEX_FIELDS: { readonly [Name in keyof IndexDefinition]: Field<IndexDefinition[Name]> } = {
+  name: collectionName,
+  ...index,
+};
+const indexes = field.list(field.object(INDEX_FIELDS), { max: INDEXES_MAX });
 const definitionFields = field.object({ key: fieldPath, indexes });
 
 export const collectionDefinition: Field<CollectionDefinition> = {

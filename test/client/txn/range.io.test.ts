@@ -59,25 +59,24 @@ test('a range returns the first keys as they are at the commit, with the writes 
 
 test('a transaction takes the oldest or the newest of 12,000 keys, whatever happens to the others', async () => {
   await using store = memoryStore({ time: 'virtual' });
-  const name = (number: number): string => `task/${String(number).padStart(5, '0')}`;
   for (let from = 0; from < 12_000; from += 4_000)
     await store
       .txn()
-      .do(...Array.from({ length: 4_000 }, (_, at) => op.put(name(from + at), '')))
+      .do(...Array.from({ length: 4_000 }, (_, at) => op.put(taskKey(from + at), '')))
       .commit();
   const take = (limit: number, reverse: boolean) => async (tx: Transaction) => {
     const entries = await tx.range({ prefix: 'task/' }, { limit, reverse });
-    await store.kv.put(name(reverse ? 1 : 11_998), 'changed');
+    await store.kv.put(taskKey(reverse ? 1 : 11_998), 'changed');
     tx.delete(entries[0]?.key ?? '');
     return [entries.length, entries[0]?.key, entries.at(-1)?.key];
   };
   expect(await store.transact(take(1, false), { attemptsMax: 1, timeoutMs: Infinity })).toEqual([
     1,
-    name(0),
-    name(0),
+    taskKey(0),
+    taskKey(0),
   ]);
   const several = await store.transact(take(11_000, true), { attemptsMax: 1, timeoutMs: Infinity });
-  expect(several).toEqual([11_000, name(11_999), name(1_000)]);
+  expect(several).toEqual([11_000, taskKey(11_999), taskKey(1_000)]);
 });
 
 test.each([{ limit: 0 }, { limit: 1.5 }, { limit: '1' }, { max: 1 }])(
@@ -90,3 +89,7 @@ test.each([{ limit: 0 }, { limit: 1.5 }, { limit: '1' }, { max: 1 }])(
     });
   },
 );
+
+function taskKey(number: number): string {
+  return `task/${String(number).padStart(5, '0')}`;
+}

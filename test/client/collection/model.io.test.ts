@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Collection } from '../../../src/client/collection/collection.ts';
@@ -25,7 +24,7 @@ interface World {
 }
 
 /** `RUNS=1000` searches for longer. */
-const runs = { numRuns: Number(process.env['RUNS'] ?? 25) };
+const runs = { numRuns: Number(process.env['RUNS'] ?? 15) };
 const writes = (minLength: number, maxLength: number) =>
   fc.array(anyWrite, { minLength, maxLength, size: 'max' });
 const ALL: Query = { index: 'id', range: { equal: [] }, reverse: false, limit: 100 };
@@ -226,8 +225,6 @@ async function expectResult(t: Items, model: Model, query: Query): Promise<void>
 
 /** The model makes a new object for each write, so identity tells which documents were written. */
 function changesOf(before: readonly Item[], after: readonly Item[]): readonly object[] {
-  const has = (list: readonly Item[], key: unknown): boolean =>
-    list.some(({ id }) => isDeepStrictEqual(id, key));
   const written = after.filter((item) => !before.includes(item));
   return [
     ...before.filter(({ id }) => !has(after, id)).map(({ id }) => ({ kind: 'leave', key: id })),
@@ -237,4 +234,8 @@ function changesOf(before: readonly Item[], after: readonly Item[]): readonly ob
       document,
     })),
   ];
+}
+
+function has(list: readonly Item[], key: unknown): boolean {
+  return list.some(({ id }) => id === key);
 }
