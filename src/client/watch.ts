@@ -1,12 +1,12 @@
 import type { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
+import { Queue } from '../lib/base/queue.ts';
 import type { RequestId } from '../wire/client-frames.ts';
 import { nameOfWatch } from './calls/call-name.ts';
 import type { EventBatch, Shape } from './calls/event-batch.ts';
 import { EventBuffer } from './calls/event-buffer.ts';
 import { namedFailure } from './calls/named-failure.ts';
-import { Queue } from './calls/queue.ts';
 
 /** Approximate maximum number of bytes of events that a watch buffers for a slow reader. */
 const BUFFER_BYTES_MAX = 16 * 1_024 * 1_024;

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Reply } from '../../src/client/calls/call.ts';
-import { Queue } from '../../src/client/calls/queue.ts';
 import { SessionSupervisor } from '../../src/client/calls/session-supervisor.ts';
 import { Session } from '../../src/client/calls/session.ts';
 import type { SessionsCommand } from '../../src/core/machine/sessions/sessions.ts';
+import { Queue } from '../../src/lib/base/queue.ts';
 import { until } from '../support/until.ts';
 
 test('a session acknowledges a command only once all earlier commands are also settled', () => {
@@ -59,6 +59,7 @@ test('a queue returns its items in order', () => {
         }
         expect(queue.length).toBe(model.length);
         expect(queue.peek()).toBe(model[0]);
+        for (const at of [1, -1]) expect(queue.at(at)).toBe(model.at(at));
       }
       expect(queue.drain()).toEqual(model);
     }),

@@ -9,12 +9,12 @@ import { packTxn, unpackTxnResult } from '../../core/machine/txn/txn-batch-reque
 import { TXN } from '../../core/machine/txn/txn-requests.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { ERROR_FACTS } from '../../lib/base/errors.ts';
+import type { Queue } from '../../lib/base/queue.ts';
 import { RisingMap } from '../../lib/base/rising-map.ts';
 import { nextTick, setImmediate } from '../../lib/process/node-globals.ts';
 import type { CommandFrame, ErrorFrame, RequestId, ResultFrame } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
 import { type Call, type CallBatch, releaseSequence, type Reply } from './call.ts';
-import type { Queue } from './queue.ts';
 
 /** A batch is complete once its keys and values have this many bytes. Every node accepts a frame of that size. */
 const BATCH_BYTES_MAX = 96 * 1_024;

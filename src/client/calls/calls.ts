@@ -1,6 +1,7 @@
 import { SESSION_WINDOW } from '../../core/machine/limits.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import type { StoreError } from '../../lib/base/errors.ts';
+import { Queue } from '../../lib/base/queue.ts';
 import { RisingMap } from '../../lib/base/rising-map.ts';
 import { FIRST_VERSION } from '../../lib/base/version.ts';
 import { performance } from '../../lib/process/node-globals.ts';
@@ -30,7 +31,6 @@ import { Deadlines } from './deadlines.ts';
 import { namedFailure } from './named-failure.ts';
 import { onAbort } from './on-abort.ts';
 import { checkCallOptions } from './option-names.ts';
-import { Queue } from './queue.ts';
 import { Retries } from './retries.ts';
 import { type SeenRevision, rolledBackError } from './seen-revision.ts';
 import { SessionSupervisor } from './session-supervisor.ts';

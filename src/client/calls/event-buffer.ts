@@ -1,4 +1,4 @@
-import { Queue } from './queue.ts';
+import { Queue } from '../../lib/base/queue.ts';
 
 /** The events of one batch. Other watches may share the same array. */
 interface BufferPart<Event> {

@@ -116,7 +116,7 @@ export function eraseHistory(tree: RecordTree, before: RootState, upTo: Revision
   const state = trimmed(tree, { ...before, compactedRevision }, Infinity);
   compactTombstones(tree, compactedRevision);
   const records = tree.space(HISTORY);
-  const [first] = firstRevisionsOf(records);
+  const first = firstRevisionsOf(records).peek();
   if (first === undefined || first > compactedRevision) return state;
   const key = orderedKey(first);
   const record = present(records.get<HistoryRecord>(key), 'a key that was found has its record');
@@ -184,7 +184,7 @@ function trimmed(
   records.settle();
   const firsts = firstRevisionsOf(records);
   for (let deleted = 0; ; deleted++) {
-    const [first] = firsts;
+    const first = firsts.peek();
     if (first === undefined) break;
     const end = endOfOldest(firsts, state.revision);
     const isOutdated = end <= compactedRevision && deleted < outdatedMax;

@@ -3,6 +3,7 @@ import { fromOrderedKey, orderedKey } from '../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import { encodedArrayHeaderLength, MsgpackCursor } from '../../../lib/base/msgpack-cursor.ts';
+import { Queue } from '../../../lib/base/queue.ts';
 import type { Draft } from '../../records/draft.ts';
 import { PACKED_BYTES_MAX as CHUNK_BYTES_MAX } from '../../records/record-arena.ts';
 import { PackedValue } from '../../records/record-packer.ts';
@@ -47,13 +48,16 @@ export function recentChangesOf(records: ReadRecords): RecentChanges | undefined
  * Returns the first revision of each history record, oldest first. The list is cached in `records.derived`, since
  * listing the keys is expensive. Any change to the records clears that cache, so the changing code must set it again.
  */
-export function firstRevisionsOf(records: RecordSpace): Revision[] {
-  const known = records.derived as Revision[] | undefined;
-  return known ?? Array.from(records.keys('', undefined), fromOrderedKey);
+export function firstRevisionsOf(records: RecordSpace): Queue<Revision> {
+  if (records.derived !== undefined) return records.derived as Queue<Revision>;
+  const firsts = new Queue<Revision>();
+  for (const key of records.keys('', undefined)) firsts.push(fromOrderedKey(key));
+  return firsts;
 }
 
 /** Returns the last revision of the oldest record. `last` is the latest revision overall. */
-export function endOfOldest([, next]: readonly Revision[], last: Revision): Revision {
+export function endOfOldest(firsts: Queue<Revision>, last: Revision): Revision {
+  const next = firsts.at(1);
   return next === undefined ? last : next - 1;
 }
 
@@ -88,7 +92,7 @@ export class OpenRecord implements Draft {
   readonly oldestEnd: Revision;
   readonly #records: RecordSpace;
   readonly #revisionsMax: number;
-  readonly #firsts: Revision[];
+  readonly #firsts: Queue<Revision>;
   #first: Revision;
   /** Undefined for a revision that exists only encoded. */
   #revisions: (RevisionRecord | undefined)[] = [];
@@ -111,7 +115,7 @@ export class OpenRecord implements Draft {
     RECENT.set(records, this.#recent);
     const newest = this.#firsts.at(-1);
     if (newest !== undefined) this.#resume(newest, last, neededBytes);
-    const isOpen = newest === undefined || this.#firsts[0] === this.#first;
+    const isOpen = newest === undefined || this.#firsts.peek() === this.#first;
     this.oldestEnd = isOpen ? Infinity : endOfOldest(this.#firsts, last);
   }
 

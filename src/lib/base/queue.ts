@@ -26,6 +26,11 @@ export class Queue<T> {
     return this.#items[this.#head];
   }
 
+  /** Returns the item at a position. Negative positions count from the end, as in `Array.at`. */
+  at(position: number): T | undefined {
+    return this.#items.at(position < 0 ? position : this.#head + position);
+  }
+
   shift(): T | undefined {
     if (this.#head === this.#items.length) return undefined;
     const item = this.#items[this.#head];
