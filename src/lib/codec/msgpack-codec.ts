@@ -13,13 +13,11 @@ import { cachedChecksum, cacheChecksum } from './known-checksums.ts';
 import type { KnownShape } from './known-shape.ts';
 import { checkMsgpack } from './msgpack-check.ts';
 import { cutMarks, holdsLarge, joinParts, markLarge, placedParts } from './msgpack-cut.ts';
-import { PlainReader } from './plain-reader.ts';
+import { fillsBuffer, PlainReader } from './plain-reader.ts';
 import { writePlain } from './plain-writer.ts';
 
 /** Maximum number of fields that msgpackr can encode in one object, unless `variableMapSize` is set. */
 const MAP_16_FIELDS_MAX = 0xffff;
-const UNCOPIED_BYTES_MIN = 16 * 1024;
-const UNCOPIED_SHARE_MIN = 0.75;
 
 /** A stand-in for a class: `value instanceof OTHER_BYTES` is true for every typed array and buffer except a `Uint8Array`. */
 const OTHER_BYTES = {
@@ -182,9 +180,10 @@ export class MsgpackCodec implements Codec {
     }
   }
 
-  /** Replaces the views in the value with copies, except those for which `fillsItsBuffer` is true. */
+  /** Replaces the views in the value with copies, except those for which `fillsBuffer` is true. */
   #copyViews(value: unknown): unknown {
-    if (value instanceof Uint8Array) return fillsItsBuffer(value) ? value : this.#decoded.copy(value);
+    if (value instanceof Uint8Array)
+      return fillsBuffer(value.length, value) ? value : this.#decoded.copy(value);
     if (Array.isArray(value)) this.#copyItemViews(value);
     else if (typeof value === 'object' && value !== null)
       this.#copyFieldViews(value as Record<string, unknown>);
@@ -205,11 +204,6 @@ export class MsgpackCodec implements Codec {
       if (typeof field === 'object' && field !== null) fields[name] = this.#copyViews(field);
     }
   }
-}
-
-/** Whether the bytes are large and fill nearly all of their buffer. Copying them would save little memory. */
-function fillsItsBuffer({ length, buffer }: Uint8Array): boolean {
-  return length >= UNCOPIED_BYTES_MIN && length >= UNCOPIED_SHARE_MIN * buffer.byteLength;
 }
 
 /** Returns a plain `Uint8Array` over the same memory. Given a Buffer, msgpackr would decode byte arrays as Buffers. */

@@ -3,8 +3,8 @@ import type { Slab } from '../base/slab.ts';
 import type { KnownShape } from './known-shape.ts';
 
 const DEPTH_MAX = 16;
-/** Byte arrays of this length or more are left to msgpackr. `MsgpackCodec` then decides whether to copy them. */
-const BYTES_LENGTH_MAX = 16 * 1024;
+const UNCOPIED_BYTES_MIN = 16 * 1024;
+const UNCOPIED_SHARE_MIN = 0.75;
 /** An unused msgpack type byte, which stands in for a byte past the end of the input. */
 const NOTHING = 0xc1;
 const RARE: unique symbol = Symbol('rare');
@@ -220,10 +220,16 @@ export class PlainReader {
   #view(length: number): unknown {
     const from = this.#at;
     this.#at = from + length;
-    if (this.#at > this.#bytes.length || length >= BYTES_LENGTH_MAX) return RARE;
-    if (this.#copies !== undefined) return this.#copies.copy(this.#bytes, from, this.#at);
+    if (this.#at > this.#bytes.length) return RARE;
+    if (this.#copies !== undefined && !fillsBuffer(length, this.#bytes))
+      return this.#copies.copy(this.#bytes, from, this.#at);
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + from, length);
   }
+}
+
+/** Whether `length` bytes are many, and fill nearly all of the view's buffer. Copying them would save little memory. */
+export function fillsBuffer(length: number, view: Uint8Array): boolean {
+  return length >= UNCOPIED_BYTES_MIN && length >= UNCOPIED_SHARE_MIN * view.buffer.byteLength;
 }
 
 /** Scratch buffer for the string being decoded. Copying into it is faster than creating a Buffer for each message. */

@@ -98,7 +98,7 @@ test('decoded bytes are plain Uint8Arrays, which one codec copies and the other 
 });
 
 test('a large decoded value shares the memory of its message only if it fills most of it', () => {
-  const lengths = [[100_000], [100_000, 30_000], [100_000, 60_000], [8_000], [50_000, 50_000]];
+  const lengths = [[100_000], [100_000, 30_000], [100_000, 60_000], [8_000], [50_000, 50_000], [40_000, 2_000]];
   const shares = lengths.map((each) => {
     const values = each.map((length, at) => new Uint8Array(length).fill(at));
     const message = msgpackCodec.encode(values);
@@ -107,7 +107,14 @@ test('a large decoded value shares the memory of its message only if it fills mo
     for (const { buffer, length } of decoded) expect(buffer.byteLength).toBeLessThan(1.35 * length);
     return decoded.map(({ buffer }) => buffer === message.buffer);
   });
-  expect(shares).toStrictEqual([[true], [true, false], [false, false], [false], [false, false]]);
+  expect(shares).toStrictEqual([
+    [true],
+    [true, false],
+    [false, false],
+    [false],
+    [false, false],
+    [true, false],
+  ]);
 });
 
 test('small copies that share memory do not overlap', () => {

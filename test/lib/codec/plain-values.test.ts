@@ -51,6 +51,11 @@ test('common values are encoded exactly as by msgpackr, and both readers decode 
   );
 });
 
+test('the longest byte array with a two-byte length stays on the fast path', () => {
+  const value = [new Uint8Array(0xffff).fill(7)];
+  for (const reader of [copying, viewing]) expectSame(reader.read(packr.encode(value)), value);
+});
+
 test('rare values are left to msgpackr', () => {
   fc.assert(
     fc.property(fc.array(common, { maxLength: 5 }), rare, fc.nat(5), (items, item, at) => {
