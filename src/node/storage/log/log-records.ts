@@ -5,6 +5,7 @@ import { allocateBuffer, type BufferAllocator } from '../../../lib/base/buffer-p
 import type { Index, Term } from '../../../lib/base/flavor.ts';
 import { LARGE_BYTES_MIN } from '../../../lib/base/large-bytes.ts';
 import { checksumAround, entryChecksum, type BytesAtOffset } from '../../../lib/codec/checksums.ts';
+import { copyBytes } from './copy-bytes.ts';
 import { FRAME_HEADER_BYTES, frameBytesFor } from './frame.ts';
 import { getUint64, setUint64 } from './uint64.ts';
 
@@ -44,9 +45,6 @@ export function encodeRecords(
   return body;
 }
 
-/** Size in bytes from which a native call copies an entry faster than `set`. */
-const NATIVE_COPY_BYTES_MIN = 512;
-
 /** Encodes the records of one write into `body`, whose length is given by `recordsBytes`. */
 export function fillRecords(write: LogWrite, body: Uint8Array): void {
   const view = new DataView(body.buffer, body.byteOffset, body.length);
@@ -74,9 +72,7 @@ export function fillRecords(write: LogWrite, body: Uint8Array): void {
     const kind = ENTRY_KIND[entry.kind] + (write.fills === true ? FILL : 0);
     const payload = begin(kind, POSITION_BYTES + entry.data.length);
     setPosition(view, payload, entry);
-    // Into shared memory, `set` copies byte by byte unless both ranges are aligned alike.
-    if (entry.data.length < NATIVE_COPY_BYTES_MIN) body.set(entry.data, payload + POSITION_BYTES);
-    else (Buffer.prototype as Buffer).copy.call(entry.data, body, payload + POSITION_BYTES);
+    copyBytes(entry.data, body, payload + POSITION_BYTES);
   }
   if (write.compactTo !== undefined) {
     setUint64(view, begin(KIND.compact, INDEX_BYTES), write.compactTo);

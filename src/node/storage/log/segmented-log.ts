@@ -6,6 +6,7 @@ import { Scratch } from '../../../lib/base/scratch.ts';
 import { continuedCrc, joinedCrc } from '../../../lib/codec/joined-crc.ts';
 import { diskError } from '../../../lib/files/disk-error.ts';
 import type { LogContents, LogPurge, PreallocatedFiles } from '../log-storage.ts';
+import { copyBytes } from './copy-bytes.ts';
 import type { FileSystem } from './file-system.ts';
 import type { FrameCursor } from './frame-cursor.ts';
 import { FRAME_HEADER_BYTES, frameBytesFor, sealFrame, SECTOR_BYTES } from './frame.ts';
@@ -312,7 +313,7 @@ export class SegmentedLog {
     let bodyCrc = 0;
     for (const [index, body] of bodies.entries()) {
       this.#applyToTail(body);
-      if (body.buffer !== frame.buffer) frame.set(body, at);
+      if (body.buffer !== frame.buffer) copyBytes(body, frame, at);
       const crc = checksums[index];
       bodyCrc = crc === undefined ? continuedCrc(bodyCrc, body) : joinedCrc(bodyCrc, crc, body.length);
       at += body.length;
