@@ -5,6 +5,7 @@ import type { StoreEvent } from '../core/machine/command.ts';
 import type { KvEntry } from '../core/machine/kv/kv-types.ts';
 import type { MachineStatus } from '../core/machine/versions/machines-requests.ts';
 import { unreachable } from '../lib/base/assert.ts';
+import type { BufferAllocator } from '../lib/base/buffer-pool.ts';
 import { KnownShape } from '../lib/codec/known-shape.ts';
 import { MsgpackCodec, msgpackViewCodec } from '../lib/codec/msgpack-codec.ts';
 import { adminResponseRow, readCluster, readMemberAddress, readMembers, readPlaced } from './admin-codec.ts';
@@ -71,8 +72,11 @@ const KV_ENTRY: KnownShape = new KnownShape(FIELDS, (values) => ({
 const responseCodec: MsgpackCodec = new MsgpackCodec({ bytes: 'copied', shapes: [KV_ENTRY] });
 
 /** Encodes the frames as one WebSocket message. */
-export function encodeServerFrames(frames: readonly ServerFrame[]): Uint8Array<ArrayBuffer> {
-  return encodeRows(msgpackViewCodec, frames.map(toRow));
+export function encodeServerFrames(
+  frames: readonly ServerFrame[],
+  allocate?: BufferAllocator,
+): Uint8Array<ArrayBuffer> {
+  return encodeRows(msgpackViewCodec, frames.map(toRow), allocate);
 }
 
 /** Encodes events once for all connections that receive them. */

@@ -2,14 +2,15 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import type { WatchId } from '../../core/replica/input.ts';
 import { unreachable } from '../../lib/base/assert.ts';
+import { allocateBuffer } from '../../lib/base/buffer-pool.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
-import { sendBytes } from '../../lib/base/send-bytes.ts';
 import type { StageClock } from '../../lib/metrics/stages.ts';
 import { decodeClientFrames } from '../../wire/client-codec.ts';
 import type { HelloFrame, RequestId, WatchEventsFrame } from '../../wire/client-frames.ts';
 import type { ClientFrame, ServerFrame } from '../../wire/frames.ts';
 import { encodeBeforeEvents, encodeServerFrames } from '../../wire/server-codec.ts';
 import type { ClientTraits } from '../http/listener.ts';
+import { MessageWriter, withScratch } from '../transport/message-writer.ts';
 import type { ClientLimits } from './client-limits.ts';
 import { frameBatches } from './frame-batches.ts';
 import type { MessageMemory } from './message-memory.ts';
@@ -51,6 +52,8 @@ const REFUSED_MS = 200;
 /** Approximate memory overhead of each queued message, in bytes. */
 const MESSAGE_BYTES = 1_024;
 
+const allocateMessage = withScratch(allocateBuffer);
+
 /**
  * The connection of one client. Enforces the hello timeout, the maximum frame size and the output buffer limit, and
  * counts the client's in-flight requests. A client's error closes only that client's connection.
@@ -69,6 +72,7 @@ export class ClientConnection implements Receiver {
   /** Open watches, by request id. */
   readonly watches: Map<RequestId, WatchId> = new Map();
   readonly #socket: WebSocket;
+  readonly #writer: MessageWriter;
   readonly #handler: ClientConnectionHandler;
   readonly #limits: ClientLimits;
   readonly #stages: StageClock;
@@ -106,6 +110,7 @@ export class ClientConnection implements Receiver {
     this.client = client;
     this.#socket = socket;
     this.wire = wire;
+    this.#writer = new MessageWriter(socket, wire, 'server');
     this.#handler = handler;
     this.#limits = limits;
     this.#stages = stages;
@@ -163,12 +168,12 @@ export class ClientConnection implements Receiver {
     this.#outbox = [];
     for (const batch of frameBatches(frames, this.#limits)) {
       if (!this.#checkBufferLimit()) return;
-      const message = encodeServerFrames(batch);
+      const message = encodeServerFrames(batch, allocateMessage);
       const onSent = (): void => {
         this.#handler.messages.sent(message);
         this.#onSent();
       };
-      if (sendBytes(this.#socket, message, onSent)) this.#messages++;
+      if (this.#writer.write(message, onSent)) this.#messages++;
     }
     this.#applyBackpressure();
   }

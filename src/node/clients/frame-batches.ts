@@ -15,6 +15,7 @@ export function frameBatches(
   frames: readonly ServerFrame[],
   { batchBytesMax: bytesMax, batchFramesMax: itemsMax }: BatchLimits,
 ): readonly (readonly ServerFrame[])[] {
+  if (frames.length === 1) return [frames];
   return batchesOf(frames, frameBytes, { bytesMax, itemsMax });
 }
 

@@ -4,15 +4,15 @@ import { WebSocket } from 'ws';
 import type { Message } from '../../core/raft/message.ts';
 import { present } from '../../lib/base/assert.ts';
 import { batchesOf } from '../../lib/base/batches.ts';
-import { BufferPool } from '../../lib/base/buffer-pool.ts';
+import { type BufferAllocator, BufferPool } from '../../lib/base/buffer-pool.ts';
 import { ERROR_FACTS, type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { sendBytes } from '../../lib/base/send-bytes.ts';
 import { DurationHistogram } from '../../lib/metrics/duration-histogram.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../wire/peer-codec.ts';
 import type { PeerFrame } from '../../wire/peer-frames.ts';
 import { Liveness } from './liveness.ts';
+import { MessageWriter, withScratch } from './message-writer.ts';
 import {
   HANDSHAKE_BYTES_MAX,
   type PeerEvents,
@@ -32,6 +32,8 @@ interface Attempt {
   /** The WebSocket's underlying socket; undefined until the peer has accepted the upgrade. */
   wire: Socket | undefined;
   liveness: Liveness | undefined;
+  /** Undefined until the link is up. */
+  writer: MessageWriter | undefined;
   up: boolean;
   reason: string;
 }
@@ -55,6 +57,7 @@ export class OutgoingLink {
   readonly #limits: PeerLimits;
   /** Buffers for outgoing messages. */
   readonly #pool: BufferPool = new BufferPool(POOL_BYTES_MAX);
+  readonly #allocate: BufferAllocator = withScratch(this.#pool.take);
   #addresses: readonly string[];
   /** The address being dialled, or the last address that responded. */
   #address: string;
@@ -139,11 +142,11 @@ export class OutgoingLink {
 
   send(messages: readonly Message[]): void {
     const attempt = this.#attempt;
-    if (attempt === undefined || !attempt.up) return;
+    if (attempt?.writer === undefined) return;
     for (const batch of messageBatches(messages, this.#limits.peerBatchBytesMax)) {
       if (attempt.socket.bufferedAmount > this.#limits.peerBufferedBytesMax) return;
-      const bytes = encodePeerFrames([{ kind: 'peer-messages', messages: batch }], this.#pool.take);
-      sendBytes(attempt.socket, bytes, () => this.#pool.give(bytes.buffer));
+      const bytes = encodePeerFrames([{ kind: 'peer-messages', messages: batch }], this.#allocate);
+      attempt.writer.write(bytes, () => this.#pool.give(bytes.buffer));
     }
   }
 
@@ -166,6 +169,7 @@ export class OutgoingLink {
       timer,
       wire: undefined,
       liveness: undefined,
+      writer: undefined,
       up: false,
       reason: 'the connection was closed',
     };
@@ -223,6 +227,7 @@ export class OutgoingLink {
       case 'accept':
         clearTimeout(attempt.timer);
         attempt.up = true;
+        attempt.writer = new MessageWriter(attempt.socket, present(attempt.wire, 'a frame came'), 'client');
         attempt.liveness = new Liveness(
           present(attempt.wire, 'a frame came'),
           this.#limits.pingMs,
