@@ -41,14 +41,14 @@ export function notifyChange(
   if (added === undefined && isBuiltIn(machine) && machine !== MVCC) return;
   const { index, revision } = outcome;
   const { kind, actor } = (body ?? {}) as { readonly kind?: unknown; readonly actor?: unknown };
-  observer({
+  const change = {
     by,
-    ...(machine === SHOP && typeof actor === 'string' && { actor }),
     index,
     revision,
     wallMs,
     machine,
     kind: typeof kind === 'string' ? kind : undefined,
     record: added?.record,
-  });
+  };
+  observer(machine === SHOP && typeof actor === 'string' ? { ...change, actor } : change);
 }

@@ -140,24 +140,7 @@ export class StateDatabase {
       const ages = this.#rotateAges(batch, before.ages, changes);
       const blocks = new BlockWriter(this.#scratch);
       const tally: Tally = { count: before.count, sum: before.sum };
-      let slice = 0;
-      for (const change of changes) {
-        addToTally(tally, change);
-        if (change.bytes < LARGE_BYTES_MIN) {
-          const value = change.stamp === 0 ? EMPTY_RANGE : change.encoded(this.#codec);
-          const { space, keyBytes: key, bytes, stamp } = change;
-          const record = { space, key, value, bytes, stamp };
-          if (!blocks.fits(record)) await this.#putBlock(batch, blocks.take());
-          blocks.add(record);
-          if (this.#rows.size > 0) this.#deleteRow(batch, change.key);
-        } else if (change.stamp !== change.stampBefore) {
-          const { packed } = change;
-          const cut = packed === undefined ? this.#cut(change.value) : { rest: packed, parts: [] };
-          await this.#putRow(batch, change, cut);
-        }
-        if (this.#large.unsyncedBytes >= SYNC_BYTES) await this.#large.syncAdded();
-        if (++slice % SLICE_RECORDS === 0) await nextRound();
-      }
+      for (const step of this.#fill(batch, blocks, changes, tally)) await step;
       await this.#putBlock(batch, blocks.take());
       await this.#moveLarge(batch, this.#large.toMove);
       await this.#large.sync();
@@ -167,6 +150,36 @@ export class StateDatabase {
       return mark;
     } finally {
       await batch.close();
+    }
+  }
+
+  /**
+   * Adds the changes to the batch, and yields what must be awaited before it continues. The loop is not part of `write`,
+   * because V8 would discard and recompile its optimized code for each rarely run line there.
+   */
+  *#fill(
+    batch: LevelBatch,
+    blocks: BlockWriter,
+    changes: RecordChanges,
+    tally: Tally,
+  ): Generator<Promise<void>> {
+    let slice = 0;
+    for (const change of changes) {
+      addToTally(tally, change);
+      if (change.bytes < LARGE_BYTES_MIN) {
+        const value = change.stamp === 0 ? EMPTY_RANGE : change.encoded(this.#codec);
+        const { space, keyBytes: key, bytes, stamp } = change;
+        const record = { space, key, value, bytes, stamp };
+        if (!blocks.fits(record)) yield this.#putBlock(batch, blocks.take());
+        blocks.add(record);
+        if (this.#rows.size > 0) this.#deleteRow(batch, change.key);
+      } else if (change.stamp !== change.stampBefore) {
+        const { packed } = change;
+        const cut = packed === undefined ? this.#cut(change.value) : { rest: packed, parts: [] };
+        yield this.#putRow(batch, change, cut);
+      }
+      if (this.#large.unsyncedBytes >= SYNC_BYTES) yield this.#large.syncAdded();
+      if (++slice % SLICE_RECORDS === 0) yield nextRound();
     }
   }
 
