@@ -8,6 +8,7 @@ import { defineCollection } from '../../../src/client/collection/define-collecti
 import type { Permission, Verb } from '../../../src/core/machine/auth/auth-types.ts';
 import { COLLECTIONS } from '../../../src/core/machine/collection/collection-requests.ts';
 import type { AuditEntry } from '../../../src/node/audit/audit-line.ts';
+import { Disks } from '../../node/disks.ts';
 import { GuardedCluster, tokenOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';
@@ -151,6 +152,22 @@ test('a full store serves reads, ready(), deletions and drops, and a drop frees 
   expect(await client.collections.dropIndex('notes', 'byId')).toBe(true);
   expect(await client.collections.drop('notes')).toBe(true);
   await until('space', () => client.kv.put('a', '').catch(() => false));
+});
+
+test('a node whose disk is below its reserve serves reads, ready(), deletions and drops', async () => {
+  await using disks = await Disks.create(1);
+  const first = await disks.start(1);
+  await using client = connect(first.address, { timeoutMs: 60_000 });
+  const collection = client.collection(tickets);
+  await fill(collection, 3);
+  await first.stop();
+  const node = await disks.start(1, { limits: { diskReserveBytes: 2 ** 52 } });
+  await until('the alarm', () => node.status().alarms.find(({ code }) => code === 'NO_SPACE'));
+  await expect(collection.insert(ticket(3))).rejects.toMatchObject({ code: 'NO_SPACE' });
+  await collection.ready();
+  expect(await collection.delete('t0')).toBe(true);
+  expect(await collection.count('byEmail')).toBe(2);
+  expect(await client.collections.drop('tickets')).toBe(true);
 });
 
 test('an index that does not fit into the store fails, and writes continue', async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { builtInMachines } from '../../../src/core/machine/built-in-machines.ts';
 import { createKv } from '../../../src/core/machine/kv/kv.ts';
 import type { AnyMachine } from '../../../src/core/machine/machine.ts';
 import { readClusterNumber, readRootState } from '../../../src/core/machine/root-records.ts';
@@ -113,6 +114,12 @@ test('an entry is applied once, in log time order, and only by a known state mac
   expect(() => root.apply(tree, { ...clock, timeMs: 4 }, { index: 4, term: 1 })).toThrow('never goes back');
   expect(() => root.apply(tree, { ...clock, machine: 'other', timeMs: 5 }, { index: 4, term: 1 })).toThrow(
     'other',
+  );
+});
+
+test('a custom state machine cannot take the place of the collections', () => {
+  expect(() => createRoot([...builtInMachines(), machine('kvorum-collection')])).toThrow(
+    expect.objectContaining({ code: 'CONFIG_INVALID', advice: expect.stringContaining('Rename yours') }),
   );
 });
 
