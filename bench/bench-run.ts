@@ -2,7 +2,7 @@ import type { Bench, WarmUpLoad } from './benchmark.ts';
 import { warmUp } from './measure/warm-up.ts';
 import { KvorumTarget } from './targets/kvorum.ts';
 import { installedPeers, type PeerName } from './targets/peers.ts';
-import type { StoreTarget, Target } from './targets/target.ts';
+import type { Servers, StoreTarget, Target } from './targets/target.ts';
 
 const FIRST_PORT = 7601;
 const PORTS_APART = 20;
@@ -31,7 +31,7 @@ export class BenchRun implements Bench {
   /** Stores that stay running from one benchmark to the next. */
   readonly #stores = new Map<string, Promise<StoreTarget>>();
   /** Targets that were started and not yet stopped. */
-  readonly #running = new Set<Target>();
+  readonly #running = new Set<Servers>();
   #port = FIRST_PORT - PORTS_APART;
 
   constructor({ durationMs, isQuick, peers, note }: BenchOptions) {
@@ -49,7 +49,7 @@ export class BenchRun implements Bench {
     return Promise.all([own, ...peers.map(({ name, create }) => this.#store(name, create))]);
   }
 
-  async start<T extends Target>(target: T): Promise<T> {
+  async start<T extends Servers>(target: T): Promise<T> {
     this.#running.add(target);
     await target.start();
     return target;
@@ -81,7 +81,7 @@ export class BenchRun implements Bench {
   /** Stops the targets that only one benchmark needed. */
   async stopExtras(): Promise<void> {
     const settled = await Promise.allSettled(this.#stores.values());
-    const stores = new Set<Target | undefined>(
+    const stores = new Set<Servers | undefined>(
       settled.map((each) => (each.status === 'fulfilled' ? each.value : undefined)),
     );
     await this.#stop([...this.#running].filter((target) => !stores.has(target)));
@@ -91,7 +91,7 @@ export class BenchRun implements Bench {
     await this.#stop([...this.#running]);
   }
 
-  async #stop(targets: readonly Target[]): Promise<void> {
+  async #stop(targets: readonly Servers[]): Promise<void> {
     for (const target of targets) this.#running.delete(target);
     await Promise.all(targets.map((target) => target.stop()));
   }

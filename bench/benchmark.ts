@@ -1,7 +1,7 @@
 /** Types of the benchmarks, and of the thresholds against which their results are evaluated. */
 
 import type { PeerName } from './targets/peers.ts';
-import type { StoreTarget, Target } from './targets/target.ts';
+import type { Servers, StoreTarget, Target } from './targets/target.ts';
 
 /** Measured values by name, such as `perSecond` or `p99Ms`. */
 export type Measurements = Readonly<Record<string, number>>;
@@ -68,7 +68,7 @@ export interface Bench {
    */
   stores(peers: readonly PeerName[]): Promise<readonly [StoreTarget, ...StoreTarget[]]>;
   /** Starts a target that only one benchmark needs. It is stopped when that benchmark has finished or failed. */
-  start<T extends Target>(target: T): Promise<T>;
+  start<T extends Servers>(target: T): Promise<T>;
   /** Runs `act`, unless it has already run for this target under the name `what`. */
   once(target: Target, what: string, act: () => Promise<unknown>): Promise<void>;
   /** Loads a target until it reaches its steady rate, once for each kind of load. A quick run skips this. */

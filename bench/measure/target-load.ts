@@ -1,5 +1,5 @@
 import type { Measurements } from '../benchmark.ts';
-import type { Target } from '../targets/target.ts';
+import type { Servers } from '../targets/target.ts';
 import { type Activity, activityOf } from './activity.ts';
 import { type LoadOptions, runLoad } from './closed-load.ts';
 import { DiskCounter } from './disk-counter.ts';
@@ -21,7 +21,7 @@ export interface TargetLoadOptions extends LoadOptions {
  * - `writtenPerByte`: write amplification, the bytes written to disk by all servers together per byte put.
  */
 export async function measureTarget(
-  target: Target,
+  target: Servers,
   operation: (sequence: number) => Promise<void>,
   { bytesEach = 0, inFlight, warmUpMs = 0, durationMs }: TargetLoadOptions,
 ): Promise<Measurements> {
@@ -57,7 +57,7 @@ interface Snapshot {
   readonly activity: Activity | undefined;
 }
 
-function snapshot({ pids }: Target, leaderPid: number | undefined): Snapshot {
+function snapshot({ pids }: Servers, leaderPid: number | undefined): Snapshot {
   const { user, system } = process.cpuUsage();
   return {
     timeSeconds: performance.now() / 1000,

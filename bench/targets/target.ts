@@ -1,5 +1,5 @@
-/** The target of a load: a store, or a stand-in for one. */
-export interface Target {
+/** Server processes that a benchmark starts, measures and stops. */
+export interface Servers {
   readonly name: string;
   /** Pids of the server processes. */
   readonly pids: readonly number[];
@@ -9,11 +9,15 @@ export interface Target {
   leaderPid?(): Promise<number>;
   /** Starts the target, and resolves when it is ready for calls. */
   start(): Promise<void>;
+  /** Stops the target, even if it has not fully started, and removes its data. */
+  stop(): Promise<void>;
+}
+
+/** The target of a load of keys: a store, or a stand-in for one. */
+export interface Target extends Servers {
   put(key: string, value: Uint8Array): Promise<void>;
   /** Reads a key with the strongest consistency that the store offers. */
   get(key: string): Promise<void>;
-  /** Stops the target, even if it has not fully started, and removes its data. */
-  stop(): Promise<void>;
 }
 
 /** A store of several nodes, one of which is the leader. */

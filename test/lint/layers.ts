@@ -65,7 +65,7 @@ export const LAYERS: readonly Layer[] = [
     path: 'bench',
     imports: [...ALL, 'cluster'],
     declarations: true,
-    packages: ['ws', 'etcd3', 'bullmq', 'ioredis'],
+    packages: ['ws', 'etcd3', 'bullmq', 'ioredis', 'pg', 'zod'],
   },
 ];
 

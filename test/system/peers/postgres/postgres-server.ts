@@ -1,31 +1,20 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { chownSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import type { ChildProcess } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
 import { Client } from 'pg';
+import { PostgresDirectory } from '../../../../bench/targets/postgres-directory.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/until.ts';
 
-const VERSIONS = '/usr/lib/postgresql';
 const USER = 'reports';
 
-/** Debian's PostgreSQL in a temporary directory. It refuses to run as root, so root runs it as the user `postgres`. */
+/** Debian's PostgreSQL in a temporary directory. */
 export class PostgresServer implements AsyncDisposable {
-  readonly #directory = mkdtempSync(join(tmpdir(), 'kvorum-postgres-'));
-  readonly #programs = join(VERSIONS, readdirSync(VERSIONS).toSorted().at(-1) ?? '', 'bin');
-  readonly #owner =
-    process.getuid?.() === 0 ? { uid: idOfPostgres('-u'), gid: idOfPostgres('-g') } : undefined;
+  readonly #directory = new PostgresDirectory(USER);
   readonly #port: number;
   #process: ChildProcess | undefined;
 
   private constructor(port: number) {
     this.#port = port;
-    if (this.#owner !== undefined) chownSync(this.#directory, this.#owner.uid, this.#owner.gid);
-    const flags = ['--auth=trust', '--no-sync', '--encoding=UTF8', '--locale=C', `--username=${USER}`];
-    execFileSync(join(this.#programs, 'initdb'), [...flags, 'data'], {
-      ...this.#owner,
-      cwd: this.#directory,
-    });
   }
 
   static async start(): Promise<PostgresServer> {
@@ -43,11 +32,7 @@ export class PostgresServer implements AsyncDisposable {
   /** Starts the server, and waits until it has recovered. It refuses to start while killed processes still exist. */
   async restart(): Promise<void> {
     await until('PostgreSQL to accept connections', async () => {
-      if (!this.#isRunning) {
-        const args = ['-D', 'data', '-h', '127.0.0.1', '-p', String(this.#port), '-k', '', '-c', 'fsync=off'];
-        const options = { ...this.#owner, cwd: this.#directory, stdio: 'ignore' } as const;
-        this.#process = spawn(join(this.#programs, 'postgres'), args, options);
-      }
+      if (!this.#isRunning) this.#process = this.#directory.serve(this.#port, { fsync: 'off' });
       return this.rows('SELECT 1').catch(() => undefined);
     });
   }
@@ -84,16 +69,12 @@ export class PostgresServer implements AsyncDisposable {
     // An immediate shutdown, unlike SIGKILL, releases the shared memory.
     this.#process?.kill('SIGQUIT');
     await until('PostgreSQL to exit', () => !this.#isRunning);
-    rmSync(this.#directory, { recursive: true, force: true });
+    this.#directory.remove();
   }
 
   get #isRunning(): boolean {
     return this.#process?.exitCode === null && this.#process.signalCode === null;
   }
-}
-
-function idOfPostgres(flag: '-u' | '-g'): number {
-  return Number(execFileSync('id', [flag, 'postgres'], { encoding: 'utf8' }));
 }
 
 function childrenOf(parent: number | undefined): readonly number[] {

@@ -1,0 +1,134 @@
+/** Compares a collection of tickets with a PostgreSQL table that has the same indexes, and measures a backfill. */
+
+import { connect } from '../../src/client/client.ts';
+import type { Bench, Benchmark, Measurements, Subject } from '../benchmark.ts';
+import { runPaced } from '../measure/paced-load.ts';
+import { scattered } from '../measure/scattered.ts';
+import { measureTarget } from '../measure/target-load.ts';
+import { KvorumTickets } from '../targets/kvorum-tickets.ts';
+import { KvorumTarget } from '../targets/kvorum.ts';
+import { hasPostgres } from '../targets/postgres-directory.ts';
+import { PostgresTickets } from '../targets/postgres-tickets.ts';
+import { PAGE_TICKETS, ticketAt, type TicketStore } from '../targets/tickets.ts';
+import { VALUE } from './keys.ts';
+
+const MILLION = 1_000_000;
+const TICKETS_QUICK = 5_000;
+const INSERTS_IN_FLIGHT = 256;
+const PAGES_IN_FLIGHT = 64;
+/** Each ticket from this one on has a full page of older tickets with its status. */
+const FIRST_PAGED = 4 * PAGE_TICKETS;
+/** Rate of the requests of another client during a backfill: a put and a get in turn. */
+const OTHERS_PER_SECOND = 200;
+
+export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
+  besidePostgres('collections', 100_000),
+  besidePostgres('collections-million', MILLION),
+  {
+    name: 'backfill',
+    asks: 'a new index over 1,000,000 documents, and the requests of another client meanwhile',
+    bars: [{ figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' }],
+    rounds: 1,
+    begin: async (bench) => {
+      const store = await startKvorum(bench);
+      await load(store, bench.isQuick ? TICKETS_QUICK : MILLION, bench);
+      let round = 0;
+      return [{ name: 'kvorum', measure: () => measureBackfill(store, `byDate${++round}`) }];
+    },
+  },
+];
+
+/**
+ * Each insert is its own call and its own commit, as in an application's request handlers. CPU time covers the servers
+ * and the Node.js client. `bytesPerDocument` is the memory of one node, and the size of PostgreSQL's table and indexes.
+ */
+function besidePostgres(name: string, tickets: number): Benchmark {
+  return {
+    name,
+    asks: `inserts and pages of ${PAGE_TICKETS} with ${tickets.toLocaleString('en')} documents and two indexes`,
+    bars: [
+      { figure: 'insertsPerSecond', over: 'postgres', wants: 'at least', bar: 1, moonshot: 3 },
+      { figure: 'pagesPerSecond', over: 'postgres', wants: 'at least', bar: 1, moonshot: 3 },
+    ],
+    rounds: 3,
+    begin: async (bench) => {
+      const count = bench.isQuick ? TICKETS_QUICK : tickets;
+      const stores: TicketStore[] = [await startKvorum(bench)];
+      if (hasPostgres()) stores.push(await bench.start(await PostgresTickets.create(bench.nextPort())));
+      else bench.note('PostgreSQL is not installed, so collections are not compared with it');
+      const subjects: Subject[] = [];
+      for (const store of stores) {
+        const bytesPerDocument = (await load(store, count, bench)) / count;
+        subjects.push({
+          name: store.servers.name,
+          measure: async () => ({ ...(await measure(store, count, bench)), bytesPerDocument }),
+        });
+      }
+      return subjects;
+    },
+  };
+}
+
+async function startKvorum(bench: Bench): Promise<KvorumTickets> {
+  return new KvorumTickets(await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() })));
+}
+
+async function load(store: TicketStore, count: number, bench: Bench): Promise<number> {
+  const startMs = performance.now();
+  const bytes = await store.load(count);
+  const seconds = (performance.now() - startMs) / 1000;
+  bench.note(`  filled ${store.servers.name} with ${count} documents in ${seconds.toFixed(1)} s`);
+  return bytes;
+}
+
+/** Reads pages, and inserts tickets. Then deletes those again, so that every round starts with `count` of them. */
+async function measure(store: TicketStore, count: number, bench: Bench): Promise<Measurements> {
+  const times = { warmUpMs: bench.warmUpMs, durationMs: bench.durationMs };
+  const pages = await measureTarget(store.servers, pagesOf(store, count), {
+    ...times,
+    inFlight: PAGES_IN_FLIGHT,
+  });
+  let next = count;
+  const insert = (): Promise<void> => store.insert(ticketAt(next++));
+  const inserts = await measureTarget(store.servers, insert, { ...times, inFlight: INSERTS_IN_FLIGHT });
+  await store.deleteNewest(count, next);
+  const othersCores = Math.max(inserts['othersCores'] ?? 0, pages['othersCores'] ?? 0);
+  return { ...named('inserts', inserts), ...named('pages', pages), othersCores };
+}
+
+/** Returns an operation that reads a page at some position among `count` tickets. */
+export function pagesOf(store: TicketStore, count: number): (sequence: number) => Promise<void> {
+  return async (sequence) => {
+    const { length } = await store.pageBefore(
+      ticketAt(FIRST_PAGED + scattered(sequence, count - FIRST_PAGED)),
+    );
+    if (length !== PAGE_TICKETS) throw new Error(`a page of ${store.servers.name} has ${length} tickets`);
+  };
+}
+
+function named(
+  what: string,
+  { perSecond = 0, p99Ms = 0, clientCpu = 0, serversCpu = 0 }: Measurements,
+): Measurements {
+  return {
+    [`${what}PerSecond`]: perSecond,
+    [`${what}P99Ms`]: p99Ms,
+    [`${what}ClientCpu`]: clientCpu,
+    [`${what}ServersCpu`]: serversCpu,
+  };
+}
+
+async function measureBackfill(store: KvorumTickets, index: string): Promise<Measurements> {
+  await using other = connect(store.servers.cluster.endpoints);
+  await other.kv.put('other', VALUE);
+  const request = async (at: number): Promise<void> => {
+    await (at % 2 === 0 ? other.kv.put('other', VALUE) : other.kv.get('other'));
+  };
+  let isOver = false;
+  const others = runPaced(request, OTHERS_PER_SECOND, () => isOver);
+  const startMs = performance.now();
+  await store.addIndex(index).finally(() => (isOver = true));
+  const backfillSeconds = (performance.now() - startMs) / 1000;
+  const { p50Ms, p99Ms, maxMs, failures } = await others;
+  return { backfillSeconds, othersP50Ms: p50Ms, othersP99Ms: p99Ms, othersMaxMs: maxMs, failures };
+}
