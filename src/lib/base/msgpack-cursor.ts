@@ -41,6 +41,15 @@ export class MsgpackCursor {
     return number;
   }
 
+  /** Reads the header of a string with fewer than 65,536 bytes, and returns their number. */
+  readTextLength(): number {
+    const { bytes } = this;
+    const token = bytes[this.at++] ?? 0;
+    if (token < 0xc0) return token & 0x1f;
+    const first = bytes[this.at++] ?? 0;
+    return token === 0xd9 ? first : (first << 8) | (bytes[this.at++] ?? 0);
+  }
+
   /** Writes the header of an array with fewer than 65,536 items. */
   writeArray(items: number): void {
     if (items < 0x10) this.bytes[this.at++] = 0x90 | items;

@@ -95,8 +95,28 @@ function writeText(text: string, from: number): number {
   }
   for (let character = 0; character < length; character++) {
     const code = text.charCodeAt(character);
-    if (code > 0x7f) return UNKNOWN;
+    if (code > 0x7f) return writeTwoByteText(text, from);
     scratch[at++] = code;
+  }
+  return at;
+}
+
+/** Writes a text whose characters take at most two bytes each in UTF-8, as those of a binary string do. */
+function writeTwoByteText(text: string, from: number): number {
+  let length = text.length;
+  for (let character = 0; character < text.length; character++) {
+    const code = text.charCodeAt(character);
+    if (code > 0x7ff) return UNKNOWN;
+    if (code > 0x7f) length++;
+  }
+  if (length > TEXT_LENGTH_MAX || from + HEADER_BYTES_MAX + length > SCRATCH_BYTES) return UNKNOWN;
+  let at = from;
+  if (length >= 0x20) scratch[at++] = 0xd9;
+  scratch[at++] = length < 0x20 ? 0xa0 | length : length;
+  for (let character = 0; character < text.length; character++) {
+    const code = text.charCodeAt(character);
+    if (code > 0x7f) scratch[at++] = 0xc0 | (code >> 6);
+    scratch[at++] = code > 0x7f ? 0x80 | (code & 0x3f) : code;
   }
   return at;
 }

@@ -39,7 +39,7 @@ const common = fc.letrec<{ value: unknown }>((tie) => ({
     fc.dictionary(ascii(20), tie('value'), { noNullPrototype: true }),
   ),
 })).value;
-const rare = fc.constantFrom(-1, -(2 ** 31), undefined, 'ä', 'x'.repeat(256));
+const rare = fc.constantFrom(-1, -(2 ** 31), undefined, '€', 'ä'.repeat(128), 'x'.repeat(256));
 
 test('common values are encoded exactly as by msgpackr, and both readers decode them', () => {
   fc.assert(
@@ -54,6 +54,15 @@ test('common values are encoded exactly as by msgpackr, and both readers decode 
 test('the longest byte array with a two-byte length stays on the fast path', () => {
   const value = [new Uint8Array(0xffff).fill(7)];
   for (const reader of [copying, viewing]) expectSame(reader.read(packr.encode(value)), value);
+});
+
+test('short texts of two-byte characters are encoded exactly as by msgpackr', () => {
+  const unit = fc.oneof(fc.nat(0x7f), fc.nat(0x7ff)).map((code) => String.fromCharCode(code));
+  fc.assert(
+    fc.property(fc.string({ unit, maxLength: 127, size: 'max' }), (text) => {
+      expect(Buffer.from(writePlain([text, 1]) ?? []).equals(packr.encode([text, 1]))).toBe(true);
+    }),
+  );
 });
 
 test('rare values are left to msgpackr', () => {

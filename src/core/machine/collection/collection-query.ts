@@ -1,6 +1,7 @@
 /** Queries of collections. All of them are short, since a page is limited and a count reads no documents. */
 
 import { present, unreachable } from '../../../lib/base/assert.ts';
+import { RecordSpace } from '../../records/record-space.ts';
 import { type CountedRecords, prefixEnd } from '../../records/records.ts';
 import { sizeOf } from '../../records/size-of.ts';
 import { PAGE_DOCUMENT_BYTES_MAX } from './collection-limits.ts';
@@ -29,6 +30,7 @@ import type {
 } from './collection-types.ts';
 import { encodeKey } from './index-keys.ts';
 import { backfilledCount, findIndex } from './indexes.ts';
+import { PageText } from './page-text.ts';
 
 export function queryCollection(records: CountedRecords, query: CollectionQuery): CollectionQueryResult {
   switch (query.kind) {
@@ -146,17 +148,44 @@ function* documentsOf(
 
 function readPage(records: CountedRecords, query: CollectionQuery & { kind: 'page' }): CollectionQueryResult {
   const range = locate(records, query);
-  const texts: string[] = [];
-  let bytes = 0;
-  let last = '';
-  for (const [key, [, text]] of documentsOf(records, range, query.reverse)) {
-    bytes += text.length;
-    if (texts.length === query.limit || (texts.length > 0 && bytes > PAGE_DOCUMENT_BYTES_MAX))
-      return { kind: 'page', documents: `[${texts.join(',')}]`, last: last.slice(range?.prefix.length) };
-    texts.push(text);
+  const page = new PageText(query.limit);
+  const isIndexScan = range !== undefined && query.index.name !== '' && records instanceof RecordSpace;
+  const last = isIndexScan ? fillByScan(page, records, range, query) : fill(page, records, range, query);
+  const documents = page.finish();
+  return last === undefined
+    ? { kind: 'page', documents }
+    : { kind: 'page', documents, last: last.slice(range?.prefix.length) };
+}
+
+/** Adds the first documents of a range to a page. Returns the record key of the last one in the index, if more follow. */
+function fill(
+  page: PageText,
+  records: CountedRecords,
+  range: RecordRange | undefined,
+  { reverse }: { readonly reverse: boolean },
+): string | undefined {
+  let last: string | undefined;
+  for (const [key, [, text]] of documentsOf(records, range, reverse)) {
+    if (!page.add(text)) return last;
     last = key;
   }
-  return { kind: 'page', documents: `[${texts.join(',')}]` };
+  return undefined;
+}
+
+/** The fast path of `fill`, for a secondary index in the current records. */
+function fillByScan(
+  page: PageText,
+  records: RecordSpace,
+  { documents: prefix, from, to }: RecordRange,
+  { limit, reverse }: { readonly limit: number; readonly reverse: boolean },
+): string | undefined {
+  const found = records.scanIndex<DocumentRecord>({ from, to, prefix, limit: limit + 1, reverse });
+  for (let at = 0; at < found.length; at++) {
+    const packed = found.packedAt(at);
+    const isAdded = packed === undefined ? page.add(found.valueAt(at)[1]) : page.addPacked(packed);
+    if (!isAdded) return found.keyAt(at - 1);
+  }
+  return undefined;
 }
 
 function list(records: CountedRecords, query: CollectionQuery & { kind: 'list' }): CollectionQueryResult {

@@ -7,6 +7,7 @@
  */
 
 import { binaryText, displayText, textKey } from '../../../lib/base/binary-string.ts';
+import { digitsAt } from '../../../lib/base/digits-at.ts';
 import { isRecord } from '../../../lib/base/is-object.ts';
 import { INDEX_VALUES_BYTES_MAX } from './collection-limits.ts';
 import type { Collation, DocumentKey, IndexDefinition } from './collection-types.ts';
@@ -114,15 +115,19 @@ function encodeInteger(text: string): string {
   return encodeNumber(-text.length) + text.replaceAll(/\d/g, (digit) => String(9 - Number(digit)));
 }
 
-const ISO_DATE = /^(\d{4}|[+-]\d{6})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d\.\d{3})Z$/;
+const ISO_DATE = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
+/** Length of the part of such a date that follows its year. */
+const AFTER_YEAR = 20;
 
 /** Counts milliseconds as if every month had 31 days, which keeps the order and needs no calendar. */
 function encodeDate(text: string): string | undefined {
-  const parts = ISO_DATE.exec(text);
-  if (parts === null) return undefined;
-  const days = (Number(parts[1]) * 12 + Number(parts[2])) * 31 + Number(parts[3]);
-  const minutes = (days * 24 + Number(parts[4])) * 60 + Number(parts[5]);
-  return DATE + encodeNumber(minutes * 60_000 + Math.round(Number(parts[6]) * 1_000));
+  if (!ISO_DATE.test(text)) return undefined;
+  const at = text.length - AFTER_YEAR;
+  const year = at === 4 ? digitsAt(text, 0, 4) : Number(text.slice(0, at));
+  const days = (year * 12 + digitsAt(text, at + 1, 2)) * 31 + digitsAt(text, at + 4, 2);
+  const minutes = (days * 24 + digitsAt(text, at + 7, 2)) * 60 + digitsAt(text, at + 10, 2);
+  const ms = digitsAt(text, at + 13, 2) * 1_000 + digitsAt(text, at + 16, 3);
+  return DATE + encodeNumber(minutes * 60_000 + ms);
 }
 
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
