@@ -290,7 +290,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     command: CollectionCommand,
     shape: (result: CollectionResult) => Result,
   ): Operation<Result> {
-    const body = command.kind === 'write' ? { ...command, definition: this.#channel.definition } : command;
+    const body = command.kind === 'write' ? { definition: this.#channel.definition, ...command } : command;
     return {
       request: { kind: 'command', machine: COLLECTIONS, body },
       shape: (result) => shape(result as CollectionResult),

@@ -170,7 +170,7 @@ export class Pager {
     }
     this.#span = span;
     this.#reverse = reverse;
-    const first = { ...span, limit, reverse };
+    const first = { limit, reverse, ...span };
     // A missing URL parameter is null or empty.
     this.page = cursor ? pageAfter(first, this.#positionOf(cursor)) : first;
   }

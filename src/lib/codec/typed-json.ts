@@ -26,6 +26,8 @@ export function toTypedJson(value: unknown): string {
   const text: string | undefined = JSON.stringify(value, function (this: Record<string, unknown>, key, json) {
     // `json` is the result of `toJSON`, which has already lost the type of a date or a buffer.
     const original = this[key];
+    if (typeof original === 'string' || typeof original === 'boolean' || Number.isFinite(original))
+      return original;
     if (types.isDate(original)) return { $date: json as unknown };
     if (types.isUint8Array(original)) return { $bytes: Buffer.from(original).toString('base64') };
     if (typeof original === 'bigint') return { $bigint: String(original) };
