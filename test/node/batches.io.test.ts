@@ -4,6 +4,7 @@ import type { PutResult } from '../../src/client/kv/key-types.ts';
 import { packBatch } from '../../src/core/machine/batch/batch-requests.ts';
 import type { AuditEntry } from '../../src/node/audit/audit-line.ts';
 import type { ResultFrame } from '../../src/wire/client-frames.ts';
+import { ticket, tickets } from '../client/collection/fixture.ts';
 import { clientOf, take } from '../client/fixture.ts';
 import { GuardedCluster, headersOf, tokenOf } from './guarded-cluster.ts';
 import { get, InProcessCluster, TestSession } from './in-process-cluster.ts';
@@ -76,6 +77,46 @@ test('permissions, limits, quotas, the audit log and metrics apply to each put o
   const metrics = await read(cluster, '/metrics');
   expect(metrics).toContain('kvorum_request_duration_seconds_count{machine="kv",kind="command"} 5\n');
   expect(metrics).toContain('kvorum_requests_failed_total{machine="kv",kind="command",code="DENIED"} 3\n');
+});
+
+test('documents are batched apart from keys, and each is checked and applied on its own', async () => {
+  const may = { machine: 'kvorum-collection', may: 'write', from: 'tickets', to: 'tickett' } as const;
+  await using guarded = await GuardedCluster.start(1, { ann: [may] });
+  const { cluster } = guarded;
+  const [root, ann] = ['root', 'ann'].map((user) => clientOf([cluster.address(1)], { token: tokenOf(user) }));
+  const own = ann!.collection(tickets);
+  const { revision } = await own.upsert(ticket(0));
+  const { lastIndex } = cluster.nodes.get(1)!.status();
+  const write = { kind: 'write', collection: 'other', mode: 'insert', document: '{"id":"a"}', id: 1 };
+  const calls = [
+    ...Array.from({ length: 100 }, (_, at) => own.upsert(ticket(at + 1))),
+    own.insert(ticket(101, { email: ticket(1).email })),
+    ann!.machine('kvorum-collection').command(write),
+    ann!.machine('kvorum-collection').command({ ...write, collection: 'tickets', document: '[]' }),
+    own.upsert(ticket(1, { status: 'done' })),
+    ann!.kv.put('a', ''),
+    own.upsert(ticket(102), { ttlMs: 60_000 }),
+  ];
+  expect(await Promise.all(calls.map(failureOf))).toMatchObject([
+    ...Array.from({ length: 100 }, (_, at) => ({ created: true, revision: revision + 1 + at })),
+    { code: 'DUPLICATE' },
+    refused('DENIED', 'other'),
+    refused('BAD_REQUEST', 'JSON object'),
+    { created: false, revision: revision + 101 },
+    refused('DENIED', 'may not write kv'),
+    { created: true, revision: revision + 102 },
+  ]);
+  expect(cluster.nodes.get(1)!.status().lastIndex - lastIndex).toBeLessThan(30);
+  expect(await root!.collection(tickets).count('byStatus', { equal: ['open'] })).toBe(101);
+});
+
+test('a batch of documents cannot put keys', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const client = await cluster.client(await cluster.leader());
+  const session = await TestSession.open(client);
+  const batch = packBatch([{ kind: 'put', key: 'a', value: new Uint8Array(3) }]);
+  expect(await session.ask('kvorum-collection', batch)).toMatchObject({ code: 'BAD_REQUEST' });
+  expect(await get(client, 'a')).toHaveProperty('result', { kind: 'get' });
 });
 
 test('a rate limit counts each put of a batch, and the client retries the rest', async () => {

@@ -88,7 +88,8 @@ export class Batches {
     const max = batch === undefined ? Math.min(this.max, slots) : Infinity;
     let bytes = bytesOf(first);
     for (let call = queue.peek(); call !== undefined && calls.length < max; call = queue.peek()) {
-      const fits = batch === undefined ? isNewWrite(call) && bytes < BATCH_BYTES_MAX : call.batch === batch;
+      const joins = isNewWrite(call) && call.machine === first.machine && bytes < BATCH_BYTES_MAX;
+      const fits = batch === undefined ? joins : call.batch === batch;
       if (!fits && call.state !== 'done') break;
       queue.shift();
       if (call.state === 'done' || !begin(call)) continue;
@@ -152,6 +153,8 @@ function isNewWrite(call: Call): boolean {
 
 function bytesOf({ body }: Call): number {
   const write = body as BatchWrite;
+  // A character takes at most three bytes.
+  if (write.kind === 'write') return write.collection.length + 3 * write.document.length;
   return write.key.length + (write.kind === 'put' ? write.value.length : 0);
 }
 

@@ -1,4 +1,5 @@
 import { type Batch, isBatchWrite } from '../../core/machine/batch/batch-requests.ts';
+import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
 import { LEASE_ID_LENGTH } from '../../core/machine/lease/lease-requests.ts';
 import type { SessionsCommand } from '../../core/machine/sessions/sessions.ts';
 import { isBinary } from '../../lib/base/binary-string.ts';
@@ -164,7 +165,7 @@ export function newCall(
     request: 0,
     session: undefined,
     sequence: 0,
-    isBatchable: kind === 'session-command' && machine === 'kv' && isWellTypedWrite(body),
+    isBatchable: kind === 'session-command' && isWellTypedWrite(machine, body),
     batch: undefined,
     seenRevision: undefined,
     unsure: false,
@@ -185,14 +186,33 @@ const WRITE_FIELDS: ReadonlyMap<string, string> = new Map(
   }),
 );
 
+const DOCUMENT_WRITE_FIELDS: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    kind: 'string',
+    collection: 'string',
+    mode: 'string',
+    document: 'string',
+    ttlMs: 'number',
+    id: 'number',
+  }),
+);
+
 /** Whether a body can be packed into a batch. Anything unusual is sent alone, so that its error affects no other call. */
-function isWellTypedWrite(body: unknown): boolean {
-  if (!isObject(body)) return false;
+function isWellTypedWrite(machine: string, body: unknown): boolean {
+  if ((machine !== 'kv' && machine !== COLLECTIONS) || !isObject(body)) return false;
+  if (machine === COLLECTIONS) return isWellTypedDocumentWrite(body);
   for (const name in body) if (typeof body[name] !== WRITE_FIELDS.get(name)) return false;
   const { kind, key, lease = '' } = body;
   if (typeof key !== 'string' || key === '' || !isBinary(key)) return false;
   if ((lease as string).length > LEASE_ID_LENGTH) return false;
   return (kind === 'put' || !('value' in body)) && isBatchWrite(body as { readonly kind: string });
+}
+
+function isWellTypedDocumentWrite(body: Readonly<Record<string, unknown>>): boolean {
+  for (const name in body) if (typeof body[name] !== DOCUMENT_WRITE_FIELDS.get(name)) return false;
+  const { kind, collection, document } = body;
+  if (kind !== 'write' || collection === undefined || document === undefined) return false;
+  return isBatchWrite(body as { readonly kind: string });
 }
 
 /**

@@ -3,7 +3,6 @@
  * refusal. The other writes therefore keep their order, and every retry gets the same outcomes.
  */
 
-import type { KvCommand } from '../kv/kv-types.ts';
 import type { Parsed } from '../machine.ts';
 import {
   type Batch,
@@ -19,7 +18,7 @@ import {
   type WriteRefusal,
 } from './batch-requests.ts';
 
-/** Parses a `kv` command that is sent alone. */
+/** Parses a command that is sent alone. */
 type ParseWrite = (value: unknown) => Parsed<unknown>;
 
 /** Validates a batch from a client. Of its packed puts, only the one with the largest value needs the `kv` parser. */
@@ -32,8 +31,9 @@ export function parseBatch(value: object, parseWrite: ParseWrite): Parsed<Batch>
   if (valueBytesMax === undefined) return malformed('has lengths that match its content');
   const parsed = others.map((other) => itemOf(parseWrite(other)));
   if (!parsed.every((item) => item !== undefined))
-    return malformed('has only small puts and deletes that return no value');
+    return malformed('has only small writes that return no value');
   const batch: Batch = { kind: 'batch', count, bytes, others: parsed };
+  if (parsed.length === count) return { kind: 'parsed', value: batch };
   const largest = parseWrite({ kind: 'put', key: 'k', value: bytes.subarray(0, valueBytesMax) });
   if (largest.kind === 'parsed') return { kind: 'parsed', value: batch };
   return { kind: 'parsed', value: refuseWrites(batch, (write) => refusalOf(parseWrite(write))) };
@@ -74,7 +74,7 @@ export function largestValueIn(batch: Batch): number | undefined {
 /** Returns undefined for a valid command that may not be part of a batch. */
 function itemOf(parsed: Parsed<unknown>): BatchItem | undefined {
   if (parsed.kind !== 'parsed') return refusalOf(parsed);
-  const command = parsed.value as KvCommand;
+  const command = parsed.value as { readonly kind: string };
   return isBatchWrite(command) ? command : undefined;
 }
 

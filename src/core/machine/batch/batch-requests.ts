@@ -1,6 +1,7 @@
 /**
- * A batch: small `kv` writes of one client as one command, with one sequence number, one log entry and one reply. It is
- * not atomic: each write has its own revision and outcome, as if the writes had been sent one after the other.
+ * A batch: small writes of keys, or of documents, from one client as one command, with one sequence number, one log
+ * entry and one reply. It is not atomic: each write has its own revision and outcome, as if the writes had been sent one
+ * after the other.
  *
  * Most writes are puts without options. They stay bytes from the client to the log, so that no layer in between needs
  * an object for each.
@@ -11,6 +12,8 @@ import type { ErrorCode } from '../../../lib/base/errors.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import { hashOfBytes } from '../../../lib/base/hash.ts';
 import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { COLLECTIONS } from '../collection/collection-requests.ts';
+import type { WriteDocument } from '../collection/collection-types.ts';
 import { KV } from '../kv/kv-requests.ts';
 import type { KvDelete, KvPut } from '../kv/kv-types.ts';
 
@@ -36,7 +39,7 @@ export interface Batch {
   readonly others: readonly BatchItem[];
 }
 
-export type BatchWrite = KvPut | KvDelete;
+export type BatchWrite = KvPut | KvDelete | WriteDocument;
 
 /** A write, or the refusal with which the leader has replaced it. */
 export type BatchItem = BatchWrite | WriteRefusal;
@@ -68,7 +71,8 @@ export type BatchResult = readonly (number | WriteOutcome)[];
 
 /** Whether a command is a batch. */
 export function isBatch(machine: string, body: unknown): body is Batch {
-  return machine === KV && (body as Partial<Batch> | null | undefined)?.kind === 'batch';
+  const hasBatches = machine === KV || machine === COLLECTIONS;
+  return hasBatches && (body as Partial<Batch> | null | undefined)?.kind === 'batch';
 }
 
 /** Returns how many commands a parsed command counts as in limits and metrics. */
@@ -91,13 +95,18 @@ export function fitsLimit(pending: number, count: number, max: number): boolean 
 }
 
 /**
- * Whether a parsed `kv` command may be part of a batch. A command that may return a value may not, since the outcomes
+ * Whether a parsed command may be part of a batch. A command that may return a value may not, since the outcomes
  * of a batch are stored together for retries.
  */
 export function isBatchWrite(command: { readonly kind: string }): command is BatchWrite {
-  const { kind, key, expect, previous } = command as BatchWrite;
+  if (command.kind === 'write') return isSmallDocumentWrite(command as WriteDocument);
+  const { kind, key, expect, previous } = command as KvPut | KvDelete;
   if ((kind !== 'put' && kind !== 'delete') || expect !== undefined || previous === true) return false;
   return key.length <= BATCH_FIELD_BYTES_MAX && (kind === 'delete' || fitsBatch(command as KvPut));
+}
+
+function isSmallDocumentWrite({ document, definition, unset }: WriteDocument): boolean {
+  return definition === undefined && unset === undefined && document.length <= BATCH_FIELD_BYTES_MAX;
 }
 
 function fitsBatch({ value }: KvPut): boolean {

@@ -242,7 +242,9 @@ function observeBatches(lists: readonly (readonly BatchWrite[])[], send: Send): 
   return lists.flatMap((writes) => {
     const results = send(store, writes);
     // Reading fills the cache of decoded records, which the next writes must invalidate.
-    const entries = writes.map((each) => store.ask('kv', { kind: 'get', key: each.key }));
+    const entries = writes.map((each) =>
+      store.ask('kv', { kind: 'get', key: (each as { key: string }).key }),
+    );
     const spaces = ['kv', 'history', 'kvorum-past'].map((name) => all(store.tree.space(name)));
     return [results, hex(entries), hex(spaces)];
   });
