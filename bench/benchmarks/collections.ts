@@ -2,7 +2,7 @@
 
 import { connect } from '../../src/client/client.ts';
 import type { Bench, Benchmark, Measurements, Subject } from '../benchmark.ts';
-import { runPaced } from '../measure/paced-load.ts';
+import { besidePacedPuts } from '../measure/beside-paced-puts.ts';
 import { scattered } from '../measure/scattered.ts';
 import { measureTarget } from '../measure/target-load.ts';
 import { KvorumTickets } from '../targets/kvorum-tickets.ts';
@@ -10,15 +10,16 @@ import { KvorumTarget } from '../targets/kvorum.ts';
 import { hasPostgres } from '../targets/postgres-directory.ts';
 import { PostgresTickets } from '../targets/postgres-tickets.ts';
 import { PAGE_TICKETS, ticketAt, type TicketStore } from '../targets/tickets.ts';
-import { VALUE } from './keys.ts';
 
+/** Timeout of each call. As with `pg`, a slow call only counts as slow. */
+const TIMEOUT_MS = 60_000;
 const MILLION = 1_000_000;
 const TICKETS_QUICK = 5_000;
 const INSERTS_IN_FLIGHT = 256;
 const PAGES_IN_FLIGHT = 64;
 /** Each ticket from this one on has a full page of older tickets with its status. */
 const FIRST_PAGED = 4 * PAGE_TICKETS;
-/** Rate of the requests of another client during a backfill: a put and a get in turn. */
+/** Rate of the puts of another client during a backfill. */
 const OTHERS_PER_SECOND = 200;
 
 export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
@@ -26,7 +27,7 @@ export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
   besidePostgres('collections-million', MILLION),
   {
     name: 'backfill',
-    asks: 'a new index over 1,000,000 documents, and the requests of another client meanwhile',
+    asks: 'a new index over 1,000,000 documents, and the puts of another client meanwhile',
     bars: [{ figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' }],
     rounds: 1,
     begin: async (bench) => {
@@ -70,7 +71,11 @@ function besidePostgres(name: string, tickets: number): Benchmark {
 }
 
 async function startKvorum(bench: Bench): Promise<KvorumTickets> {
-  return new KvorumTickets(await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() })));
+  const target = await KvorumTarget.create({
+    firstPort: bench.nextPort(),
+    connect: (endpoints) => connect(endpoints, { timeoutMs: TIMEOUT_MS }),
+  });
+  return new KvorumTickets(await bench.start(target));
 }
 
 async function load(store: TicketStore, count: number, bench: Bench): Promise<number> {
@@ -97,7 +102,7 @@ async function measure(store: TicketStore, count: number, bench: Bench): Promise
 }
 
 /** Returns an operation that reads a page at some position among `count` tickets. */
-export function pagesOf(store: TicketStore, count: number): (sequence: number) => Promise<void> {
+function pagesOf(store: TicketStore, count: number): (sequence: number) => Promise<void> {
   return async (sequence) => {
     const { length } = await store.pageBefore(
       ticketAt(FIRST_PAGED + scattered(sequence, count - FIRST_PAGED)),
@@ -119,16 +124,12 @@ function named(
 }
 
 async function measureBackfill(store: KvorumTickets, index: string): Promise<Measurements> {
-  await using other = connect(store.servers.cluster.endpoints);
-  await other.kv.put('other', VALUE);
-  const request = async (at: number): Promise<void> => {
-    await (at % 2 === 0 ? other.kv.put('other', VALUE) : other.kv.get('other'));
+  let backfillSeconds = 0;
+  const backfill = async (): Promise<void> => {
+    const startMs = performance.now();
+    await store.addIndex(index);
+    backfillSeconds = (performance.now() - startMs) / 1000;
   };
-  let isOver = false;
-  const others = runPaced(request, OTHERS_PER_SECOND, () => isOver);
-  const startMs = performance.now();
-  await store.addIndex(index).finally(() => (isOver = true));
-  const backfillSeconds = (performance.now() - startMs) / 1000;
-  const { p50Ms, p99Ms, maxMs, failures } = await others;
-  return { backfillSeconds, othersP50Ms: p50Ms, othersP99Ms: p99Ms, othersMaxMs: maxMs, failures };
+  const others = await besidePacedPuts(store.servers.cluster.endpoints, OTHERS_PER_SECOND, backfill);
+  return { backfillSeconds, othersP50Ms: others.p50Ms, othersP99Ms: others.p99Ms, othersMaxMs: others.maxMs };
 }
