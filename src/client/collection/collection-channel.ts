@@ -121,6 +121,7 @@ export class CollectionChannel {
       return await sendQuery(this.cluster, query, options);
     } catch (unknown) {
       if (!(unknown instanceof StoreError && unknown.code === 'INDEX_UNKNOWN')) throw unknown;
+      if (this.defined.isStored === true) throw unknown;
       const { consistency: _, maxStaleMs: __, from: ___, ...call } = options;
       await this.define({ ...call, retry: false }).catch((error: unknown) => {
         throw error instanceof StoreError && error.code === 'DENIED' ? unknown : error;

@@ -71,6 +71,7 @@ export class CollectionsClient {
       indexes,
       ttlMs: undefined,
       shape,
+      isStored: true,
     });
   }
 

@@ -108,6 +108,8 @@ export interface DefinedCollection<
   readonly types?: Types;
   /** @internal */
   readonly shape: DocumentShape;
+  /** @internal Whether the definition was read from the cluster, so that an index that it lacks has been dropped. */
+  readonly isStored?: boolean;
 }
 
 /** The type of a collection's documents: `DocumentOf<typeof tickets>`. */
