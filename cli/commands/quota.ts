@@ -1,5 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import type {
+  CollectionLimits,
+  CollectionQuota,
+} from '../../src/core/machine/collection/collection-types.ts';
 import type { KeyQuota } from '../../src/core/machine/quota/quota-requests.ts';
+import { StoreError } from '../../src/lib/base/errors.ts';
 import { sizeText } from '../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../connection/data-command.ts';
 import { parseBytes } from '../input/byte-size.ts';
@@ -13,7 +18,7 @@ import { addLimitFlag, type LimitFlag, parseWhole } from '../input/parsers.ts';
 import { badUsage, type CommandFailure, notFound } from '../output/failure.ts';
 import { note, print, printDone, printJson, printTable } from '../output/output.ts';
 
-/** Adds `kvorum quota`, the commands for key quotas and request rate limits. */
+/** Adds `kvorum quota`, the commands for the quotas of keys and collections, and request rate limits. */
 export function addQuotaCommand(program: Command): void {
   const quota = program.command('quota').description('Manage storage quotas and request rate limits');
   addQuotaSetCommand(quota);
@@ -23,25 +28,46 @@ export function addQuotaCommand(program: Command): void {
   addQuotaDeleteCommand(quota);
 }
 
-interface SetFlags extends DataFlags {
+interface CollectionFlags extends DataFlags {
+  readonly collection?: string;
+}
+
+interface SetFlags extends CollectionFlags {
+  readonly documents?: number;
   readonly bytes?: number;
   readonly keys?: number;
 }
 
 const SET_HELP = `
-A put that would exceed the quota is rejected with NO_SPACE. Deletes and smaller values are always accepted. The new limits replace
-the previous limits of the prefix. \`npx kvorum quota list\` shows the usage.`;
+A write that would exceed the quota is rejected with NO_SPACE. Deletes and smaller values are always accepted. The new limits replace
+the previous limits of the prefix or collection. \`npx kvorum quota list\` shows the usage.`;
 
 function addQuotaSetCommand(parent: Command): void {
-  const command = dataCommand(parent, 'set <prefix>', 'Set a quota shared by all keys with a prefix', [
-    'npx kvorum quota set app/ --bytes 100MiB --keys 50000',
-    "npx kvorum quota set '' --keys 1000000",
-  ])
+  const command = dataCommand(
+    parent,
+    'set [prefix]',
+    'Set the quota of all keys with a prefix, or of a collection',
+    [
+      'npx kvorum quota set app/ --bytes 100MiB --keys 50000',
+      "npx kvorum quota set '' --keys 1000000",
+      'npx kvorum quota set --collection tickets --documents 100000 --bytes 1GiB',
+    ],
+  )
     .alias('add')
-    .option('--bytes <size>', 'maximum total size of keys and values, such as 100MiB', parseBytes)
+    .option(
+      '--bytes <size>',
+      'maximum total size of keys and values, or of documents, such as 100MiB',
+      parseBytes,
+    )
     .option('--keys <number>', 'maximum number of keys', parseWhole)
+    .option('--collection <name>', 'set the quota of this collection, which need not exist yet')
+    .option('--documents <number>', 'maximum number of documents', parseWhole)
     .addHelpText('after', SET_HELP);
-  onCluster(command, async ({ client, call }, prefix: string, flags: SetFlags) => {
+  onCluster(command, async (work, prefix: string | undefined, flags: SetFlags) => {
+    const { client, call } = work;
+    requirePrefixOrCollection(prefix, flags);
+    if (prefix === undefined) return setCollectionQuota(work, flags);
+    if (flags.documents !== undefined) throw badUsage('--documents needs --collection; a prefix has --keys');
     const { bytes: bytesMax, keys: keysMax, json } = flags;
     if (bytesMax === undefined && keysMax === undefined)
       throw badUsage('a quota needs --bytes, --keys or both');
@@ -50,7 +76,7 @@ function addQuotaSetCommand(parent: Command): void {
       ...(bytesMax !== undefined && { bytesMax }),
     };
     await client.quotas.set(prefix, limits, call);
-    printDone(flags, { prefix, ...limits }, `${nameOf(prefix)} may have ${describeLimits(limits)}`);
+    printDone(flags, { prefix, ...limits }, `${nameOf(prefix)} may have ${limitsText(limits)}`);
     if (json === true) return;
     const { keys } = await client.quotas.list(call);
     if (keys.find((quota) => quota.prefix === prefix)?.counting === true)
@@ -58,6 +84,37 @@ function addQuotaSetCommand(parent: Command): void {
         'The keys are being counted. The quota is enforced once `npx kvorum quota list` no longer shows `counting`.',
       );
   });
+}
+
+function requirePrefixOrCollection(prefix: string | undefined, { collection }: CollectionFlags): void {
+  if ((prefix === undefined) === (collection === undefined))
+    throw badUsage('give either a prefix or --collection');
+}
+
+async function setCollectionQuota({ client, call }: CliContext, flags: SetFlags): Promise<void> {
+  const { collection = '', documents: documentsMax, bytes: bytesMax, keys } = flags;
+  if (keys !== undefined || (documentsMax ?? bytesMax) === undefined)
+    throw badUsage('the quota of a collection needs --bytes, --documents or both, and has no --keys');
+  const limits = { documentsMax, bytesMax };
+  await client.collections.limit(collection, limits, call);
+  printDone(flags, { collection, ...limits }, `the collection ${collection} may have ${limitsText(limits)}`);
+}
+
+/** Lists the quotas of collections. A cluster whose nodes do not all support collections has none. */
+async function collectionQuotas({ client, call }: CliContext): Promise<readonly CollectionQuota[]> {
+  try {
+    return await client.collections.quotas(call);
+  } catch (error) {
+    if (error instanceof StoreError && ['UNKNOWN_MACHINE', 'VERSION_UNSUPPORTED'].includes(error.code))
+      return [];
+    throw error;
+  }
+}
+
+async function collectionQuotaOf(work: CliContext, collection: string): Promise<CollectionQuota> {
+  const quota = (await collectionQuotas(work)).find((each) => each.collection === collection);
+  if (quota === undefined) throw noQuota(collection);
+  return quota;
 }
 
 interface RequestFlags extends DataFlags {
@@ -98,31 +155,48 @@ function parseRate(text: string): number {
 }
 
 const HEADINGS = ['PREFIX', 'KEYS', 'MOST', 'BYTES', 'MOST', 'USED'];
+const COLLECTION_HEADINGS = ['COLLECTION', 'DOCUMENTS', ...HEADINGS.slice(2)];
 
 function addQuotaListCommand(parent: Command): void {
   const command = dataCommand(parent, 'list', 'Show all quotas and their usage', [
     'npx kvorum quota list',
   ]).alias('ls');
   addLimitFlag(command);
-  onCluster(command, async ({ client, call }, flags: DataFlags & LimitFlag) => {
-    const all = await client.quotas.list(call);
+  onCluster(command, async (work, flags: DataFlags & LimitFlag) => {
+    const all = await work.client.quotas.list(work.call);
+    const collections = (await collectionQuotas(work)).slice(0, flags.limit);
     const [keys, requests] = [all.keys.slice(0, flags.limit), all.requests.slice(0, flags.limit)];
-    if (flags.json === true) return printJson({ keys, requests });
-    if (keys.length + requests.length === 0)
+    if (flags.json === true) return printJson({ keys, collections, requests });
+    if (keys.length + collections.length + requests.length === 0)
       return note('There are no quotas. `npx kvorum quota set --help` shows how to set one.');
-    if (keys.length > 0) printTable(HEADINGS, keys.map(toRow));
-    if (requests.length === 0) return undefined;
-    if (keys.length > 0) print('');
-    const rows = requests.map(({ of, name, perSecond }) => [of, name, `${perSecond}/s`]);
-    return printTable(['OF', 'NAME', 'REQUESTS'], rows);
+    const rates = requests.map(({ of, name, perSecond }) => [of, name, `${perSecond}/s`]);
+    const tables = [
+      { headings: HEADINGS, rows: keys.map(toRow) },
+      { headings: COLLECTION_HEADINGS, rows: collections.map(toCollectionRow) },
+      { headings: ['OF', 'NAME', 'REQUESTS'], rows: rates },
+    ].filter(({ rows }) => rows.length > 0);
+    for (const [at, { headings, rows }] of tables.entries()) {
+      if (at > 0) print('');
+      printTable(headings, rows);
+    }
   });
 }
 
 function addQuotaShowCommand(parent: Command): void {
-  const command = dataCommand(parent, 'show <prefix>', 'Show the quota of a prefix and its usage', [
-    'npx kvorum quota show app/',
-  ]);
-  onCluster(command, async (work, prefix: string, flags: DataFlags) => {
+  const command = dataCommand(
+    parent,
+    'show [prefix]',
+    'Show the quota of a prefix or a collection, and its usage',
+    ['npx kvorum quota show app/', 'npx kvorum quota show --collection tickets'],
+  ).option('--collection <name>', 'show the quota of this collection');
+  onCluster(command, async (work, prefix: string | undefined, flags: CollectionFlags) => {
+    requirePrefixOrCollection(prefix, flags);
+    if (prefix === undefined) {
+      const quota = await collectionQuotaOf(work, flags.collection ?? '');
+      return flags.json === true
+        ? printJson(quota)
+        : printTable(COLLECTION_HEADINGS, [toCollectionRow(quota)]);
+    }
     const quota = (await work.client.quotas.list(work.call)).keys.find((each) => each.prefix === prefix);
     if (quota === undefined) throw noQuota(prefix);
     if (flags.json === true) printJson(quota);
@@ -139,9 +213,15 @@ function nameOf(prefix: string): string {
   return prefix === '' ? 'all keys' : `keys with the prefix ${prefix}`;
 }
 
-function describeLimits({ keysMax, bytesMax }: Pick<KeyQuota, 'keysMax' | 'bytesMax'>): string {
+/** Describes the limits of a quota, such as `at most 5 keys and 1.0 MiB`. */
+export function limitsText({
+  keysMax,
+  documentsMax,
+  bytesMax,
+}: Pick<KeyQuota, 'keysMax'> & CollectionLimits): string {
   const parts = [
     ...(keysMax === undefined ? [] : [`${keysMax} keys`]),
+    ...(documentsMax === undefined ? [] : [`${documentsMax} documents`]),
     ...(bytesMax === undefined ? [] : [sizeText(bytesMax)]),
   ];
   return `at most ${parts.join(' and ')}`;
@@ -158,50 +238,64 @@ function toRow({ prefix, keys, keysMax, bytes, bytesMax, counting }: KeyQuota): 
   ];
 }
 
+function toCollectionRow(quota: CollectionQuota): readonly string[] {
+  const { collection: prefix, documents: keys, documentsMax: keysMax, bytes, bytesMax } = quota;
+  const limits = { ...(keysMax !== undefined && { keysMax }), ...(bytesMax !== undefined && { bytesMax }) };
+  return toRow({ prefix, keys, bytes, counting: false, ...limits });
+}
+
 function part(used: number, max: number | undefined): number {
   if (max === undefined) return 0;
   return max === 0 ? 1 : used / max;
 }
 
-interface DeleteFlags extends DataFlags, ConfirmFlags {
+interface DeleteFlags extends CollectionFlags, ConfirmFlags {
   readonly user?: string;
   readonly role?: string;
 }
 
 function addQuotaDeleteCommand(parent: Command): void {
-  const command = dataCommand(parent, 'delete [prefix]', 'Remove the quota of a prefix, a user or a role', [
-    'npx kvorum quota delete app/',
-    'npx kvorum quota delete --user ann',
-  ])
+  const command = dataCommand(
+    parent,
+    'delete [prefix]',
+    'Remove the quota of a prefix, collection, user or role',
+    ['npx kvorum quota delete app/', 'npx kvorum quota delete --user ann'],
+  )
     .aliases(['remove', 'rm'])
+    .option('--collection <name>', 'remove the quota of this collection')
     .option('--user <name>', 'remove the quota of this user')
     .option('--role <name>', 'remove the quota of this role');
   addConfirmFlags(command);
   onCluster(command, async (work, prefix: string | undefined, flags: DeleteFlags) => {
     const { client, call } = work;
-    const { user, role } = flags;
-    if ([prefix, user, role].filter((word) => word !== undefined).length !== 1)
-      throw badUsage('give exactly one of a prefix, --user and --role');
+    const { collection, user, role } = flags;
+    if ([prefix, collection, user, role].filter((word) => word !== undefined).length !== 1)
+      throw badUsage('give exactly one of a prefix, --collection, --user and --role');
     if (!(await isConfirmed(flags, () => lossOf(work, prefix, flags)))) return;
-    const existed =
-      prefix === undefined
-        ? await client.quotas.deleteRequests(user === undefined ? { role: role ?? '' } : { user }, call)
-        : await client.quotas.delete(prefix, call);
-    const deleted = prefix ?? user ?? role ?? '';
-    if (!existed) throw noQuota(deleted);
+    const remove = (): Promise<boolean> => {
+      if (prefix !== undefined) return client.quotas.delete(prefix, call);
+      if (collection !== undefined) return client.collections.limit(collection, {}, call);
+      return client.quotas.deleteRequests(user === undefined ? { role: role ?? '' } : { user }, call);
+    };
+    const deleted = prefix ?? collection ?? user ?? role ?? '';
+    if (!(await remove())) throw noQuota(deleted);
     printDone(flags, { deleted }, `${prefix === undefined ? deleted : nameOf(prefix)} has no quota any more`);
   });
 }
 
 async function lossOf(
-  { client, call }: CliContext,
+  work: CliContext,
   prefix: string | undefined,
-  { user, role }: DeleteFlags,
+  { collection, user, role }: DeleteFlags,
 ): Promise<ConfirmationPrompt> {
-  const { keys, requests } = await client.quotas.list(call);
   const question = 'Remove this quota?';
+  if (collection !== undefined) {
+    const limits = limitsText(await collectionQuotaOf(work, collection));
+    return { question, gone: [`collection ${collection}: ${limits}`] };
+  }
+  const { keys, requests } = await work.client.quotas.list(work.call);
   const limit = keys.find((each) => each.prefix === prefix);
-  if (limit !== undefined) return { question, gone: [`${nameOf(limit.prefix)}: ${describeLimits(limit)}`] };
+  if (limit !== undefined) return { question, gone: [`${nameOf(limit.prefix)}: ${limitsText(limit)}`] };
   const of = user === undefined ? 'role' : 'user';
   const rate = requests.find((each) => each.of === of && each.name === (user ?? role));
   if (prefix !== undefined || rate === undefined) throw noQuota(prefix ?? user ?? role ?? '');

@@ -37,6 +37,7 @@ A permission names a resource:
   kv                  all keys
   registry:billing    a service
   lock:... queue:...      locks and queues, by name
+  collection:tickets  a collection; only an owner may drop it or an index
   shop:orders         a part of the shop: users, passwords, sessions,
                       products, orders, archives, settings
   gateway             the gateway configuration

@@ -16,6 +16,7 @@ test.each([
   ['kv:ü', { machine: 'kv', from: 'Ã¼', to: 'Ã¼\0' }],
   ['registry:billing', { machine: 'registry', from: 'billing', to: 'billing\0' }],
   ['lock:jobs/', { machine: 'kvorum-lock', from: 'jobs/', to: 'jobs0' }],
+  ['collection:app.*', { machine: 'kvorum-collection', from: 'app.', to: 'app/' }],
   ['cluster:auth', { machine: 'cluster', from: 'kvorum-auth', to: 'kvorum-auth\0' }],
   ['machine:counter', { machine: 'counter', from: '' }],
   ['everything', { machine: '*', from: '' }],

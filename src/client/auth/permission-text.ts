@@ -9,6 +9,7 @@ const MACHINES: ReadonlyMap<string, string> = new Map([
   ['registry', 'registry'],
   ['lock', 'kvorum-lock'],
   ['queue', 'kvorum-queue'],
+  ['collection', 'kvorum-collection'],
   ['lease', 'kvorum-lease'],
   ['shop', 'shop'],
   ['gateway', 'kvorum-gateway'],
