@@ -28,6 +28,7 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
     service: async () => (await import('./commands/service/service.ts')).addServiceCommand,
     gateway: async () => (await import('./commands/gateway/gateway.ts')).addGatewayCommand,
     etcd: async () => (await import('./commands/etcd/etcd.ts')).addEtcdCommand,
+    collection: async () => (await import('./commands/collection/collection.ts')).addCollectionCommand,
     lock: async () => (await import('./commands/lock/lock.ts')).addLockCommand,
     elect: async () => (await import('./commands/elect.ts')).addElectCommand,
     queue: async () => (await import('./commands/queue/queue.ts')).addQueueCommand,

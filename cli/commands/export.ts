@@ -16,7 +16,7 @@ interface ExportFlags extends DataFlags {
 }
 
 /** File mode of the export: the default for ordinary files, so other users may read it if the umask allows. */
-const MODE = 0o666;
+export const EXPORT_MODE = 0o666;
 /** Number of characters buffered per write. */
 const PART_LENGTH = 65_536;
 
@@ -44,7 +44,7 @@ export function addExportCommand(parent: Command): void {
     const keys = await writeOutputFile(
       file,
       (output) => writeKeys(work, flags.prefix, (lines) => output.writeFile(lines)),
-      { force: flags.force, mode: MODE },
+      { force: flags.force, mode: EXPORT_MODE },
     );
     printDone(flags, { file, keys }, `${plural(keys, 'key')} written to ${file}`);
   });
@@ -61,7 +61,7 @@ async function hasCollections({ client, call }: CliContext): Promise<boolean> {
 }
 
 /** Writes to stdout and waits for the flush. Ignores write errors, because a global stdout handler exits on them. */
-function toStdout(lines: string): Promise<void> {
+export function toStdout(lines: string): Promise<void> {
   return new Promise((resolve) => void process.stdout.write(lines, () => resolve()));
 }
 

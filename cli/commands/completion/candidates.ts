@@ -41,12 +41,23 @@ const nodes: NamesOf = async (client) =>
 const queues: NamesOf = async (client) =>
   (await client.queues({ consistency: 'stale', timeoutMs: NAMES_TIMEOUT_MS })).map(({ queue }) => queue);
 
+const collections: NamesOf = async (client, prefix) =>
+  (await client.collections.list({ prefix, consistency: 'stale', timeoutMs: NAMES_TIMEOUT_MS })).map(
+    ({ name }) => name,
+  );
+
 /** Functions that fetch completion candidates, keyed by the argument's name on the help page. */
-const NAMES: Readonly<Record<string, NamesOf>> = { key: keys, service: services, node: nodes, queue: queues };
+const NAMES: Readonly<Record<string, NamesOf>> = {
+  key: keys,
+  service: services,
+  node: nodes,
+  queue: queues,
+  collection: collections,
+};
 
 /**
  * Returns the completions for the last word of a command line: commands, flags, flag choices, and the names of keys,
- * services, queues and nodes in the cluster.
+ * services, queues, collections and nodes in the cluster.
  *
  * @param words - the arguments without `kvorum`; the last one is the prefix to complete
  */

@@ -5,14 +5,21 @@ const TIMESTAMP = /^(\d{4}-\d\d-(\d\d))(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) 
 
 /**
  * Parses a date such as `2026-01-31`, or a timestamp such as `2026-01-31T12:00Z`, to ms since the Unix epoch. The
- * default zone is UTC. Returns undefined if the text is invalid.
+ * default zone is UTC. Returns undefined if the text is invalid, or before 1970.
  */
 export function parseTimestamp(text: string): number | undefined {
+  const timeMs = parseDate(text);
+  return timeMs !== undefined && timeMs >= 0 ? timeMs : undefined;
+}
+
+/** Like `parseTimestamp`, but also accepts dates before 1970. */
+export function parseDate(text: string): number | undefined {
   const [, day = '', ofMonth, time = '00:00', zone = 'Z'] = TIMESTAMP.exec(text.trim()) ?? [];
   const offset = /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.slice(-2)}` : 'Z';
   const timeMs = Date.parse(`${day}T${time.replace(',', '.')}${offset}`);
   // Also check the day of the month, because JavaScript would parse 31 February as 3 March.
-  return timeMs >= 0 && new Date(Date.parse(day)).getUTCDate() === Number(ofMonth) ? timeMs : undefined;
+  const isValid = day !== '' && new Date(Date.parse(day)).getUTCDate() === Number(ofMonth);
+  return isValid && !Number.isNaN(timeMs) ? timeMs : undefined;
 }
 
 /** Formats a timestamp such as `2026-01-31 12:05:09`, in UTC. */

@@ -1,0 +1,16 @@
+import type { Command } from 'commander';
+import { addDocumentCommands } from './document-commands.ts';
+import { addDropCommand } from './drop.ts';
+import { addExportCommand } from './export.ts';
+import { addImportCommand } from './import.ts';
+import { addListCommands } from './list.ts';
+
+/** Adds `kvorum collection`, the commands for collections of documents. */
+export function addCollectionCommand(program: Command): void {
+  const collection = program.command('collection').description('Query, export and import documents');
+  addListCommands(collection);
+  addDocumentCommands(collection);
+  addExportCommand(collection);
+  addImportCommand(collection);
+  addDropCommand(collection);
+}
