@@ -6,7 +6,8 @@ import { GATEWAY_GUIDE } from '../../../cli/commands/gateway/gateway-guide.ts';
 import type { DashboardUpdate } from '../../../src/apps/dashboard/dashboard-update.ts';
 import { Dashboard } from '../../../src/apps/dashboard/dashboard.ts';
 import { connect } from '../../../src/client/client.ts';
-import { GuardedCluster, headersOf } from '../../node/guarded-cluster.ts';
+import { fill, tickets } from '../../client/collection/fixture.ts';
+import { GuardedCluster, headersOf, tokenOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';
 import { startGateway } from '../gateway/proxy/gateway-fixture.ts';
@@ -114,6 +115,25 @@ test('with authentication, each user sees only what the nodes permit', async () 
   };
   expect((await logIn('correct horse: battery'))[0]).toBe(200);
   expect(await logIn('wrong')).toEqual([401, expect.stringContaining('the name or the password is wrong')]);
+});
+
+test('a viewer sees only the collections that the nodes permit', async () => {
+  const status = { machine: 'cluster', may: 'read', from: 'status', to: 'status\0' } as const;
+  const read = { machine: 'kvorum-collection', may: 'read', from: 'tickets', to: 'tickets\0' } as const;
+  await using guarded = await GuardedCluster.start(1, { clerk: [status, read], watcher: [status] });
+  await using root = connect(guarded.cluster.address(1), { token: tokenOf('root'), timeoutMs: TIMEOUT_MS });
+  await fill(root.collection(tickets), 1);
+  const dashboard = await serve(guarded.cluster);
+  const partsFor = async (user: string, query: string): Promise<unknown> => {
+    const updates = await readUpdates(dashboard, `events?view=collections${query}`, headersOf(user));
+    return until('the view', () => updates.find(({ parts }) => parts !== undefined)?.parts);
+  };
+  const denied = { problem: expect.stringContaining('may not read') };
+  expect(await partsFor('watcher', '&collection=tickets')).toEqual(denied);
+  expect(await partsFor('clerk', '')).toEqual(denied);
+  expect(await partsFor('clerk', '&collection=tickets')).toMatchObject({
+    page: { documents: [{ cells: ['t0'] }] },
+  });
 });
 
 test('a gateway serves the dashboard to internal callers, and closes its event streams when it stops', async () => {

@@ -1,6 +1,7 @@
 import type { Client } from '../../../client/client.ts';
 import { MetricsCollector } from '../../../service/metrics/metrics-collector.ts';
 import type { TrafficReport } from '../../../service/metrics/traffic-report.ts';
+import { followCollections } from './collections-source.ts';
 import { followConfiguration } from './configuration-source.ts';
 import { followInstances } from './instances-source.ts';
 import { followJobs } from './jobs-source.ts';
@@ -27,6 +28,7 @@ export const VIEW_SOURCES: ReadonlyMap<string, ViewSource> = new Map([
   ['traffic', followTraffic],
   ['configuration', followConfiguration],
   ['keys', followKeys],
+  ['collections', followCollections],
   ['jobs', followJobs],
   ['shop', followShop],
   ['requests', followRequests],

@@ -4,6 +4,7 @@ import { GATEWAY_GUIDE } from '../../../../cli/commands/gateway/gateway-guide.ts
 import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { fill, ticket, tickets } from '../../../client/collection/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { until } from '../../../support/until.ts';
 import { Browser } from './browser.ts';
@@ -64,6 +65,8 @@ beforeAll(async () => {
   for (const message of await client.queue(MARKUP).receive())
     await message.giveBack({ isFinal: true, reason: MARKUP });
   await makeReports();
+  await fill(client.collection(tickets), 30);
+  await client.collection(tickets).insert(ticket(30, { id: MARKUP, email: MARKUP }));
   dashboard = await serveDashboard({
     connect: (access) => connect(endpoints, { ...access, onConnection: () => undefined }),
     guide: GATEWAY_GUIDE,
@@ -123,6 +126,8 @@ const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp
   ['?view=configuration&revision=2', 'pre', /\+.*3s/],
   ['?view=keys&in=config/&key=config/app', 'pre', /"on": true/],
   ['?view=keys', 'tbody', /hex:00ff.*hex:ff00/],
+  ['?view=collections', 'tbody', /tickets.*31/s],
+  ['?view=collections&collection=tickets&index=byStatus&order=descending', 'main', /unique on email.*<img/s],
   ['?view=jobs', 'tbody', /<img.*report/s],
   ['?view=jobs&queue=report', 'main', /runs at every.*next at.*2 of 3.*no printer/s],
   [`?view=jobs&queue=${encodeURIComponent(MARKUP)}`, 'main', /Failed jobs \(1\).*<img/s],
@@ -214,6 +219,18 @@ test('the page of a queue shows the steps of a workflow, and the signal that it 
   await browser.goTo(new URL('?view=jobs&queue=order', dashboard.url).href);
   expect(await untilText('main', /signal paid, until /)).toContain('charge');
   await client.queue('order').remove(id);
+});
+
+test('a user can page through the documents of an index by keyboard', async () => {
+  await browser.goTo(new URL('?view=collections&collection=tickets', dashboard.url).href);
+  await untilText('main', /Documents by id \(25\)/);
+  await tabTo('a[href$="index=byStatus"]');
+  await browser.press('Enter', '\r');
+  await untilText('.panel:last-child thead', /createdAt/);
+  await tabTo('a[rel=next]');
+  await browser.press('Enter', '\r');
+  expect(await untilText('main', /Documents by byStatus \(6\)/)).toMatch(/t25.*t29.*<img/s);
+  expect(await browser.evaluate('document.querySelectorAll("img, a[rel=next]").length')).toBe(0);
 });
 
 test('a user can retry failed jobs by keyboard', async () => {

@@ -1,3 +1,4 @@
+import { Collections } from './collections.tsx';
 import { Configuration } from './configuration.tsx';
 import { Jobs } from './jobs.tsx';
 import { Keys } from './keys.tsx';
@@ -17,6 +18,7 @@ export const VIEWS: readonly View[] = [
   { name: 'traffic', title: 'Traffic', hasHealth: true, Content: Traffic },
   { name: 'configuration', title: 'Configuration', hasHealth: false, Content: Configuration },
   { name: 'keys', title: 'Keys', hasHealth: false, Content: Keys },
+  { name: 'collections', title: 'Collections', hasHealth: true, Content: Collections },
   { name: 'jobs', title: 'Jobs', hasHealth: true, Content: Jobs },
   { name: 'shop', title: 'Shop', hasHealth: false, Content: Shop },
   { name: 'requests', title: 'Requests', hasHealth: false, Content: Requests },
