@@ -156,10 +156,13 @@ async function rangeOf(
     throw badUsage(printable(`there are more conditions than the index has fields (${on.join(', ')})`));
   const equal: IndexValue[] = [];
   for (const text of texts) equal.push(await typedValue(text, { ...field, equal }));
-  const bounds: Partial<Record<(typeof BOUNDS)[number], IndexValue>> = {};
+  const bounds: Partial<Record<(typeof BOUNDS)[number], NonNullable<IndexValue>>> = {};
   for (const bound of BOUNDS) {
     const text = flags[bound];
-    if (text !== undefined) bounds[bound] = await typedValue(text, { ...field, equal });
+    if (text === undefined) continue;
+    const value = await typedValue(text, { ...field, equal });
+    if (value === null) throw badUsage(`null has no order, so it works with --equal but not with --${bound}`);
+    bounds[bound] = value;
   }
   return { equal, ...bounds, startsWith };
 }

@@ -59,7 +59,9 @@ function printStatus({ name, key, documents, bytes, quota, indexes }: Collection
   );
   const violations = indexes.flatMap(({ name: index, violations: named, violationCount }) => [
     ...named.map((violation) => [index, describeViolation(violation)]),
-    ...(violationCount > named.length ? [[index, `and ${violationCount - named.length} more`]] : []),
+    ...(violationCount > named.length
+      ? [[index, `${violationCount - named.length} not listed, or deleted since`]]
+      : []),
   ]);
   if (violations.length === 0) return;
   print('');

@@ -37,10 +37,14 @@ export async function typedValue(text: string, field: IndexField): Promise<Index
   const readings = readingsOf(text);
   for (const value of readings) {
     // A bound selects only the values of its own type.
-    const sides = [{ gte: value }, { lt: value }];
-    const counts = await Promise.all(
-      sides.map((side) => collection.count(index, { ...read, equal, ...side })),
-    );
+    const ranges =
+      value === null
+        ? [{ equal: [...equal, null] }]
+        : [
+            { equal, gte: value },
+            { equal, lt: value },
+          ];
+    const counts = await Promise.all(ranges.map((range) => collection.count(index, { ...read, ...range })));
     if (counts.some((count) => count > 0)) return value;
   }
   if (text !== 'null' && (await collection.count(index, { ...read, equal })) > 0)

@@ -2,6 +2,7 @@
 
 import { createReadStream } from 'node:fs';
 import { TextDecoder } from 'node:util';
+import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { encodingOf, firstNonUtf8Line } from '../../../src/lib/text/decode-text.ts';
 import { badUsage } from '../../output/failure.ts';
 
@@ -34,11 +35,13 @@ export function readJsonChunks(file: string): AsyncGenerator<JsonChunk, void, un
 export function parseChunk(text: string, expected: string): readonly unknown[] {
   try {
     return JSON.parse(`[${text}]`) as readonly unknown[];
-  } catch {
+  } catch (cause) {
+    if (text.startsWith('{') && !text.endsWith('}'))
+      throw new Error('it is incomplete JSON; the file may be truncated', { cause });
+    // The position is omitted, since it counts from the added bracket.
     throw new Error(
-      text.startsWith('{') && !text.endsWith('}')
-        ? 'it is incomplete JSON; the file may be truncated'
-        : `it is not ${expected}`,
+      `it is not ${expected}: ${errorMessage(cause).replace(/ (?:in JSON )?at position.*| is not valid JSON/s, '')}`,
+      { cause },
     );
   }
 }

@@ -1,5 +1,6 @@
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { badUsage } from '../../output/failure.ts';
+import { printable } from '../../output/printable.ts';
 import { checkEntryLine, type EntryLine } from './entry-line.ts';
 import { parseChunk, readJsonChunks } from './json-chunks.ts';
 
@@ -25,7 +26,7 @@ export async function readEntries(file: string): Promise<readonly ReadEntry[]> {
       for (const each of parseChunk(text, 'JSON as `kvorum export` writes it'))
         entries.push({ ...checkEntryLine(each), line });
     } catch (error) {
-      faults.push(`line ${line}: ${errorMessage(error)}`);
+      faults.push(`line ${line}: ${printable(errorMessage(error))}`);
       if (faults.length >= ERRORS_MAX) break;
     }
   }

@@ -8,7 +8,8 @@ import { plural } from '../../lib/text/plural.ts';
 
 /** Describes the state of an index, with the progress of its backfill through `documents`. */
 export function indexStateText(index: IndexStatus, documents: number): string {
-  const { state, backfilled = 0, violationCount } = index;
+  const { state, backfilled = 0, violationCount, lackedSpace = false } = index;
+  if (lackedSpace) return `${state}, since the store or a disk was full`;
   const percent = Math.floor((100 * backfilled) / Math.max(1, documents));
   const progress = state === 'building' ? ` ${percent} % (${backfilled} of ${documents})` : '';
   return `${state}${progress}${violationCount === 0 ? '' : `, ${plural(violationCount, 'violation')}`}`;

@@ -2,7 +2,7 @@ import type { Health } from '../dashboard-update.ts';
 
 export interface CollectionRow {
   readonly name: string;
-  /** `warning` if an index has failed. */
+  /** `warning` if one of its indexes has that health. */
   readonly health: Health;
   /** Name of the key field. */
   readonly key: string;
@@ -15,7 +15,7 @@ export interface CollectionRow {
 
 export interface IndexRow {
   readonly name: string;
-  /** `warning` if documents violate the index. */
+  /** `warning` if the index has failed, or documents violate it. */
   readonly health: Health;
   /** The fields and options, such as `unique on email`. */
   readonly definition: string;

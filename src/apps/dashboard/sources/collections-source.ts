@@ -45,7 +45,7 @@ function rowOf(status: CollectionStatus, violationsMax: number): CollectionRow {
   const { name, key, documents, bytes, quota } = status;
   const indexes = status.indexes.map((index) => ({
     name: index.name,
-    health: index.violationCount === 0 ? ('fine' as const) : ('warning' as const),
+    health: index.state !== 'failed' && index.violationCount === 0 ? ('fine' as const) : ('warning' as const),
     definition: truncateNote(describeIndex(index)),
     isReady: index.state === 'ready',
     state: indexStateText(index, documents),
