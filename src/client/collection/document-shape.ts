@@ -154,8 +154,12 @@ export class DocumentShape {
     const isSuspect = typeof value === 'number' || (typeof value === 'string' && /^-?\d/.test(value));
     if (schema === undefined || !isSuspect || this.#accepted.has(typeof value + path)) return undefined;
     if (!rejectsAt(schema, path, value)) return void this.#accepted.add(typeof value + path);
-    if (typeof value === 'string' && !rejectsAt(schema, path, Number(value))) return 'number';
-    return rejectsAt(schema, path, new Date(value)) ? undefined : 'Date';
+    // A schema that coerces also accepts an imitation, which says nothing about its type.
+    const fits = (each: unknown): boolean =>
+      !rejectsAt(schema, path, each) &&
+      rejectsAt(schema, path, { valueOf: () => Number(each), toString: () => String(each) });
+    if (typeof value === 'string' && fits(Number(value))) return 'number';
+    return fits(new Date(value)) ? 'Date' : undefined;
   }
 
   /** Returns a document as this schema sees it; undefined if it does not fit. */

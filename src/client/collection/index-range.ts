@@ -96,6 +96,8 @@ export function untyped(options: unknown): QueryOptions {
 
 const LIMIT_DEFAULT = 100;
 const FINGERPRINT_LENGTH = 7;
+const TYPE_ADVICE =
+  'Convert the value. If the schema stores it in this form, let the schema accept its own output.';
 
 /**
  * Returns the positions that a range of an index selects; without an index, of the primary key.
@@ -122,7 +124,8 @@ export function spanOf(
     if (encoded.length > INDEX_VALUES_BYTES_MAX)
       throw invalid(`has a value of ${field} of more than ${INDEX_VALUES_BYTES_MAX} bytes`);
     const expected = collection.shape.expectedType(field, value);
-    if (expected !== undefined) throw invalid(`needs a ${expected} for ${field}, not a ${typeof value}`);
+    if (expected !== undefined)
+      throw invalid(`needs a ${expected} for ${field}, not a ${typeof value}`, TYPE_ADVICE);
     return encoded;
   };
   const start = Array.from(equal, encode).join('');

@@ -143,6 +143,15 @@ test('every kind of read names an index that is still being built', async () => 
   await expect(store.transact((tx) => tx.collection(tickets).query('byEmail'))).rejects.toMatchObject(error);
 });
 
+test('a bound on a field that the schema coerces is not mistaken for a date or a number', async () => {
+  const fields = z.object({ id: z.coerce.string().min(5), age: z.coerce.number().int() });
+  const t = open().collection(
+    defineCollection('people', { schema: fields, key: 'id', indexes: { byAge: { on: ['age'] } } }),
+  );
+  await t.insert({ id: 30_000, age: '2' });
+  expect([await t.count('id', { gt: '2' }), await t.count('byAge', { gt: 1.5 })]).toEqual([1, 1]);
+});
+
 test('a bound need not be a valid value of its field', async () => {
   const fields = z.object({ id: z.uuid(), age: z.number().min(18), day: z.union([z.date(), z.iso.date()]) });
   const on = { byAge: { on: ['age'] }, byDay: { on: ['day'] } } as const;

@@ -10,7 +10,7 @@ const posts = defineCollection('posts', {
     id: z.string(),
     email: z.string().toLowerCase().nullish(),
     colour: z.string().optional(),
-    at: z.date().optional(),
+    at: z.date().nullish(),
     tags: z.array(z.string()).optional(),
     meta: z.record(z.string(), z.unknown()).optional(),
     views: z.number().default(0),
@@ -35,7 +35,7 @@ test.each([false, true])(
   },
 );
 
-test('a full last page has no cursor, and a cursor stays within its range (ElectroDB 362, s2 87)', async () => {
+test('a full last page has no cursor, and a cursor stays within its range (Deno KV 20173, ElectroDB 362)', async () => {
   const t = open().collection(posts);
   for (const id of ['a', 'b', 'c']) await t.insert({ id, colour: id === 'c' ? 'redder' : 'red' });
   const { cursor } = await t.query('byColour', { equal: ['red'], limit: 1 });
@@ -110,4 +110,22 @@ test('a new TTL replaces the old one, and expiry frees unique values (diom 584, 
   await t.upsert({ id: 'a' });
   await t.insert({ id: 'b', email: 'ada' });
   expect([idsOf(await t.query('byEmail')), await t.count('byColour')]).toEqual([['b'], 0]);
+});
+
+test('bounds only narrow a prefix, in both directions, and may be undefined (Deno KV 19798, 21711, denokv 130)', async () => {
+  const t = open().collection(posts);
+  for (const id of ['a', 'b', 'ba', 'c']) await t.insert({ id });
+  const range = { startsWith: 'b', gte: '', lte: 'z', lt: undefined };
+  expect(idsOf(await t.query('id', range))).toEqual(['b', 'ba']);
+  expect(idsOf(await t.query('id', { ...range, reverse: true }))).toEqual(['ba', 'b']);
+});
+
+test('a date becomes null and is paged, and a number is no date (Drizzle 5044, 2323, drizzle-cursor 6)', async () => {
+  const t = open().collection(posts);
+  for (const id of ['a', 'b', 'c']) await t.insert({ id, at: new Date(1) });
+  await t.update('b', { at: null });
+  const seen: string[] = [];
+  for await (const { id } of t.scan('byTime', { limit: 1 })) seen.push(id);
+  expect(seen).toEqual(['b', 'a', 'c']);
+  await expect(t.query('byTime', { gte: 1 as never })).rejects.toThrow('needs a Date for at, not a number');
 });
