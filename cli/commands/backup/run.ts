@@ -3,8 +3,7 @@ import type { NodeHttp } from '../../../src/client/access/node-http.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
-import { RESTART_EXIT_CODE } from '../../../src/service/store-replaced.ts';
+import { abortOnStop } from '../../connection/abort-on-stop.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../connection/data-command.ts';
 import { EXIT } from '../../output/exit-status.ts';
@@ -61,16 +60,7 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
   const { BackupScheduler } = await import('./plan/backup-scheduler.ts');
   const { UserCommand } = await import('./plan/user-command.ts');
   const after = flags.after === undefined ? undefined : new UserCommand('--after', flags.after);
-  const stopping = new AbortController();
-  onStopSignal((_, isAgain) => {
-    if (isAgain) process.exit(EXIT.interrupted);
-    stopping.abort();
-  });
-  void client.replaced.then(({ message }) => {
-    note(`${message}. This process is exiting so that it can be restarted.`);
-    process.exitCode = RESTART_EXIT_CODE;
-    stopping.abort();
-  });
+  const stopping = abortOnStop(client);
   // Ignores the token of a saved login, which would eventually expire while this process runs. The process needs a
   // token of its own.
   const { token: _, ...access } = accessOf(flags);

@@ -4,10 +4,9 @@ import type { CallOptions } from '../../../../src/client/options.ts';
 import { MINUTE_MS } from '../../../../src/lib/base/time-units.ts';
 import { makeSchedule, type Schedule } from '../../../../src/lib/calendar/schedule.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
-import { onStopSignal } from '../../../../src/lib/process/stop-signals.ts';
 import { durationWithin } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
-import { RESTART_EXIT_CODE } from '../../../../src/service/store-replaced.ts';
+import { abortOnStop } from '../../../connection/abort-on-stop.ts';
 import {
   dataCommand,
   type DataFlags,
@@ -136,7 +135,7 @@ async function archiveOnce(client: Client, call: CallOptions, flags: Flags): Pro
 async function serve(client: Client, flags: Flags): Promise<void> {
   const schedule = scheduleOf(flags);
   if (!(await confirm(client, { timeoutMs: flags.timeout }, flags))) return;
-  const signal = stopSignalOf(client);
+  const { signal } = abortOnStop(client);
   while (!signal.aborted) {
     let retryMs = Infinity;
     await archiveOnce(client, { timeoutMs: flags.timeout, signal }, flags).catch((error: unknown) => {
@@ -149,19 +148,4 @@ async function serve(client: Client, flags: Flags): Promise<void> {
     while (!signal.aborted && Date.now() < dueMs)
       await sleep(Math.min(dueMs - Date.now(), SLEEP_MS_MAX), { signal });
   }
-}
-
-/** Returns a signal that a stop signal aborts, or the replacement of the cluster by a restored one. */
-function stopSignalOf(client: Client): AbortSignal {
-  const stopping = new AbortController();
-  onStopSignal((_, isAgain) => {
-    if (isAgain) process.exit(EXIT.interrupted);
-    stopping.abort();
-  });
-  void client.replaced.then(({ message }) => {
-    note(`${message}. This process is exiting so that it can be restarted.`);
-    process.exitCode = RESTART_EXIT_CODE;
-    stopping.abort();
-  });
-  return stopping.signal;
 }

@@ -1,0 +1,23 @@
+import type { Client } from '../../src/client/client.ts';
+import { onStopSignal } from '../../src/lib/process/stop-signals.ts';
+import { RESTART_EXIT_CODE } from '../../src/service/store-replaced.ts';
+import { EXIT } from '../output/exit-status.ts';
+import { note } from '../output/output.ts';
+
+/**
+ * Returns a controller for a long-running command. It is aborted by a stop signal, or once a restored cluster has
+ * replaced the client's. A second stop signal exits immediately.
+ */
+export function abortOnStop(client: Client): AbortController {
+  const stopping = new AbortController();
+  onStopSignal((_, isAgain) => {
+    if (isAgain) process.exit(EXIT.interrupted);
+    stopping.abort();
+  });
+  void client.replaced.then(({ message }) => {
+    note(`${message}. This process is exiting so that it can be restarted.`);
+    process.exitCode = RESTART_EXIT_CODE;
+    stopping.abort();
+  });
+  return stopping;
+}
