@@ -27,6 +27,12 @@ export interface Attempt {
   readonly suspend: () => void;
 }
 
+/**
+ * `waiting`: `waitFor` is asking the cluster for a signal. `suspended`: the job has returned to the queue to wait for it.
+ * `ended`: the handler has returned or thrown.
+ */
+type AttemptState = 'running' | 'waiting' | 'suspended' | 'ended';
+
 type Action<Result> = (tx: Transaction) => Result | Promise<Result>;
 
 /** What a handler throws to undo its steps and end its job. */
@@ -48,9 +54,7 @@ export class Workflow {
   readonly #reached = new Map<string, Action<unknown> | undefined>();
   readonly #running = new Map<string, Promise<unknown>>();
   readonly #awaited = new Set<string>();
-  #isWaiting = false;
-  #isSuspended = false;
-  #isOver = false;
+  #state: AttemptState = 'running';
   /** Set once this attempt has given up, whether or not the handler throws it. */
   #giveUp: GiveUp | undefined;
 
@@ -62,7 +66,7 @@ export class Workflow {
 
   /** Whether a wait has returned the job to the queue, or may be doing so. */
   get mayBeSuspended(): boolean {
-    return this.#isWaiting || this.#isSuspended;
+    return this.#state === 'waiting' || this.#state === 'suspended';
   }
 
   /** See `JobRun.step`. */
@@ -85,15 +89,15 @@ export class Workflow {
     this.#check(name, this.#awaited.has(name));
     if (this.#running.size > 0) throw misuse(`waitFor(${JSON.stringify(name)}) is called while a step runs`);
     this.#awaited.add(name);
-    this.#isWaiting = true;
+    this.#state = 'waiting';
     try {
       const step = await this.#wait(name, timeoutMs);
       if (step.state !== 'waiting') return valueOf(step);
     } finally {
-      this.#isWaiting = false;
+      // A handler that does not await this wait may have ended meanwhile.
+      if (this.#state === 'waiting') this.#state = 'running';
     }
-    this.#isOver = true;
-    this.#isSuspended = true;
+    this.#state = 'suspended';
     this.#attempt.suspend();
     // Never settles, so that the handler's `catch` and `finally` blocks do not take the wait for a failure.
     return new Promise(() => undefined);
@@ -110,7 +114,7 @@ export class Workflow {
    * @throws GiveUp once all steps are undone; otherwise what the handler or a compensation has thrown
    */
   async finish<Result>(end: { readonly result: Result } | { readonly error: unknown }): Promise<Result> {
-    this.#isOver = true;
+    if (this.#state !== 'suspended') this.#state = 'ended';
     await Promise.allSettled(this.#running.values());
     if ('error' in end && !(end.error instanceof GiveUp) && this.#giveUp === undefined) throw end.error;
     const history = await this.#load();
@@ -236,7 +240,7 @@ export class Workflow {
         `the name of a step or signal is one line of 1 to ${STEP_NAME_LENGTH_MAX} characters, not ${quoted}`,
       );
     if (isUsed) throw misuse(`the name ${quoted} is used twice; in a loop, add the index to it`);
-    if (this.#isWaiting || this.#isOver)
+    if (this.#state !== 'running')
       throw misuse(`${quoted} starts during a wait, or after the handler has ended`);
   }
 }
