@@ -5,10 +5,16 @@ import {
   type SettingsRevision,
   type StoredSettings,
 } from '../core/machine/gateway/gateway-requests.ts';
+import type { ServiceInstance } from '../core/machine/registry/registry-types.ts';
+import { StoreError } from '../lib/base/errors.ts';
+import { isObject } from '../lib/base/is-object.ts';
+import { PROTOCOL_13 } from '../lib/base/version.ts';
+import { formatHostPort } from '../lib/text/format-host-port.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
+import { RegistryClient } from './registry-client.ts';
 import type { Watch } from './watch.ts';
 
 /** The reason for a configuration change, and the revision that it is based on. */
@@ -46,19 +52,36 @@ export class GatewayClient {
     return expectKind(result, 'history').revisions;
   }
 
-  /** Makes a configuration live. If it equals the live configuration, no new revision is created. */
+  /**
+   * Makes a configuration live. If it equals the live configuration, no new revision is created.
+   *
+   * @throws StoreError VERSION_UNSUPPORTED if it has `forwardAuth`, and a running gateway is older than 0.13. That check
+   *   needs read permission for the registry.
+   */
   async apply(settings: object, change: SettingsChange, options: CallOptions = {}): Promise<GatewayResult> {
     const command = { kind: 'apply', document: JSON.stringify(settings), ...withDefaults(change) } as const;
+    if (usesForwardAuth(settings)) await this.#checkGateways(options);
     return (await this.#machine.command(command, options)).result;
   }
 
-  /** Makes the document of an earlier revision live again, under a new revision. */
+  /**
+   * Makes the document of an earlier revision live again, under a new revision.
+   *
+   * @throws StoreError VERSION_UNSUPPORTED as for `apply`, if the caller may read that revision
+   */
   async rollback(
     revision: number,
     change: SettingsChange,
     options: CallOptions = {},
   ): Promise<GatewayResult> {
     const command = { kind: 'rollback', revision, ...withDefaults(change) } as const;
+    const earlier = await this.read({ ...options, revision }).catch((error: unknown) => {
+      // A rollback needs only write permission.
+      if (error instanceof StoreError && error.code === 'DENIED') return undefined;
+      throw error;
+    });
+    if (earlier !== undefined && usesForwardAuth(JSON.parse(earlier.document)))
+      await this.#checkGateways(options);
     return (await this.#machine.command(command, options)).result;
   }
 
@@ -70,6 +93,36 @@ export class GatewayClient {
       asSettings,
     );
   }
+
+  /** An earlier gateway would reject `forwardAuth`, and keep serving the guarded paths by its previous configuration. */
+  async #checkGateways(options: CallOptions): Promise<void> {
+    // Gateways register under the name of their state machine.
+    const gateways = await new RegistryClient(this.#channel).lookup(GATEWAY_REQUESTS.name, options);
+    const outdated = gateways
+      .filter((gateway) => followsStore(gateway) && Number(gateway.meta['configVersion'] ?? 0) < PROTOCOL_13)
+      .map(({ address, port }) => formatHostPort(address, port));
+    if (outdated.length === 0) return;
+    throw new StoreError(
+      'VERSION_UNSUPPORTED',
+      `nothing was changed, because these gateways would not enforce \`forwardAuth\`: ${outdated.join(', ')}`,
+      { advice: 'Upgrade them to 0.13.0 or stop them, and try again.' },
+    );
+  }
+}
+
+/** Whether a gateway loads each new configuration. One that is stopping, dead or configured by a file does not. */
+export function followsStore({ status, meta }: ServiceInstance): boolean {
+  return status === 'passing' && meta['config'] !== 'file';
+}
+
+/** Whether a route or policy has `forwardAuth`. The configuration may be invalid. */
+function usesForwardAuth(settings: unknown): boolean {
+  return (
+    isObject(settings) &&
+    [settings['routes'], settings['policies']]
+      .flatMap((rules) => (isObject(rules) ? Object.values(rules) : []))
+      .some((rule) => isObject(rule) && rule['forwardAuth'] !== undefined)
+  );
 }
 
 function withDefaults({ base, author = '', message = '' }: SettingsChange): Required<SettingsChange> {

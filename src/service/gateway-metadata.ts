@@ -1,4 +1,4 @@
-import { PROTOCOL_13, PROTOCOL_VERSION } from '../lib/base/version.ts';
+import { PROTOCOL_VERSION } from '../lib/base/version.ts';
 
 type Metadata = Readonly<Record<string, string>>;
 
@@ -12,11 +12,6 @@ export function gatewayMetadata(responseMs: number | undefined): Metadata {
     configVersion: String(PROTOCOL_VERSION),
     ...(responseMs !== undefined && { responseTimeoutMs: String(responseMs) }),
   };
-}
-
-/** Whether a gateway accepts a configuration with `forwardAuth`. */
-export function knowsForwardAuth({ meta }: { readonly meta: Metadata }): boolean {
-  return Number(meta['configVersion']) >= PROTOCOL_13;
 }
 
 /** Returns each gateway's timeout in ms for routes that set none; undefined stands for the built-in one. */

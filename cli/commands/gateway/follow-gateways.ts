@@ -1,6 +1,6 @@
+import { followsStore } from '../../../src/client/gateway-client.ts';
 import type { RegistryClient } from '../../../src/client/registry-client.ts';
 import type { ServiceInstance } from '../../../src/core/machine/registry/registry-types.ts';
-import { knowsForwardAuth } from '../../../src/service/gateway-metadata.ts';
 import { GATEWAY_NAME } from '../../../src/service/gateway-name.ts';
 import { addressOf } from '../service/address.ts';
 
@@ -15,8 +15,6 @@ export interface RolloutProgress {
 }
 
 export interface FollowedGateways extends AsyncDisposable {
-  /** Addresses of the gateways whose release does not know `forwardAuth`. */
-  readonly withoutForwardAuth: readonly string[];
   /** Waits until all gateways use a revision, or until the timeout expires. */
   until(revision: number, timeoutMs: number): Promise<RolloutProgress>;
   /** Reports which gateways currently use a revision. */
@@ -32,9 +30,6 @@ export async function followGateways(
   const found = await registry.lookup(GATEWAY_NAME, { signal });
   const gateways = new Map(found.map((instance) => [instance.id, instance]));
   return {
-    withoutForwardAuth: liveOf(gateways)
-      .filter((gateway) => !knowsForwardAuth(gateway))
-      .map((gateway) => addressOf(gateway)),
     until: async (revision, timeoutMs) => {
       const timer = setTimeout(() => void events.return(), timeoutMs);
       try {
@@ -76,11 +71,9 @@ function reached(gateways: ReadonlyMap<string, ServiceInstance>, revision: numbe
   };
 }
 
-/** Returns the gateways that must load a new configuration. Excludes stopping, dead and file-configured gateways. */
+/** Returns the gateways that must load a new configuration. */
 function liveOf(gateways: ReadonlyMap<string, ServiceInstance>): readonly ServiceInstance[] {
-  return [...gateways.values()].filter(
-    ({ status, meta }) => status === 'passing' && meta['config'] !== 'file',
-  );
+  return [...gateways.values()].filter(followsStore);
 }
 
 function behindOf(live: readonly ServiceInstance[], revision: number): readonly ServiceInstance[] {

@@ -1,6 +1,5 @@
 import { userInfo } from 'node:os';
 import { type Command, Option } from 'commander';
-import type { GatewaySettings } from '../../../src/apps/gateway/gateway-settings.ts';
 import type { SettingsPlan } from '../../../src/apps/gateway/plan/plan-settings.ts';
 import {
   type GatewayResult,
@@ -74,11 +73,10 @@ function truncateMessage(message: string): string {
 export async function makeLive(
   work: CliContext,
   flags: ChangeFlags,
-  { base, settings }: { readonly base: number; readonly settings: GatewaySettings },
+  base: number,
   change: () => Promise<GatewayResult>,
 ): Promise<void> {
   await using gateways = await followGateways(work.client.registry, work.signal);
-  checkForwardAuth(settings, gateways.withoutForwardAuth);
   const result = await change();
   if (result.kind === 'refused') throw refusal(result, base);
   const { revision, changed } = result;
@@ -105,18 +103,6 @@ export async function makeLive(
     `not every gateway has applied revision ${revision}: ${reached.behind.join(', ')}`,
     'The configuration is live anyway. Check the logs of these gateways, or roll back with `npx kvorum gateway rollback REVISION`. A dead gateway is ignored after 15 s.',
     'applied',
-  );
-}
-
-/** An earlier gateway would reject the configuration, and keep serving the guarded paths by its previous one. */
-function checkForwardAuth({ routes = [], policies = {} }: GatewaySettings, earlier: readonly string[]): void {
-  const isUsed = [...routes, ...Object.values(policies)].some(({ forwardAuth }) => forwardAuth !== undefined);
-  if (!isUsed || earlier.length === 0) return;
-  throw new CommandFailure(
-    'GATEWAY_TOO_OLD',
-    EXIT.conflict,
-    `nothing was changed, because these gateways would not enforce \`forwardAuth\`: ${earlier.join(', ')}`,
-    'Upgrade them to 0.13.0 or stop them, and try again.',
   );
 }
 

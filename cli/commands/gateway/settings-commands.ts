@@ -89,9 +89,7 @@ function addApplyCommand(parent: Command): void {
     if (!(await confirmChanges(plan, flags, 'Apply these changes to all gateways?'))) return;
     const base = flags.ifRev ?? flags.ifRevision ?? live;
     const change = { base, ...changeMetadataOf(flags) };
-    await makeLive(work, flags, { base, settings }, () =>
-      work.client.gateway.apply(settings, change, work.call),
-    );
+    await makeLive(work, flags, base, () => work.client.gateway.apply(settings, change, work.call));
   });
 }
 
@@ -198,8 +196,6 @@ function addRollbackCommand(parent: Command): void {
     if (!(await confirmChanges(plan, flags, `Roll back all gateways to revision ${revision}?`))) return;
     const { revision: base } = live;
     const change = { base, ...changeMetadataOf(flags) };
-    await makeLive(work, flags, { base, settings }, () =>
-      work.client.gateway.rollback(revision, change, work.call),
-    );
+    await makeLive(work, flags, base, () => work.client.gateway.rollback(revision, change, work.call));
   });
 }

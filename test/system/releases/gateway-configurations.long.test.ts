@@ -73,9 +73,13 @@ test("the release's gateway never serves a route with forwardAuth", async () => 
     (await client.registry.lookup(GATEWAY_NAME))[0]?.meta;
   await until('its registration', metadata);
   const settings = { routes: [{ path: '/a', to: 'a', forwardAuth: { to: 'a' } }], services: { a: { urls } } };
-  expect((await gateway('apply', await write(JSON.stringify(settings)))).stderr).toContain('GATEWAY_TOO_OLD');
-  // Applications can apply a configuration without that check.
-  await client.gateway.apply(settings, { base: 0 });
+  expect((await gateway('apply', await write(JSON.stringify(settings)))).stderr).toContain(
+    'VERSION_UNSUPPORTED',
+  );
+  await expect(client.gateway.apply(settings, { base: 0 })).rejects.toThrow('would not enforce');
+  // Clients of earlier releases do not make that check.
+  const document = JSON.stringify(settings);
+  await client.machine(GATEWAY_NAME).command({ kind: 'apply', document, base: 0, author: '', message: '' });
   expect(await until('its rejection', async () => (await metadata())?.['problem'])).toContain('forwardAuth');
   expect((await fetch(`${earlier.url}/a`)).status).toBe(404);
 });

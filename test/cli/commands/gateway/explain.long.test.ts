@@ -129,7 +129,7 @@ test("explain shows the rewritten path and the gateways' timeout, and apply spar
   await using _registration = await client.registry.register(earlier);
   expect(await gateway('apply', file)).toMatchObject({
     status: 6,
-    stderr: expect.stringContaining('would not enforce `forwardAuth`: 127.0.0.1:1 (GATEWAY_TOO_OLD)'),
+    stderr: expect.stringContaining('would not enforce `forwardAuth`: 127.0.0.1:1 (VERSION_UNSUPPORTED)'),
   });
   expect(await client.gateway.read()).toBeUndefined();
 });
