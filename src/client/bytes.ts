@@ -41,11 +41,12 @@ export function binaryText(binary: string): string {
   return isAscii(binary) ? binary : Buffer.from(binary, 'latin1').toString('utf8');
 }
 
-/** Encodes a string as UTF-8, and returns bytes unchanged. */
+/** Encodes a string as UTF-8, and copies bytes. */
 export function toValue(bytes: Bytes): Uint8Array {
   if (typeof bytes === 'string') return Buffer.from(bytes, 'utf8');
   // The value is encoded later, and again for each retry. The caller may reuse its buffer meanwhile.
-  return bytes instanceof Uint8Array ? Buffer.from(bytes) : bytes;
+  const view = bytesOf(bytes);
+  return view === undefined ? bytes : Buffer.from(view);
 }
 
 /** Decodes bytes as UTF-8. Invalid bytes become U+FFFD. */

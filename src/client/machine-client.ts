@@ -9,6 +9,7 @@ import type { Bytes } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
+import { copyRequest } from './copy-request.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
 import type { Watch } from './watch.ts';
 
@@ -51,11 +52,12 @@ export interface BuiltInMachineClient<Command, Result, Query, Answer> {
   query(query: Query, options?: ReadOptions): Promise<TypedReply<Answer>>;
 }
 
+/** Returns a client that does not copy its requests, because its callers build them. */
 export function builtInMachineClient<Command extends WithKind, Result, Query extends WithKind, Answer>(
   channel: ClusterChannel,
   { name }: Requests<Command, Result, Query, Answer>,
 ): BuiltInMachineClient<Command, Result, Query, CompleteAnswer<Answer>> {
-  return new MachineClient(channel, name) as BuiltInMachineClient<
+  return new MachineClient(channel, name, asIs) as BuiltInMachineClient<
     Command,
     Result,
     Query,
@@ -75,21 +77,23 @@ export function expectKind<Answer extends WithKind, Kind extends Answer['kind']>
 /** An untyped client of one state machine, which sends and receives plain values. */
 export class MachineClient {
   readonly #channel: ClusterChannel;
+  readonly #copy: (request: unknown) => unknown;
   readonly name: string;
 
-  constructor(channel: ClusterChannel, name: string) {
+  constructor(channel: ClusterChannel, name: string, copy: (request: unknown) => unknown = copyRequest) {
+    this.#copy = copy;
     this.#channel = channel;
     this.name = name;
   }
 
   /** Sends a command. It takes effect at most once across all retries. */
   command(body: unknown, options: CallOptions = {}): Promise<Reply> {
-    return this.#channel.command(this.name, () => body, options, plainReply);
+    return this.#channel.command(this.name, () => this.#copy(body), options, plainReply);
   }
 
   /** Sends a query. */
   query(body: unknown, options: ReadOptions = {}): Promise<Reply> {
-    return this.#channel.query(this.name, () => body, options, plainReply);
+    return this.#channel.query(this.name, () => this.#copy(body), options, plainReply);
   }
 
   /** Watches one key, or all keys with a prefix. */
@@ -104,6 +108,10 @@ export function watchTarget(machine: string, keys: WatchKeys): WatchTarget {
   if ('key' in keys) return { machine, key: toBinary(keys.key), prefix: false };
   const { from, to } = keys;
   return { machine, key: toBinary(from), prefix: false, to: to === undefined ? '' : toBinary(to) };
+}
+
+function asIs(request: unknown): unknown {
+  return request;
 }
 
 function asEvent({ machine, kind, key, value, revision }: StoreEvent): MachineWatchEvent {

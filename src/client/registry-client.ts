@@ -19,6 +19,7 @@ import { toBinary } from './bytes.ts';
 import { NO_KEEP_ALIVE } from './calls/process-keep-alive.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
+import { copyRequest } from './copy-request.ts';
 import { expectKind } from './machine-client.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
 import { Registration } from './registration.ts';
@@ -240,7 +241,7 @@ function statusIn({ status, checks }: HeartbeatOptions): Pick<HeartbeatOptions, 
 
 /** Builds the register request. Omitted fields stay omitted, so that the cluster applies its defaults. */
 function toRequest({ id = randomUUID(), ...rest }: InstanceDescription): RegisterRequest {
-  return { kind: 'register', ...rest, id };
+  return { kind: 'register', ...copyRequest(rest), id };
 }
 
 function asEvent({ kind, value, revision }: StoreEvent): RegistryEvent {

@@ -13,6 +13,7 @@ import {
 } from '../../core/machine/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 
@@ -77,7 +78,7 @@ export class AlertsClient {
    */
   async report(source: string, conditions: readonly Condition[], options: ReportOptions = {}): Promise<void> {
     const { ttlMs = REPORT_MS } = options;
-    await this.#command({ kind: 'report', source, ttlMs, conditions }, options);
+    await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, options);
   }
 
   /** Lists the open alerts and the most recently resolved alerts. */

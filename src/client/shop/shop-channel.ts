@@ -13,6 +13,7 @@ import type {
 } from '../../core/machine/shop/shop-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 
@@ -43,7 +44,7 @@ export class ShopChannel {
     { idempotencyKey, caller, ifRevisions, actor, ...options }: ShopCallOptions,
   ): Promise<ShopReply<Kind>> {
     const body = {
-      ...command,
+      ...copyRequest(command),
       ...(idempotencyKey !== undefined && { idempotencyKey }),
       ...(caller !== undefined && { caller }),
       ...(actor !== undefined && { actor }),

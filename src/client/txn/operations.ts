@@ -4,6 +4,7 @@ import type { ShopCommandRequest, ShopResult } from '../../core/machine/shop/sho
 import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
+import { copyRequest } from '../copy-request.ts';
 import { deleteCommand, getQuery, putCommand, rangeQuery, toBounds } from '../kv/key-requests.ts';
 import { asDeleted, asPut } from '../kv/key-results.ts';
 import type { DeleteResult, KeyRange, Placed, PutOptions, PutResult, RangeOptions } from '../kv/key-types.ts';
@@ -110,5 +111,5 @@ interface CommandMaker {
 
 function command(machine: string | { readonly name: string }, body: object): Operation<unknown> {
   const name = typeof machine === 'string' ? machine : machine.name;
-  return { request: { kind: 'command', machine: name, body }, shape: (result) => result };
+  return { request: { kind: 'command', machine: name, body: copyRequest(body) }, shape: (result) => result };
 }
