@@ -36,14 +36,15 @@ A permission names a resource:
   kv:greeting         only this key
   kv                  all keys
   registry:billing    a service
-  lock:... queue:...      locks and queues, by name
   collection:tickets  a collection; only an owner may drop it or an index
+  lock:... queue:...  locks and queues, by name
+  lease               the list of all leases
   shop:orders         a part of the shop: users, passwords, sessions,
                       products, orders, archives, settings
   gateway             the gateway configuration
   machine:counter     a custom state machine
-  cluster:members     an area of administration: auth, backup, members,
-                      metrics, past, sessions, status
+  cluster:members     an area of administration: alerts, audit, auth,
+                      backup, members, metrics, past, quota, sessions, status
   everything
 
 Write permission does not include read permission. An owner has both, and can grant them to others.`;
