@@ -54,9 +54,9 @@ function addAddRoleCommand(parent: Command): void {
     'npx kvorum role add orders --read kv:orders/ --write kv:orders/',
     'npx kvorum role add billing --write registry:billing --read registry --include orders',
   ])
-    .option('--read <thing>', 'allow reading this resource; may be given more than once', collect)
-    .option('--write <thing>', 'allow writing this resource; may be given more than once', collect)
-    .option('--own <thing>', 'allow reading and writing this resource, and granting access to it', collect)
+    .option('--read <resource>', 'allow reading this resource; may be given more than once', collect)
+    .option('--write <resource>', 'allow writing this resource; may be given more than once', collect)
+    .option('--own <resource>', 'allow reading and writing this resource, and granting access to it', collect)
     .option('--include <role>', 'include all permissions of this role', collect)
     .option('--replace', 'replace all permissions of an existing role')
     .addHelpText('after', ADD_HELP);

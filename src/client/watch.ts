@@ -199,8 +199,8 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
 
   /** Keeps the process alive while the reader waits. */
   #keepAliveDuring<T>(wait: Promise<T>): Promise<T> {
-    const letGo = this.#host.hold();
-    if (letGo !== undefined) wait.then(letGo, letGo);
+    const releaseProcess = this.#host.hold();
+    if (releaseProcess !== undefined) wait.then(releaseProcess, releaseProcess);
     return wait;
   }
 

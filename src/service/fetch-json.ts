@@ -33,7 +33,7 @@ export async function fetchJson(
   });
   if (response.status !== 200) {
     await response.body?.cancel();
-    throw new Error(`${url.href} answered with status ${response.status}`);
+    throw new Error(`${url.href} responded with status ${response.status}`);
   }
   const text = await boundedText((response.body ?? []) as AsyncIterable<Uint8Array>, bytesMax, url.href);
   const value: unknown = JSON.parse(text);

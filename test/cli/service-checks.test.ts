@@ -21,7 +21,7 @@ const INSTANCE: ServiceInstance = {
 test('the checks of an instance show when its agent is down', () => {
   const check = { id: 'service:api', name: 'service:api', status: 'passing', output: 'fine\n' } as const;
   expect(checkRows({ ...INSTANCE, checks: [check] })).toEqual([
-    ['api', 'one', '-', 'critical', 'the agent of its host is away'],
+    ['api', 'one', '-', 'critical', 'the agent of its host is down'],
     ['api', 'one', 'service:api', 'passing', 'fine'],
   ]);
   const failing = { ...check, status: 'critical' } as const;

@@ -5,9 +5,8 @@ import { retiredPhrases, type Text, textsOfPage, textsOfSource } from './retired
 
 /** Whole strings that must not change, by file. */
 const EXEMPT: Readonly<Record<string, readonly string[]>> = {
-  // A heading and a cell of tables on standard output, which scripts read.
+  // The heading of a table on standard output, which scripts read.
   'cli/commands/role.ts': ['RIGHTS'],
-  'cli/commands/service/list.ts': ['the agent of its host is away'],
   // The name of a log event, which log queries match.
   'src/node/disk/restore.ts': ['state set aside'],
   // Names of the simulator's properties and situations, which are values in the output of `kvorum sim --json`.

@@ -88,7 +88,7 @@ function rowOf({ name, subject, severity, text, sinceWallMs, endWallMs, told }: 
     formatTimestamp(sinceWallMs),
     name,
     subject,
-    told === undefined ? `${state}, not told` : state,
+    told === undefined ? `${state}, not notified` : state,
     text,
   ];
 }

@@ -69,7 +69,7 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
   const scheduler = new BackupScheduler({
     client,
     schedule: scheduleOf(flags),
-    rhythm: cadenceOf(flags),
+    cadence: cadenceOf(flags),
     target,
     request: (signal) =>
       requestBackup({

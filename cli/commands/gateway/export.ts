@@ -142,7 +142,7 @@ function warnSlowReload(): void {
  * @param meanwhile - describes what happens while the store is unavailable
  */
 function checkStore({ client, call }: CliContext, meanwhile: string): Disposable {
-  let isAway = false;
+  let isUnavailable = false;
   let isAsked = false;
   const ask = async (): Promise<void> => {
     if (isAsked) return;
@@ -150,12 +150,12 @@ function checkStore({ client, call }: CliContext, meanwhile: string): Disposable
     try {
       // The key is irrelevant: any linearizable read succeeds only if the cluster has a quorum.
       await client.kv.read('-', call);
-      if (isAway) note('the store is responding again');
-      isAway = false;
+      if (isUnavailable) note('the store is responding again');
+      isUnavailable = false;
     } catch (error) {
       const code = error instanceof StoreError ? error.code : 'UNREACHABLE';
-      if (!isAway && !call.signal.aborted) note(`the store is not responding (${code}); ${meanwhile}`);
-      isAway = true;
+      if (!isUnavailable && !call.signal.aborted) note(`the store is not responding (${code}); ${meanwhile}`);
+      isUnavailable = true;
     }
     isAsked = false;
   };

@@ -226,9 +226,9 @@ class GatewayEventReporter {
     if (problem !== undefined && problem !== this.#problem)
       note(`gateway: keeping the current configuration, since the newest cannot be applied. ${problem}`);
     this.#problem = problem;
-    const wasAway = this.#disconnectedPolls > 1;
+    const wasUnavailable = this.#disconnectedPolls > 1;
     this.#disconnectedPolls = this.#connected.size === 0 ? this.#disconnectedPolls + 1 : 0;
-    if (wasAway && this.#disconnectedPolls === 0) note('gateway: the store is available again');
+    if (wasUnavailable && this.#disconnectedPolls === 0) note('gateway: the store is available again');
     if (this.#disconnectedPolls === 2)
       note(
         `gateway: the store is unavailable (${this.#reason}); using the last known instances and configuration`,

@@ -67,7 +67,7 @@ function addSendCommand(parent: Command): void {
         .conflicts('delay'),
     )
     .option(
-      '--unique <mark>',
+      '--unique <key>',
       "deduplication key: if a waiting message has it, send nothing and print that message's id",
     )
     .option(

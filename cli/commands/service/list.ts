@@ -106,7 +106,7 @@ export function checkRows(instance: ServiceInstance): readonly Row[] {
   const rows = checks.map((check) => row(check.name, check.status, onOneLine(check.output)));
   const isFailing = checks.some((check) => check.status === 'critical');
   if (host !== undefined && status === 'critical' && !isFailing)
-    return [row('-', status, 'the agent of its host is away'), ...rows];
+    return [row('-', status, 'the agent of its host is down'), ...rows];
   return rows.length === 0 ? [row('-', status, '')] : rows;
 }
 

@@ -40,7 +40,7 @@ function addAddOrderCommand(parent: Command): void {
     ['npx kvorum shop order add ada mug-1', 'npx kvorum shop order add 17 23 --quantity 2 --json'],
   )
     .alias('create')
-    .option('--quantity <pieces>', 'how many units to order', parseWhole, 1);
+    .option('--quantity <units>', 'how many units to order', parseWhole, 1);
   onCluster(command, async (work, user: string, product: string, flags: AddFlags) => {
     const { client, call } = work;
     const [userId, productId] = await Promise.all([

@@ -38,7 +38,7 @@ function addAddProductCommand(parent: Command): void {
     'npx kvorum shop product add Lamp --price "49,00 EUR" --description "For the desk"',
   ])
     .requiredOption('--price <price>', `price, ${PRICE_HELP}`, parsePrice)
-    .option('--stock <pieces>', 'units in stock', parseWhole, 0)
+    .option('--stock <units>', 'units in stock', parseWhole, 0)
     .option('--description <text>', 'description of the product')
     .option('--sku <number>', 'article number; unique, ignoring case')
     .option('--inactive', 'do not sell it yet');
@@ -75,7 +75,7 @@ function addUpdateProductCommand(parent: Command): void {
     .option('--name <name>', 'the new name')
     .option('--description <text>', 'the new description')
     .option('--price <price>', `the new price, ${PRICE_HELP}`, parsePrice)
-    .option('--restock <pieces>', 'units to add to the stock; a negative number removes units', parseSigned)
+    .option('--restock <units>', 'units to add to the stock; a negative number removes units', parseSigned)
     .option('--sku <number>', 'the new article number')
     .option('--active', 'sell the product')
     .option('--no-active', 'stop selling the product')

@@ -14,7 +14,7 @@ const SIGNS: Readonly<Record<Glyph, string>> = {
 const RANK: readonly Glyph[] = ['leader', 'candidate', 'down', 'paused', 'follower'];
 const LEGEND = [
   '█ leader  ? candidate  · follower  ‖ paused  x down',
-  '≠ links cut  ^ a new term  ▁▅█ answered calls',
+  '≠ links cut  ^ a new term  ▁▅█ completed calls',
 ];
 const LABEL_WIDTH = 8;
 const COLUMNS_MIN = 20;

@@ -24,7 +24,7 @@ export async function replayFile(
   const saved = readRun(text);
   const run = new PlayedRun(saved.setup, subjectOf);
   const printEvents = json ? (): void => undefined : createEventPrinter();
-  for (const action of saved.deeds) {
+  for (const action of saved.actions) {
     advanceTo(run, action.atUs, printEvents);
     if (run.stage.failure !== undefined) break;
     run.repeat(action);
@@ -34,11 +34,11 @@ export async function replayFile(
   const { trace } = run;
   const isSame = saved.trace === undefined || saved.trace === trace;
   const failure = run.stage.failure ?? run.verdict();
-  const { setup, deeds } = run;
+  const { setup, actions } = run;
   const broken = failure && failureView(failure, setup);
   if (json) {
     const calls = run.stage.calls.all;
-    printJson({ setup, deeds, calls, trace, isSame, failure: broken ?? null });
+    printJson({ setup, deeds: actions, calls, trace, isSame, failure: broken ?? null });
   } else {
     const bug = setup.bug === undefined ? '' : `, bug ${setup.bug}`;
     print('');

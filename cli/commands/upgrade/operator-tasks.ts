@@ -14,13 +14,13 @@ import type { UpgradeCheck } from './upgrade-checks.ts';
 
 const VERBS = ['read', 'write', 'own'] as const;
 
-type Right = readonly [may: (typeof VERBS)[number], resource: string];
+type Grant = readonly [may: (typeof VERBS)[number], resource: string];
 
 interface AddedPermissions {
   readonly purpose: string;
   /** Permissions that show that a user runs the process. */
-  readonly has: readonly Right[];
-  readonly needs: readonly Right[];
+  readonly has: readonly Grant[];
+  readonly needs: readonly Grant[];
   /** The built-in role for this process, which gets the permissions automatically. */
   readonly builtIn?: string;
 }
@@ -68,11 +68,11 @@ export async function checkPermissions({ client, call }: CliContext): Promise<Up
     .filter(({ active }) => active)
     .flatMap((user) => {
       const held = withIncluded(user.roles, roles);
-      const own = held.flatMap(rightsOf);
-      return ADDED.filter(({ has }) => has.every((right) => allows(own, right))).flatMap(
+      const own = held.flatMap(grantsOf);
+      return ADDED.filter(({ has }) => has.every((grant) => allows(own, grant))).flatMap(
         ({ purpose, has, needs, builtIn }) => {
-          const missing = needs.filter((right) => !allows(own, right));
-          const role = held.findLast((each) => has.some((right) => allows(rightsOf(each), right)));
+          const missing = needs.filter((grant) => !allows(own, grant));
+          const role = held.findLast((each) => has.some((grant) => allows(grantsOf(each), grant)));
           if (missing.length === 0 || role === undefined || held.some(({ name }) => name === builtIn))
             return [];
           return `for ${purpose}, the role ${role.name} needs ${flagsOf(missing)}: \`${replaceCommand(role, missing)}\``;
@@ -92,15 +92,15 @@ function withIncluded(names: readonly string[], all: readonly ListedRole[]): rea
   return all.filter(({ name }) => held.has(name));
 }
 
-function rightsOf(role: ListedRole): readonly Right[] {
-  return VERBS.flatMap((may) => role[may].map((resource): Right => [may, resource]));
+function grantsOf(role: ListedRole): readonly Grant[] {
+  return VERBS.flatMap((may) => role[may].map((resource): Grant => [may, resource]));
 }
 
-function allows(rights: readonly Right[], wanted: Right): boolean {
+function allows(grants: readonly Grant[], wanted: Grant): boolean {
   // A range that is not a prefix is listed with quoted bounds, which cannot be parsed.
-  const own = rights
+  const own = grants
     .filter(([, resource]) => !/^\S+ from "/.test(resource))
-    .map((right) => parsePermissionText(...right));
+    .map((grant) => parsePermissionText(...grant));
   const { machine, may, from, to } = parsePermissionText(...wanted);
   return own.some((each) => {
     const isInside = each.from <= from && (each.to === undefined || (to !== undefined && to <= each.to));
@@ -111,13 +111,13 @@ function allows(rights: readonly Right[], wanted: Right): boolean {
   });
 }
 
-function flagsOf(rights: readonly Right[]): string {
-  return rights.map(([may, resource]) => `--${may} ${shellQuote(resource)}`).join(' ');
+function flagsOf(grants: readonly Grant[]): string {
+  return grants.map(([may, resource]) => `--${may} ${shellQuote(resource)}`).join(' ');
 }
 
-function replaceCommand(role: ListedRole, missing: readonly Right[]): string {
+function replaceCommand(role: ListedRole, missing: readonly Grant[]): string {
   const included = role.roles.map((name) => ` --include ${shellQuote(name)}`).join('');
-  return `npx kvorum role add ${shellQuote(role.name)} --replace${included} ${flagsOf([...rightsOf(role), ...missing])}`;
+  return `npx kvorum role add ${shellQuote(role.name)} --replace${included} ${flagsOf([...grantsOf(role), ...missing])}`;
 }
 
 /** Checks that this release accepts the gateways' live configuration. */

@@ -33,13 +33,13 @@ export function upgradeChecks(
 
 function checkMembers(statuses: readonly NodeStatus[], members: readonly MemberReport[]): UpgradeCheck {
   const check = 'members';
-  const faults = members.flatMap(({ id, progress }) => {
-    if (!statuses.some(({ nodeId }) => nodeId === id)) return [`node ${id} does not answer`];
+  const problems = members.flatMap(({ id, progress }) => {
+    if (!statuses.some(({ nodeId }) => nodeId === id)) return [`node ${id} does not respond`];
     const isBehind = progress !== undefined && progress.state !== 'replicate';
     return isBehind ? [`node ${id} is catching up`] : [];
   });
-  if (faults.length > 0) return { check, state: 'wait', detail: faults.join('; ') };
-  return { check, state: 'ready', detail: `all ${members.length} answer and have caught up` };
+  if (problems.length > 0) return { check, state: 'wait', detail: problems.join('; ') };
+  return { check, state: 'ready', detail: `all ${members.length} respond and have caught up` };
 }
 
 function checkReleases(statuses: readonly NodeStatus[]): UpgradeCheck {
@@ -53,7 +53,7 @@ function checkReleases(statuses: readonly NodeStatus[]): UpgradeCheck {
       detail: `it is not finished: the nodes run ${[...releases].join(' and ')}`,
     };
   if (pending.length > 0)
-    return { check, state: 'wait', detail: 'the cluster still works by the version of an earlier release' };
+    return { check, state: 'wait', detail: 'the cluster still uses the version of an earlier release' };
   return { check, state: 'ready', detail: `every node runs ${[...releases].join()}` };
 }
 
@@ -74,7 +74,7 @@ function describeNonReportingNodes(statuses: readonly NodeStatus[]): string | un
   const silent = statuses.filter((status) => !reportsCounts(status));
   if (silent.length === 0) return undefined;
   const nodes = silent.map(({ nodeId, version }) => `node ${nodeId} runs ${version}`);
-  return `not known: ${nodes.join(', ')}, which does not tell`;
+  return `not known: ${nodes.join(', ')}, which does not report it`;
 }
 
 function reportsCounts({ counts }: NodeStatus): boolean {
@@ -86,7 +86,11 @@ function checkAlarms(statuses: readonly NodeStatus[]): UpgradeCheck {
     each.filter(({ code }) => code !== 'UNPROTECTED').map(({ code }) => `${code} on node ${nodeId}`),
   );
   if (alarms.length === 0) return nothingFound('alarms', 'none', statuses);
-  return { check: 'alarms', state: 'wait', detail: `${alarms.join(', ')}; \`npx kvorum status\` tells more` };
+  return {
+    check: 'alarms',
+    state: 'wait',
+    detail: `${alarms.join(', ')}; \`npx kvorum status\` shows the details`,
+  };
 }
 
 function checkClients(statuses: readonly NodeStatus[]): UpgradeCheck {

@@ -197,7 +197,7 @@ export class InteractiveRun {
     const saved = readRun(text);
     const run = new PlayedRun(saved.setup, this.#options.subjectOf);
     const story = new Story();
-    for (const action of saved.deeds) {
+    for (const action of saved.actions) {
       this.#advance(run, story, action.atUs);
       run.repeat(action);
       story.sample(run);

@@ -90,11 +90,11 @@ export class PageRun {
     }
   }
 
-  #remember({ view, deeds = this.#known.deeds }: PlayUpdate, shown: readonly PlayCommand[]): void {
+  #remember({ view, deeds = this.#known.actions }: PlayUpdate, shown: readonly PlayCommand[]): void {
     if (view === undefined) return;
     const endUs = Math.round(view.nowMs * 1_000);
     // Saves only the actions applied so far. Later ones, left over from a rewind, would be discarded anyway.
-    this.#known = { setup: view.setup, deeds: deeds.slice(0, view.done), endUs, trace: undefined };
+    this.#known = { setup: view.setup, actions: deeds.slice(0, view.done), endUs, trace: undefined };
     this.#pending = this.#pending.filter((order) => !shown.includes(order));
   }
 
@@ -127,19 +127,23 @@ function* recoveryCandidates(
   const last = ahead.at(-1);
   if (last !== undefined) {
     const before = ahead.slice(0, -1).flatMap((order) => (order.kind === 'do' ? order.text : []));
-    const deeds = [...known.deeds, ...before.map((text) => ({ atUs: known.endUs, text }))];
+    const actions = [...known.actions, ...before.map((text) => ({ atUs: known.endUs, text }))];
     yield {
-      run: { ...known, deeds },
+      run: { ...known, actions },
       without: last.kind === 'do' ? `“${last.text}”` : 'the last request',
     };
   }
-  for (let count = known.deeds.length - 1; count >= Math.max(0, known.deeds.length - RETRIES_MAX); count--) {
-    const { atUs: endUs, text } = known.deeds[count] ?? { atUs: 0, text: '' };
-    yield { run: { ...known, deeds: known.deeds.slice(0, count), endUs }, without: `“${text}”` };
+  for (
+    let count = known.actions.length - 1;
+    count >= Math.max(0, known.actions.length - RETRIES_MAX);
+    count--
+  ) {
+    const { atUs: endUs, text } = known.actions[count] ?? { atUs: 0, text: '' };
+    yield { run: { ...known, actions: known.actions.slice(0, count), endUs }, without: `“${text}”` };
   }
   yield { run: emptyRun(known.setup), without: 'any action' };
 }
 
 function emptyRun(setup: PlaySetup): SavedRun {
-  return { setup, deeds: [], endUs: 0, trace: undefined };
+  return { setup, actions: [], endUs: 0, trace: undefined };
 }

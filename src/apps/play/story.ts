@@ -19,7 +19,7 @@ export class Story {
   }
 
   sample(run: PlayedRun): void {
-    const added: StoryLine[] = run.deeds
+    const added: StoryLine[] = run.actions
       .slice(this.#actionCount, run.done)
       .map(({ atUs, text }) => ({ atMs: atUs / 1_000, text, isDeed: true }));
     this.#actionCount = run.done;

@@ -13,7 +13,7 @@ const OVERFLOW_TIMEOUT_MS = 5_000;
 const OVERFLOW_SOCKETS = new WeakSet<Socket>();
 
 /**
- * Whether a connection was accepted beyond the connection limit. On such a connection, the server must answer only
+ * Whether a connection was accepted beyond the connection limit. On such a connection, the server must serve only
  * health checks, and respond to any other request with 503.
  */
 export function isOverflowConnection(socket: Socket): boolean {

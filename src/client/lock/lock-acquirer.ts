@@ -87,7 +87,7 @@ export class LockAcquirer implements LockSource {
       ...(program !== undefined && { process: program }),
     };
     const deadline = new WaitDeadline(name, signal, timeoutMs);
-    const letGo = this.#channel.hold?.();
+    const releaseProcess = this.#channel.hold?.();
     let lost: number | undefined;
     try {
       for (;;) {
@@ -116,7 +116,7 @@ export class LockAcquirer implements LockSource {
       }
     } finally {
       deadline.end();
-      letGo?.();
+      releaseProcess?.();
     }
   }
 

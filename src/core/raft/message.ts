@@ -159,7 +159,7 @@ export interface MemoryMessage extends Envelope {
   readonly asks: boolean;
 }
 
-/** A question or answer about an entry that exceeds the time limit. The replica handles it; the Raft core ignores it. */
+/** A request or response about an entry that exceeds the time limit. The replica handles it; the Raft core ignores it. */
 export interface OverrunMessage extends Envelope {
   readonly kind: 'overrun';
   readonly index: Index;

@@ -50,7 +50,7 @@ export function changeMembers(state: RaftState, leading: Leading, change: Config
     if (behind !== undefined) return refused('LEARNER_BEHIND', behind);
   }
   if (!isQuorumResponsive(state, leading, configuration, next)) {
-    const message = `of the voters ${next.voters.join(', ')} no majority answered lately`;
+    const message = `of the voters ${next.voters.join(', ')} no majority has responded recently`;
     return refused('QUORUM_AT_RISK', message);
   }
   return accepted(state, appendConfiguration(state, leading, next));
@@ -127,7 +127,7 @@ function whyBusy(state: RaftState, leading: Leading): string | undefined {
 
 function whyBehind(state: RaftState, leading: Leading, id: NodeId): string | undefined {
   const lag = state.log.lastIndex - (leading.followers.get(id)?.matchIndex ?? 0);
-  if (!isRecentlyActive(leading, id)) return `learner ${id} did not answer lately`;
+  if (!isRecentlyActive(leading, id)) return `learner ${id} has not responded recently`;
   const lagMax = state.log.lagLimit(state.config.promoteLagEntriesMax);
   if (lag <= lagMax) return undefined;
   return `learner ${id} lacks ${lag} entries; it is promoted with at most ${lagMax}`;

@@ -34,13 +34,13 @@ export function transferLeadership(state: RaftState, leading: Leading, named?: N
   }
   if (transfer !== undefined) return refused('TOO_BUSY', `node ${transfer.to} is about to lead`);
   const to = named ?? bestSuccessor(state, leading);
-  if (to === undefined) return refused('TRANSFER_FAILED', 'no other voter answered lately');
+  if (to === undefined) return refused('TRANSFER_FAILED', 'no other voter has responded recently');
   if (!state.membership.has(to)) return refused('MEMBER_UNKNOWN', `node ${to} is no member of the cluster`);
   // A caller whose first response was lost may retry after the transfer to this node has completed.
   if (to === state.id && state.membership.isVoter(to)) return { kind: 'accepted', to };
   if (!isSuccessor(state, to)) return refused('CHANGE_INVALID', `node ${to} has no vote, so it cannot lead`);
   if (!isRecentlyActive(leading, to)) {
-    return refused('TRANSFER_FAILED', `node ${to} did not answer lately, so it cannot take over`);
+    return refused('TRANSFER_FAILED', `node ${to} has not responded recently, so it cannot take over`);
   }
   begin(state, leading, to);
   return { kind: 'accepted', to };

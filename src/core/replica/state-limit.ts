@@ -168,8 +168,8 @@ export function storeCapacity(
   const hosts = members.map(({ address }) => hostOf(address));
   let least: { readonly fits: number; readonly member: NodeId } | undefined;
   members.forEach(({ id, bytes }, at) => {
-    const neighbours = hosts.filter((host) => host === hosts[at]).length;
-    const fits = Math.max(recordsIn(bytes / neighbours), Math.min(SHARED_HOST_BYTES, recordsIn(bytes)));
+    const membersOnHost = hosts.filter((host) => host === hosts[at]).length;
+    const fits = Math.max(recordsIn(bytes / membersOnHost), Math.min(SHARED_HOST_BYTES, recordsIn(bytes)));
     if (least === undefined || fits < least.fits) least = { fits, member: id };
   });
   return least;

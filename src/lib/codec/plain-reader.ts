@@ -239,7 +239,7 @@ const CODES: readonly number[][] = Array.from({ length: 0x20 }, (_, length) =>
   Array.from({ length }, () => 0),
 );
 const DOUBLE: Float64Array = new Float64Array(1);
-/** The memory of `DOUBLE`, lower half first, as on every little-endian processor. */
+/** The memory of `DOUBLE`, lower half first, as on every little-endian CPU. */
 const DOUBLE_HALVES: Int32Array = new Int32Array(DOUBLE.buffer);
 
 /**

@@ -12,8 +12,8 @@ export type LatencyBuckets = readonly LatencyBucket[];
  * is returned unchanged.
  */
 export function increaseSince(counts: LatencyBuckets, before: LatencyBuckets = []): LatencyBuckets {
-  const beganAnew = counts.some(({ count }, at) => count < (before[at]?.count ?? 0));
-  if (beganAnew) return counts;
+  const wasReset = counts.some(({ count }, at) => count < (before[at]?.count ?? 0));
+  if (wasReset) return counts;
   return counts.map(({ upToMs, count }, at) => ({ upToMs, count: count - (before[at]?.count ?? 0) }));
 }
 

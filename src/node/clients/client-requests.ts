@@ -173,7 +173,7 @@ export class ClientRequests {
     });
   }
 
-  /** Whether a reply answers a client's query, rather than a command or an internal request. */
+  /** Whether a reply is for a client's query, rather than a command or an internal request. */
   isToQuery({ caller }: ReplicaReply): boolean {
     return this.#callers.get(caller)?.kind === 'query';
   }

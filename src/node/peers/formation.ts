@@ -120,8 +120,8 @@ export class Formation implements PeerHandshake {
       const { nodeId } = this.#identity;
       return { kind: 'amnesia', message: `node ${peer} knows node ${nodeId} under another incarnation` };
     }
-    const stranger = this.#checkMembership(hello);
-    if (stranger !== undefined) return stranger;
+    const refusal = this.#checkMembership(hello);
+    if (refusal !== undefined) return refusal;
     if (!this.formed) this.#met.set(peer, hello.incarnation);
     return ACCEPT;
   }

@@ -163,7 +163,7 @@ export class Safety {
   /**
    * Compares a query's result with the reference model, if both are at the same log index.
    *
-   * @param root - the state machines of the node that answered
+   * @param root - the state machines of the node that responded
    */
   answered(call: CallRecord['call'], reply: ReplicaReply, root: Root = this.#root): void {
     if (reply.kind !== 'result' || call.kind !== 'query' || reply.index !== this.reference.index) return;

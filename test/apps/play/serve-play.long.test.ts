@@ -13,7 +13,7 @@ test('simulated time advances only while playing, and each page has a separate r
   await other.until('a view', ({ view }) => view !== undefined);
   expect(await one.order({ kind: 'stop' })).toEqual({ isDone: true, text: '' });
   expect(await one.order({ kind: 'do', text: 'kill 2' })).toEqual({ isDone: true, text: '' });
-  await one.until('the deed', ({ deeds }) => deeds?.length === 1);
+  await one.until('the action', ({ deeds }) => deeds?.length === 1);
   const { events } = one;
   const { nowMs = 0 } = other.shown.view ?? {};
   await other.until('more time', ({ view }) => view !== undefined && view.nowMs > nowMs + 500);
@@ -32,7 +32,7 @@ test('a page that reconnects resumes its run, and a page over the limit gets a n
   );
   page.leave();
   const back = new TestPage(server, 'one');
-  await back.until('the deed', ({ deeds }) => deeds?.length === 1);
+  await back.until('the action', ({ deeds }) => deeds?.length === 1);
   expect(back.shown.isNew).toBe(false);
 });
 
@@ -41,7 +41,7 @@ test('a run without a page expires, and the page can restore it from its saved t
   const page = new TestPage(server, 'one');
   await page.until('a view', ({ view }) => view !== undefined);
   await page.order({ kind: 'do', text: 'kill 2' });
-  const { view, deeds = [] } = await page.until('the deed', (shown) => shown.deeds?.length === 1);
+  const { view, deeds = [] } = await page.until('the action', (shown) => shown.deeds?.length === 1);
   page.leave();
   const back = await until({ what: 'a new run', timeoutMs: 30_000 }, async () => {
     const next = new TestPage(server, 'one');
@@ -50,9 +50,9 @@ test('a run without a page expires, and the page can restore it from its saved t
     return isNew === true ? next : undefined;
   });
   const { setup, nowMs, trace } = view ?? expect.fail('there is no view');
-  const text = writeRun({ setup, deeds, endUs: nowMs * 1_000, trace });
+  const text = writeRun({ setup, actions: deeds, endUs: nowMs * 1_000, trace });
   expect(await back.order({ kind: 'open', text })).toEqual({ isDone: true, text: '' });
-  await back.until('the deed', (shown) => shown.view?.trace === trace);
+  await back.until('the action', (shown) => shown.view?.trace === trace);
 });
 
 test('a run stuck in an infinite loop is terminated and restarted without the last action', async () => {

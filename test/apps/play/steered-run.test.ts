@@ -68,8 +68,8 @@ test('the final check reports that all invariants held', () => {
 test('a saved run with an unknown action is rejected, and the current run is unchanged', () => {
   const run = steer();
   run.execute({ kind: 'go', toMs: 1_000 });
-  const deeds = [{ atUs: 500_000, text: 'dance' }];
-  const text = writeRun({ setup: { seed: 2, nodes: 3 }, deeds, endUs: 1e6, trace: undefined });
+  const actions = [{ atUs: 500_000, text: 'dance' }];
+  const text = writeRun({ setup: { seed: 2, nodes: 3 }, actions, endUs: 1e6, trace: undefined });
   expect(run.execute({ kind: 'open', text })).toMatchObject({ isDone: false, text: /no command "dance"/ });
   expect(run.poll(0, whole)?.view).toMatchObject({ setup: { seed: 1 }, nowMs: 1_000 });
   expect(
@@ -79,8 +79,8 @@ test('a saved run with an unknown action is rejected, and the current run is unc
 
 test('opening a saved run reports the actions at its final timestamp', () => {
   const run = steer();
-  const deeds = [{ atUs: 1_000_000, text: 'kill 2' }];
-  const text = writeRun({ setup: { seed: 2, nodes: 3 }, deeds, endUs: 1e6, trace: undefined });
+  const actions = [{ atUs: 1_000_000, text: 'kill 2' }];
+  const text = writeRun({ setup: { seed: 2, nodes: 3 }, actions, endUs: 1e6, trace: undefined });
   run.execute({ kind: 'open', text });
   const { story = [] } = run.poll(0, whole) ?? {};
   expect(story.map((line) => line.text)).toEqual(['kill 2', 'Node 2 is down.']);

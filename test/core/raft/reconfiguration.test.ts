@@ -51,7 +51,7 @@ test('a learner can be promoted only when it is active and has nearly caught up'
   play.tick(25);
   expect(play.change([{ kind: 'promote', id }])).toMatchObject({
     code: 'LEARNER_BEHIND',
-    message: 'learner 4 did not answer lately',
+    message: 'learner 4 has not responded recently',
   });
   play.heal();
   play.tick(3);
@@ -128,7 +128,7 @@ test('a change is rejected if no majority of the new voters is responsive', () =
   play.tick(25);
   expect(play.change([{ kind: 'remove', id: 2 }])).toMatchObject({
     code: 'QUORUM_AT_RISK',
-    message: 'of the voters 1, 3 no majority answered lately',
+    message: 'of the voters 1, 3 no majority has responded recently',
   });
   expect(play.change([{ kind: 'add-voter', member: memberOf(4) }])).toMatchObject({ code: 'QUORUM_AT_RISK' });
   // Replacing the dead voter is allowed.

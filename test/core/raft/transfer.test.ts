@@ -73,7 +73,7 @@ test('a transfer to a node that is dead, unknown or a learner is rejected', () =
   play.tick(20);
   expect(play.raft(1).transferLeadership(3)).toMatchObject({
     code: 'TRANSFER_FAILED',
-    message: 'node 3 did not answer lately, so it cannot take over',
+    message: 'node 3 has not responded recently, so it cannot take over',
   });
   expect(play.raft(1).transferLeadership(9)).toMatchObject({ code: 'MEMBER_UNKNOWN' });
   expect(play.raft(1).transferLeadership(learner)).toMatchObject({ code: 'CHANGE_INVALID' });

@@ -41,7 +41,7 @@ export type BackupSchedulerEvent =
 export interface BackupSchedulerOptions {
   readonly client: Client;
   readonly schedule: BackupSchedule;
-  readonly rhythm: BackupCadence;
+  readonly cadence: BackupCadence;
   readonly target: BackupTarget;
   /** Requests a backup from the cluster. */
   readonly request: (signal: AbortSignal) => Promise<AsyncIterable<Uint8Array>>;
@@ -101,11 +101,11 @@ export class BackupScheduler {
 
   /** Runs the schedule. Returns after a failed backup. */
   async #runSchedule(turn: AbortSignal): Promise<void> {
-    const { schedule, rhythm, notify } = this.#options;
+    const { schedule, cadence, notify } = this.#options;
     const call = { timeoutMs: Infinity, signal: turn };
     const { sinceWallMs } = await this.#backups.plan(schedule, call);
     for (;;) {
-      const slot = slotAt(rhythm, this.#clock.nowMs());
+      const slot = slotAt(cadence, this.#clock.nowMs());
       const erasure = await latestErasure(this.#options.client, turn);
       const runs = await this.#goodRuns(turn);
       const isSlotDue = isDue(slot, runs, sinceWallMs);

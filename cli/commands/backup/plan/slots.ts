@@ -23,11 +23,11 @@ const WEEK_DAYS = 7;
 const FIRST_WEEKDAY = 4;
 
 /** Returns the latest slot that has started by `nowMs`. */
-export function slotAt(rhythm: BackupCadence, nowMs: number): Slot {
-  const { everyMs, atMinutes, zone } = rhythm;
+export function slotAt(cadence: BackupCadence, nowMs: number): Slot {
+  const { everyMs, atMinutes, zone } = cadence;
   const days = Math.max(1, Math.round(everyMs / DAY_MS));
   let day = zone.dayOf(nowMs);
-  day -= daysSinceSlot(rhythm, days, day);
+  day -= daysSinceSlot(cadence, days, day);
   // Go back while this day's slot is in the future, which is possible even on a later date after the clocks are set back.
   while (zone.timeOf(day, atMinutes) > nowMs) day -= days;
   while (zone.timeOf(day + days, atMinutes) <= nowMs) day += days;

@@ -30,18 +30,18 @@ export function summarize({ state, nodes, services, unserved = [], others, alert
     return { health: 'sick', text: `No node responds at ${places}.` };
   }
   const clusters = new Set(state.nodes.flatMap(({ status }) => status?.clusterId ?? []));
-  const sick = [...services].filter(({ health }) => health === 'sick').map(({ name }) => name);
-  const missing = unserved.map(({ service }) => service).filter((name) => !sick.includes(name));
-  const ill = nodes.filter(({ health, isHeld }) => health !== 'fine' && isHeld !== true);
+  const downServices = [...services].filter(({ health }) => health === 'sick').map(({ name }) => name);
+  const missing = unserved.map(({ service }) => service).filter((name) => !downServices.includes(name));
+  const unhealthyNodes = nodes.filter(({ health, isHeld }) => health !== 'fine' && isHeld !== true);
   const problems = (rows: readonly NodeRow[]): readonly string[] => rows.map((row) => problemOf(row, state));
   const wrong = [
     // List this first: endpoints from several clusters are a misconfiguration that makes the rest unreliable.
     ...(clusters.size > 1 ? [`the nodes belong to ${clusters.size} clusters`] : []),
-    ...problems(ill.filter(({ behind }) => behind === undefined)),
-    ...problems(ill.filter(({ behind }) => behind !== undefined)),
-    ...(sick.length > NAMED_MAX
-      ? [`${sick.length} services have no healthy instance`]
-      : sick.map((name) => `${name} has no healthy instance`)),
+    ...problems(unhealthyNodes.filter(({ behind }) => behind === undefined)),
+    ...problems(unhealthyNodes.filter(({ behind }) => behind !== undefined)),
+    ...(downServices.length > NAMED_MAX
+      ? [`${downServices.length} services have no healthy instance`]
+      : downServices.map((name) => `${name} has no healthy instance`)),
     ...(missing.length > NAMED_MAX
       ? [`${missing.length} services have a route but no instance`]
       : missing.map((name) => `${name} has a route but no instance`)),
@@ -54,12 +54,12 @@ export function summarize({ state, nodes, services, unserved = [], others, alert
   const unled = answering === 0 ? 'The leader is unknown' : 'There is no leader';
   const leads = leader === undefined ? unled : `n${leader.id} is the leader`;
   const text = `${leads}, ${answering} of ${nodes.length} nodes respond, and ${listed(wrong)}.`;
-  const isSick =
+  const isCritical =
     leader === undefined ||
-    sick.length > 0 ||
+    downServices.length > 0 ||
     [...nodes, ...unserved].some(({ health }) => health === 'sick') ||
     alerts.some(({ severity }) => severity === 'critical');
-  return { health: isSick ? 'sick' : wrong.length > 0 ? 'warning' : 'fine', text };
+  return { health: isCritical ? 'sick' : wrong.length > 0 ? 'warning' : 'fine', text };
 }
 
 function problemOf({ name, address, notes }: NodeRow, { nodes }: ClusterState): string {

@@ -83,7 +83,7 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
     () => (
       <div class="lists">
         <StoryList story={story} />
-        <ActionList deeds={deeds} done={done} send={send} />
+        <ActionList actions={deeds} done={done} send={send} />
       </div>
     ),
     [story, deeds, done, send],
@@ -97,7 +97,7 @@ function Board({ shown, view, time, send, textOf }: BoardProps): JSX.Element {
   const runs = useMemo(() => <SavedRun setup={setup} textOf={textOf} send={send} />, [setup, textOf, send]);
   const still = clock.isPlaying ? NO_MESSAGES : view.messages;
   const whole = useMemo(
-    () => <ClusterControls guide={guide} deeds={deeds.slice(0, done)} messages={still} onAction={doIt} />,
+    () => <ClusterControls guide={guide} actions={deeds.slice(0, done)} messages={still} onAction={doIt} />,
     [guide, deeds, done, still, doIt],
   );
   const judge = useMemo(() => <InvariantCheckCard send={send} />, [send]);
@@ -162,12 +162,12 @@ function ActionInput({
           autocomplete="off"
           spellcheck={false}
           placeholder="cut 1>2"
-          aria-describedby="deed-help"
+          aria-describedby="action-help"
           onInput={({ currentTarget }) => setText(currentTarget.value)}
         />
       </label>
       <button type="submit">Run</button>
-      <p id="deed-help" class="dim">
+      <p id="action-help" class="dim">
         {help}
       </p>
     </form>

@@ -6,7 +6,7 @@ import type { PlayGuide } from '../play-protocol.ts';
 export interface ClusterControlsProps {
   readonly guide: PlayGuide;
   /** Actions applied so far. The latest action of each kind determines the current setting. */
-  readonly deeds: readonly PlayAction[];
+  readonly actions: readonly PlayAction[];
   /** In-flight messages that the user can drop or delay. */
   readonly messages: readonly MessageView[];
   readonly onAction: (text: string) => void;
@@ -18,7 +18,7 @@ const MESSAGES_MAX = 30;
 const HOLD_MS = 1_000;
 
 /** Controls for all actions that affect the whole cluster. */
-export function ClusterControls({ guide, deeds, messages, onAction }: ClusterControlsProps): JSX.Element {
+export function ClusterControls({ guide, actions, messages, onAction }: ClusterControlsProps): JSX.Element {
   const button = (label: string, action: string): JSX.Element => (
     <button type="button" onClick={() => onAction(action)}>
       {label}
@@ -37,7 +37,7 @@ export function ClusterControls({ guide, deeds, messages, onAction }: ClusterCon
         verb="loss"
         amounts={LOSSES}
         unit="%"
-        deeds={deeds}
+        actions={actions}
         onAction={onAction}
       />
       <AmountSelect
@@ -45,10 +45,10 @@ export function ClusterControls({ guide, deeds, messages, onAction }: ClusterCon
         verb="trade"
         amounts={RATES}
         unit="a second"
-        deeds={deeds}
+        actions={actions}
         onAction={onAction}
       />
-      <FaultChoice faults={guide.faults} latest={latest(deeds, 'faults')} onAction={onAction} />
+      <FaultChoice faults={guide.faults} latest={latest(actions, 'faults')} onAction={onAction} />
       {messages.length > 0 && (
         <details>
           <summary>{messages.length} messages in flight</summary>
@@ -83,7 +83,7 @@ export function ClusterControls({ guide, deeds, messages, onAction }: ClusterCon
   );
 }
 
-interface AmountSelectProps extends Pick<ClusterControlsProps, 'deeds' | 'onAction'> {
+interface AmountSelectProps extends Pick<ClusterControlsProps, 'actions' | 'onAction'> {
   readonly label: string;
   /** Name of the action that sets the amount. */
   readonly verb: string;
@@ -91,8 +91,8 @@ interface AmountSelectProps extends Pick<ClusterControlsProps, 'deeds' | 'onActi
   readonly unit: string;
 }
 
-function AmountSelect({ label, verb, amounts, unit, deeds, onAction }: AmountSelectProps): JSX.Element {
-  const now = Number(latest(deeds, verb) ?? 0);
+function AmountSelect({ label, verb, amounts, unit, actions, onAction }: AmountSelectProps): JSX.Element {
+  const now = Number(latest(actions, verb) ?? 0);
   return (
     <label class="line">
       {label}{' '}
@@ -108,8 +108,8 @@ function AmountSelect({ label, verb, amounts, unit, deeds, onAction }: AmountSel
 }
 
 /** Returns the arguments of the latest action of a kind. */
-function latest(deeds: readonly PlayAction[], verb: string): string | undefined {
-  return deeds.findLast(({ text }) => text.startsWith(`${verb} `))?.text.slice(verb.length + 1);
+function latest(actions: readonly PlayAction[], verb: string): string | undefined {
+  return actions.findLast(({ text }) => text.startsWith(`${verb} `))?.text.slice(verb.length + 1);
 }
 
 /** Selects the faults that are injected automatically. */

@@ -37,7 +37,7 @@ export function Picture({ view, time, chosen, onChoose, onAction }: PictureProps
     [ids.join(' '), geometry],
   );
   // Links and nodes change far less often than messages, so they are memoized.
-  const cables = useMemo(
+  const linkLines = useMemo(
     () => <NetworkLinks places={places} cuts={cuts} onAction={onAction} />,
     [places, cuts, onAction],
   );
@@ -59,7 +59,7 @@ export function Picture({ view, time, chosen, onChoose, onAction }: PictureProps
         role="group"
         aria-label="Cluster"
       >
-        {cables}
+        {linkLines}
         <FlightLayer messages={view.messages} ended={view.ended} places={places} time={time} />
         {shapes}
       </svg>

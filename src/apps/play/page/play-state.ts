@@ -60,7 +60,7 @@ export class PlayState {
     const { view, deeds } = this.#shown;
     if (view === undefined) return undefined;
     const { setup, nowMs, done, trace } = view;
-    return writeRun({ setup, deeds: deeds.slice(0, done), endUs: Math.round(nowMs * 1_000), trace });
+    return writeRun({ setup, actions: deeds.slice(0, done), endUs: Math.round(nowMs * 1_000), trace });
   }
 }
 

@@ -49,23 +49,23 @@ export function StoryList({ story }: { readonly story: readonly StoryLine[] }): 
 
 /** Lists all actions applied to the cluster. A click rewinds to just before the action. */
 export function ActionList({
-  deeds,
+  actions,
   done,
   send,
 }: {
-  readonly deeds: readonly PlayAction[];
+  readonly actions: readonly PlayAction[];
   readonly done: number;
   readonly send: Send;
 }): JSX.Element {
-  const first = Math.max(0, deeds.length - ACTIONS_MAX);
+  const first = Math.max(0, actions.length - ACTIONS_MAX);
   return (
     <details>
-      <summary>Your actions ({deeds.length})</summary>
-      {done < deeds.length && (
+      <summary>Your actions ({actions.length})</summary>
+      {done < actions.length && (
         <p class="dim">The later actions replay as time passes, until you do something else.</p>
       )}
       <ol class="story">
-        {deeds.slice(first).map(({ atUs, text }, at) => (
+        {actions.slice(first).map(({ atUs, text }, at) => (
           <li key={first + at} class={first + at < done ? '' : 'ahead'}>
             <button
               type="button"

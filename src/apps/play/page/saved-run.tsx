@@ -124,6 +124,6 @@ export function BugHunt({ send }: Pick<SavedRunProps, 'send'>): JSX.Element {
 
 function startRun(send: Send, setup: Omit<PlaySetup, 'seed'>): void {
   const seed = Math.floor(Math.random() * SEED_MAX);
-  const text = writeRun({ setup: { ...setup, seed }, deeds: [], endUs: 0, trace: undefined });
+  const text = writeRun({ setup: { ...setup, seed }, actions: [], endUs: 0, trace: undefined });
   void send({ kind: 'open', text, plays: true });
 }

@@ -5,7 +5,7 @@ export function StoryLines({ lines }: { readonly lines: readonly StoryLine[] }):
   return (
     <ol class="story">
       {lines.map(({ atMs, text, isDeed }, at) => (
-        <li key={`${atMs} ${at}`} class={isDeed ? 'deed' : ''}>
+        <li key={`${atMs} ${at}`} class={isDeed ? 'action' : ''}>
           <span class="number dim">{(atMs / 1_000).toFixed(2)}</span>{' '}
           <span>{isDeed ? `You: ${text}` : text}</span>
         </li>

@@ -23,16 +23,16 @@ export interface FollowedLesson {
 export function useLesson(send: Send): FollowedLesson {
   const [progress, setProgress] = useState<LessonProgress>();
   const show = async (lesson: Lesson, step: number, startMs: number): Promise<void> => {
-    const { deeds, seconds } = lesson.steps[step] ?? { deeds: [], seconds: 0 };
+    const { actions, seconds } = lesson.steps[step] ?? { actions: [], seconds: 0 };
     setProgress({ lesson, step, endMs: startMs + seconds * 1_000 });
     // Seeks to the exact end of the previous step, since the effect of this step's actions depends on their timing.
     await send({ kind: 'go', toMs: startMs });
-    for (const text of deeds) await send({ kind: 'do', text });
+    for (const text of actions) await send({ kind: 'do', text });
     await send({ kind: 'play', forMs: seconds * 1_000 });
   };
   const begin = useCallback(
     (lesson: Lesson): void => {
-      const text = writeRun({ setup: lesson.setup, deeds: [], endUs: 0, trace: undefined });
+      const text = writeRun({ setup: lesson.setup, actions: [], endUs: 0, trace: undefined });
       void send({ kind: 'open', text }).then(async ({ isDone }) => {
         if (isDone) await show(lesson, 0, 0);
       });

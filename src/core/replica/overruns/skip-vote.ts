@@ -111,7 +111,7 @@ export class SkipVote {
       .map((to) => this.#message(to, question));
   }
 
-  /** Handles a question or an answer. Returns the answer to a question. */
+  /** Handles a request or a response. Returns the response to a request. */
   receive(message: OverrunMessage): Message | undefined {
     const { raft, apply } = this.#options;
     const { from, index, step, hold, answer } = message;

@@ -30,11 +30,11 @@ export type CurrentState =
  */
 export class StateDirectory {
   readonly #path: string;
-  readonly #setAsideMax: number;
+  readonly #quarantinedMax: number;
 
-  constructor(path: string, setAsideMax: number) {
+  constructor(path: string, quarantinedMax: number) {
     this.#path = path;
-    this.#setAsideMax = setAsideMax;
+    this.#quarantinedMax = quarantinedMax;
   }
 
   generationPath(generation: number): string {
@@ -79,14 +79,14 @@ export class StateDirectory {
   }
 
   /**
-   * Quarantines a rejected database for inspection, and returns its new path. Only the newest `setAsideMax` are retained.
+   * Quarantines a rejected database for inspection, and returns its new path. Only the newest `quarantinedMax` are retained.
    */
-  async setAside(generation: number): Promise<string> {
+  async quarantine(generation: number): Promise<string> {
     const earlier = await this.#numbers(SET_ASIDE);
     const path = join(this.#path, `set-aside-${(earlier.at(-1) ?? 0) + 1}`);
     await rename(this.generationPath(generation), path);
     await syncDirectory(this.#path);
-    const surplus = Math.max(0, earlier.length + 1 - this.#setAsideMax);
+    const surplus = Math.max(0, earlier.length + 1 - this.#quarantinedMax);
     for (const number of earlier.slice(0, surplus)) {
       await rm(join(this.#path, `set-aside-${number}`), { recursive: true, force: true });
     }

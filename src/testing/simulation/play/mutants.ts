@@ -38,7 +38,7 @@ export const MUTANTS: Readonly<Record<MutantName, MutantKind>> = {
 function forged({ nodes }: World, message: Message): readonly Message[] {
   if (message.kind !== 'append-accepted') return [];
   const { from, to } = message;
-  const neighbour = nodes[from % nodes.length];
-  const isSilent = neighbour !== undefined && !neighbour.up && neighbour.id !== to;
-  return isSilent ? [{ ...message, from: neighbour.id }] : [];
+  const nextNode = nodes[from % nodes.length];
+  const isSilent = nextNode !== undefined && !nextNode.up && nextNode.id !== to;
+  return isSilent ? [{ ...message, from: nextNode.id }] : [];
 }

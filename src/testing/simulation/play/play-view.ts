@@ -101,7 +101,7 @@ export function viewOf(run: PlayedRun): PlayView {
       .filter(({ arrivesUs }) => arrivesUs > stage.nowUs - ENDED_US)
       .map((flight) => ({ ...messageView(flight), isLost: flight.isLost })),
     calls: calls.all.slice(-CALLS_MAX).map((call) => ({ ...call })),
-    deeds: run.deeds,
+    deeds: run.actions,
     done: run.done,
     failure: failure && failureView(failure, setup),
   };

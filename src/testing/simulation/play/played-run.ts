@@ -38,11 +38,11 @@ export class PlayedRun {
     return this.#stage.nowUs;
   }
 
-  get deeds(): readonly PlayAction[] {
+  get actions(): readonly PlayAction[] {
     return this.#actions;
   }
 
-  /** Number of actions performed so far. It is less than `deeds.length` if the run was rewound. */
+  /** Number of actions performed so far. It is less than `actions.length` if the run was rewound. */
   get done(): number {
     return this.#done;
   }
@@ -112,7 +112,7 @@ export class PlayedRun {
   /** The run so far as text: its seed and its actions. */
   get text(): string {
     const { setup, nowUs, trace } = this;
-    return writeRun({ setup, deeds: this.#actions.slice(0, this.#done), endUs: nowUs, trace });
+    return writeRun({ setup, actions: this.#actions.slice(0, this.#done), endUs: nowUs, trace });
   }
 
   #open(): Stage {
@@ -133,7 +133,7 @@ function withBuiltIns(subject: Subject): Subject {
 /** Replays a saved run to its end. */
 export function replay(saved: SavedRun, subjectOf?: (swarm: Swarm) => Subject): PlayedRun {
   const run = new PlayedRun(saved.setup, subjectOf);
-  for (const action of saved.deeds) run.repeat(action);
+  for (const action of saved.actions) run.repeat(action);
   run.goTo(saved.endUs);
   return run;
 }

@@ -22,7 +22,7 @@ export const RUN_MS_MAX = 86_400_000;
 /** A run parsed from its text. */
 export interface SavedRun {
   readonly setup: PlaySetup;
-  readonly deeds: readonly PlayAction[];
+  readonly actions: readonly PlayAction[];
   readonly endUs: number;
   /** Hash of everything that happened in the run. A replay with another release or state machine gets a different hash. */
   readonly trace: string | undefined;
@@ -39,7 +39,7 @@ export function readRun(text: string): SavedRun {
       `a run must start with "${RUN_HEAD}"; another release may have written this text`,
     );
   const settings = new Map<string, string>();
-  const deeds: PlayAction[] = [];
+  const actions: PlayAction[] = [];
   let end: { readonly endUs: number; readonly trace: string | undefined } | undefined;
   for (const [at, line] of lines.entries()) {
     if (at <= first || line === '') continue;
@@ -53,14 +53,14 @@ export function readRun(text: string): SavedRun {
     }
     const atUs = Math.round(Number(action['seconds']) * 1e6);
     if (atUs > RUN_MS_MAX * 1_000) refuse(at + 1, `a run lasts at most ${RUN_MS_MAX / 3.6e6} hours`);
-    if (atUs < (deeds.at(-1)?.atUs ?? 0))
+    if (atUs < (actions.at(-1)?.atUs ?? 0))
       refuse(at + 1, 'its time is earlier than that of the previous line');
     const words = (action['text'] ?? '').split(/\s+/);
     if (words[0] === 'end') end = { endUs: atUs, trace: traceOf(words[1], at + 1) };
-    else deeds.push({ atUs, text: words.join(' ') });
+    else actions.push({ atUs, text: words.join(' ') });
   }
   if (end === undefined) refuse(lines.length, 'the end is missing, so the text was truncated');
-  return { setup: setupOf(settings), deeds, ...end };
+  return { setup: setupOf(settings), actions, ...end };
 }
 
 function traceOf(word: string | undefined, line: number): string | undefined {

@@ -60,5 +60,5 @@ export const COMMANDS: Readonly<Record<string, CommandKind>> = {
   votes: { words: '', does: 'prints for whom the nodes have voted' },
   members: { words: '', does: 'prints the members, by the log of each node' },
   messages: { words: '', does: 'prints the messages on their way' },
-  reads: { words: '', does: 'prints the answers to reads since the last time' },
+  reads: { words: '', does: 'prints the responses to reads since the last time' },
 };

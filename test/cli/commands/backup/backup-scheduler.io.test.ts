@@ -293,10 +293,10 @@ test('backups continue after an outage of the cluster', async () => {
   const over = new AbortController();
   const { scheduler, events } = createScheduler(client, folder, clock);
   const good = (): number => events.filter(({ kind }) => kind === 'good').length;
-  let isAway = false;
+  let isUnavailable = false;
   clock.onSlept = async () => {
-    if (good() === 2 && !isAway) {
-      isAway = true;
+    if (good() === 2 && !isUnavailable) {
+      isUnavailable = true;
       await cluster.stop(1);
       await cluster.startNode(1);
     }

@@ -80,7 +80,7 @@ export function createScheduler(
   const scheduler = new BackupScheduler({
     client,
     schedule: { plan: 'main', everyMs: DAY_MS, lateMs: 2 * DAY_MS, schedule: 'daily' },
-    rhythm: { everyMs: DAY_MS, atMinutes: 180, weekday: 0, zone: BERLIN },
+    cadence: { everyMs: DAY_MS, atMinutes: 180, weekday: 0, zone: BERLIN },
     target: typeof target === 'string' ? new FolderTarget(target, DEFAULT_RETENTION, BERLIN) : target,
     request: (signal) =>
       requestBackup({ client, call: { timeoutMs: 30_000, signal }, http: () => Promise.resolve(http) }),

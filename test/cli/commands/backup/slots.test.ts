@@ -12,7 +12,7 @@ import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
 import { TimeZone } from '../../../../src/lib/calendar/time-zone.ts';
 
 const HOUR = 3_600_000;
-const rhythm = (zone: string, at = '03:00', everyMs = DAY_MS, weekday = 0): BackupCadence => {
+const cadence = (zone: string, at = '03:00', everyMs = DAY_MS, weekday = 0): BackupCadence => {
   const [hours = 0, minutes = 0] = at.split(':').map(Number);
   return { everyMs, atMinutes: 60 * hours + minutes, weekday, zone: new TimeZone(zone) };
 };
@@ -27,23 +27,23 @@ function slotsOf(when: BackupCadence, from: string, to: string): readonly string
 }
 
 test('a time skipped by daylight saving time moves by one hour, and a repeated time counts once', () => {
-  const march = slotsOf(rhythm('America/New_York', '02:30'), '2019-03-09T00:00Z', '2019-03-12T00:00Z');
+  const march = slotsOf(cadence('America/New_York', '02:30'), '2019-03-09T00:00Z', '2019-03-12T00:00Z');
   expect(march).toEqual(['03-09T02:30', '03-10T03:30', '03-11T02:30']);
-  const november = slotsOf(rhythm('America/New_York', '01:30'), '2019-11-02T00:00Z', '2019-11-05T00:00Z');
+  const november = slotsOf(cadence('America/New_York', '01:30'), '2019-11-02T00:00Z', '2019-11-05T00:00Z');
   expect(november).toEqual(['11-02T01:30', '11-03T01:30', '11-04T01:30']);
   // In Chile, daylight saving time starts at midnight.
-  const midnight = slotsOf(rhythm('America/Santiago', '00:00'), '2025-09-06T00:00Z', '2025-09-09T00:00Z');
+  const midnight = slotsOf(cadence('America/Santiago', '00:00'), '2025-09-06T00:00Z', '2025-09-09T00:00Z');
   expect(midnight).toEqual(['09-06T00:00', '09-07T01:00', '09-08T00:00']);
 });
 
 test('hourly backups continue when daylight saving time starts or ends', () => {
-  const hourly = rhythm('Europe/London', '00:00', HOUR);
+  const hourly = cadence('Europe/London', '00:00', HOUR);
   expect(slotsOf(hourly, '2024-10-27T00:30Z', '2024-10-27T03:30Z')).toHaveLength(3);
   expect(slotsOf(hourly, '2024-03-31T00:30Z', '2024-03-31T03:30Z')).toHaveLength(3);
 });
 
 test('times within a day are counted from --at, and weeks start on the chosen day', () => {
-  const fiveHourly = rhythm('UTC', '03:00', 5 * HOUR);
+  const fiveHourly = cadence('UTC', '03:00', 5 * HOUR);
   expect(slotsOf(fiveHourly, '2026-01-01T03:00Z', '2026-01-02T04:00Z')).toEqual([
     '01-01T08:00',
     '01-01T13:00',
@@ -51,7 +51,7 @@ test('times within a day are counted from --at, and weeks start on the chosen da
     '01-01T23:00',
     '01-02T03:00',
   ]);
-  const fridays = slotsOf(rhythm('UTC', '03:00', 7 * DAY_MS, 5), '2026-01-01T00:00Z', '2026-01-20T00:00Z');
+  const fridays = slotsOf(cadence('UTC', '03:00', 7 * DAY_MS, 5), '2026-01-01T00:00Z', '2026-01-20T00:00Z');
   expect(fridays).toEqual(['01-02T03:00', '01-09T03:00', '01-16T03:00']);
 });
 
@@ -63,7 +63,7 @@ const zones = fc.constantFrom(
   'Asia/Kolkata',
 );
 const times = fc.integer({ min: Date.UTC(2020, 0), max: Date.UTC(2030, 0) });
-const rhythms = fc.record({
+const cadences = fc.record({
   zone: zones.map((name) => new TimeZone(name)),
   everyMs: fc.constantFrom(60_000, HOUR, 5 * HOUR, DAY_MS, 3 * DAY_MS, 7 * DAY_MS),
   atMinutes: fc.integer({ min: 0, max: 1439 }),
@@ -72,7 +72,7 @@ const rhythms = fc.record({
 
 test('every timestamp belongs to exactly one slot', () => {
   fc.assert(
-    fc.property(rhythms, times, (when, nowMs) => {
+    fc.property(cadences, times, (when, nowMs) => {
       const { slotMs, nextMs } = slotAt(when, nowMs);
       expect(slotMs).toBeLessThanOrEqual(nowMs);
       expect(nextMs).toBeGreaterThan(nowMs);
@@ -86,7 +86,7 @@ test('every timestamp belongs to exactly one slot', () => {
 
 /** Runs a daily schedule against a clock that shows the given days. Returns the days whose slot got a backup. */
 function follow(days: readonly number[], sinceMs = 0): readonly number[] {
-  const daily = rhythm('UTC');
+  const daily = cadence('UTC');
   const runs: SlotRun[] = [];
   for (const day of days) {
     const slot = slotAt(daily, day * DAY_MS);

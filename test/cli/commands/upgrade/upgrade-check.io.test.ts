@@ -34,7 +34,7 @@ test('the upgrade check says to wait for a node that is down, even in maintenanc
     status: later,
     checks: [members],
   } = await check();
-  expect(members).toMatchObject({ check: 'members', state: 'wait', detail: 'node 2 does not answer' });
+  expect(members).toMatchObject({ check: 'members', state: 'wait', detail: 'node 2 does not respond' });
   expect(later).toBe(1);
   expect(await client.members.release(2)).toBe(true);
 });

@@ -9,8 +9,8 @@ const SENTENCE_WORDS_MAX = 25;
 
 test.each(LESSONS)('the lesson $name has the outcome that it declares', ({ setup, steps, end }) => {
   const run = new PlayedRun(setup);
-  for (const { text, deeds, seconds } of steps) {
-    for (const action of deeds) run.do(action);
+  for (const { text, actions, seconds } of steps) {
+    for (const action of actions) run.do(action);
     run.goTo(run.nowUs + seconds * 1e6);
     const [, term] = /term (\d+)/.exec(stepText(text, viewOf(run).nodes)) ?? [];
     if (term !== undefined)
@@ -20,7 +20,7 @@ test.each(LESSONS)('the lesson $name has the outcome that it declares', ({ setup
   expect(calls.map(({ answer }) => answer)).toEqual(end.answers);
   expect(failure?.property).toBe(end.broken);
   if (end.leader !== undefined) expect(run.stage.world.leader?.id).toBe(end.leader);
-  expect(readRun(run.text).deeds).toEqual(run.deeds);
+  expect(readRun(run.text).actions).toEqual(run.actions);
 });
 
 test('the sentences of all lessons can be understood at the first reading', () => {

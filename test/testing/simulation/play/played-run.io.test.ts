@@ -127,7 +127,7 @@ test("an action on the leader is recorded with the leader's id", () => {
   const leader = leaderOf(run);
   for (const action of ['cut leader>1', 'put leader leader yes', 'heal', 'kill leader']) run.do(action);
   const texts = [`cut ${leader}>1`, `put ${leader} leader yes`, 'heal', `kill ${leader}`];
-  expect(run.deeds.map(({ text }) => text)).toEqual(texts);
+  expect(run.actions.map(({ text }) => text)).toEqual(texts);
 });
 
 test('a lock can be released, and only a minority may lose its disks', () => {
@@ -170,5 +170,5 @@ test.each([
 ])('the action %j is rejected and has no effect', (text, reason) => {
   const run = new PlayedRun({ seed: 1, nodes: 3 });
   expect(() => run.do(text)).toThrow(reason);
-  expect(run.deeds).toEqual([]);
+  expect(run.actions).toEqual([]);
 });

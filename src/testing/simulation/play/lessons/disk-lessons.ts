@@ -10,17 +10,17 @@ export const DISK_LESSONS: readonly Lesson[] = [
       BEGINNING,
       {
         text: 'A client writes red. It gets its response when two disks have stored the write.',
-        deeds: ['put 1 colour red'],
+        actions: ['put 1 colour red'],
         seconds: 1,
       },
       {
         text: 'The power of all nodes fails. They start again from their disks, and elect a leader.',
-        deeds: ['power'],
+        actions: ['power'],
         seconds: 8,
       },
       {
         text: 'A client reads the key. Red is still there.',
-        deeds: ['get 1 colour'],
+        actions: ['get 1 colour'],
         seconds: 2,
       },
     ],
@@ -34,19 +34,19 @@ export const DISK_LESSONS: readonly Lesson[] = [
       BEGINNING,
       {
         text: 'The disk of node 2 is slow. Nodes 1 and 3 are a majority, so the client does not wait for it.',
-        deeds: ['disk 2 slow', 'put 1 colour red'],
+        actions: ['disk 2 slow', 'put 1 colour red'],
         seconds: 3,
       },
       {
         text: 'The disk of node 2 is full. It stores nothing, and the others continue.',
-        deeds: ['disk 2 full', 'put 1 colour blue'],
+        actions: ['disk 2 full', 'put 1 colour blue'],
         seconds: 3,
       },
       {
         text:
           'Now the disk reports writes before they are stored. Node 2 acknowledges green too early. A power cut ' +
           'could lose it, so an invariant is violated.',
-        deeds: ['disk 2 lies', 'put 1 colour green'],
+        actions: ['disk 2 lies', 'put 1 colour green'],
         seconds: 2,
       },
     ],
@@ -62,27 +62,27 @@ export const DISK_LESSONS: readonly Lesson[] = [
     setup: THREE,
     steps: [
       BEGINNING,
-      { text: 'A client writes red.', deeds: ['put 1 colour red'], seconds: 2 },
+      { text: 'A client writes red.', actions: ['put 1 colour red'], seconds: 2 },
       {
         text: 'Node 1 loses its disk permanently. The others have all data, too, and elect a leader.',
-        deeds: ['wipe 1'],
+        actions: ['wipe 1'],
         seconds: 5,
       },
       {
         text:
           'A new node catches up as a learner, and then becomes a voter. It has a new id, because node 1 cannot know ' +
           'how it voted.',
-        deeds: ['add'],
+        actions: ['add'],
         seconds: 3,
       },
       {
         text: 'Node 1 is removed from the members. Two of three are a majority again, instead of three of four.',
-        deeds: ['remove 1'],
+        actions: ['remove 1'],
         seconds: 3,
       },
       {
         text: 'A client reads from the new node. Nothing is missing.',
-        deeds: ['get 4 colour'],
+        actions: ['get 4 colour'],
         seconds: 2,
       },
     ],
@@ -94,20 +94,20 @@ export const DISK_LESSONS: readonly Lesson[] = [
     setup: THREE,
     steps: [
       BEGINNING,
-      { text: 'A client writes red.', deeds: ['put 1 colour red'], seconds: 2 },
+      { text: 'A client writes red.', actions: ['put 1 colour red'], seconds: 2 },
       {
         text: 'Node 4 joins. It catches up as a learner, and then becomes a voter.',
-        deeds: ['add'],
+        actions: ['add'],
         seconds: 3,
       },
       {
         text: 'Node 5 joins in the same way.',
-        deeds: ['add'],
+        actions: ['add'],
         seconds: 4,
       },
       {
         text: 'Two nodes fail at once. Three of five are left, so the cluster still stores writes. With three nodes, it could not.',
-        deeds: ['kill 2', 'kill 3', 'put 1 colour blue'],
+        actions: ['kill 2', 'kill 3', 'put 1 colour blue'],
         seconds: 3,
       },
     ],

@@ -16,7 +16,7 @@ export interface LessonStep {
   /** Says what happens in this step, and why. `{term}` stands for the run's highest term. */
   readonly text: string;
   /** Actions performed in order at the start of the step. */
-  readonly deeds: readonly string[];
+  readonly actions: readonly string[];
   /** Virtual time that passes after the actions. */
   readonly seconds: number;
 }
@@ -37,7 +37,7 @@ export const FIVE: PlaySetup = { seed: 4, nodes: 5 };
 
 export const BEGINNING: LessonStep = {
   text: 'All nodes start, and elect node 1.',
-  deeds: [],
+  actions: [],
   seconds: 4,
 };
 
