@@ -77,6 +77,7 @@ export class AppliedAt implements VersionedAt {
 
   /** Adds to the work of the command, which all operations of a transaction share. Returns the total. */
   static addWork(at: At, work: number): number {
+    (at as AppliedAt).#tree.work += work;
     return ((at as AppliedAt).#work += work);
   }
 

@@ -353,14 +353,18 @@ export class Raft {
   /**
    * Returns all pending work, each item only once. The caller must do all of it, in any order. With `holdsCommitted`,
    * committed entries are left for a later call, except the rest of a batch that the previous call returned in part.
+   * `entriesMax` limits the number of committed entries.
    */
-  ready({ holdsCommitted = false }: { readonly holdsCommitted?: boolean } = {}): Ready {
-    return takeReady(this.#state, holdsCommitted);
+  ready({
+    holdsCommitted = false,
+    entriesMax = Infinity,
+  }: { readonly holdsCommitted?: boolean; readonly entriesMax?: number } = {}): Ready {
+    return takeReady(this.#state, holdsCommitted, entriesMax);
   }
 
-  /** Returns the next committed entries, up to about this many bytes, for a node that is stopping. */
-  takeCommitted(bytesMax: number): readonly Entry[] {
-    return takeCommitted(this.#state, bytesMax);
+  /** Returns the next committed entries, up to about this many bytes, after those of the last `ready`. */
+  takeCommitted(bytesMax: number, entriesMax: number = Infinity): readonly Entry[] {
+    return takeCommitted(this.#state, bytesMax, entriesMax);
   }
 
   /** Returns a view of this node for checkers and tests. */

@@ -60,7 +60,7 @@ function isTurnDue(state: RaftState, leading: Leading): boolean {
 }
 
 /** Returns the work that the input since the last Ready has produced (see `Raft.ready`). */
-export function takeReady(state: RaftState, holdsCommitted: boolean): Ready {
+export function takeReady(state: RaftState, holdsCommitted: boolean, entriesMax: number): Ready {
   const { part, writer } = state;
   sendReadRequests(state);
   if (part.kind === 'leader') {
@@ -70,7 +70,7 @@ export function takeReady(state: RaftState, holdsCommitted: boolean): Ready {
   }
   const write = writer.take();
   const holds = holdsCommitted && !state.isHandingOut;
-  const committed = holds ? [] : takeCommitted(state, state.config.committedBytesMax);
+  const committed = holds ? [] : takeCommitted(state, state.config.committedBytesMax, entriesMax);
   state.heldTo = holds ? state.appliableIndex : 0;
   state.isHandingOut = !holds && committedEntries(state) > 0;
   if (part.kind === 'leader') continueTransfer(state, part);
@@ -102,10 +102,10 @@ export function committedEntries(state: RaftState): number {
 }
 
 /** Returns the next committed entries, up to about this many bytes. */
-export function takeCommitted(state: RaftState, bytesMax: number): readonly Entry[] {
+export function takeCommitted(state: RaftState, bytesMax: number, entriesMax: number): readonly Entry[] {
   if (committedEntries(state) === 0) return [];
   const { log, appliedIndex, appliableIndex } = state;
-  const committed = log.slice(appliedIndex + 1, appliableIndex, { entriesMax: Infinity, bytesMax });
+  const committed = log.slice(appliedIndex + 1, appliableIndex, { entriesMax, bytesMax });
   state.appliedIndex += committed.length;
   log.settle(state.appliedIndex);
   return committed;

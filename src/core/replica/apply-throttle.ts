@@ -1,48 +1,88 @@
-import type { Raft } from '../raft/raft.ts';
+import type { StageClock } from '../../lib/metrics/stages.ts';
+import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
+import type { Ready } from '../raft/ready.ts';
+import type { AppliedState, AppliedStateDependencies } from './applied-state.ts';
 import type { ReplicaConfig } from './config.ts';
-import type { Reads } from './reads.ts';
-import type { WatchHub } from './watch-hub.ts';
+import type { Now } from './input.ts';
+import type { ReplicaReply } from './output.ts';
+import type { TimedApply } from './overruns/timed-apply.ts';
+
+interface ApplyThrottleDependencies extends Pick<
+  AppliedStateDependencies,
+  'raft' | 'reads' | 'watches' | 'proposals'
+> {
+  readonly config: ReplicaConfig;
+  readonly state: AppliedState;
+  readonly stages: StageClock;
+  /** Applies entries under the time limit; undefined without custom state machines. */
+  readonly timed: TimedApply | undefined;
+}
+
+/** Number of entries that a store with collections applies before it checks their work. */
+const SLICE_ENTRIES = 8;
+/** Work (see `AppliedAt.addWork`) after which a turn applies no further slice. */
+const TURN_WORK_MAX = 4_096;
 
 /**
  * Decides when a node applies committed entries. A follower or learner with no reads or watches waits for more entries,
  * because applying them in batches is cheaper.
+ *
+ * The size of the entries usually bounds the time of a turn. But a small command can change a large document, so a store
+ * with collections applies entries in slices, until the turn has done enough work.
  */
 export class ApplyThrottle {
-  readonly #config: ReplicaConfig;
-  readonly #raft: Raft;
-  readonly #reads: Reads;
-  readonly #watches: WatchHub;
-  /** Ticks since `canWait` last returned false. */
+  readonly #parts: ApplyThrottleDependencies;
+  /** Ticks since `#canWait` last returned false. */
   #ticks = 0;
 
-  constructor(config: ReplicaConfig, raft: Raft, reads: Reads, watches: WatchHub) {
-    this.#config = config;
-    this.#raft = raft;
-    this.#reads = reads;
-    this.#watches = watches;
+  constructor(parts: ApplyThrottleDependencies) {
+    this.#parts = parts;
   }
 
   tick(): void {
     this.#ticks += 1;
   }
 
-  /** Whether applying can wait for more committed entries. Call once per turn (one batch of inputs to the replica). */
-  canWait(): boolean {
-    const { raft, applyEntriesMin } = this.#config;
+  /** Applies the committed entries that are due, and returns the rest of Raft's Ready. Call once per turn. */
+  applyCommitted(now: Now, replies: ReplicaReply[]): Ready {
+    const { config, raft, state, stages, timed, proposals } = this.#parts;
+    const isWaiting = (): boolean => timed?.isWaiting === true;
+    const sinceMs = stages.nowMs();
+    const entriesMax = state.tree.space(COLLECTIONS).settledBytes === 0 ? Infinity : SLICE_ENTRIES;
+    const ready = raft.ready({ holdsCommitted: isWaiting() || this.#canWait(), entriesMax });
+    if (ready.committed.length === 0 && !isWaiting()) return ready;
+    stages.ended('commit', sinceMs);
+    const appliesMs = stages.nowMs();
+    const workEnd = state.tree.work + TURN_WORK_MAX;
+    let bytesLeft = config.raft.committedBytesMax;
+    for (let slice = ready.committed; ; slice = raft.takeCommitted(bytesLeft, entriesMax)) {
+      proposals.committed(slice.at(-1)?.index ?? 0);
+      (timed ?? state).applyAll(slice, now, replies);
+      if (slice.length < entriesMax || isWaiting()) break;
+      for (const { data } of slice) bytesLeft -= data.length;
+      if (bytesLeft <= 0 || state.tree.work >= workEnd) break;
+    }
+    stages.ended('apply', appliesMs);
+    return ready;
+  }
+
+  /** Whether applying can wait for more committed entries. */
+  #canWait(): boolean {
+    const { config, raft, reads, watches } = this.#parts;
     const canWait =
-      this.#ticks < raft.heartbeatTicks &&
-      this.#raft.role !== 'leader' &&
-      this.#raft.committedEntries < applyEntriesMin &&
-      this.#committedBytes < raft.committedBytesMax &&
-      !this.#reads.hasWaitingQueries &&
-      this.#watches.size === 0;
+      this.#ticks < config.raft.heartbeatTicks &&
+      raft.role !== 'leader' &&
+      raft.committedEntries < config.applyEntriesMin &&
+      this.#committedBytes < config.raft.committedBytesMax &&
+      !reads.hasWaitingQueries &&
+      watches.size === 0;
     if (!canWait) this.#ticks = 0;
     return canWait;
   }
 
   /** Estimated size of the committed entries that wait. It limits the delay for batches, which are few but large. */
   get #committedBytes(): number {
-    const { committedEntries, logBytes, logEntries } = this.#raft;
+    const { committedEntries, logBytes, logEntries } = this.#parts.raft;
     return (committedEntries * logBytes) / Math.max(1, logEntries);
   }
 }

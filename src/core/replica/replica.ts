@@ -1,6 +1,6 @@
 import { unreachable } from '../../lib/base/assert.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { NO_STAGES, type StageClock } from '../../lib/metrics/stages.ts';
+import { NO_STAGES } from '../../lib/metrics/stages.ts';
 import { keyQuotas } from '../machine/quota/quota-records.ts';
 import { readRootState } from '../machine/root-records.ts';
 import { openSessions, stateCounts } from '../machine/state-metrics.ts';
@@ -54,7 +54,6 @@ import { type HistorySource, WatchHub } from './watch-hub.ts';
  */
 export class Replica {
   readonly #root: TimedRoot;
-  readonly #stages: StageClock;
   readonly #raft: Raft;
   readonly #leadership: Leadership;
   readonly #changes: PendingChanges;
@@ -83,7 +82,6 @@ export class Replica {
     const { config, root, codec, digest, random, restored } = options;
     const { stages = NO_STAGES, queryTimer = NO_TIMER } = options;
     this.#root = root;
-    this.#stages = stages;
     const log = restoredLog(restored);
     const raft = new Raft(config.raft, random, log);
     this.#raft = raft;
@@ -145,7 +143,7 @@ export class Replica {
     };
     this.#overruns = root.timed && new Overruns(root.timed, { ...parts, ...more });
     this.#history = historySource(() => this.#state.tree, this.permissions);
-    this.#applyThrottle = new ApplyThrottle(config, raft, this.#reads, this.#watches);
+    this.#applyThrottle = new ApplyThrottle({ ...parts, ...more, stages, timed: this.#overruns?.apply });
     this.#stragglers = new Stragglers(() => this.#raft.lagLimit(config.logEntriesKept));
   }
 
@@ -167,7 +165,7 @@ export class Replica {
     this.#overruns?.follow(this.#replies);
     if (!this.#leadership.isAwaitingNewLeader)
       this.#replies.push(...this.#reads.requestReadIndexes(now.monotonicMs));
-    const ready = this.#ready();
+    const ready = this.#applyThrottle.applyCommitted(now, this.#replies);
     this.#traffic.follow(ready, this.#snapshotHost, now.monotonicMs);
     this.#followLeadership();
     this.#replies.push(...this.#reads.confirm(ready));
@@ -396,20 +394,6 @@ export class Replica {
       this.#snapshots.clear();
     }
     if (!this.#leadership.isOpen) this.#replies.push(...this.#proposals.redirectQueued(this.#raft.leader));
-  }
-
-  /** Applies the committed entries, and returns the rest of Raft's Ready. */
-  #ready(): Ready {
-    const sinceMs = this.#stages.nowMs();
-    const isWaiting = this.#overruns?.apply.isWaiting === true;
-    const ready = this.#raft.ready({ holdsCommitted: isWaiting || this.#applyThrottle.canWait() });
-    if (ready.committed.length === 0 && !isWaiting) return ready;
-    this.#stages.ended('commit', sinceMs);
-    this.#proposals.committed(ready.committed.at(-1)?.index ?? 0);
-    const appliesMs = this.#stages.nowMs();
-    (this.#overruns?.apply ?? this.#state).applyAll(ready.committed, this.#now, this.#replies);
-    this.#stages.ended('apply', appliesMs);
-    return ready;
   }
 
   /**

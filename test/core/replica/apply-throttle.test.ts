@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { HEARTBEAT_TICKS, put, ReplicaCluster, type TestNode } from './replica-cluster.ts';
+import { collections } from '../../../src/core/machine/collection/collection.ts';
+import { HEARTBEAT_TICKS, members, put, ReplicaCluster, type TestNode } from './replica-cluster.ts';
 
 const APPLY_ENTRIES_MIN = 10;
 
@@ -91,4 +92,45 @@ test('a removed node applies nothing that follows its removal', () => {
   cluster.tick(HEARTBEAT_TICKS);
   expect(follower.removed).toBe(true);
   expect(follower.replica.status()).toMatchObject({ appliedIndex: lastIndex, commitIndex: lastIndex + 1 });
+});
+
+test('many small commands on a large document are applied over several turns', () => {
+  const cluster = new ReplicaCluster();
+  for (const node of cluster.nodes.values()) {
+    node.machines = [collections];
+    node.restart();
+  }
+  for (const id of members) cluster.introduce(id);
+  cluster.tick(60);
+  const id = cluster.open();
+  const merge = (sequence: number, fields: object) => {
+    const document = JSON.stringify({ id: 1, ...fields });
+    const body = {
+      kind: 'write',
+      collection: 'c',
+      mode: 'merge',
+      document,
+      definition: { key: 'id', indexes: [] },
+    };
+    return { machine: collections.name, session: { id, sequence, ackedBelow: 1 }, body };
+  };
+  const large = merge(1, { text: 'x'.repeat(100_000) });
+  cluster.command(large.machine, large.body, large.session);
+  const { leader } = cluster;
+  const [first, turn] = [leader.replica.applied.index, leader.replica.turn.bind(leader.replica)];
+  const applied: number[] = [];
+  leader.replica.turn = (...input) => {
+    const before = leader.replica.applied.index;
+    const output = turn(...input);
+    applied.push(leader.replica.applied.index - before);
+    return output;
+  };
+  const commands = Array.from({ length: 80 }, (_, at) => merge(2 + at, { at }));
+  cluster.give(
+    leader,
+    ...commands.map((command, at) => ({ kind: 'command', caller: 1_000 + at, command }) as const),
+  );
+  expect(leader.replica.applied.index - first).toBe(80);
+  expect(Math.max(...applied)).toBeGreaterThan(8);
+  expect(Math.max(...applied)).toBeLessThanOrEqual(48);
 });
