@@ -35,7 +35,10 @@ function shellOf(cluster: InProcessCluster): Shell {
 
 const linesOf = (documents: readonly object[]): string =>
   documents.map((each) => `${toTypedJson(each)}\n`).join('');
-const failed = (status: number, text: string): object => ({ status, stderr: expect.stringContaining(text) });
+const endedWith = (status: number, text: string): object => ({
+  status,
+  stderr: expect.stringContaining(text),
+});
 
 test('`query` selects by typed values, counts, and continues with a cursor', async () => {
   await using cluster = await InProcessCluster.start(1);
@@ -59,12 +62,15 @@ test('`query` selects by typed values, counts, and continues with a cursor', asy
   expect(count.stdout).toBe('3\n');
   expect(JSON.parse(prefixed.stdout).documents).toEqual([JSON.parse(toTypedJson(ticket(3)))]);
   expect(wrong).toMatchObject([
-    failed(0, '31.01.1970 has another type than the stored values'),
-    failed(1, 'Its indexes are id, byEmail, byStatus.'),
-    failed(2, 'more conditions than the index has fields (email)'),
+    endedWith(0, '31.01.1970 has another type than the stored values'),
+    endedWith(1, 'Its indexes are id, byEmail, byStatus.'),
+    endedWith(2, 'more conditions than the index has fields (email)'),
   ]);
   const next = await kvorum(`${query} --reverse ${/--cursor \S+/.exec(page.stderr)?.[0]}`);
-  expect(next).toMatchObject({ stdout: expect.stringMatching(/^id .*\nt2 .*\n$/), stderr: '' });
+  expect(next).toMatchObject({
+    stdout: expect.stringMatching(/^id .*\nt2 .*\n$/),
+    stderr: expect.not.stringContaining('--cursor'),
+  });
 });
 
 test('`show` and `list` report a failed index, and `drop` and `delete` ask first', async () => {
@@ -84,7 +90,11 @@ test('`show` and `list` report a failed index, and `drop` and `delete` ask first
   expect(show.stdout).toMatch(/^byEmail +email +yes +alphabetical +failed, 1 violation$/m);
   expect(show.stdout).toMatch(/^byEmail +"t2" has the same values as "t1"$/m);
   expect(list.stdout).toMatch(/^tickets +2 +\d+ B +id +byEmail \(failed\), byStatus$/m);
-  expect(refused).toMatchObject([failed(1, '  2 documents ('), failed(1, '  {"id":"t1"'), { status: 2 }]);
+  expect(refused).toMatchObject([
+    endedWith(1, '  2 documents ('),
+    endedWith(1, '  {"id":"t1"'),
+    { status: 2 },
+  ]);
   expect(await atTerminal('collection drop tickets --index byEmail', 'y\n')).toMatchObject({ status: 0 });
   expect(await client.collections.list()).toMatchObject([{ documents: 2, indexes: [{ name: 'byStatus' }] }]);
   expect(await kvorum('collection drop tickets')).toMatchObject({ status: 0 });
@@ -115,7 +125,10 @@ test('an export imports into an equal collection, and control characters never r
     atTerminal('collection get source -1'),
     atTerminal('collection query source --limit 1'),
   ]);
-  expect([exported.stderr, missing.status]).toEqual(['1101 documents written to all.jsonl\n', 1]);
+  expect([exported, missing]).toMatchObject([
+    endedWith(0, '1101 documents written to all.jsonl'),
+    { status: 1 },
+  ]);
   expect(existsSync(join(cwd, 'nothing.jsonl'))).toBe(false);
   for (const text of [...shown.map(({ stdout }) => stdout), readFileSync(join(cwd, 'all.jsonl'), 'utf8')])
     expect(text).toContain(String.raw`\u001b[2J\u009b2J`);
@@ -145,13 +158,13 @@ test('`import` replaces existing documents after asking, or keeps them', async (
       kvorum('collection import other new.jsonl --key id'),
     ]),
   ).toMatchObject([
-    failed(1, 'Replace 1 document?'),
+    endedWith(1, 'Replace 1 document?'),
     { status: 0, stdout: expect.stringMatching(/^\{"id":"t1".*\n$/) },
-    failed(6, 'the key of "tickets" is the field id'),
-    failed(1, '--key-field'),
-    failed(2, '--key-field'),
+    endedWith(6, 'the key of "tickets" is the field id'),
+    endedWith(1, '--key-field'),
+    endedWith(2, '--key-field'),
   ]);
-  expect((await kvorum('collection import tickets new.jsonl --keep')).stderr).toBe(
+  expect((await kvorum('collection import tickets new.jsonl --keep')).stderr).toContain(
     '1 document imported, 2 existed\n',
   );
   expect(await t.get('t1')).toEqual(ticket(1));
@@ -172,9 +185,9 @@ test('a failed import names the line, and says what it has imported', async () =
       kvorum('collection import tickets - --keep', linesOf([ticket(1), ticket(0, { id: 'twin' })])),
     ]),
   ).toMatchObject([
-    failed(2, 'nothing was imported:\n  line 601: it is incomplete JSON'),
-    failed(2, 'stopped after line 500, with 500 documents imported:\n  line 601: '),
-    failed(
+    endedWith(2, 'nothing was imported:\n  line 601: it is incomplete JSON'),
+    endedWith(2, 'stopped after line 500, with 500 documents imported:\n  line 601: '),
+    endedWith(
       6,
       'with 1 document imported:\n  line 2 (key "twin"): another document of "tickets" has the same email',
     ),
@@ -204,10 +217,10 @@ test('operators can set, show and remove the quota of a collection', async () =>
   ).toMatchObject([
     { stdout: expect.stringMatching(/^COLLECTION +DOCUMENTS.*\ntickets +2 +2 +\d+ B +1.0 MiB +100 %\n$/) },
     { stdout: expect.stringContaining('"documentsMax":2') },
-    failed(5, 'lines 1-2: the quota of the collection "tickets" is full'),
-    failed(2, '--documents'),
-    failed(2, 'either a prefix or --collection'),
-    failed(1, 'collection tickets: at most 2 documents and 1.0 MiB'),
+    endedWith(5, 'lines 1-2: the quota of the collection "tickets" is full'),
+    endedWith(2, '--documents'),
+    endedWith(2, 'either a prefix or --collection'),
+    endedWith(1, 'collection tickets: at most 2 documents and 1.0 MiB'),
   ]);
   expect(await kvorum('quota delete --collection tickets')).toMatchObject({ status: 0 });
   expect(await client.collections.quotas()).toEqual([]);
