@@ -20,15 +20,19 @@ export function collectionMetrics(spaces: ReadSpaces | undefined): readonly Metr
     records?.range<CollectionRecord>(COLLECTION_PREFIX, end, { limit: COLLECTIONS_SHOWN_MAX }) ?? [];
   const collections =
     records === undefined ? [] : Array.from(found, ([, each]) => ({ ...each, ...readUsage(records, each) }));
-  const gauge = (unit: 'documents' | 'bytes', name: string, help: string): Metric => ({
-    kind: 'gauge',
-    name,
-    help,
-    samples: collections.map((each) => ({ labels: { collection: each.name }, value: each[unit] })),
-  });
   return [
-    gauge('documents', 'kvorum_collection_documents', 'Documents in a collection.'),
-    gauge('bytes', 'kvorum_collection_bytes', 'Size of the documents of a collection, as JSON.'),
+    {
+      kind: 'gauge',
+      name: 'kvorum_collection_documents',
+      help: 'Documents in a collection.',
+      samples: collections.map(({ name, documents }) => ({ labels: { collection: name }, value: documents })),
+    },
+    {
+      kind: 'gauge',
+      name: 'kvorum_collection_bytes',
+      help: 'Size of the documents of a collection, as JSON.',
+      samples: collections.map(({ name, bytes }) => ({ labels: { collection: name }, value: bytes })),
+    },
     {
       kind: 'gauge',
       name: 'kvorum_collection_indexes',
