@@ -6,7 +6,7 @@ import type { Requests } from '../requests.ts';
 import type { SimulatedClient } from '../simulated-client.ts';
 import type { SimulatedNetwork } from '../simulated-network.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
-import type { Watcher } from '../watcher.ts';
+import type { WatchReader } from '../watcher.ts';
 import type { FaultAction, Target } from './actions.ts';
 import { type NodeLink, linksBetween, linksOf } from './links.ts';
 import { MemberNemesis, type MemberNemesisDependencies } from './member-nemesis.ts';
@@ -17,7 +17,7 @@ export interface NemesisDependencies extends MemberNemesisDependencies {
   readonly network: SimulatedNetwork;
   readonly nodes: readonly SimulatedNode[];
   readonly clients: readonly SimulatedClient[];
-  readonly watchers: readonly Watcher[];
+  readonly readers: readonly WatchReader[];
   readonly calmed: boolean;
   drift(node: SimulatedNode, rate: number): void;
   retire(node: SimulatedNode): void;
@@ -292,7 +292,7 @@ export class Nemesis {
     downMs: number,
     { losesState, keepsWrites }: { readonly losesState: boolean; readonly keepsWrites: boolean },
   ): void {
-    const { marks, watchers, events } = this.#dependencies;
+    const { marks, readers, events } = this.#dependencies;
     const raft = node.replica?.inspect();
     if (raft === undefined) return;
     if (raft.role === 'leader') {
@@ -308,7 +308,7 @@ export class Nemesis {
       this.#stateless.add(node.id);
       marks.count('stored state lost');
     }
-    for (const watcher of watchers) watcher.nodeDown(node.id);
+    for (const reader of readers) reader.nodeDown(node.id);
     this.#breakConnections(node.id);
     const { life } = node;
     events.after(downMs * 1000, () => {
