@@ -15,6 +15,8 @@ import { claim } from './violation.ts';
 
 export interface ReferenceEntry {
   readonly index: Index;
+  /** Term of the leader that appended the entry; absent in a log that was built without Raft. */
+  readonly term?: number;
   readonly logged: LoggedCommand;
   readonly outcome: CommandOutcome;
   /** Whether the command took effect in this entry. False for a retry of a command in an earlier entry. */
@@ -108,7 +110,7 @@ export class Reference implements CommittedChanges {
     const outcome = this.#root.apply(this.tree, logged, { index, term });
     this.#noteChanges(index);
     const effective = outcome.kind === 'applied' && outcome.index === index;
-    const entry: ReferenceEntry = { index, logged, outcome, effective };
+    const entry: ReferenceEntry = { index, term, logged, outcome, effective };
     this.entries.set(index, entry);
     if (effective && logged.session !== undefined)
       this.#noteEffect(entry, logged.session.id, logged.session.sequence);

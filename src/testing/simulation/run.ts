@@ -1,15 +1,12 @@
 import { builtInMachines } from '../../core/machine/built-in-machines.ts';
 import { isBuiltIn } from '../../core/machine/built-in-requests.ts';
-import type { StoreEvent } from '../../core/machine/command.ts';
 import { DEFAULT_HISTORY_LIMITS } from '../../core/machine/history/history.ts';
 import { MVCC_BYTES_MAX } from '../../core/machine/limits.ts';
 import type { AnyMachine } from '../../core/machine/machine.ts';
 import { MVCC } from '../../core/machine/mvcc/mvcc-requests.ts';
 import { isReclaimSpace } from '../../core/machine/reclaim-space.ts';
 import { CLOCK, createRoot } from '../../core/machine/root.ts';
-import type { Order } from '../../core/machine/shop/shop-types.ts';
 import type { BatchTxnDone, TxnResult } from '../../core/machine/txn/txn-requests.ts';
-import type { ReadRecords } from '../../core/records/records.ts';
 import { errorMessage } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { SeededRandom } from '../../lib/base/seeded-random.ts';
@@ -22,9 +19,9 @@ import { checkRestoredLog } from './checkers/restored-log.ts';
 import { checkRolloutHistory } from './checkers/rollout-history.ts';
 import { checkSessionsLive } from './checkers/sessions-live.ts';
 import { checkShopRecords } from './checkers/shop-records.ts';
+import { markShop } from './checkers/shop/mark-shop.ts';
 import { checkWatch } from './checkers/watch-events.ts';
 import { checkWitnessOrder, type Witnessed } from './checkers/witness-order.ts';
-import type { CoverageMarks } from './coverage-marks.ts';
 import { driveJobRunners } from './drive-job-runners.ts';
 import { drawFault } from './faults/actions.ts';
 import { driveErasures, settleErasures } from './faults/erasures.ts';
@@ -34,11 +31,13 @@ import { settle } from './liveness.ts';
 import { ProgressChecker } from './progress.ts';
 import { driveMirrors } from './simulated-mirror.ts';
 import type { SimulatedNode } from './simulated-node.ts';
+import type { Subject } from './subject.ts';
 import { drawSwarm, FAULT_KINDS, type FaultKind, type Swarm } from './swarm.ts';
 import { Timeline } from './timeline.ts';
 import { Violation } from './violation.ts';
 import { BankWorkload } from './workloads/bank-workload.ts';
 import { bank, checkBankRecords } from './workloads/bank.ts';
+import { withCollections } from './workloads/collection/drive-collections.ts';
 import { KvWorkload } from './workloads/kv-workload.ts';
 import { LeaderPreferenceWorkload } from './workloads/leader-preference-workload.ts';
 import { LeaseWorkload } from './workloads/lease-workload.ts';
@@ -56,19 +55,6 @@ import { World } from './world.ts';
 /** Maximum age of a run's history, in ms of log time = this value × `historyRevisionsMax`. */
 const AGE_MS_PER_REVISION = 50;
 
-/**
- * A condition that the state must satisfy. `check` throws if it is violated. `machineRecords` returns the records of one
- * state machine.
- *
- * The check sees the latest state, which includes every operation acknowledged to a client, so it can also detect lost data.
- */
-export interface Invariant {
-  readonly name: string;
-  /** Whether `check` also sees the older states of lagging nodes. */
-  readonly isForEveryNode?: boolean;
-  check(records: ReadRecords): void;
-}
-
 export interface RunOptions {
   readonly seed: number;
   /** Number of nodes. By default, it is drawn from the seed. */
@@ -82,19 +68,6 @@ export interface RunOptions {
   readonly timeline?: boolean;
   /** Injects an unsurvivable fault: disks acknowledge writes too early. The run must fail, showing that the checks work. */
   readonly canary?: boolean;
-}
-
-/** The system under test: a run's state machines, workloads and invariants. The standard checks run in addition. */
-export interface Subject {
-  readonly machines: readonly AnyMachine[];
-  /** See `Simulation.upgradeFrom`. */
-  readonly upgradeFrom?: readonly AnyMachine[] | undefined;
-  readonly workloads: readonly Workload[];
-  readonly invariants: readonly Invariant[];
-  /** Whether clients request erasures. */
-  readonly erases?: boolean;
-  /** @internal Starts processes that keep running after the faults have stopped. */
-  readonly drive?: (world: World, random: SeededRandom) => void;
 }
 
 export interface Failure {
@@ -136,6 +109,7 @@ const RBAC_SHARE = 0.3;
 const SPARES_SHARE = 0.3;
 const PREFERRED_LEADERS_SHARE = 0.15;
 const ERASURES_SHARE = 0.2;
+const COLLECTIONS_SHARE = 0.15;
 
 function names(machines: readonly AnyMachine[]): readonly string[] {
   return machines.map(({ name }) => name);
@@ -151,7 +125,7 @@ export function builtInSubject(swarm: Swarm, seed = 0): Subject {
   const { keys, readShare, valueBytesMax } = swarm.clients;
   const features = new SeededRandom(seed);
   const machines = [...builtInMachines(), bank];
-  return {
+  const subject: Subject = {
     machines,
     workloads: [
       new KvWorkload({ keys, readShare, valueBytesMax }),
@@ -172,6 +146,7 @@ export function builtInSubject(swarm: Swarm, seed = 0): Subject {
     ],
     erases: features.chance(ERASURES_SHARE),
   };
+  return features.chance(COLLECTIONS_SHARE) ? withCollections(subject) : subject;
 }
 
 /** Runs one seed deterministically: a phase with faults and clients, a fault-free recovery phase, then final checks. */
@@ -186,7 +161,7 @@ export function runSeed(
   const swarm =
     options.canary === true ? { ...drawn, turnDelayUs: 0, disk: { ...drawn.disk, lies: true } } : drawn;
   const subject = subjectOf(swarm, options.seed);
-  return execute(options, swarm, subject, (world) => {
+  return execute(options, subject.adapt?.(swarm) ?? swarm, subject, (world) => {
     driveFaults(world, random.fork());
     driveClients(world, subject, random.fork());
     driveOverload(world, subject.workloads, random.fork());
@@ -426,22 +401,4 @@ export function driveOverload(world: World, workloads: readonly Workload[], rand
     world.events.after(everyMs * 1000, () => burst(left - 1));
   };
   world.events.after(afterMs * 1000, () => burst(bursts));
-}
-
-function markShop(marks: CoverageMarks, events: readonly StoreEvent[]): void {
-  const expired = new Set<number>();
-  for (const { machine, kind, key, value } of events) {
-    if (machine !== 'shop') continue;
-    if (kind === 'session-ended') marks.count('login ended');
-    if (kind === 'user-deleted') marks.count('user of the shop deleted');
-    if (!key.startsWith('order/')) continue;
-    const { orderId, cancelledBy, refundDueMinor, refunds = [], lines = [] } = value as Order;
-    if (kind === 'order-created' && lines.length > 1) marks.count('order of several products');
-    if (refundDueMinor !== undefined) marks.count('money due for a refund');
-    if (refunds.at(-1)?.state === 'failed') marks.count('refund failed');
-    if (kind === 'order-paid' && expired.delete(orderId)) marks.count('late payment brought an order back');
-    if (cancelledBy !== 'expiry' || expired.has(orderId)) continue;
-    expired.add(orderId);
-    marks.count('reservation ended');
-  }
 }

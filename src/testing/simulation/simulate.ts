@@ -26,15 +26,8 @@ export type {
   Swarm,
 } from './swarm.ts';
 export type { Timeline } from './timeline.ts';
-export {
-  type Failure,
-  type Invariant,
-  replayCommand,
-  runSeed,
-  type RunOptions,
-  type RunResult,
-  type Subject,
-} from './run.ts';
+export { type Failure, replayCommand, runSeed, type RunOptions, type RunResult } from './run.ts';
+export type { Invariant, Subject } from './subject.ts';
 export { machineRecords } from './machine-records.ts';
 export type { MemoryTime } from '../memory/memory-clock.ts';
 export { memoryStore, type MemoryStore, type MemoryStoreOptions } from '../memory/memory-store.ts';

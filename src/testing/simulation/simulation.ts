@@ -1,5 +1,5 @@
 import type { AnyMachine } from '../../core/machine/machine.ts';
-import type { Invariant, Subject } from './run.ts';
+import type { Invariant, Subject } from './subject.ts';
 import { checkedWorkload } from './typed-calls.ts';
 import type { Workload } from './workloads/workload.ts';
 

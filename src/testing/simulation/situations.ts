@@ -1,3 +1,24 @@
+/** The coverage targets of runs with collections. */
+export const COLLECTION_SITUATIONS: readonly string[] = [
+  'backfill of several steps overlapped writes',
+  'backfill met a fault',
+  'backfill continued under another leader',
+  'write behind the backfill cursor',
+  'write at the backfill cursor',
+  'write ahead of the backfill cursor',
+  'index dropped during its backfill',
+  'unique index built',
+  'unique index failed',
+  'failed index ready after a retry',
+  'racing insert won',
+  'racing insert lost',
+  'compared documents were unchanged',
+  'compared documents had changed',
+  'document expired',
+  'page read by a cursor',
+  'live query changed',
+];
+
 /** Coverage targets: each situation must occur somewhere in a large batch of runs. One that never occurs is untested. */
 export const SITUATIONS: readonly string[] = [
   'message dropped',
@@ -61,6 +82,7 @@ export const SITUATIONS: readonly string[] = [
   'transaction done',
   'transaction undone',
   'atomic batch done',
+  ...COLLECTION_SITUATIONS,
   'history compacted',
   'history compacted under a watch',
   'history made room',

@@ -7,6 +7,7 @@ import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
 import { toText } from '../to-text.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';
+import { isOfCollections } from './collection/collection-history.ts';
 import { CompletedQueries, type CompletedQuery } from './completed-queries.ts';
 
 const NAME = 'txn model';
@@ -45,8 +46,9 @@ export function checkTxnHistory(
   const reads = new CompletedQueries<Txn, unknown>(calls, 'kvorum-txn');
   for (const entry of reference.entries.values()) {
     for (const read of reads.before(entry.index)) checkRead(model, read);
-    if (entry.logged.machine === 'kvorum-txn' && entry.effective && !isOfQueue(entry.logged.body as Txn))
-      model = replay(model, entry);
+    if (entry.logged.machine !== 'kvorum-txn' || !entry.effective) continue;
+    const txn = entry.logged.body as Txn;
+    if (!isOfQueue(txn) && !isOfCollections(txn)) model = replay(model, entry);
   }
   for (const read of reads.before(Infinity)) checkRead(model, read);
   return model;

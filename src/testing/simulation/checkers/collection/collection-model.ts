@@ -1,0 +1,192 @@
+/** A model of collections that has no index entries and no encoding: it filters and sorts the documents themselves. */
+
+import { STEP_RECORDS_MAX } from '../../../../core/machine/collection/collection-limits.ts';
+import type {
+  CollectionCommand,
+  CollectionDefinition,
+  IndexDefinition,
+  IndexStatus,
+  WriteDocument,
+} from '../../../../core/machine/collection/collection-types.ts';
+import { isRecord } from '../../../../lib/base/is-object.ts';
+import type { Ticket, View } from '../../workloads/collection/tickets.ts';
+
+export interface ModelDocument {
+  readonly ticket: Ticket;
+  readonly revision: number;
+  readonly expiresMs: number | undefined;
+}
+
+export interface ModelIndex {
+  readonly definition: IndexDefinition;
+  /** The cluster's id of this build; undefined until the end of the log entry that began it. */
+  readonly id: number | undefined;
+  readonly state: IndexStatus['state'];
+  /** Keys of the documents that violated the index at any time during its build. */
+  readonly violators: readonly number[];
+}
+
+export interface ModelCollection {
+  id: number | undefined;
+  readonly documents: Map<number, ModelDocument>;
+  readonly indexes: Map<string, ModelIndex>;
+}
+
+/** Thrown by the model to refuse a command. The cluster may give any of the reasons. */
+export class ModelRefusal extends Error {
+  readonly reasons: readonly string[];
+
+  constructor(...reasons: readonly string[]) {
+    super(reasons.join(' or '));
+    this.reasons = reasons;
+  }
+}
+
+interface Moment {
+  readonly revision: number;
+  readonly timeMs: number;
+}
+
+/** The state of all collections. A refused command leaves it half changed, so commands run on a copy. */
+export class CollectionModel {
+  readonly collections: Map<string, ModelCollection> = new Map();
+  /** The writes and deletions of documents since this copy was made. */
+  readonly changes: (readonly [key: string, ticket: Ticket | undefined])[] = [];
+
+  copy(): CollectionModel {
+    const copy = new CollectionModel();
+    for (const [name, { id, documents, indexes }] of this.collections)
+      copy.collections.set(name, { id, documents: new Map(documents), indexes: new Map(indexes) });
+    return copy;
+  }
+
+  /** Returns the command's result, without the id of the collection. @throws ModelRefusal */
+  apply(command: CollectionCommand, at: Moment): object {
+    const collection = this.collections.get(command.collection);
+    switch (command.kind) {
+      case 'write':
+        return this.#write(command, at);
+      case 'define':
+        this.#define(command.collection, command.definition);
+        return { kind: 'defined' };
+      case 'delete': {
+        const existed = collection?.documents.delete(Number(command.key)) ?? false;
+        if (existed) this.changes.push([`${command.collection}/${command.key}`, undefined]);
+        return { kind: 'done', existed };
+      }
+      case 'drop':
+        return { kind: 'done', existed: this.collections.delete(command.collection) };
+      case 'drop-index':
+        return { kind: 'done', existed: collection?.indexes.delete(command.index) ?? false };
+      case 'limit':
+        throw new Error('the workload sets no quota');
+    }
+  }
+
+  /** Returns the documents of a view in the order of its index, or why it cannot be read. */
+  select({ span, contains }: View): readonly ModelDocument[] | 'index-unknown' | 'index-not-ready' {
+    const collection = this.collections.get(span.collection);
+    const state = span.index.name === '' ? 'ready' : collection?.indexes.get(span.index.name)?.state;
+    if (state !== 'ready') return state === undefined ? 'index-unknown' : 'index-not-ready';
+    return [...(collection?.documents.values() ?? [])]
+      .filter(({ ticket }) => isIndexed(span.index, ticket) && contains(ticket))
+      .sort((one, other) => compareIn(span.index, one.ticket, other.ticket));
+  }
+
+  #define(name: string, { indexes }: CollectionDefinition): void {
+    const collection: ModelCollection = this.collections.get(name) ?? {
+      id: undefined,
+      documents: new Map(),
+      indexes: new Map(),
+    };
+    this.collections.set(name, collection);
+    const added = indexes.filter((index) => !collection.indexes.has(index.name));
+    // The first step runs at once, and the write that brought the definition already depends on its outcome.
+    const isOneStep = collection.documents.size <= Math.ceil(STEP_RECORDS_MAX / added.length);
+    for (const definition of added) {
+      const violators = violatorsOf(definition, collection);
+      const state = isOneStep ? (violators.length === 0 ? 'ready' : 'failed') : 'building';
+      collection.indexes.set(definition.name, { definition, id: undefined, state, violators });
+    }
+  }
+
+  #write(write: WriteDocument, { revision, timeMs }: Moment): object {
+    const { mode, unset = [], ttlMs, definition, id } = write;
+    if (definition !== undefined) this.#define(write.collection, definition);
+    const collection = this.collections.get(write.collection);
+    if (collection === undefined || (id !== undefined && id !== collection.id))
+      throw new ModelRefusal('undefined');
+    const given = JSON.parse(write.document) as Ticket;
+    const before = collection.documents.get(given.id);
+    if (mode === 'insert' && before !== undefined) throw new ModelRefusal('duplicate');
+    const ticket = mode === 'merge' && before !== undefined ? merge(before.ticket, given, unset) : given;
+    const reasons: string[] = [];
+    for (const [name, index] of collection.indexes) {
+      const found = conflictOf(index.definition, ticket, collection);
+      if (found.length === 0) continue;
+      if (index.state === 'ready') reasons.push(found.length === 1 ? 'not-indexable' : 'duplicate');
+      else collection.indexes.set(name, { ...index, violators: [...index.violators, ...found] });
+    }
+    if (reasons.length > 0) throw new ModelRefusal(...reasons);
+    const expiresMs = ttlMs === undefined ? before?.expiresMs : ttlMs > 0 ? timeMs + ttlMs : undefined;
+    collection.documents.set(ticket.id, { ticket, revision, expiresMs });
+    this.changes.push([`${write.collection}/${ticket.id}`, ticket]);
+    return { kind: 'written', created: before === undefined };
+  }
+}
+
+/** Returns the keys of the documents that violate an index. */
+export function violatorsOf(index: IndexDefinition, collection: ModelCollection): readonly number[] {
+  return [...collection.documents.values()].flatMap(({ ticket }) => conflictOf(index, ticket, collection));
+}
+
+/** Whether a document belongs in an index: it has all fields, and none of them is a list. */
+export function isIndexed({ on }: IndexDefinition, ticket: Ticket): boolean {
+  return on.every((path) => {
+    const value = fieldOf(ticket, path);
+    return value !== undefined && !Array.isArray(value);
+  });
+}
+
+/** Orders two documents of an index: by each field, with null first, and then by key. */
+export function compareIn({ on }: IndexDefinition, one: Ticket, other: Ticket): number {
+  for (const path of on) {
+    const [left, right] = [fieldOf(one, path), fieldOf(other, path)];
+    if (left === right) continue;
+    return left === null || (right !== null && (left as number) < (right as number)) ? -1 : 1;
+  }
+  return one.id - other.id;
+}
+
+/** Whether a unique index forbids these two documents together. */
+export function areDuplicates({ on, unique }: IndexDefinition, one: Ticket, other: Ticket): boolean {
+  const isShared = (path: string): boolean => {
+    const value = fieldOf(one, path);
+    return value !== undefined && value !== null && value === fieldOf(other, path);
+  };
+  return unique && one.id !== other.id && on.every(isShared);
+}
+
+/** Returns the key of a document that the index cannot hold, followed by those of its duplicates. Empty if it fits. */
+function conflictOf(
+  index: IndexDefinition,
+  ticket: Ticket,
+  { documents }: ModelCollection,
+): readonly number[] {
+  if (index.on.some((path) => Array.isArray(fieldOf(ticket, path)))) return [ticket.id];
+  if (!index.unique) return [];
+  const others = [...documents.values()].filter((other) => areDuplicates(index, ticket, other.ticket));
+  return others.length === 0 ? [] : [ticket.id, ...others.map((other) => other.ticket.id)];
+}
+
+/** The workload nests only `owner`. */
+function fieldOf(ticket: Ticket, path: string): unknown {
+  if (path !== 'owner.name') return ticket[path];
+  return isRecord(ticket['owner']) ? ticket['owner']['name'] : undefined;
+}
+
+function merge(stored: Ticket, given: Ticket, unset: readonly (readonly string[])[]): Ticket {
+  const kept = Object.fromEntries(Object.entries(stored).filter(([name]) => !unset.flat().includes(name)));
+  const [owner, patch] = [kept['owner'], given['owner']];
+  return { ...kept, ...given, ...(isRecord(owner) && isRecord(patch) && { owner: { ...owner, ...patch } }) };
+}

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { builtInMachines } from '../../../../src/core/machine/built-in-machines.ts';
+import { createRoot } from '../../../../src/core/machine/root.ts';
+import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
+import { OVERLAPPED_BACKFILL } from '../../../../src/testing/simulation/checkers/collection/backfill-marks.ts';
+import { CollectionWorkload } from '../../../../src/testing/simulation/workloads/collection/collection-workload.ts';
+import { PlainLog } from '../checkers/plain-log.ts';
+
+const OPERATIONS = 80;
+
+/** Runs and checks the workload without Raft, and returns its coverage marks. */
+function play(seed: number): readonly string[] {
+  const random = new SeededRandom(seed);
+  const machines = builtInMachines();
+  const root = createRoot(machines);
+  const log = new PlainLog(machines);
+  const workload = new CollectionWorkload();
+  for (let operation = 0; operation < OPERATIONS; operation++) {
+    if (random.chance(0.5)) log.pass(random.integer(1, 200));
+    workload.next(random, (call, done) => {
+      // The simulator's nodes do not parse requests, so this shows that real nodes would accept them.
+      const parsed = root[call.kind === 'command' ? 'parseCommand' : 'parseQuery'](call.machine, call.body);
+      expect(parsed).toMatchObject({ kind: 'parsed' });
+      const answer = log.submit(call);
+      done?.(answer);
+    });
+  }
+  workload.check({ calls: log.calls, reference: log });
+  return Object.keys(workload.marks.all());
+}
+
+test('random operations on collections have the same results as in an independent model', () => {
+  expect(() => play(Number(process.env['SEED']))).not.toThrow();
+});
+
+test('the backfills of the workload take several steps, with writes on both sides of the cursor', () => {
+  expect(play(1)).toEqual(
+    expect.arrayContaining([
+      OVERLAPPED_BACKFILL,
+      'write behind the backfill cursor',
+      'write ahead of the backfill cursor',
+    ]),
+  );
+});
