@@ -1,5 +1,9 @@
 import type { StageClock } from '../../lib/metrics/stages.ts';
+import { STEP_PAUSE_MS } from '../machine/collection/collection-limits.ts';
 import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
+import { collections } from '../machine/collection/collection.ts';
+import { readRootState } from '../machine/root-records.ts';
+import { deadlineOf } from '../machine/run-machine.ts';
 import type { Ready } from '../raft/ready.ts';
 import type { AppliedState, AppliedStateDependencies } from './applied-state.ts';
 import type { ReplicaConfig } from './config.ts';
@@ -75,9 +79,20 @@ export class ApplyThrottle {
       raft.committedEntries < config.applyEntriesMin &&
       this.#committedBytes < config.raft.committedBytesMax &&
       !reads.hasWaitingQueries &&
-      watches.size === 0;
+      watches.size === 0 &&
+      !this.#isStepNext;
     if (!canWait) this.#ticks = 0;
     return canWait;
+  }
+
+  /**
+   * Whether a step of a backfill, or other background work of collections, is about to run. A follower that applied
+   * several steps at once would acknowledge no entries meanwhile, and so delay the writes of all clients.
+   */
+  get #isStepNext(): boolean {
+    const { tree } = this.#parts.state;
+    const { ms } = deadlineOf(collections, tree);
+    return ms !== undefined && ms <= readRootState(tree).timeMs + STEP_PAUSE_MS;
   }
 
   /** Estimated size of the committed entries that wait. It limits the delay for batches, which are few but large. */

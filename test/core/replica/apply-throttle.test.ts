@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { STEP_RECORDS_MAX } from '../../../src/core/machine/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../../src/core/machine/collection/collection-requests.ts';
 import { collections } from '../../../src/core/machine/collection/collection.ts';
 import { HEARTBEAT_TICKS, members, put, ReplicaCluster, type TestNode } from './replica-cluster.ts';
 
@@ -8,20 +10,21 @@ interface Written {
   readonly cluster: ReplicaCluster;
   readonly follower: TestNode;
   /** Writes one more key, which also notifies the followers that all earlier ones are committed. */
-  readonly write: (body?: unknown) => void;
+  readonly write: (body?: unknown, machine?: string) => void;
   readonly lag: () => number;
 }
 
-function startedAt(applyEntriesMin: number): Written {
+function startedAt(applyEntriesMin: number, prepare?: (cluster: ReplicaCluster) => void): Written {
   const cluster = new ReplicaCluster([], applyEntriesMin);
+  prepare?.(cluster);
   cluster.tick(60);
   const id = cluster.open();
   cluster.tick(5);
   const follower = [...cluster.nodes.values()].find((node) => node !== cluster.leader)!;
   let sequence = 0;
-  const write = (body: unknown = put(`key-${sequence + 1}`)): void => {
+  const write = (body: unknown = put(`key-${sequence + 1}`), machine = 'kv'): void => {
     sequence++;
-    cluster.command('kv', body, { id, sequence, ackedBelow: sequence });
+    cluster.command(machine, body, { id, sequence, ackedBelow: sequence });
   };
   const lag = (): number => {
     const { commitIndex, appliedIndex } = follower.replica.status();
@@ -52,6 +55,33 @@ test('a follower that starts to apply entries applies all of them', () => {
   expect(lag()).toBeGreaterThan(2);
   cluster.tick(HEARTBEAT_TICKS);
   expect(lag()).toBe(0);
+});
+
+test('a follower does not collect the steps of a backfill, which would delay its acknowledgements', () => {
+  const { cluster, write, lag } = startedAt(APPLY_ENTRIES_MIN, (fresh) => {
+    for (const node of fresh.nodes.values()) {
+      node.machines = [collections];
+      node.restart();
+    }
+    for (const id of fresh.nodes.keys()) fresh.introduce(id);
+  });
+  const definition = { key: 'id', indexes: [] };
+  for (let id = 0; id < STEP_RECORDS_MAX / 2; id++) {
+    const document = JSON.stringify({ id });
+    write({ kind: 'write', collection: 'notes', mode: 'insert', document, definition }, COLLECTIONS);
+  }
+  // The indexes share each step, so their backfill takes 15 steps.
+  const indexes = Array.from({ length: 30 }, (_, at) => ({ name: `i${at}`, on: ['id'] }));
+  write({ kind: 'define', collection: 'notes', definition: { ...definition, indexes } }, COLLECTIONS);
+  cluster.tick(HEARTBEAT_TICKS + 1);
+  const lagAfterWrites = (): number => {
+    write();
+    write();
+    return lag();
+  };
+  expect([lagAfterWrites(), lagAfterWrites()]).toEqual([0, 0]);
+  cluster.tick(100);
+  expect(lagAfterWrites() + lagAfterWrites()).toBeGreaterThan(0);
 });
 
 test('a read or watch at a follower makes it apply all entries immediately', () => {
