@@ -79,7 +79,7 @@ test('permissions, limits, quotas, the audit log and metrics apply to each put o
   expect(metrics).toContain('kvorum_requests_failed_total{machine="kv",kind="command",code="DENIED"} 3\n');
 });
 
-test('documents are batched apart from keys, and each is checked and applied on its own', async () => {
+test('inserts are batched apart from keys, and each is checked and applied on its own', async () => {
   const may = { machine: 'kvorum-collection', may: 'write', from: 'tickets', to: 'tickett' } as const;
   await using guarded = await GuardedCluster.start(1, { ann: [may] });
   const { cluster } = guarded;
@@ -89,19 +89,21 @@ test('documents are batched apart from keys, and each is checked and applied on 
   const { lastIndex } = cluster.nodes.get(1)!.status();
   const write = { kind: 'write', collection: 'other', mode: 'insert', document: '{"id":"a"}', id: 1 };
   const calls = [
-    ...Array.from({ length: 100 }, (_, at) => own.upsert(ticket(at + 1))),
+    ...Array.from({ length: 100 }, (_, at) => own.insert(ticket(at + 1))),
     own.insert(ticket(101, { email: ticket(1).email })),
     ann!.machine('kvorum-collection').command(write),
     ann!.machine('kvorum-collection').command({ ...write, collection: 'tickets', document: '[]' }),
+    own.insert(ticket(2)),
     own.upsert(ticket(1, { status: 'done' })),
     ann!.kv.put('a', ''),
     own.upsert(ticket(102), { ttlMs: 60_000 }),
   ];
   expect(await Promise.all(calls.map(failureOf))).toMatchObject([
-    ...Array.from({ length: 100 }, (_, at) => ({ created: true, revision: revision + 1 + at })),
+    ...Array.from({ length: 100 }, (_, at) => ticket(at + 1)),
     { code: 'DUPLICATE' },
     refused('DENIED', 'other'),
     refused('BAD_REQUEST', 'JSON object'),
+    { code: 'DUPLICATE' },
     { created: false, revision: revision + 101 },
     refused('DENIED', 'may not write kv'),
     { created: true, revision: revision + 102 },
@@ -110,12 +112,17 @@ test('documents are batched apart from keys, and each is checked and applied on 
   expect(await root!.collection(tickets).count('byStatus', { equal: ['open'] })).toBe(101);
 });
 
-test('a batch of documents cannot put keys', async () => {
+test('a batch of documents can only insert', async () => {
   await using cluster = await InProcessCluster.start(1);
   const client = await cluster.client(await cluster.leader());
   const session = await TestSession.open(client);
   const batch = packBatch([{ kind: 'put', key: 'a', value: new Uint8Array(3) }]);
-  expect(await session.ask('kvorum-collection', batch)).toMatchObject({ code: 'BAD_REQUEST' });
+  const others = [
+    { kind: 'write', collection: 'tickets', mode: 'merge', document: '{"id":"a"}' },
+    { kind: 'delete', collection: 'tickets', keyField: 'id', key: 'a' },
+  ].map((other) => ({ ...batch, bytes: new Uint8Array(4), others: [other] }));
+  for (const body of [batch, ...others])
+    expect(await session.ask('kvorum-collection', body)).toMatchObject({ code: 'BAD_REQUEST' });
   expect(await get(client, 'a')).toHaveProperty('result', { kind: 'get' });
 });
 

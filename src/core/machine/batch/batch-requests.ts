@@ -1,5 +1,5 @@
 /**
- * A batch: small writes of keys, or of documents, from one client as one command, with one sequence number, one log
+ * A batch: small writes of keys, or inserts of documents, from one client as one command, with one sequence number, one log
  * entry and one reply. It is not atomic: each write has its own revision and outcome, as if the writes had been sent one
  * after the other.
  *
@@ -99,14 +99,16 @@ export function fitsLimit(pending: number, count: number, max: number): boolean 
  * of a batch are stored together for retries.
  */
 export function isBatchWrite(command: { readonly kind: string }): command is BatchWrite {
-  if (command.kind === 'write') return isSmallDocumentWrite(command as WriteDocument);
+  if ('collection' in command) return isSmallInsert(command as WriteDocument);
   const { kind, key, expect, previous } = command as KvPut | KvDelete;
   if ((kind !== 'put' && kind !== 'delete') || expect !== undefined || previous === true) return false;
   return key.length <= BATCH_FIELD_BYTES_MAX && (kind === 'delete' || fitsBatch(command as KvPut));
 }
 
-function isSmallDocumentWrite({ document, definition, unset }: WriteDocument): boolean {
-  return definition === undefined && unset === undefined && document.length <= BATCH_FIELD_BYTES_MAX;
+/** Any other command may have to parse a large stored document, and a node cannot pause within a batch. */
+function isSmallInsert({ mode, document, definition, unset }: WriteDocument): boolean {
+  if (mode !== 'insert' || definition !== undefined || unset !== undefined) return false;
+  return document.length <= BATCH_FIELD_BYTES_MAX;
 }
 
 function fitsBatch({ value }: KvPut): boolean {

@@ -44,9 +44,10 @@ export function writeDocument(
   const key = Object.hasOwn(given, collection.key) ? given[collection.key] : undefined;
   if (!isDocumentKey(key)) throw new Refusal({ reason: 'key-invalid', field: collection.key });
   const encoded = encodeKey(key);
-  const before = readVersion(records, documentPrefix(collection) + encoded);
-  if (before !== undefined && mode === 'insert')
+  const recordKey = documentPrefix(collection) + encoded;
+  if (mode === 'insert' && records.head(recordKey, 1) !== undefined)
     throw new Refusal({ reason: 'duplicate', on: [collection.key] });
+  const before = mode === 'insert' ? undefined : readVersion(records, recordKey);
   const json = before !== undefined && mode === 'merge' ? mergeDocuments(before.json, given, unset) : given;
   const text = json === given ? document : JSON.stringify(json);
   const expiresMs = ttlMs === undefined ? before?.expiresMs : ttlMs === 0 ? undefined : at.timeMs + ttlMs;
