@@ -63,6 +63,8 @@ export interface TransactionHost {
   options(): CallOptions;
   compare(comparison: DocumentsComparison): void;
   add(operation: object): void;
+  /** Delays the commit until a write, which first reads its document, is complete. */
+  include<Result>(write: Promise<Result>): Promise<Result>;
 }
 
 /** A collection within `Client.transact`. Its methods are those of `Collection`, and its reads see its writes. */
@@ -94,52 +96,20 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return this.#write('insert', shape.check(document), options.ttlMs ?? ttlMs);
   }
 
-  async upsert(
-    document: Types['input'],
-    options: UpsertOptions = {},
-  ): Promise<{ readonly created: boolean }> {
-    refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
-    const { shape, key: keyField, ttlMs } = this.#channel.defined;
-    const merge = options.replace === true ? undefined : shape.upsert(document);
-    const checked = merge?.checked ?? shape.check(document);
-    const { key } = this.#channel.address(checked[keyField]);
-    await this.#load(key);
-    const stored = this.#textOf(key);
-    const merged = merge?.over(fromTypedJson(stored ?? '') as Fieldset | undefined) ?? checked;
-    this.#write('replace', merged, options.ttlMs ?? ttlMs);
-    return { created: stored === undefined };
+  upsert(document: Types['input'], options: UpsertOptions = {}): Promise<{ readonly created: boolean }> {
+    return this.#host.include(this.#upsert(document, options));
   }
 
-  async update(
+  update(
     key: Types['key'],
     change: DocumentUpdate<Types>,
     options: DocumentOptions = {},
   ): Promise<Types['document'] | undefined> {
-    refuseUnknownOptions(options, { call: 'update()', known: { ttlMs: true } });
-    await this.#load(key);
-    const text = this.#textOf(key);
-    if (text === undefined) return undefined;
-    const { shape, key: keyField, name } = this.#channel.defined;
-    const current = shape.read(JSON.parse(text));
-    const patch: unknown = typeof change === 'function' ? undefined : change;
-    const result = typeof change === 'function' ? (change as (document: unknown) => unknown)(current) : patch;
-    const invalid = (problem: string): StoreError =>
-      new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
-    if (!isRecord(result) || result instanceof Promise)
-      throw invalid('needs a patch, or a synchronous function that returns the document');
-    const changed = patch === undefined ? result : patched(current, { ...result });
-    // Read again, since the function may have changed its argument.
-    const updated = shape.updated(shape.read(JSON.parse(text)), changed, patch);
-    if (updated[keyField] !== key) throw invalid(`cannot change the key ${keyField}`);
-    return this.#write('replace', updated, options.ttlMs);
+    return this.#host.include(this.#update(key, change, options));
   }
 
-  async delete(key: Types['key']): Promise<boolean> {
-    await this.#load(key);
-    if (this.#textOf(key) === undefined) return false;
-    this.#add({ kind: 'delete', ...this.#channel.address(key) });
-    this.#written.set(key, undefined);
-    return true;
+  delete(key: Types['key']): Promise<boolean> {
+    return this.#host.include(this.#delete(key));
   }
 
   /** Reads a page. The transaction is retried if that page changes, but not for changes after it. */
@@ -178,6 +148,51 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     // An inserted document that was not read does not exist yet, or the transaction fails.
     const replaced = parsed(Array.from(written.keys(), (key) => this.#read.get(key)));
     return count - this.#within(span, replaced).length + this.#within(span, parsed(written.values())).length;
+  }
+
+  async #upsert(document: Types['input'], options: UpsertOptions): Promise<{ readonly created: boolean }> {
+    refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
+    const { shape, key: keyField, ttlMs } = this.#channel.defined;
+    const merge = options.replace === true ? undefined : shape.upsert(document);
+    const checked = merge?.checked ?? shape.check(document);
+    const { key } = this.#channel.address(checked[keyField]);
+    await this.#load(key);
+    const stored = this.#textOf(key);
+    const merged = merge?.over(fromTypedJson(stored ?? '') as Fieldset | undefined) ?? checked;
+    this.#write('replace', merged, options.ttlMs ?? ttlMs);
+    return { created: stored === undefined };
+  }
+
+  async #update(
+    key: Types['key'],
+    change: DocumentUpdate<Types>,
+    options: DocumentOptions,
+  ): Promise<Types['document'] | undefined> {
+    refuseUnknownOptions(options, { call: 'update()', known: { ttlMs: true } });
+    await this.#load(key);
+    const text = this.#textOf(key);
+    if (text === undefined) return undefined;
+    const { shape, key: keyField, name } = this.#channel.defined;
+    const current = shape.read(JSON.parse(text));
+    const patch: unknown = typeof change === 'function' ? undefined : change;
+    const result = typeof change === 'function' ? (change as (document: unknown) => unknown)(current) : patch;
+    const invalid = (problem: string): StoreError =>
+      new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
+    if (!isRecord(result) || result instanceof Promise)
+      throw invalid('needs a patch, or a synchronous function that returns the document');
+    const changed = patch === undefined ? result : patched(current, { ...result });
+    // Read again, since the function may have changed its argument.
+    const updated = shape.updated(shape.read(JSON.parse(text)), changed, patch);
+    if (updated[keyField] !== key) throw invalid(`cannot change the key ${keyField}`);
+    return this.#write('replace', updated, options.ttlMs);
+  }
+
+  async #delete(key: Types['key']): Promise<boolean> {
+    await this.#load(key);
+    if (this.#textOf(key) === undefined) return false;
+    this.#add({ kind: 'delete', ...this.#channel.address(key) });
+    this.#written.set(key, undefined);
+    return true;
   }
 
   /** Reads a document, unless the transaction already knows it. */

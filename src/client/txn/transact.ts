@@ -68,6 +68,7 @@ async function attemptOnce<Result>(
   let value: Result;
   try {
     value = await body(tx);
+    await tx.completeWrites();
   } catch (error) {
     // If the keys read have changed, retries instead of throwing: an inconsistent read may have caused the error.
     if (error instanceof StoreError || (await tx.holds().catch(() => true))) throw error;
@@ -94,6 +95,8 @@ export class Transaction {
   readonly #writes = new Map<string, { readonly request: object; readonly after: Bytes | undefined }>();
   readonly #others: object[] = [];
   readonly #collections = new Map<string, { readonly defined: object; readonly view: unknown }>();
+  /** Writes of documents that are still reading. */
+  readonly #unfinished = new Set<Promise<unknown>>();
   #isOver = false;
   #revision: number | undefined;
 
@@ -164,6 +167,10 @@ export class Transaction {
       options: this.#options,
       compare: (comparison) => this.#compare.push(comparison),
       add: (request) => this.do({ request, shape: () => undefined }),
+      include: (write) => {
+        this.#unfinished.add(write);
+        return write.finally(() => this.#unfinished.delete(write));
+      },
     });
     this.#collections.set(defined.name, { defined, view });
     return view;
@@ -186,6 +193,15 @@ export class Transaction {
   do(operation: Operation<unknown>): void {
     this.#assertOpen();
     this.#others.push(operation.request);
+  }
+
+  /**
+   * Waits for the writes that the callback has not awaited, which would otherwise miss the commit.
+   *
+   * @internal
+   */
+  async completeWrites(): Promise<void> {
+    while (this.#unfinished.size > 0) await Promise.all(this.#unfinished);
   }
 
   /**

@@ -135,3 +135,29 @@ test('a transaction holds documents and keys, and a duplicate undoes all of it',
   await expect(failing).rejects.toMatchObject({ code: 'DUPLICATE' });
   expect([await t.count(), (await store.kv.get('a'))?.text()]).toEqual([2, '1']);
 });
+
+test('a write that the callback does not await is part of the transaction', async () => {
+  const store = open();
+  const t = store.collection(tickets);
+  await fill(t, 2);
+  await store.transact((tx) => {
+    void tx.collection(tickets).update('t0', { status: 'done' });
+    void tx.collection(tickets).delete('t1');
+    return Promise.resolve();
+  });
+  expect((await t.query('id')).documents).toEqual([ticket(0, { status: 'done' })]);
+});
+
+test('a refused txn says which index has the duplicate', async () => {
+  const store = open();
+  const t = store.collection(tickets);
+  await fill(t, 1);
+  const outcome = await store
+    .txn()
+    .do(t.op.insert(ticket(0, { id: 'other' })))
+    .commit();
+  expect(outcome).toMatchObject({
+    kind: 'refused',
+    message: expect.stringContaining('the unique index byEmail'),
+  });
+});

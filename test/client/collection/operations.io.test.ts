@@ -32,6 +32,13 @@ async function guarded(): Promise<Record<'root' | 'reader' | 'writer', Client>> 
   return { root: as('root'), reader: as('reader'), writer: as('writer') };
 }
 
+test('a duplicate in a transaction names its index to a client over a socket', async () => {
+  const { root } = await guarded();
+  await fill(root.collection(tickets), 1);
+  const inserted = root.transact((tx) => tx.collection(tickets).insert(ticket(0, { id: 'other' })));
+  await expect(inserted).rejects.toMatchObject({ code: 'DUPLICATE', indexName: 'byEmail' });
+});
+
 test('a reader waits for indexes that a writer defines, and sees only its collection until it loses the role', async () => {
   const { root, reader } = await guarded();
   const read = reader.collection(tickets);
