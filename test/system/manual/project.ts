@@ -25,6 +25,7 @@ export function createProject(directory: string): void {
   writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
   mkdirSync(join(directory, 'node_modules/@types'), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules/@grpc'), join(directory, 'node_modules/@grpc'));
+  symlinkSync(join(ROOT, 'node_modules/zod'), join(directory, 'node_modules/zod'));
   symlinkSync(ROOT, join(directory, 'node_modules/kvorum'));
   symlinkSync(join(ROOT, 'node_modules/@types/node'), join(directory, 'node_modules/@types/node'));
   writeFileSync(join(directory, 'ambient.d.ts'), AMBIENT);

@@ -24,10 +24,12 @@ export const PAGE_DOCUMENTS_MAX = 1_000;
 export const PAGE_DOCUMENT_BYTES_MAX: number = 1024 * 1024;
 /** Maximum number of documents that a failed index names. It counts all of them. */
 export const VIOLATIONS_NAMED_MAX = 100;
-/** Maximum number of records in one step of a backfill or a drop. A document counts once more for each KiB. */
+/** Maximum number of records that a command backfills at once. A document counts once more for each KiB. */
 export const STEP_RECORDS_MAX = 1_000;
-/** Log time between two such steps, in which other commands run. */
-export const STEP_PAUSE_MS = 10;
+/** Maximum number of records in a later, background step of a backfill or a drop. It takes a few milliseconds. */
+export const BACKGROUND_STEP_RECORDS_MAX = 200;
+/** Log time between two background steps, in which other commands run. */
+export const STEP_PAUSE_MS = 15;
 /**
  * Maximum work of one transaction, which blocks the node while it runs. Each document and each index entry that it
  * changes or backfills counts once, and once more for each KiB.

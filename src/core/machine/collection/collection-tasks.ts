@@ -5,7 +5,7 @@ import { isObject } from '../../../lib/base/is-object.ts';
 import { prefixEnd, type ReadRecords, type Records } from '../../records/records.ts';
 import { expireRecordsMax } from '../limits.ts';
 import type { At, MachineEvent } from '../machine.ts';
-import { STEP_PAUSE_MS, STEP_RECORDS_MAX } from './collection-limits.ts';
+import { BACKGROUND_STEP_RECORDS_MAX, STEP_PAUSE_MS } from './collection-limits.ts';
 import {
   documentPrefix,
   type DocumentRecord,
@@ -89,7 +89,13 @@ function runTask(records: Records, { task, subject }: DueTask, at: At): readonly
     const key = decodeKey(subject.slice(documentPrefix(collection).length));
     return [present(removeDocument(records, collection, key, 'expire', at), 'a task has its document')];
   }
-  const step = backfillStep(records, collection, collection.indexes.filter(isBuilding), at);
+  const step = backfillStep(
+    records,
+    collection,
+    collection.indexes.filter(isBuilding),
+    at,
+    BACKGROUND_STEP_RECORDS_MAX,
+  );
   if (step.collection.indexes.some(isBuilding)) scheduleBackfill(records, collection, at);
   return step.events;
 }
@@ -97,7 +103,7 @@ function runTask(records: Records, { task, subject }: DueTask, at: At): readonly
 /** Removes the next records with a prefix: index entries, or documents with their expiry tasks. */
 function removeStep(records: Records, prefix: string, at: At): void {
   const keys: string[] = [];
-  let left = STEP_RECORDS_MAX;
+  let left = BACKGROUND_STEP_RECORDS_MAX;
   for (const [key, value] of records.range<DocumentRecord | number>(prefix, prefixEnd(prefix))) {
     const [, text = '', expiresMs] = typeof value === 'number' ? [] : value;
     keys.push(key);

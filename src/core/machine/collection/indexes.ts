@@ -99,11 +99,12 @@ export function backfillStep(
   before: CollectionRecord,
   indexes: readonly IndexRecord[],
   at: At,
+  recordsMax: number = STEP_RECORDS_MAX,
 ): Defined {
   let collection = before;
   const events: MachineEvent[] = [];
   for (const index of indexes) {
-    const after = backfill(records, before, index, STEP_RECORDS_MAX / indexes.length, at);
+    const after = backfill(records, before, index, recordsMax / indexes.length, at);
     if (after.state === 'failed') scheduleRemoval(records, indexPrefix(after), at);
     if (!isBuilding(after)) events.push(definitionEvent('define', before.name, index.name));
     collection = withIndex(collection, after);
