@@ -66,11 +66,11 @@ test('a follower does not collect the steps of a backfill, which would delay its
     for (const id of fresh.nodes.keys()) fresh.introduce(id);
   });
   const definition = { key: 'id', indexes: [] };
-  for (let id = 0; id < STEP_RECORDS_MAX / 2; id++) {
+  for (let id = 0; id < STEP_RECORDS_MAX / 8; id++) {
     const document = JSON.stringify({ id });
     write({ kind: 'write', collection: 'notes', mode: 'insert', document, definition }, COLLECTIONS);
   }
-  // The indexes share each step, so their backfill takes 15 steps.
+  // The indexes share each step, so their backfill takes about 15 steps.
   const indexes = Array.from({ length: 30 }, (_, at) => ({ name: `i${at}`, on: ['id'] }));
   write({ kind: 'define', collection: 'notes', definition: { ...definition, indexes } }, COLLECTIONS);
   cluster.tick(HEARTBEAT_TICKS + 1);

@@ -98,7 +98,14 @@ test('decoded bytes are plain Uint8Arrays, which one codec copies and the other 
 });
 
 test('a large decoded value shares the memory of its message only if it fills most of it', () => {
-  const lengths = [[100_000], [100_000, 30_000], [100_000, 60_000], [8_000], [50_000, 50_000], [40_000, 2_000]];
+  const lengths = [
+    [100_000],
+    [100_000, 30_000],
+    [100_000, 60_000],
+    [8_000],
+    [50_000, 50_000],
+    [40_000, 2_000],
+  ];
   const shares = lengths.map((each) => {
     const values = each.map((length, at) => new Uint8Array(length).fill(at));
     const message = msgpackCodec.encode(values);

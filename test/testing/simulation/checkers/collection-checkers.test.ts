@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { STEP_PAUSE_MS } from '../../../../src/core/machine/collection/collection-limits.ts';
 import { builtInMachines } from '../../../../src/core/machine/built-in-machines.ts';
 import type { CollectionRecord } from '../../../../src/core/machine/collection/collection-records.ts';
 import { COLLECTIONS } from '../../../../src/core/machine/collection/collection-requests.ts';
@@ -148,7 +149,7 @@ test('the model detects a wrong TTL, and a document that expires early', () => {
 
 test('the model detects an index that fails for documents that never violated it', () => {
   const log = logOf(40, write(ticket(2, { email: 'u1' })), DEPLOY);
-  log.pass(10);
+  for (let step = 0; step < 3; step++) log.pass(STEP_PAUSE_MS);
   expect(() => checkCollectionHistory(log, marks)).not.toThrow();
   const changesOf: PlainLog['changesOf'] = (index) =>
     log.changesOf(index).map((change) => {
