@@ -27,7 +27,7 @@ export const VIOLATIONS_NAMED_MAX = 100;
 /** Maximum number of records that a command backfills at once. A document counts once more for each KiB. */
 export const STEP_RECORDS_MAX = 1_000;
 /** Maximum number of records in a later, background step of a backfill or a drop. It takes a few milliseconds. */
-export const BACKGROUND_STEP_RECORDS_MAX = 200;
+export const BACKGROUND_STEP_RECORDS_MAX = 100;
 /** Log time between two background steps, in which other commands run. */
 export const STEP_PAUSE_MS = 15;
 /**

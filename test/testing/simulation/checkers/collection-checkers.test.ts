@@ -149,7 +149,7 @@ test('the model detects a wrong TTL, and a document that expires early', () => {
 
 test('the model detects an index that fails for documents that never violated it', () => {
   const log = logOf(40, write(ticket(2, { email: 'u1' })), DEPLOY);
-  for (let step = 0; step < 3; step++) log.pass(STEP_PAUSE_MS);
+  for (let step = 0; step < 5; step++) log.pass(STEP_PAUSE_MS);
   expect(() => checkCollectionHistory(log, marks)).not.toThrow();
   const changesOf: PlainLog['changesOf'] = (index) =>
     log.changesOf(index).map((change) => {
