@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { STEP_PAUSE_MS } from '../../../../src/core/machine/collection/collection-limits.ts';
 import { builtInMachines } from '../../../../src/core/machine/built-in-machines.ts';
+import { STEP_PAUSE_MS } from '../../../../src/core/machine/collection/collection-limits.ts';
 import type { CollectionRecord } from '../../../../src/core/machine/collection/collection-records.ts';
 import { COLLECTIONS } from '../../../../src/core/machine/collection/collection-requests.ts';
 import type { Records } from '../../../../src/core/records/records.ts';
