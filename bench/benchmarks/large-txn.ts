@@ -32,16 +32,21 @@ export const LARGE_TXN_BENCHMARK: Benchmark = {
     { figure: 'otherProcessP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' },
   ],
   begin: async (bench) => {
-    const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
-    for (let turn = 0; turn < (bench.isQuick ? 0 : WARM_UP_TURNS); turn++) {
-      await fill(target, { keys: PUTS, inFlight: IN_FLIGHT });
-      await putTogether(target);
-    }
-    return [{ name: 'kvorum', measure: () => measure(target) }];
+    const start = async (): Promise<KvorumTarget> => {
+      const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
+      for (let turn = 0; turn < (bench.isQuick ? 0 : WARM_UP_TURNS); turn++) {
+        await fill(target, { keys: PUTS, inFlight: IN_FLIGHT });
+        await putTogether(target);
+      }
+      return target;
+    };
+    const [target, shared] = [await start(), await start()];
+    return [{ name: 'kvorum', measure: () => measure(target, shared) }];
   },
 };
 
-async function measure(target: KvorumTarget): Promise<Measurements> {
+/** @param shared - the cluster that the other process writes to. Its leader stages transactions for a while afterwards. */
+async function measure(target: KvorumTarget, shared: KvorumTarget): Promise<Measurements> {
   const alone = await cpuMicros(target, () => fill(target, { keys: PUTS, inFlight: IN_FLIGHT }));
   const together = await cpuMicros(target, () => runTxns(target));
   let isOver = false;
@@ -54,11 +59,13 @@ async function measure(target: KvorumTarget): Promise<Measurements> {
   isOver = true;
   const { p99Ms } = await others;
   await pause(REST_MS);
-  const separate = await besidePacedPuts(target.cluster.endpoints, OTHERS_PER_SECOND, () => runTxns(target));
+  const separate = await besidePacedPuts(shared.cluster.endpoints, OTHERS_PER_SECOND, () => runTxns(shared));
+  const staged = await cpuMicros(shared, () => runTxns(shared));
   return {
     cpuOverAlone: together / TXNS / alone,
     aloneMicros: alone,
     togetherMicros: together / TXNS,
+    stagedMicros: staged / TXNS,
     othersP99Ms: p99Ms,
     otherProcessP99Ms: separate.p99Ms,
   };

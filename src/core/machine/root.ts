@@ -47,6 +47,7 @@ import { deadlineOf, refused, runCommand, timerFailure, type MachineStep } from 
 import { sessions } from './sessions/sessions.ts';
 import { recordSpareObservation } from './spare/apply-observation.ts';
 import { COMMAND_STEP, type EntryProgress } from './time-limit/entry-progress.ts';
+import { stageChunk } from './txn/txn-chunks.ts';
 import { createTxn } from './txn/txn.ts';
 import { activeMachine, withVersions } from './versions/active-machine.ts';
 import { chainOf } from './versions/definitions.ts';
@@ -149,6 +150,7 @@ export interface Root {
  * - raise the cluster version, or enable state machines
  * - activate a version of a state machine, or migrate its records
  * - skip revisions
+ * - stage a chunk of a large transaction
  * - reclaim space or stop backfills in a full store, or set the store's size limit
  * - record unresponsive voters, which spares then replace
  * - announce a transfer to a preferred leader
@@ -329,6 +331,7 @@ function applyOne(
         );
     }
     setStateLimit(tree, logged.body);
+    stageChunk(tree, logged.body);
     stopBackfills(tree.space(COLLECTIONS), logged.body, logged);
     recordSpareObservation(tree, logged, place.index);
     recordPreferredTransfer(tree, logged);

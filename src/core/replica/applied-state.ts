@@ -3,10 +3,10 @@ import type { Codec } from '../../lib/base/codec.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { ChangeObserver } from '../machine/applied-change.ts';
 import type { LoggedCommand } from '../machine/command.ts';
-import { decodeLogged } from '../machine/logged-command.ts';
 import { readMembers, readRootState, writeMembers } from '../machine/root-records.ts';
 import { CLOCK, type Root } from '../machine/root.ts';
 import type { EntryProgress } from '../machine/time-limit/entry-progress.ts';
+import { decodeToApply } from '../machine/txn/txn-chunks.ts';
 import { decodeConfiguration } from '../raft/configuration-codec.ts';
 import { type Configuration, wasRemoved } from '../raft/configuration.ts';
 import type { Entry, Position } from '../raft/entry.ts';
@@ -105,7 +105,7 @@ export class AppliedState {
   applyAll(entries: readonly Entry[], now: Now, replies: ReplicaReply[]): void {
     const { codec, proposals } = this.#parts;
     for (let at = 0; at < entries.length && this.mayApply;) {
-      const commands = readAhead(codec, entries, at, proposals.loggedAt);
+      const commands = readAhead(codec, this.#tree, entries, at, proposals.loggedAt);
       this.lookAhead(commands);
       for (const logged of commands) {
         if (!this.hasCodeFor(logged)) return;
@@ -207,12 +207,13 @@ export class AppliedState {
  * each entry that is not a command.
  *
  * Decoding stops after a clock command, which may raise the cluster version so that this build cannot understand later
- * entries. It also stops after a configuration, which may remove this node.
+ * entries, or stage a chunk that a later entry needs. It also stops after a configuration, which may remove this node.
  *
  * @param known - returns the decoded entry, if it is cached
  */
 export function readAhead(
   codec: Codec,
+  tree: RecordTree,
   entries: readonly Entry[],
   from: number,
   known: (entry: Entry) => LoggedCommand | undefined,
@@ -221,7 +222,7 @@ export function readAhead(
   for (let at = from; at < entries.length && commands.length < ENTRIES_MAX; at++) {
     const entry = present(entries[at], 'entries have no gaps');
     const { kind, data } = entry;
-    const command = kind === 'command' ? (known(entry) ?? decodeLogged(codec, data)) : undefined;
+    const command = kind === 'command' ? (known(entry) ?? decodeToApply(codec, data, tree)) : undefined;
     commands.push(command);
     if (command?.machine === CLOCK || kind === 'configuration') break;
   }

@@ -22,6 +22,10 @@ export interface ReplicaConfig {
   readonly applyEntriesMin: number;
   /** At most this many commands wait for their entry to be applied. */
   readonly pendingCommandsMax: number;
+  /**
+   * A transaction of more bytes enters the log in chunks of this size, and the commands of other clients commit in between.
+   */
+  readonly txnChunkBytes: number;
   /** At most this many queries wait for their read index. */
   readonly pendingQueriesMax: number;
   /**
@@ -112,6 +116,7 @@ const MIB = 1024 * KIB;
 export const REPLICA_LIMITS: ReplicaLimits = {
   applyEntriesMin: 4_096,
   pendingCommandsMax: 65_536,
+  txnChunkBytes: 128 * KIB,
   pendingQueriesMax: 65_536,
   queryWorkPerTurn: 1_024,
   queriesOpenMax: 32,

@@ -30,9 +30,9 @@ export class PendingCommands {
     this.#max = max;
   }
 
-  /** Whether `count` more commands may wait. */
-  hasCapacity(count: number): boolean {
-    return fitsLimit(this.#queuedCount + this.#waitingCount, count, this.#max);
+  /** Whether `count` more commands may wait, if `elsewhere` commands wait outside this class. */
+  hasCapacity(count: number, elsewhere: number): boolean {
+    return fitsLimit(this.#queuedCount + this.#waitingCount + elsewhere, count, this.#max);
   }
 
   /** Whether commands wait to be proposed. */

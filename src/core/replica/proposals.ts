@@ -3,17 +3,16 @@ import type { Codec } from '../../lib/base/codec.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
 import type { Random } from '../../lib/base/random.ts';
-import { FIRST_VERSION, PROTOCOL_12, PROTOCOL_VERSION, PROTOCOL_11 } from '../../lib/base/version.ts';
-import type { StageClock } from '../../lib/metrics/stages.ts';
-import type { Principal } from '../machine/auth/auth-types.ts';
-import { authMode } from '../machine/auth/authorize.ts';
-import { refuseWrites, wholeRefusal } from '../machine/batch/admit-batch.ts';
 import {
-  commandCount,
-  isBatch,
-  type RequestRefusal,
-  type WriteRefusal,
-} from '../machine/batch/batch-requests.ts';
+  FIRST_VERSION,
+  PROTOCOL_12,
+  PROTOCOL_13,
+  PROTOCOL_VERSION,
+  PROTOCOL_11,
+} from '../../lib/base/version.ts';
+import type { StageClock } from '../../lib/metrics/stages.ts';
+import { authMode } from '../machine/auth/authorize.ts';
+import { commandCount, isBatch, type RequestRefusal } from '../machine/batch/batch-requests.ts';
 import { bodyForLog } from '../machine/body-for-log.ts';
 import type { Command, CommandOutcome, LoggedCommand } from '../machine/command.ts';
 import { KV_REQUESTS } from '../machine/kv/kv-requests.ts';
@@ -22,14 +21,14 @@ import { LEADER } from '../machine/leader/leader-requests.ts';
 import { encodeLogged } from '../machine/logged-command.ts';
 import { readRootState } from '../machine/root-records.ts';
 import { CLOCK, type Root } from '../machine/root.ts';
-import { isSessionOwner } from '../machine/sessions/exactly-once.ts';
-import { sessions, type SessionsCommand } from '../machine/sessions/sessions.ts';
 import type { TimedRoot } from '../machine/time-limit/timed-root.ts';
+import { DISCARD_CHUNKS, hasStagedChunks, type TxnChunk } from '../machine/txn/txn-chunks.ts';
 import { commandsIn } from '../machine/txn/txn.ts';
 import type { Entry } from '../raft/entry.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ClusterMaintenance } from './cluster-maintenance.ts';
+import { admitted, authorized, beforeDeadline } from './command-checks.ts';
 import type { ReplicaConfig } from './config.ts';
 import { type CallerId, type CommandInput, type DiskCapacity, isDiskSpaceLow, type Now } from './input.ts';
 import { lackOfSpace } from './lack-of-space.ts';
@@ -38,6 +37,7 @@ import type { ReplicaReply } from './output.ts';
 import { DryRuns } from './overruns/dry-runs.ts';
 import { NO_REPLIES, notLeader, PendingCommands } from './pending-commands.ts';
 import type { Permissions } from './permissions.ts';
+import { type StagedTxn, TxnStaging } from './txn-staging.ts';
 
 export interface ProposalsOptions {
   readonly config: ReplicaConfig;
@@ -74,6 +74,7 @@ export class Proposals {
   readonly #maintenance: ClusterMaintenance;
   readonly #permissions: Permissions;
   readonly #commands: PendingCommands;
+  readonly #staging: TxnStaging;
   readonly #stages: StageClock;
   readonly #dryRuns: DryRuns | undefined;
   /** Batches that were proposed and are not committed yet. */
@@ -97,6 +98,7 @@ export class Proposals {
     this.#stages = options.stages;
     this.#dryRuns = options.root.timed && new DryRuns(options.root.timed, options.codec, options.config);
     this.#commands = new PendingCommands(options.config.pendingCommandsMax);
+    this.#staging = new TxnStaging(options.config.txnChunkBytes);
   }
 
   diskSpaceChanged(diskSpace: DiskCapacity): void {
@@ -132,7 +134,7 @@ export class Proposals {
   take(input: CommandInput, tree: RecordTree): ReplicaReply | undefined {
     const { pendingCommandsMax } = this.#config;
     if (!this.#leadership.isOpen) return notLeader(input.caller, this.#raft.leader);
-    if (!this.#commands.hasCapacity(commandCount(input.command))) {
+    if (!this.#commands.hasCapacity(commandCount(input.command), this.#staging.count)) {
       return this.#refusal(input.caller, 'TOO_BUSY', `${pendingCommandsMax} commands wait already`);
     }
     const command =
@@ -176,17 +178,18 @@ export class Proposals {
    */
   propose(tree: RecordTree, applied: Index, now: Now): readonly ReplicaReply[] {
     const hasTicked = this.#hasTicked;
-    if (!hasTicked && !this.#commands.isProposalDue) return NO_REPLIES;
+    if (!hasTicked && !this.#isChunkDue && !this.#commands.isProposalDue) return NO_REPLIES;
     if (!this.#leadership.isServing || this.#raft.isTransferring) return NO_REPLIES;
     this.#hasTicked = false;
     const timeMs = this.#leadership.stampMs(now);
     this.#raiseVersion(timeMs, now);
     const sinceMs = this.#stages.nowMs();
-    const encoded = this.#encode(tree, this.#commands.takeQueue(), timeMs, now);
-    const { queue, payloads, logged, refusals } = this.#withoutEndless(tree, encoded);
+    const { queue, payloads, logged, refusals } = this.#takeCommands(tree, timeMs, now, { hasTicked });
     const tickClock = hasTicked && this.#isClockDue(tree, timeMs, now);
     const clock = { machine: CLOCK, session: undefined, body: null, timeMs, wallMs: now.wallMs };
     if (tickClock) payloads.push(encodeLogged(this.#codec, clock));
+    const chunk = hasTicked || this.#isChunkDue ? this.#nextChunk(tree, applied) : undefined;
+    if (chunk !== undefined) payloads.push(encodeLogged(this.#codec, { ...clock, body: chunk }));
     const maintenance = hasTicked
       ? this.#maintenance.due(tree, applied, timeMs, now, this.#diskSpace)
       : undefined;
@@ -203,8 +206,41 @@ export class Proposals {
     const lastIndex = firstIndex + payloads.length - 1;
     this.#recordProposed(lastIndex, sinceMs);
     if (tickClock) this.#leadership.isClockProposed = true;
+    if (chunk !== undefined) this.#staging.proposed(chunk, lastIndex);
     maintenance?.proposed(lastIndex);
     return refusals;
+  }
+
+  get #isChunkDue(): boolean {
+    return this.#staging.isDue(this.#raft.commitIndex);
+  }
+
+  /** Returns the entries of the queued commands, and of those that have waited for a large transaction. */
+  #takeCommands(
+    tree: RecordTree,
+    timeMs: number,
+    now: Now,
+    { hasTicked }: { readonly hasTicked: boolean },
+  ): Encoded {
+    const taken = this.#commands.takeQueue();
+    const { inputs = [], staged } =
+      hasTicked || this.#isChunkDue ? this.#staging.release(now.monotonicMs) : {};
+    const all = inputs.length === 0 ? taken : [...inputs, ...taken];
+    const encoded = this.#withoutEndless(tree, this.#encode(tree, all, staged, timeMs, now));
+    // A dry run needs the whole transaction, but the log only its last chunk.
+    const at = staged === undefined ? -1 : encoded.queue.indexOf(staged.input);
+    if (staged !== undefined && at >= 0) {
+      const last = { ...staged.input.command, body: staged.last, timeMs, wallMs: now.wallMs };
+      encoded.payloads[at] = encodeLogged(this.#codec, last);
+    }
+    return encoded;
+  }
+
+  /** Returns the next chunk of a large transaction, or discards the chunks that this leader or an earlier one has left. */
+  #nextChunk(tree: RecordTree, applied: Index): TxnChunk | undefined {
+    return this.#staging.isIdle(applied) && hasStagedChunks(tree)
+      ? DISCARD_CHUNKS
+      : this.#staging.nextChunk();
   }
 
   /**
@@ -222,11 +258,14 @@ export class Proposals {
 
   /**
    * Encodes the commands. Rejects a command whose deadline has passed, and one that cannot be encoded because a custom
-   * state machine parsed it into something other than plain data.
+   * state machine parsed it into something other than plain data. Passes large transactions on to `TxnStaging`.
+   *
+   * @param staged - the transaction among `taken` that has returned from there. Time has passed, so it is checked again.
    */
   #encode(
     tree: RecordTree,
     taken: readonly CommandInput[],
+    staged: StagedTxn | undefined,
     timeMs: number,
     { monotonicMs, wallMs }: Now,
   ): Encoded {
@@ -234,10 +273,15 @@ export class Proposals {
     const logged: (LoggedCommand | undefined)[] = [];
     const refusals: ReplicaReply[] = [];
     const namesUsers = this.#maintenance.versions.cluster >= PROTOCOL_11;
+    const mayStage = this.#maintenance.versions.cluster >= PROTOCOL_13;
     const queue = taken.filter((input) => {
+      if (this.#staging.hold(input)) return false;
       const { caller, by } = input;
+      const isStaged = input === staged?.input;
       const timely = beforeDeadline(input, monotonicMs);
-      const command = by === undefined || 'code' in timely ? timely : this.#authorized(tree, timely, by);
+      // An observed denial counts once.
+      const isExempt = by === undefined || (isStaged && authMode(tree) !== 'on');
+      const command = isExempt || 'code' in timely ? timely : authorized(tree, timely, by, this.#permissions);
       if ('code' in command) {
         refusals.push(this.#refusalOf(caller, command));
         return false;
@@ -246,7 +290,8 @@ export class Proposals {
       try {
         const body = bodyForLog(command, this.#random, namesUsers ? by : undefined);
         const entry = { timeMs, wallMs, machine, session, body };
-        const payload = encodeLogged(this.#codec, entry);
+        const payload = isStaged ? staged.payload : encodeLogged(this.#codec, entry);
+        if (mayStage && !isStaged && this.#staging.add(input, payload, monotonicMs)) return false;
         payloads.push(payload);
         const isSmall = machine === KV && payload.length <= CACHED_COMMAND_BYTES_MAX;
         logged.push(isSmall || isBatch(machine, body) ? entry : undefined);
@@ -290,23 +335,8 @@ export class Proposals {
     this.#dryRuns?.overran();
     this.#leadership.holdClock(now);
     if (this.#raft.role !== 'leader' || this.#raft.isTransferring) return NO_REPLIES;
-    return this.#commands.takeQueue().map(({ caller }) => this.#refusal(caller, 'TOO_BUSY', message));
-  }
-
-  /**
-   * Rejects a command that uses another user's session, or for which its user lacks permission. The check is up to date,
-   * because a serving leader's state includes every acknowledged permission change.
-   */
-  #authorized(tree: RecordTree, command: Command, by: Principal): Command | RequestRefusal {
-    const { machine, session, body } = command;
-    const id = session?.id ?? (machine === SESSIONS ? sessionIn(body as SessionsCommand) : undefined);
-    const mode = authMode(tree);
-    if (id !== undefined && !isSessionOwner(tree.space(SESSIONS), id, by.user, mode))
-      return { code: 'SESSION_EXPIRED', message: `session ${id} does not belong to ${by.user}` };
-    if (mode === 'off') return command;
-    return admitted(command, 'DENIED', (each) =>
-      this.#permissions.refuse(tree, by, { kind: 'command', machine, body: each.body }),
-    );
+    const waiting = [...this.#staging.abort(), ...this.#commands.takeQueue()];
+    return waiting.map(({ caller }) => this.#refusal(caller, 'TOO_BUSY', message));
   }
 
   /**
@@ -341,9 +371,11 @@ export class Proposals {
     this.#inFlight.push({ lastIndex, sinceMs: this.#stages.nowMs() });
   }
 
-  /** Fails the commands in the log because leadership is lost. They may still be applied. */
+  /** Fails the commands in the log because leadership is lost. They may still be applied. The others return to the queue. */
   abort(): readonly ReplicaReply[] {
     this.#inFlight = [];
+    for (const input of [...this.#staging.abort(), ...this.#commands.takeQueue()])
+      this.#commands.enqueue(input);
     return this.#commands.abort(this.#raft.leader);
   }
 
@@ -361,45 +393,9 @@ export class Proposals {
   }
 }
 
-const TOO_LATE = 'the command waited until its deadline';
-
-/** Returns the command, without the writes whose deadlines have passed; or its refusal if its own deadline has passed. */
-function beforeDeadline(
-  { command, deadlineMs = Infinity, writeDeadlinesMs }: CommandInput,
-  nowMs: number,
-): Command | RequestRefusal {
-  if (deadlineMs <= nowMs) return { code: 'TOO_BUSY', message: TOO_LATE };
-  if (writeDeadlinesMs?.some((ms) => ms <= nowMs) !== true) return command;
-  return admitted(command, 'TOO_BUSY', (_, at) =>
-    (writeDeadlinesMs[at] ?? Infinity) <= nowMs ? TOO_LATE : undefined,
-  );
-}
-
-/**
- * Returns the command if it passes a check, and otherwise its refusal. Each write of a batch is checked separately, and
- * the batch is refused only if none passes.
- *
- * @param check - returns why a command, or the write at a position of a batch, is refused; undefined if it passes
- */
-function admitted(
-  command: Command,
-  code: ErrorCode,
-  check: (command: Command, at: number) => string | undefined,
-): Command | RequestRefusal {
-  const { machine, session, body } = command;
-  const refuse = (each: Command, at: number): WriteRefusal | undefined => {
-    const message = check(each, at);
-    return message === undefined ? undefined : { kind: 'refused', code, message };
-  };
-  if (!isBatch(machine, body)) return refuse(command, 0) ?? command;
-  const rest = refuseWrites(body, (write, at) => refuse({ machine, session, body: write }, at));
-  return wholeRefusal(rest) ?? { machine, session, body: rest };
-}
-
 /** Interval in ms at which an idle leader logs the time while TTLs run. A leader change delays them by at most this much. */
 const IDLE_CLOCK_MS = 3_000;
 
-const SESSIONS = sessions.name;
 const KV = KV_REQUESTS.name;
 /**
  * Maximum size of a key-value command that the leader caches, so that it can apply the entry without decoding it. This
@@ -407,8 +403,3 @@ const KV = KV_REQUESTS.name;
  * commands, except batches, are not cached, since each would keep the client's whole message in memory.
  */
 const CACHED_COMMAND_BYTES_MAX = 4096;
-
-/** Returns the session id in a `keep-alive` or `close` command; undefined for `open`. */
-function sessionIn(command: SessionsCommand): number | undefined {
-  return command.kind === 'open' ? undefined : command.id;
-}

@@ -1,6 +1,5 @@
 import { builtInMachines } from '../../core/machine/built-in-machines.ts';
 import type { LoggedCommand } from '../../core/machine/command.ts';
-import { decodeLogged } from '../../core/machine/logged-command.ts';
 import type { AnyMachine } from '../../core/machine/machine.ts';
 import {
   readEnabledMachines,
@@ -10,6 +9,7 @@ import {
 } from '../../core/machine/root-records.ts';
 import { CLOCK, createRoot, type Root } from '../../core/machine/root.ts';
 import { EntryProgress } from '../../core/machine/time-limit/entry-progress.ts';
+import { decodeToApply } from '../../core/machine/txn/txn-chunks.ts';
 import type { Entry, Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
 import { REPLICA_LIMITS } from '../../core/replica/config.ts';
@@ -119,7 +119,7 @@ export class LogReplay {
 
   #applyEntry({ index, term, kind, data }: Entry, skipped: readonly string[] | undefined): void {
     if (kind === 'configuration') writeMembers(this.#tree, data.slice());
-    const logged = kind === 'command' ? decodeLogged(msgpackCodec, data) : undefined;
+    const logged = kind === 'command' ? decodeToApply(msgpackCodec, data, this.#tree) : undefined;
     if (logged !== undefined && !isSkipEntry(logged)) {
       this.#isPastTime = logged.wallMs > this.#target.wallMs;
       if (this.#isPastTime) return;

@@ -39,6 +39,8 @@ export function nodeConfig(id: NodeId, swarm: Swarm, protocol: number = PROTOCOL
     memoryBytes: id * 1_024 ** 3,
     applyEntriesMin: limits.appendEntriesMax,
     pendingCommandsMax: limits.queues.pendingCommandsMax,
+    // Half of the runs stage most transactions.
+    txnChunkBytes: limits.snapshotChunkBytes,
     pendingQueriesMax: limits.queues.pendingQueriesMax,
     queryWorkPerTurn: limits.queryWorkPerTurn,
     queriesOpenMax: limits.queriesOpenMax,

@@ -1,8 +1,8 @@
 import type { CommandOutcome, LoggedCommand, StoreEvent } from '../../core/machine/command.ts';
 import { eventsFrom } from '../../core/machine/history/read-events.ts';
-import { decodeLogged } from '../../core/machine/logged-command.ts';
 import { readMembers, writeMembers, readRootState } from '../../core/machine/root-records.ts';
 import type { Root } from '../../core/machine/root.ts';
+import { decodeToApply } from '../../core/machine/txn/txn-chunks.ts';
 import { decodeConfiguration } from '../../core/raft/configuration-codec.ts';
 import type { Configuration } from '../../core/raft/configuration.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
@@ -105,7 +105,7 @@ export class Reference implements CommittedChanges {
   }
 
   #apply(index: Index, term: number, data: Uint8Array): void {
-    const logged = decodeLogged(this.#codec, data);
+    const logged = decodeToApply(this.#codec, data, this.tree);
     this.#checkTime(index, logged.timeMs);
     const outcome = this.#root.apply(this.tree, logged, { index, term });
     this.#noteChanges(index);

@@ -3,6 +3,7 @@ import type { LoggedCommand } from '../../../src/core/machine/command.ts';
 import { encodeLogged } from '../../../src/core/machine/logged-command.ts';
 import { CLOCK } from '../../../src/core/machine/root.ts';
 import type { Entry } from '../../../src/core/raft/entry.ts';
+import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { readAhead } from '../../../src/core/replica/applied-state.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 
@@ -25,15 +26,19 @@ test('entries are decoded in advance, but only up to the next clock command', ()
   const clock = command(CLOCK, { version: 3 });
   const entries = [first, 'noop', clock, 'unknown'] as const;
   const log = entries.map((said, at) => entry(at + 1, said));
-  expect(readAhead(msgpackCodec, log, 0, unknown)).toEqual([first, undefined, clock]);
-  expect(readAhead(msgpackCodec, log, 2, unknown)).toEqual([clock]);
-  expect(() => readAhead(msgpackCodec, log, 3, unknown)).toThrow('commands of this release');
+  expect(readAhead(msgpackCodec, new RecordTree(), log, 0, unknown)).toEqual([first, undefined, clock]);
+  expect(readAhead(msgpackCodec, new RecordTree(), log, 2, unknown)).toEqual([clock]);
+  expect(() => readAhead(msgpackCodec, new RecordTree(), log, 3, unknown)).toThrow(
+    'commands of this release',
+  );
 });
 
 test('an entry is not decoded if it is cached', () => {
   const known = command('kv', 'first');
   const log = [entry(1, 'unknown'), entry(2, known)];
-  const [first, second] = readAhead(msgpackCodec, log, 0, ({ index }) => (index === 1 ? known : undefined));
+  const [first, second] = readAhead(msgpackCodec, new RecordTree(), log, 0, ({ index }) =>
+    index === 1 ? known : undefined,
+  );
   expect(first).toBe(known);
   expect(second).toEqual(known);
 });
@@ -42,7 +47,7 @@ test('a long list of entries is decoded in batches, and no batch is empty', () =
   const log = Array.from({ length: 1000 }, (_, at) => entry(at + 1, command('kv', at)));
   const bodies: unknown[] = [];
   while (bodies.length < log.length) {
-    const part = readAhead(msgpackCodec, log, bodies.length, unknown);
+    const part = readAhead(msgpackCodec, new RecordTree(), log, bodies.length, unknown);
     expect(part.length).toBeGreaterThan(0);
     bodies.push(...part.map((each) => each?.body));
   }

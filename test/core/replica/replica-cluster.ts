@@ -63,6 +63,7 @@ function configOf(id: NodeId, protocol: number, applyEntriesMin: number): Replic
     protocol,
     applyEntriesMin,
     pendingCommandsMax: 100,
+    txnChunkBytes: 500,
     pendingQueriesMax: 100,
     queryWorkPerTurn: 8,
     queriesOpenMax: 2,

@@ -84,7 +84,7 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisResult
   for (const note of notes) options.say(note);
   const chosen = only === undefined ? kinds : kinds.filter(({ name }) => only.includes(name));
   const nodeFlags = [
-    '--limit=stateWriteTicks=50,logEntriesMax=1000,logEntriesKept=250,logSegmentBytes=262144',
+    '--limit=stateWriteTicks=50,logEntriesMax=1000,logEntriesKept=250,logSegmentBytes=262144,txnChunkBytes=200',
   ];
   const arena = await Arena.create({
     path,

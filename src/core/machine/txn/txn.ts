@@ -24,7 +24,7 @@ import { readTxn, runTxn } from './txn-run.ts';
  * keys, and may include one command of each other state machine. All changes share one revision. If an operation is
  * rejected, nothing changes.
  *
- * This state machine has no records of its own.
+ * Its only records are the staged chunks of a large transaction (see `txn-chunks.ts`).
  *
  * @param machines - all state machines of the node
  */

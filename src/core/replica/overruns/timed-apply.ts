@@ -187,7 +187,7 @@ export class TimedApply {
   #next(): LoggedCommand | undefined {
     if (this.#decoded.length === 0) {
       const { codec, known, state } = this.#options;
-      const commands = readAhead(codec, this.#entries, this.#at, known);
+      const commands = readAhead(codec, state.tree, this.#entries, this.#at, known);
       state.lookAhead(commands);
       this.#decoded = commands.toReversed();
     }

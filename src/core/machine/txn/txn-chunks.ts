@@ -1,0 +1,63 @@
+/**
+ * A large transaction enters the log in chunks, so that the commands of other clients can commit in between (see
+ * `replica/txn-staging.ts`). Clock commands stage the encoded command in records, without any other effect. One small
+ * entry of the client's session then carries the last chunk, and is applied as the whole transaction.
+ *
+ * The chunks are records, so restarts, snapshots and backups preserve them. They belong to at most one transaction.
+ */
+
+import { assert } from '../../../lib/base/assert.ts';
+import type { Codec } from '../../../lib/base/codec.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+import type { LoggedCommand } from '../command.ts';
+import { decodeLogged } from '../logged-command.ts';
+import { TXN } from './txn-requests.ts';
+
+/** Part of an encoded command. It is the body of a clock command, or, for the last chunk, of the transaction's entry. */
+export interface TxnChunk {
+  readonly chunk: Uint8Array;
+  /** Number of bytes in the earlier chunks. At 0, the chunks of any other transaction are discarded. */
+  readonly offset: number;
+}
+
+/** The body of a clock command that only discards the staged chunks. */
+export const DISCARD_CHUNKS: TxnChunk = { chunk: new Uint8Array(), offset: 0 };
+
+/** Keys are offsets, padded so that they sort as numbers. */
+const OFFSET_DIGITS = 10;
+
+/** Stores a chunk, if the body of a clock command is one. */
+export function stageChunk(tree: RecordTree, body: unknown): void {
+  if (!isChunk(body)) return;
+  const records = tree.space(TXN);
+  if (body.offset === 0) for (const [key] of Array.from(records.range('', undefined))) records.delete(key);
+  if (body.chunk.length > 0) records.put(String(body.offset).padStart(OFFSET_DIGITS, '0'), body.chunk);
+}
+
+export function hasStagedChunks(tree: RecordTree): boolean {
+  return tree.space(TXN).size > 0;
+}
+
+/**
+ * Decodes a command in order to apply it. The last chunk of a transaction becomes the whole transaction.
+ *
+ * @param tree - the state after all earlier clock commands
+ */
+export function decodeToApply(codec: Codec, bytes: Uint8Array, tree: RecordTree): LoggedCommand {
+  const logged = decodeLogged(codec, bytes);
+  if (logged.machine !== TXN || !isChunk(logged.body)) return logged;
+  const { chunk, offset } = logged.body;
+  const whole = new Uint8Array(offset + chunk.length);
+  let length = 0;
+  for (const [, value] of tree.space(TXN).range<Uint8Array>('', undefined)) {
+    whole.set(value, length);
+    length += value.length;
+  }
+  assert(length === offset, 'the earlier chunks of a transaction are staged');
+  whole.set(chunk, offset);
+  return { ...logged, body: decodeLogged(codec, whole).body };
+}
+
+function isChunk(body: unknown): body is TxnChunk {
+  return typeof body === 'object' && body !== null && 'chunk' in body;
+}
