@@ -38,6 +38,7 @@ export interface StoredPage {
 export class CollectionChannel {
   readonly cluster: ClusterChannel;
   readonly defined: DefinedCollection;
+  /** What writes carry. It has no indexes if it was read from the cluster, because they may have been dropped since. */
   readonly definition: CollectionDefinition;
   /** Id of the collection to which the definition was applied; undefined until then. */
   #id: number | undefined;
@@ -49,7 +50,7 @@ export class CollectionChannel {
       });
     this.cluster = cluster;
     this.defined = defined;
-    this.definition = { key: defined.key, indexes: defined.indexes };
+    this.definition = { key: defined.key, indexes: defined.isStored === true ? [] : defined.indexes };
   }
 
   /**
@@ -107,8 +108,8 @@ export class CollectionChannel {
   }
 
   async define({ retry, backfilled, ...options }: DefineOptions): Promise<void> {
-    const { name: collection } = this.defined;
-    const command = { kind: 'define', collection, definition: this.definition, retry, backfilled } as const;
+    const { name: collection, key, indexes } = this.defined;
+    const command = { kind: 'define', collection, definition: { key, indexes }, retry, backfilled } as const;
     this.#id = (await sendCommand<'defined'>(this.cluster, command, options)).id;
   }
 

@@ -95,16 +95,14 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   async ready(options: CallOptions = {}): Promise<void> {
     refuseUnknownOptions(options, { call: 'ready()', known: CALL });
     const endMs = performance.now() + (options.timeoutMs ?? Infinity);
-    const { cluster, definition } = this.#channel;
+    const { cluster, defined } = this.#channel;
     const describe = { kind: 'describe', collection: this.name } as const;
     let refusal: StoreError | undefined;
     let backfilled: number | undefined;
     for (let retry = true; ; retry = false) {
       if (refusal === undefined) refusal = await this.#define({ ...options, retry, backfilled });
       const { status } = await sendQuery(cluster, describe, options);
-      const indexes = definition.indexes.map(({ name }) =>
-        status?.indexes.find((each) => each.name === name),
-      );
+      const indexes = defined.indexes.map(({ name }) => status?.indexes.find((each) => each.name === name));
       if (refusal !== undefined && indexes.includes(undefined)) throw refusal;
       if (indexes.every((index) => index?.state === 'ready')) return;
       const waiting =
