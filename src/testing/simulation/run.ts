@@ -6,6 +6,7 @@ import type { AnyMachine } from '../../core/machine/machine.ts';
 import { MVCC } from '../../core/machine/mvcc/mvcc-requests.ts';
 import { isReclaimSpace } from '../../core/machine/reclaim-space.ts';
 import { CLOCK, createRoot } from '../../core/machine/root.ts';
+import { isChunk } from '../../core/machine/txn/txn-chunks.ts';
 import type { BatchTxnDone, TxnResult } from '../../core/machine/txn/txn-requests.ts';
 import { errorMessage } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
@@ -361,6 +362,8 @@ function markHistory({ marks, safety: { reference } }: World): void {
       if (kind === 'puts') marks.count('atomic batch done');
     }
     if (outcome.kind === 'refused' && outcome.code === 'DENIED') marks.count('command denied in the log');
+    if (logged.machine === CLOCK && isChunk(logged.body) && logged.body.chunk.length > 0)
+      marks.count('chunk of a transaction staged');
     if (logged.machine !== CLOCK || !isReclaimSpace(logged.body)) continue;
     const { length } = logged.body.endSessions;
     marks.count(length === 0 ? 'history made room' : 'session made room', Math.max(1, length));

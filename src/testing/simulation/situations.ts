@@ -82,6 +82,7 @@ export const SITUATIONS: readonly string[] = [
   'transaction done',
   'transaction undone',
   'atomic batch done',
+  'chunk of a transaction staged',
   ...COLLECTION_SITUATIONS,
   'history compacted',
   'history compacted under a watch',

@@ -58,6 +58,7 @@ export function decodeToApply(codec: Codec, bytes: Uint8Array, tree: RecordTree)
   return { ...logged, body: decodeLogged(codec, whole).body };
 }
 
-function isChunk(body: unknown): body is TxnChunk {
+/** Whether the body of a log entry is a chunk. */
+export function isChunk(body: unknown): body is TxnChunk {
   return typeof body === 'object' && body !== null && 'chunk' in body;
 }
