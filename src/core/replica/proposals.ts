@@ -37,7 +37,7 @@ import type { ReplicaReply } from './output.ts';
 import { DryRuns } from './overruns/dry-runs.ts';
 import { NO_REPLIES, notLeader, PendingCommands } from './pending-commands.ts';
 import type { Permissions } from './permissions.ts';
-import { type StagedTxn, TxnStaging } from './txn-staging.ts';
+import { NOTHING_RELEASED, type Released, TxnStaging } from './txn-staging.ts';
 
 export interface ProposalsOptions {
   readonly config: ReplicaConfig;
@@ -223,16 +223,22 @@ export class Proposals {
     { hasTicked }: { readonly hasTicked: boolean },
   ): Encoded {
     const taken = this.#commands.takeQueue();
-    const { inputs = [], staged } =
-      hasTicked || this.#isChunkDue ? this.#staging.release(now.monotonicMs) : {};
+    const { inputs, staged } =
+      hasTicked || this.#isChunkDue ? this.#staging.release(now.monotonicMs) : NOTHING_RELEASED;
     const all = inputs.length === 0 ? taken : [...inputs, ...taken];
     const encoded = this.#withoutEndless(tree, this.#encode(tree, all, staged, timeMs, now));
+    if (staged.size === 0) return encoded;
     // A dry run needs the whole transaction, but the log only its last chunk.
-    const at = staged === undefined ? -1 : encoded.queue.indexOf(staged.input);
-    if (staged !== undefined && at >= 0) {
-      const last = { ...staged.input.command, body: staged.last, timeMs, wallMs: now.wallMs };
-      encoded.payloads[at] = encodeLogged(this.#codec, last);
-    }
+    encoded.queue.forEach((input, at) => {
+      const body = staged.get(input)?.last;
+      if (body !== undefined)
+        encoded.payloads[at] = encodeLogged(this.#codec, {
+          ...input.command,
+          body,
+          timeMs,
+          wallMs: now.wallMs,
+        });
+    });
     return encoded;
   }
 
@@ -260,12 +266,12 @@ export class Proposals {
    * Encodes the commands. Rejects a command whose deadline has passed, and one that cannot be encoded because a custom
    * state machine parsed it into something other than plain data. Passes large transactions on to `TxnStaging`.
    *
-   * @param staged - the transaction among `taken` that has returned from there. Time has passed, so it is checked again.
+   * @param staged - the transactions among `taken` that have returned from there. Time has passed, so they are checked again.
    */
   #encode(
     tree: RecordTree,
     taken: readonly CommandInput[],
-    staged: StagedTxn | undefined,
+    staged: Released['staged'],
     timeMs: number,
     { monotonicMs, wallMs }: Now,
   ): Encoded {
@@ -275,9 +281,10 @@ export class Proposals {
     const namesUsers = this.#maintenance.versions.cluster >= PROTOCOL_11;
     const mayStage = this.#maintenance.versions.cluster >= PROTOCOL_13;
     const queue = taken.filter((input) => {
-      if (this.#staging.hold(input)) return false;
+      if (this.#staging.hold(input, monotonicMs)) return false;
       const { caller, by } = input;
-      const isStaged = input === staged?.input;
+      const whole = staged.get(input)?.payload;
+      const isStaged = whole !== undefined;
       const timely = beforeDeadline(input, monotonicMs);
       // An observed denial counts once.
       const isExempt = by === undefined || (isStaged && authMode(tree) !== 'on');
@@ -290,7 +297,7 @@ export class Proposals {
       try {
         const body = bodyForLog(command, this.#random, namesUsers ? by : undefined);
         const entry = { timeMs, wallMs, machine, session, body };
-        const payload = isStaged ? staged.payload : encodeLogged(this.#codec, entry);
+        const payload = whole ?? encodeLogged(this.#codec, entry);
         if (mayStage && !isStaged && this.#staging.add(input, payload, monotonicMs)) return false;
         payloads.push(payload);
         const isSmall = machine === KV && payload.length <= CACHED_COMMAND_BYTES_MAX;

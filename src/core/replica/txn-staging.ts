@@ -19,8 +19,8 @@ interface WaitingTxn {
 }
 
 /** A transaction that only needs its last chunk. */
-export interface StagedTxn {
-  readonly input: CommandInput;
+interface StagedTxn {
+  /** The encoded command. */
   readonly payload: Uint8Array;
   readonly last: TxnChunk;
 }
@@ -29,13 +29,18 @@ export interface StagedTxn {
 export interface Released {
   /** In the order in which to propose them. */
   readonly inputs: readonly CommandInput[];
-  readonly staged: StagedTxn | undefined;
+  readonly staged: ReadonlyMap<CommandInput, StagedTxn>;
 }
 
+export const NOTHING_RELEASED: Released = { inputs: [], staged: new Map() };
+
+/**
+ * After this many ms, the rest of a transaction enters the log at once. Otherwise transactions that arrive faster than one
+ * chunk per commit would wait ever longer.
+ */
+const WAIT_MS_MAX = 500;
 /** A leader stages transactions for this long after it has seen commands of two different sessions, in ms. */
 const SHARED_MS = 60_000;
-
-const NOTHING: Released = { inputs: [], staged: undefined };
 
 /**
  * On the leader, feeds large transactions into the log chunk by chunk (see `txn-chunks.ts`), one transaction at a time.
@@ -53,6 +58,8 @@ export class TxnStaging {
   #count = 0;
   /** Index of the latest chunk that this leader has proposed. */
   #lastIndex: Index = 0;
+  /** When the wait of each transaction ends. It includes the wait behind earlier transactions of its session. */
+  readonly #waitEnds = new WeakMap<CommandInput, number>();
   #lastSession: number | undefined;
   #sharedUntilMs = -Infinity;
 
@@ -76,9 +83,10 @@ export class TxnStaging {
   }
 
   /** Keeps a command if an earlier one of its session waits here. Returns whether it did. */
-  hold(input: CommandInput): boolean {
+  hold(input: CommandInput, nowMs: number): boolean {
     const earlier = this.#count === 0 ? undefined : this.#bySession.get(orderedSession(input));
     if (earlier === undefined) return false;
+    if (input.command.machine === TXN) this.#waitEndMs(input, nowMs);
     earlier.later.push(input);
     this.#count += commandCount(input.command);
     return true;
@@ -91,6 +99,7 @@ export class TxnStaging {
     if (session.id !== (this.#lastSession ?? session.id)) this.#sharedUntilMs = nowMs + SHARED_MS;
     this.#lastSession = session.id;
     if (payload.length <= this.#chunkBytes || machine !== TXN || nowMs >= this.#sharedUntilMs) return false;
+    if (nowMs >= this.#waitEndMs(input, nowMs)) return false;
     const txn = { input, payload, offset: 0, later: [] };
     this.#waiting.push(txn);
     this.#bySession.set(session.id, txn);
@@ -99,20 +108,21 @@ export class TxnStaging {
   }
 
   /**
-   * Releases the first transaction if only its last chunk is left. Before it, releases those whose deadline has passed,
-   * so that they are refused. The later commands of a session follow its transaction.
+   * Releases the first transactions, as far as they have only one chunk left, have waited too long, or will be refused
+   * because their deadline has passed. The later commands of a session follow its transaction.
    */
   release(nowMs: number): Released {
+    if (this.#count === 0) return NOTHING_RELEASED;
     const inputs: CommandInput[] = [];
+    const staged = new Map<CommandInput, StagedTxn>();
     for (let txn = this.#waiting.peek(); txn !== undefined; txn = this.#waiting.peek()) {
       const { input, payload, offset } = txn;
-      const isLate = (input.deadlineMs ?? Infinity) <= nowMs;
-      if (!isLate && payload.length - offset > this.#chunkBytes) break;
+      const endMs = Math.min(this.#waitEndMs(input, nowMs), input.deadlineMs ?? Infinity);
+      if (nowMs < endMs && payload.length - offset > this.#chunkBytes) break;
       this.#shift(inputs);
-      if (!isLate)
-        return { inputs, staged: { input, payload, last: { chunk: payload.subarray(offset), offset } } };
+      staged.set(input, { payload, last: { chunk: payload.subarray(offset), offset } });
     }
-    return inputs.length === 0 ? NOTHING : { inputs, staged: undefined };
+    return { inputs, staged };
   }
 
   /** Returns the chunk to propose after the released commands; undefined if no transaction waits. */
@@ -136,6 +146,13 @@ export class TxnStaging {
     while (this.#count > 0) this.#shift(inputs);
     this.#lastIndex = 0;
     return inputs;
+  }
+
+  /** Returns when a transaction's wait ends. The first call starts the wait. */
+  #waitEndMs(input: CommandInput, nowMs: number): number {
+    const endMs = this.#waitEnds.get(input) ?? nowMs + WAIT_MS_MAX;
+    this.#waitEnds.set(input, endMs);
+    return endMs;
   }
 
   /** Moves the first transaction and the later commands of its session to `inputs`. */

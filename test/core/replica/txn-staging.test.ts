@@ -225,6 +225,22 @@ test('a transaction whose deadline passes is refused, and the next one gets none
   writers.expectKeys('b', 6);
 });
 
+test('a backlog of transactions, of one session or of many, waits for 500 ms at most', () => {
+  const writers = new Writers();
+  const { cluster, bulk, revision } = writers;
+  const sessions = [bulk, bulk, bulk, ...Array.from({ length: 5 }, () => cluster.open())];
+  const txns = sessions.map((session, at) => writers.send(session, TXN, large(`t${at}`)));
+  writers.roundTrips(3);
+  expect(writers.revision).toBe(revision);
+  cluster.stop(500);
+  writers.roundTrips(2);
+  expect(txns.map((txn) => writers.replyTo(txn))).toMatchObject(
+    txns.map((_, at) => ({ revision: revision + 1 + at })),
+  );
+  writers.settle();
+  for (const at of txns.keys()) writers.expectKeys(`t${at}`, PUTS);
+});
+
 test('a chunk follows at each tick, even if none is committed', () => {
   const writers = new Writers();
   const txn = writers.send(writers.bulk, TXN, large('a'));

@@ -49,7 +49,8 @@ export function decodeToApply(codec: Codec, bytes: Uint8Array, tree: RecordTree)
   const { chunk, offset } = logged.body;
   const whole = new Uint8Array(offset + chunk.length);
   let length = 0;
-  for (const [, value] of tree.space(TXN).range<Uint8Array>('', undefined)) {
+  // At offset 0, any staged chunks belong to another transaction.
+  for (const [, value] of offset === 0 ? [] : tree.space(TXN).range<Uint8Array>('', undefined)) {
     whole.set(value, length);
     length += value.length;
   }
