@@ -137,6 +137,14 @@ export class Proposals {
     if (!this.#commands.hasCapacity(commandCount(input.command), this.#staging.count)) {
       return this.#refusal(input.caller, 'TOO_BUSY', `${pendingCommandsMax} commands wait already`);
     }
+    const checked = this.#admit(input, tree);
+    if (checked.kind !== 'command') return checked;
+    this.#commands.enqueue(checked);
+    return undefined;
+  }
+
+  /** Returns the command if there is space for it and every member can apply it, and otherwise its refusal. */
+  #admit(input: CommandInput, tree: RecordTree): CommandInput | ReplicaReply {
     const command =
       this.#lackOfSpace(input.command, tree) === undefined
         ? input.command
@@ -151,9 +159,7 @@ export class Proposals {
       this.#maintenance.versions.refuse(input.caller, `this command of ${machine}`, needed) ??
       this.#maintenance.rollout.refuse(input.caller, input.command, tree) ??
       this.#refuseParts(input, tree);
-    if (refused === undefined)
-      this.#commands.enqueue(command === input.command ? input : { ...input, command });
-    return refused;
+    return refused ?? (command === input.command ? input : { ...input, command });
   }
 
   #lackOfSpace(command: Command, tree: RecordTree): string | undefined {
@@ -225,9 +231,12 @@ export class Proposals {
     const taken = this.#commands.takeQueue();
     const { inputs, staged } =
       hasTicked || this.#isChunkDue ? this.#staging.release(now.monotonicMs) : NOTHING_RELEASED;
-    const all = inputs.length === 0 ? taken : [...inputs, ...taken];
+    if (inputs.length === 0)
+      return this.#withoutEndless(tree, this.#encode(tree, taken, staged, timeMs, now));
+    // The store may have filled up while these commands waited.
+    const checked = inputs.map((input) => this.#admit(input, tree));
+    const all = [...checked.filter((each) => each.kind === 'command'), ...taken];
     const encoded = this.#withoutEndless(tree, this.#encode(tree, all, staged, timeMs, now));
-    if (staged.size === 0) return encoded;
     // A dry run needs the whole transaction, but the log only its last chunk.
     encoded.queue.forEach((input, at) => {
       const body = staged.get(input)?.last;
@@ -239,7 +248,10 @@ export class Proposals {
           wallMs: now.wallMs,
         });
     });
-    return encoded;
+    return {
+      ...encoded,
+      refusals: [...checked.filter((each) => each.kind !== 'command'), ...encoded.refusals],
+    };
   }
 
   /** Returns the next chunk of a large transaction, or discards the chunks that this leader or an earlier one has left. */

@@ -4,6 +4,7 @@ import { SESSIONS_MAX, STORE_RESERVE_SHARE } from '../machine/limits.ts';
 import { findAbandonedSessions, type ReclaimSpace } from '../machine/reclaim-space.ts';
 import { readRootState } from '../machine/root-records.ts';
 import { historyBytes } from '../machine/state-metrics.ts';
+import { TXN } from '../machine/txn/txn-requests.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { DiskCapacity } from './input.ts';
@@ -78,10 +79,10 @@ export class SpaceReclaimer {
 
   /**
    * Size of the records, excluding the event history. The history retains deleted values, so if it were included,
-   * deleting data would not reduce this size.
+   * deleting data would not reduce this size. The staged chunks of a transaction are temporary, and do not count either.
    */
   usedBytes(tree: RecordTree): number {
-    return this.#limit.countedBytes(tree) - historyBytes(tree);
+    return this.#limit.countedBytes(tree) - historyBytes(tree) - tree.space(TXN).settledBytes;
   }
 
   /** Returns the fraction of the store's size limit in use, excluding the event history. Above 1, the store is full. */

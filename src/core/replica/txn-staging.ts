@@ -108,8 +108,8 @@ export class TxnStaging {
   }
 
   /**
-   * Releases the first transactions, as far as they have only one chunk left, have waited too long, or will be refused
-   * because their deadline has passed. The later commands of a session follow its transaction.
+   * Releases the first transactions, as far as they have only one chunk left or have waited too long. The later commands
+   * of a session follow its transaction.
    */
   release(nowMs: number): Released {
     if (this.#count === 0) return NOTHING_RELEASED;
@@ -117,8 +117,7 @@ export class TxnStaging {
     const staged = new Map<CommandInput, StagedTxn>();
     for (let txn = this.#waiting.peek(); txn !== undefined; txn = this.#waiting.peek()) {
       const { input, payload, offset } = txn;
-      const endMs = Math.min(this.#waitEndMs(input, nowMs), input.deadlineMs ?? Infinity);
-      if (nowMs < endMs && payload.length - offset > this.#chunkBytes) break;
+      if (nowMs < this.#waitEndMs(input, nowMs) && payload.length - offset > this.#chunkBytes) break;
       this.#shift(inputs);
       staged.set(input, { payload, last: { chunk: payload.subarray(offset), offset } });
     }
@@ -148,9 +147,10 @@ export class TxnStaging {
     return inputs;
   }
 
-  /** Returns when a transaction's wait ends. The first call starts the wait. */
+  /** Returns when a transaction's wait ends. The first call starts the wait, which leaves half of the time to commit. */
   #waitEndMs(input: CommandInput, nowMs: number): number {
-    const endMs = this.#waitEnds.get(input) ?? nowMs + WAIT_MS_MAX;
+    const leftMs = (input.deadlineMs ?? Infinity) - nowMs;
+    const endMs = this.#waitEnds.get(input) ?? nowMs + Math.min(WAIT_MS_MAX, leftMs / 2);
     this.#waitEnds.set(input, endMs);
     return endMs;
   }

@@ -225,6 +225,38 @@ test('a transaction whose deadline passes is refused, and the next one gets none
   writers.expectKeys('b', 6);
 });
 
+test('staging takes at most half of the time until the deadline', () => {
+  const writers = new Writers();
+  const txn = writers.send(writers.bulk, TXN, large('a'), { deadlineMs: writers.cluster.nowMs + 100 });
+  writers.cluster.stop(50);
+  writers.roundTrips(2);
+  expect(writers.replyTo(txn)).toMatchObject({ kind: 'result' });
+});
+
+test('the waiting commands are refused if the disk fills up meanwhile', () => {
+  const writers = new Writers();
+  const inputs = [
+    writers.send(writers.bulk, TXN, large('a')),
+    writers.send(writers.bulk, 'kv', put('later')),
+  ];
+  writers.roundTrips(2);
+  writers.cluster.turn(writers.leader, { kind: 'room', room: 'full' });
+  writers.roundTrips(10);
+  expect(inputs.map((input) => writers.replyTo(input))).toMatchObject([
+    { code: 'NO_SPACE' },
+    { code: 'NO_SPACE' },
+  ]);
+});
+
+test('staged chunks do not count toward the size limit of the store', () => {
+  const writers = new Writers();
+  const { stateShare } = writers.leader.replica;
+  writers.send(writers.bulk, TXN, large('a'));
+  writers.roundTrips(4);
+  expect(hasStagedChunks(writers.leader.replica.records)).toBe(true);
+  expect(writers.leader.replica.stateShare).toBe(stateShare);
+});
+
 test('a backlog of transactions, of one session or of many, waits for 500 ms at most', () => {
   const writers = new Writers();
   const { cluster, bulk, revision } = writers;
