@@ -2,6 +2,7 @@ import type { Command } from '../../core/machine/command.ts';
 import { DELETED_RECORDS } from '../../core/machine/mvcc/mvcc-requests.ts';
 import { tombstoneBytes } from '../../core/machine/mvcc/tombstones.ts';
 import { readRootState } from '../../core/machine/root-records.ts';
+import { TXN } from '../../core/machine/txn/txn-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { ReplicaConfig } from '../../core/replica/config.ts';
 import type { DiskCapacity, Input } from '../../core/replica/input.ts';
@@ -46,9 +47,10 @@ const FREES: Readonly<Record<string, readonly string[]>> = {
 /** State machines whose commands may send a queue message. */
 const MAY_SEND: readonly string[] = ['kvorum-queue', 'kvorum-txn'];
 
-/** Whether the records take more than `bytesMax` bytes plus that share of them, not counting the watch history. */
+/** Whether the records take more than `bytesMax` bytes plus that share of them, not counting the history and staged chunks. */
 export function isStoreFull(tree: RecordTree, bytesMax: number, share = 0): boolean {
-  return (tree.settledBytes - readRootState(tree).historyBytes - tombstoneBytes(tree)) / bytesMax > 1 + share;
+  const uncounted = readRootState(tree).historyBytes + tombstoneBytes(tree) + tree.space(TXN).settledBytes;
+  return (tree.settledBytes - uncounted) / bytesMax > 1 + share;
 }
 
 /**
