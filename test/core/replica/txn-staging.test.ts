@@ -211,6 +211,20 @@ test('a leadership transfer redirects the transaction and the commands behind it
   writers.expectKeys('a', 0);
 });
 
+test('the staging continues after a failed leadership transfer', () => {
+  const writers = new Writers();
+  const { cluster, leader } = writers;
+  const to = idOf(writers.nodes.find((node) => node !== leader)!);
+  cluster.cut.add(to);
+  const txn = writers.send(writers.bulk, TXN, large('a'));
+  writers.roundTrips(2);
+  cluster.ask(leader, (caller) => ({ kind: 'transfer', caller, to }));
+  writers.settle();
+  expect(writers.replyTo(txn)).toBeUndefined();
+  cluster.tick(11);
+  expect([writers.replyTo(txn)?.kind, keysOn(leader, 'a')]).toEqual(['result', PUTS]);
+});
+
 test('a transaction whose deadline passes is refused, and the next one gets none of its chunks', () => {
   const writers = new Writers();
   const late = writers.send(writers.bulk, TXN, large('a'), { deadlineMs: writers.cluster.nowMs + 100 });
