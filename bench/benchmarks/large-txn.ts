@@ -58,6 +58,8 @@ async function measure(target: KvorumTarget, shared: KvorumTarget): Promise<Meas
   await runTxns(target);
   isOver = true;
   const { p99Ms } = await others;
+  // This cluster has been idle, unlike the other one before its latency was measured.
+  await runTxns(shared);
   await pause(REST_MS);
   const separate = await besidePacedPuts(shared.cluster.endpoints, OTHERS_PER_SECOND, () => runTxns(shared));
   const staged = await cpuMicros(shared, () => runTxns(shared));
