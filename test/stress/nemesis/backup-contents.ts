@@ -11,39 +11,42 @@ import type { FinalKey, FinalState } from './checks/evidence.ts';
 /** Records of a backup that clients can read, decoded from its file. */
 export interface BackupContents extends Omit<FinalState, 'instances'> {
   readonly revision: number;
+  /** The keys that have a TTL or a lease. */
+  readonly expiring: ReadonlySet<string>;
 }
 
 const RECORD_PREFIXES = { key: 'kv/', product: 'shop/p/', order: 'shop/o/' } as const;
 
 export async function readContents(file: string): Promise<BackupContents> {
   const keys = new Map<string, FinalKey>();
+  const expiring = new Set<string>();
   const products: Product[] = [];
   const orders: Order[] = [];
   const { header, records } = await readBackup(createReadStream(file));
   for await (const part of records()) {
     for (const { key, encoded } of part) {
       if (key.startsWith(RECORD_PREFIXES.key)) {
-        const { value, version, modRevision } = fromKvRow(msgpackCodec.decode(encoded) as KvRow);
-        keys.set(binaryText(key.slice(RECORD_PREFIXES.key.length)), {
-          text: bytesText(value),
-          version,
-          modRevision,
-        });
+        const { value, version, modRevision, life } = fromKvRow(msgpackCodec.decode(encoded) as KvRow);
+        const name = binaryText(key.slice(RECORD_PREFIXES.key.length));
+        keys.set(name, { text: bytesText(value), version, modRevision });
+        if (life !== undefined) expiring.add(name);
       }
       if (key.startsWith(RECORD_PREFIXES.product)) products.push(msgpackCodec.decode(encoded) as Product);
       if (key.startsWith(RECORD_PREFIXES.order)) orders.push(msgpackCodec.decode(encoded) as Order);
     }
   }
-  return { revision: header.revision, keys, products, orders };
+  return { revision: header.revision, keys, expiring, products, orders };
 }
 
 /**
- * Describes each difference between a backup and a new cluster that was restored from it. Reservations also expire in
- * the restored cluster, so an order or a product may have changed since. Everything else must be unchanged.
+ * Describes each difference between a backup and a new cluster that was restored from it. Reservations, TTLs and leases
+ * also expire in the restored cluster, so an order or a product may have changed since, and such a key may be gone.
+ * Everything else must be unchanged.
  */
 export function differences(backup: BackupContents, found: FinalState): readonly string[] {
+  const unexpired = [...backup.keys].filter(([key]) => !backup.expiring.has(key) || found.keys.has(key));
   return [
-    ...differing('key', backup.keys, found.keys, backup.revision),
+    ...differing('key', new Map(unexpired), found.keys, backup.revision),
     ...differing(
       'product',
       byId(backup.products, 'productId'),
