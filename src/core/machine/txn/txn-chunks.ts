@@ -7,6 +7,7 @@
  */
 
 import { assert } from '../../../lib/base/assert.ts';
+import { orderedKey } from '../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { LoggedCommand } from '../command.ts';
@@ -23,15 +24,12 @@ export interface TxnChunk {
 /** The body of a clock command that only discards the staged chunks. */
 export const DISCARD_CHUNKS: TxnChunk = { chunk: new Uint8Array(), offset: 0 };
 
-/** Keys are offsets, padded so that they sort as numbers. */
-const OFFSET_DIGITS = 10;
-
 /** Stores a chunk, if the body of a clock command is one. */
 export function stageChunk(tree: RecordTree, body: unknown): void {
   if (!isChunk(body)) return;
   const records = tree.space(TXN);
   if (body.offset === 0) for (const [key] of Array.from(records.range('', undefined))) records.delete(key);
-  if (body.chunk.length > 0) records.put(String(body.offset).padStart(OFFSET_DIGITS, '0'), body.chunk);
+  if (body.chunk.length > 0) records.put(orderedKey(body.offset), body.chunk);
 }
 
 export function hasStagedChunks(tree: RecordTree): boolean {
