@@ -5,6 +5,7 @@ import { prepareSignals } from '../src/lib/process/stop-signals.ts';
 import { cleanSecret, cleanEnvironmentValue, variableOf } from '../src/lib/text/clean-environment-value.ts';
 import { GROUPS, SUBCOMMANDS } from './commands.ts';
 import { enableJsonLogging } from './commands/logs/enable-json-logging.ts';
+import { context, withCommandEnvironment } from './context.ts';
 import {
   addOutputFlags,
   rewriteHelpCommand,
@@ -20,7 +21,7 @@ import { exitOnUncaughtFailure } from './output/exit-on-uncaught-failure.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from './output/exit-status.ts';
 import { CommandFailure, reportFailure } from './output/failure.ts';
 import { completeExamples, flowPage, HELP_LAYOUT } from './output/help-page.ts';
-import { print, printJson, setQuiet } from './output/output.ts';
+import { print, printJson } from './output/output.ts';
 
 const HINT = 'Add --help to see how the command is used.';
 const BYTES_HINT =
@@ -45,57 +46,61 @@ Help for one command: kvorum help queue send. Version: kvorum --version.
 
 ${exitStatusHelp(EXIT_MEANINGS)}`;
 
-/** Runs the `kvorum` command. */
+/** Runs `kvorum` as the main program of this process. */
 export async function runProgram(): Promise<void> {
   exitOnUncaughtFailure();
   exitOnStdoutError();
   prepareSignals();
   exitWithSupervisor();
+  await runCommand();
+}
+
+/** Parses and runs the command line of the current context. */
+export async function runCommand(): Promise<void> {
   normalizeEnvironment();
   const broken = findInvalidUtf8Argument();
   if (broken !== undefined) {
     const message = `${JSON.stringify(broken)} has bytes that are not UTF-8`;
     const failure = new CommandFailure('BAD_USAGE', EXIT.badUsage, message, BYTES_HINT);
-    process.exitCode = reportFailure(failure, { json: wantsJson(process.argv) });
+    context().setExitStatus(reportFailure(failure, { json: wantsJson(context().args) }));
     return;
   }
   try {
-    const words = rewriteHelpCommand(splitArguments(process.argv.slice(2)));
+    const words = rewriteHelpCommand(splitArguments(context().args));
     const rest = translateCommand(words.rest);
     const [first, second] = rest;
     if (first === undefined) {
-      process.stderr.write(FIRST_STEPS);
-      process.exitCode = EXIT.badUsage;
+      context().stderr.write(FIRST_STEPS);
+      context().setExitStatus(EXIT.badUsage);
       return;
     }
     const program = await createProgram(first, second);
     const isKnown = first.startsWith('-') || program.commands.some((each) => isNamed(each, first));
     const line = isKnown ? translateFlags(program, joinArguments(program, { ...words, rest })) : [first];
     // Commands that read the raw arguments must see the translated ones.
-    if (isKnown) process.argv.splice(2, Infinity, ...line);
-    await program.parseAsync(line, { from: 'user' });
+    if (isKnown) context().args = line;
+    await withCommandEnvironment(() => program.parseAsync(line, { from: 'user' }));
   } catch (error) {
     if (error instanceof CommandFailure) {
-      process.exitCode = reportFailure(error, { json: wantsJson(process.argv) });
+      context().setExitStatus(reportFailure(error, { json: wantsJson(context().args) }));
       return;
     }
     if (!(error instanceof CommanderError)) throw error;
     // `--help` and `--version` succeed. Help shown for an invalid command line is an error.
-    process.exitCode = error.exitCode === 0 ? EXIT.done : EXIT.badUsage;
+    context().setExitStatus(error.exitCode === 0 ? EXIT.done : EXIT.badUsage);
   }
 }
 
 /** Strips byte-order marks, line endings and quotes that env files leave in `KVORUM_` variables. Unsets empty variables. */
 function normalizeEnvironment(): void {
-  for (const marked of Object.keys(process.env)) {
+  const { env } = context();
+  for (const marked of Object.keys(env)) {
     const name = cleanSecret(marked);
     if (!name.startsWith('KVORUM_')) continue;
-    const value = isKubernetesVariable(name, variableOf(process.env, name))
-      ? undefined
-      : variableOf(process.env, name);
+    const value = isKubernetesVariable(name, variableOf(env, name)) ? undefined : variableOf(env, name);
     const plain = name === 'KVORUM_PASSWORD' ? cleanSecret(value ?? '') : cleanEnvironmentValue(value);
-    delete process.env[marked];
-    if (plain !== undefined && plain !== '') process.env[name] = plain;
+    delete env[marked];
+    if (plain !== undefined && plain !== '') env[name] = plain;
   }
 }
 
@@ -113,16 +118,17 @@ export async function createProgram(word: string, next = ''): Promise<Command> {
     .description('A replicated, strongly consistent key-value store')
     .version(readRelease(), '-V, --version', 'print the version')
     .exitOverride()
-    .showHelpAfterError(wantsJson(process.argv) ? false : HINT)
+    .showHelpAfterError(wantsJson(context().args) ? false : HINT)
     .showSuggestionAfterError()
     .configureOutput({
       outputError: writeUsageError,
-      writeOut: (text) => void process.stdout.write(flowPage(text, process.stdout.columns)),
+      writeErr: (text) => void context().stderr.write(text),
+      writeOut: (text) => void context().stdout.write(flowPage(text, context().stdout.columns)),
     })
     .configureHelp(HELP_LAYOUT)
     .addHelpText('after', PAGE_END)
     .hook('preAction', (_, command) => {
-      setQuiet(command.opts()['quiet'] === true);
+      context().isQuiet = command.opts()['quiet'] === true;
       refuseFlagAsValue(command);
       enableJsonLogging(commandPathOf(command));
     });
@@ -183,7 +189,7 @@ function refuseFlagAsValue(command: Command): void {
     const value: unknown = command.getOptionValue(option.attributeName());
     if (typeof value !== 'string' || !names.some((name) => value === name || value.startsWith(`${name}=`)))
       continue;
-    if (!process.argv.includes(`${option.long}=${value}`))
+    if (!context().args.includes(`${option.long}=${value}`))
       command.error(`error: option '${option.flags}' has no value, since ${value} is a flag`);
   }
 }
@@ -210,7 +216,7 @@ function addVersionCommand(program: Command): void {
 function writeUsageError(text: string, write: (text: string) => void): void {
   const [first = '', ...rest] = text.trimEnd().split('\n');
   const more = rest.length === 0 ? '' : `${rest.join('\n')}\n`;
-  if (!wantsJson(process.argv)) {
+  if (!wantsJson(context().args)) {
     write(`${first} (BAD_USAGE)\n${more}`);
     return;
   }

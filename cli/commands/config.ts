@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { shellWord } from '../../cluster/dir-flag.ts';
+import { context } from '../context.ts';
 import { reportFailure } from '../output/failure.ts';
 import { note, print, printJson, printTable } from '../output/output.ts';
 import type { LoadedSite } from './up/load-site.ts';
@@ -25,7 +26,7 @@ export function addConfigCommand(program: Command): void {
           show(loaded, json);
           if (name === 'check' && !json) await reportOutdatedHosts(loaded);
         } catch (error) {
-          process.exitCode = reportFailure(error, { json });
+          context().setExitStatus(reportFailure(error, { json }));
         }
       });
   };

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { dashboardOptions } from '../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags } from '../connection/data-command.ts';
+import { context } from '../context.ts';
 import { bindEnvironmentVariables } from '../input/bind-environment-variables.ts';
 import { parseListenPort } from '../input/parsers.ts';
 import { reportFailure } from '../output/failure.ts';
@@ -51,6 +52,6 @@ async function serve(flags: DashboardFlags): Promise<void> {
     else print(`dashboard: open ${url} in a browser`);
     await closed;
   } catch (error) {
-    process.exitCode = reportFailure(error, { json });
+    context().setExitStatus(reportFailure(error, { json }));
   }
 }

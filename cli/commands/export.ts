@@ -4,6 +4,7 @@ import type { LeaseId } from '../../src/client/lease/lease-id.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { plural } from '../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../connection/data-command.ts';
+import { context } from '../context.ts';
 import { toJsonBytes } from '../output/bytes-text.ts';
 import { note, printDone } from '../output/output.ts';
 import { writeOutputFile } from '../output/write-output-file.ts';
@@ -62,7 +63,7 @@ async function hasCollections({ client, call }: CliContext): Promise<boolean> {
 
 /** Writes to stdout and waits for the flush. Ignores write errors, because a global stdout handler exits on them. */
 export function toStdout(lines: string): Promise<void> {
-  return new Promise((resolve) => void process.stdout.write(lines, () => resolve()));
+  return new Promise((resolve) => void context().stdout.write(lines, () => resolve()));
 }
 
 /** Writes all keys with the prefix as JSON lines, and returns their number. */

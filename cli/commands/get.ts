@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import type { KeyValue } from '../../src/client/kv/key-value.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../connection/read-flags.ts';
+import { context } from '../context.ts';
 import { addRangeFlags, rangeAdvice, type RangeFlags, rangeOf } from '../input/key-range.ts';
 import { parseWhole } from '../input/parsers.ts';
 import { type JsonBytes, shorten, toJsonBytes, toLine } from '../output/bytes-text.ts';
@@ -117,7 +118,7 @@ async function getKeys(work: CliContext, keys: readonly string[], flags: GetFlag
   else if (flags.keys === true) for (const { entry } of found) print(toLine(entry.keyBytes));
   else if (flags.values === true) for (const { entry } of found) print(toLine(entry.value));
   else if (found.length > 0) {
-    const length = process.stdout.isTTY ? undefined : Infinity;
+    const length = context().stdout.isTTY ? undefined : Infinity;
     printEntries(
       found.map(({ entry }) => entry),
       length,
@@ -140,7 +141,8 @@ async function readKey(work: CliContext, key: string, flags: GetFlags): Promise<
   const options = { ...call, ...readOptions(flags), ...revisionOf(flags) };
   const { entry, revision, staleMs } = await client.kv.read(key, options);
   if (entry === undefined) return undefined;
-  const showsTtl = entry.expires && flags.rev === undefined && (flags.json === true || process.stdout.isTTY);
+  const showsTtl =
+    entry.expires && flags.rev === undefined && (flags.json === true || context().stdout.isTTY);
   return { entry, revision, staleMs, leftMs: showsTtl ? await timeLeft(work, key, flags) : undefined };
 }
 

@@ -14,7 +14,7 @@ import {
 } from '../input/confirm.ts';
 import { shorten, toLine, toWord } from '../output/bytes-text.ts';
 import { printDone } from '../output/output.ts';
-import { SIGNS } from '../output/signs.ts';
+import { signs } from '../output/signs.ts';
 import { type EntryLine, fromJsonBytes } from '../shared/transfer/entry-line.ts';
 import { type ReadEntry, readEntries } from '../shared/transfer/read-entries.ts';
 import { parseLeaseId } from './lease/lease-id.ts';
@@ -88,7 +88,7 @@ async function lossOf(
     const value = toValue(fromJsonBytes(entry.value));
     if (found === undefined || Buffer.compare(found.value, value) === 0) return;
     const [before, after] = [found.value, value].map((each) => shorten(toLine(each), SHOWN_LENGTH));
-    gone.push(`${toWord(found.keyBytes)}: ${before} ${SIGNS.arrow} ${after}`);
+    gone.push(`${toWord(found.keyBytes)}: ${before} ${signs().arrow} ${after}`);
   });
   if (error !== undefined) throw error;
   if (gone.length === 0) return undefined;

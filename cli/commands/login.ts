@@ -3,6 +3,7 @@ import { accessOf } from '../connection/access-flags.ts';
 import { connectNamed } from '../connection/connect-named.ts';
 import { dataCommand, type DataFlags } from '../connection/data-command.ts';
 import { saveLogin, loginsFile, type SavedLogin } from '../connection/saved-logins.ts';
+import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
 import { askName, PASSWORD_FLAG, PASSWORD_HELP, readPassword } from '../input/password.ts';
 import { reportFailure } from '../output/failure.ts';
@@ -37,7 +38,7 @@ export function addLoginCommand(program: Command): void {
           `Logged in as ${user} until ${formatTimestamp(Date.parse(endsAt))}. The login is saved in ${loginsFile()}.`,
         );
       } catch (error) {
-        process.exitCode = reportFailure(error, { json: flags.json === true });
+        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
       }
     });
 }
@@ -46,7 +47,7 @@ async function logIn(user: string, flags: Flags): Promise<SavedLogin> {
   // Ignores the token of the previous login, which may have expired.
   const { token: _, tokenFile: _file, ...access } = accessOf(flags);
   const { NodeHttp } = await import('../../src/client/access/node-http.ts');
-  const http = new NodeHttp({ endpoints: flags.endpoints, ...access });
+  const http = withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...access }));
   const password = await readPassword(flags.passwordFile, `password for ${user}: `);
   const { token, endsAt } = await http.logIn({ user, password, ttlMs: flags.ttl });
   const options = { ...access, token, name: 'kvorum-cli', operator: true, timeoutMs: flags.timeout };

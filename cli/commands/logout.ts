@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { dataCommand, type DataFlags } from '../connection/data-command.ts';
 import { deleteLogin } from '../connection/saved-logins.ts';
+import { context } from '../context.ts';
 import { notFound, reportFailure } from '../output/failure.ts';
 import { note, printJson } from '../output/output.ts';
 
@@ -17,7 +18,7 @@ export function addLogoutCommand(program: Command): void {
       if (json) printJson({ user, endpoints });
       else note(`Removed the login of ${user} at ${endpoints.join(', ')}.`);
     } catch (error) {
-      process.exitCode = reportFailure(error, { json });
+      context().setExitStatus(reportFailure(error, { json }));
     }
   });
 }

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Survivor } from '../../src/node/disk/recover-directory.ts';
+import { context } from '../context.ts';
 import { addConfirmFlags, askYes, canAsk, type ConfirmFlags } from '../input/confirm.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../output/failure.ts';
@@ -49,7 +50,7 @@ async function recover(directory: string, flags: ConfirmFlags): Promise<void> {
     note(`Start it: npx kvorum node --dir ${directory}`);
     note('Then add nodes with npx kvorum node --join, each with an empty directory.');
   } catch (error) {
-    process.exitCode = reportFailure(error, { json });
+    context().setExitStatus(reportFailure(error, { json }));
   }
 }
 

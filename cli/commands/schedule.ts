@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { JOB_ATTEMPTS_DEFAULT, defineJob } from '../../src/client/jobs/define-job.ts';
 import { ATTEMPTS_MAX } from '../../src/core/machine/queue/queue-limits.ts';
 import { DAY_MS } from '../../src/lib/base/time-units.ts';
+import { context } from '../context.ts';
 import { timeParser, wholeParser } from '../input/parsers.ts';
 import { badUsage, reportFailure } from '../output/failure.ts';
 import { printDone } from '../output/output.ts';
@@ -49,7 +50,7 @@ export function addScheduleCommand(program: Command): void {
       try {
         await runAtTimes(name, words, flags);
       } catch (error) {
-        process.exitCode = reportFailure(error, { json: flags.json === true });
+        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
       }
     });
 }

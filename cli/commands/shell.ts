@@ -4,9 +4,11 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
+import { programPath } from '../../cluster/spawn-process.ts';
 import { errorMessage } from '../../src/lib/base/errors.ts';
 import { shellQuote } from '../../src/lib/text/shell-quote.ts';
 import { dataCommand, type DataFlags } from '../connection/data-command.ts';
+import { context } from '../context.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { note } from '../output/output.ts';
 import { candidatesFor, type CreateProgram } from './completion/candidates.ts';
@@ -34,7 +36,7 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
     .action(async ({ endpoints, timeout, ca, cert, key, tokenFile }: DataFlags) => {
       // Each command runs in its own process, so that Ctrl-C stops only that command.
       const environment = {
-        ...process.env,
+        ...context().env,
         KVORUM_ENDPOINTS: endpoints,
         KVORUM_TIMEOUT: `${timeout}ms`,
         ...(ca !== undefined && { KVORUM_CA: ca }),
@@ -42,12 +44,12 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
         ...(key !== undefined && { KVORUM_KEY: key }),
         ...(tokenFile !== undefined && { KVORUM_TOKEN_FILE: tokenFile }),
       };
-      process.env['KVORUM_ENDPOINTS'] = environment.KVORUM_ENDPOINTS;
-      if (process.stdin.isTTY) await runInteractive(environment, create);
+      context().env['KVORUM_ENDPOINTS'] = environment.KVORUM_ENDPOINTS;
+      if (context().stdin.isTTY) await runInteractive(environment, create);
       else
-        for await (const line of createInterface({ input: process.stdin })) {
+        for await (const line of createInterface({ input: context().stdin })) {
           const status = await runLine(line, environment);
-          if (status !== 0) process.exitCode = status;
+          if (status !== 0) context().setExitStatus(status);
         }
     });
 }
@@ -89,8 +91,8 @@ function ask(before: readonly string[], create: CreateProgram): Promise<PromptRe
     let history = before;
     let line: string | undefined;
     const reader = createInterface({
-      input: process.stdin,
-      output: process.stdout,
+      input: context().stdin,
+      output: context().stdout,
       prompt: PROMPT,
       history: [...before],
       historySize: HISTORY_MAX,
@@ -101,7 +103,7 @@ function ask(before: readonly string[], create: CreateProgram): Promise<PromptRe
       if (lines[0]?.startsWith(' ') !== true) history = [...lines];
     });
     reader.on('SIGINT', () => {
-      process.stdout.write('\n');
+      context().stdout.write('\n');
       reader.write(null, { ctrl: true, name: 'u' });
       reader.prompt();
     });
@@ -134,9 +136,8 @@ function startOfLast(line: string): number {
 }
 
 function run(words: readonly string[], environment: NodeJS.ProcessEnv): Promise<number> {
-  const [, program = ''] = process.argv;
-  const input = process.stdin.isTTY ? 'inherit' : 'ignore';
-  const child = spawn(process.execPath, [program, ...words], {
+  const input = context().stdin.isTTY ? 'inherit' : 'ignore';
+  const child = spawn(process.execPath, [programPath(), ...words], {
     stdio: [input, 'inherit', 'inherit'],
     env: environment,
   });
@@ -151,7 +152,7 @@ function run(words: readonly string[], environment: NodeJS.ProcessEnv): Promise<
 
 /** Returns the path of the history file, in the XDG state directory. */
 function historyFile(): string {
-  const { XDG_STATE_HOME: state = '' } = process.env;
+  const { XDG_STATE_HOME: state = '' } = context().env;
   return join(state === '' ? join(homedir(), '.local', 'state') : state, 'kvorum', 'history');
 }
 

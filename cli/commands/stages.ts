@@ -4,7 +4,7 @@ import { evaluateCluster, noResponseError } from '../../src/client/cluster/evalu
 import type { StageReport } from '../../src/node/metrics/stage-histograms.ts';
 import { dataCommand, type DataFlags, onCluster } from '../connection/data-command.ts';
 import { note, printJson, printTable } from '../output/output.ts';
-import { SIGNS } from '../output/signs.ts';
+import { signs } from '../output/signs.ts';
 
 interface NodeStages {
   readonly nodeId: number;
@@ -18,7 +18,7 @@ const HEADINGS = [
   'ROLE',
   'STAGE',
   'COUNT',
-  ...['P50', 'P99', 'MAX'].map((name) => `${name} ${SIGNS.us}`),
+  ...['P50', 'P99', 'MAX'].map((name) => `${name} ${signs().us}`),
 ];
 
 /** Adds `kvorum stages`, which shows how long each stage of a put takes on every node. */

@@ -13,6 +13,7 @@ import { rewordStored } from '../../src/lib/text/reword-stored.ts';
 import { sizeText } from '../../src/lib/text/size.ts';
 import { dataCommand, withClient } from '../connection/data-command.ts';
 import type { CliContext, DataFlags } from '../connection/data-command.ts';
+import { context } from '../context.ts';
 import { NODE_FORMS, parseNode } from '../input/node-name.ts';
 import { notFound } from '../output/failure.ts';
 import { fitColumns, type Table } from '../output/fit-columns.ts';
@@ -61,7 +62,7 @@ export function addStatusCommand(parent: Command): void {
       if (flags.json === true)
         printJson({ ...statusJson(state), alerts: alerts instanceof StoreError ? undefined : alerts });
       else {
-        const { headings, rows } = fitColumns(statusTable(state), OPTIONAL, process.stdout.columns);
+        const { headings, rows } = fitColumns(statusTable(state), OPTIONAL, context().stdout.columns);
         printTable(headings, rows);
         for (const line of statusNotes(state)) note(line);
         // Spares are listed only if there is a learner and a leader, since a spare is a learner that a leader promotes.

@@ -10,6 +10,7 @@ import {
 import type { HandledRequest, RequestSummary } from '../../src/service/requests/handled-request.ts';
 import { barOf, requestTree, type TreeRow } from '../../src/service/requests/request-tree.ts';
 import { dataCommand, type DataFlags, onCluster } from '../connection/data-command.ts';
+import { context } from '../context.ts';
 import { parseWhole } from '../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../input/period.ts';
 import { EXIT } from '../output/exit-status.ts';
@@ -81,7 +82,7 @@ function showList(found: RequestSearchResult<RequestSummary>, { json = false }: 
     `${method} ${cutToWidth(path, 40)}${to === '' ? '' : ` to ${to}`}${error === '' ? '' : `: ${error}`}`,
   ]);
   printSentences(['TIME', 'ID', 'STATUS', 'TOOK', 'REQUEST'], rows);
-  if (process.stdout.isTTY) note(`\n${NEXT}`);
+  if (context().stdout.isTTY) note(`\n${NEXT}`);
 }
 
 async function noRequests(
@@ -110,9 +111,9 @@ function showOne(id: string, found: RequestSearchResult<HandledRequest>, { json 
   reportUnresponsive(silent);
   const rows = requestTree(requests);
   const wholeMs = Math.max(1, ...rows.map(({ startMs, tookMs }) => startMs + tookMs));
-  const lines = formatTree(rows, process.stdout.columns);
+  const lines = formatTree(rows, context().stdout.columns);
   const width = Math.max(...lines.map(widthOf)) + 2;
-  const columns = Math.min(BAR_MAX, (process.stdout.isTTY ? process.stdout.columns : 0) - width);
+  const columns = Math.min(BAR_MAX, (context().stdout.isTTY ? context().stdout.columns : 0) - width);
   for (const [at, line] of lines.entries()) {
     const row = rows[at - 1];
     const isBare = row === undefined || columns < BAR_MIN;

@@ -3,6 +3,7 @@ import type { Client } from '../../src/client/client.ts';
 import type { KvEvent } from '../../src/client/kv/key-value.ts';
 import { dataCommand } from '../connection/data-command.ts';
 import type { DataFlags } from '../connection/data-command.ts';
+import { context } from '../context.ts';
 import { addRangeFlags, type RangeFlags } from '../input/key-range.ts';
 import { parseWhole } from '../input/parsers.ts';
 import { toLine, toWord } from '../output/bytes-text.ts';
@@ -49,7 +50,7 @@ export function addWatchCommand(parent: Command): void {
     .action((key: string | undefined, flags: WatchFlags) => {
       const wrong = usageError(key, flags);
       if (wrong !== undefined) {
-        process.exitCode = reportFailure(badUsage(wrong), { json: flags.json === true });
+        context().setExitStatus(reportFailure(badUsage(wrong), { json: flags.json === true }));
         return Promise.resolve();
       }
       const { exec } = flags;

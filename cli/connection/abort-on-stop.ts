@@ -1,6 +1,6 @@
 import type { Client } from '../../src/client/client.ts';
-import { onStopSignal } from '../../src/lib/process/stop-signals.ts';
 import { RESTART_EXIT_CODE } from '../../src/service/store-replaced.ts';
+import { context } from '../context.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { note } from '../output/output.ts';
 
@@ -10,13 +10,13 @@ import { note } from '../output/output.ts';
  */
 export function abortOnStop(client: Client): AbortController {
   const stopping = new AbortController();
-  onStopSignal((_, isAgain) => {
-    if (isAgain) process.exit(EXIT.interrupted);
+  context().onStopSignal((_, isAgain) => {
+    if (isAgain) context().exit(EXIT.interrupted);
     stopping.abort();
   });
   void client.replaced.then(({ message }) => {
     note(`${message}. This process is exiting so that it can be restarted.`);
-    process.exitCode = RESTART_EXIT_CODE;
+    context().setExitStatus(RESTART_EXIT_CODE);
     stopping.abort();
   });
   return stopping;

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { AccessOptions } from '../../src/client/access/access-options.ts';
+import { context } from '../context.ts';
 import { CONNECTION_GROUP } from '../output/help-page.ts';
 import { findLogin, type SavedLogin } from './saved-logins.ts';
 
@@ -52,7 +53,7 @@ function useLogin(command: Command): void {
 export function accessOf({ ca, cert, key, tokenFile, login }: AccessFlags): AccessOptions {
   const isSecure = (ca ?? cert ?? key ?? login?.authorities) !== undefined;
   const known = login?.authorities?.join('') || undefined;
-  const hasToken = (process.env['KVORUM_TOKEN'] ?? tokenFile) !== undefined;
+  const hasToken = (context().env['KVORUM_TOKEN'] ?? tokenFile) !== undefined;
   return {
     ...(isSecure && { tls: { ca: ca ?? known, cert, key } }),
     ...(tokenFile !== undefined && { tokenFile }),

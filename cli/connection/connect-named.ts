@@ -1,6 +1,7 @@
 import type { Client } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
+import { withCommandEnvironment } from '../context.ts';
 
 /** Connects to the endpoints. If they are invalid, the error is prefixed with `name`, the flag or variable that set them. */
 export async function connectNamed(
@@ -16,5 +17,5 @@ export async function connectNamed(
     if (!(error instanceof StoreError)) throw error;
     throw new StoreError(error.code, `${name}: ${error.message}`, { cause: error });
   }
-  return connect(endpoints, options);
+  return withCommandEnvironment(() => connect(endpoints, options));
 }

@@ -6,7 +6,7 @@ import type { NodeHttp } from '../../src/client/access/node-http.ts';
 import type { Client } from '../../src/client/client.ts';
 import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
-import { onStopSignal } from '../../src/lib/process/stop-signals.ts';
+import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { reportFailure } from '../output/failure.ts';
@@ -106,10 +106,12 @@ export async function withClient(
       await client.close();
     }
   } catch (error) {
-    process.exitCode = reportFailure(error, {
-      json: flags.json === true,
-      advice: await adviceOn(error, flags),
-    });
+    context().setExitStatus(
+      reportFailure(error, {
+        json: flags.json === true,
+        advice: await adviceOn(error, flags),
+      }),
+    );
   }
 }
 
@@ -144,14 +146,14 @@ export async function serveWithClient(
       await client.close();
     }
   } catch (error) {
-    process.exitCode = reportFailure(error, { json: flags.json === true });
+    context().setExitStatus(reportFailure(error, { json: flags.json === true }));
   }
 }
 
 /** Creates an HTTP client with the same endpoints and credentials as the command's client. */
 export async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
   const { NodeHttp } = await import('../../src/client/access/node-http.ts');
-  return new NodeHttp({ endpoints: flags.endpoints, ...accessOf(flags) });
+  return withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...accessOf(flags) }));
 }
 
 /** Returns advice about the local cluster for an UNREACHABLE error; undefined if there is none. */
@@ -198,9 +200,9 @@ class LeaderWaitNotice {
 /** Returns an AbortSignal that the first Ctrl-C aborts, for a graceful shutdown. A second Ctrl-C exits immediately. */
 function abortOnInterrupt(): AbortSignal {
   const controller = new AbortController();
-  onStopSignal(
+  context().onStopSignal(
     (_, isAgain) => {
-      if (isAgain) process.exit(130);
+      if (isAgain) context().exit(130);
       controller.abort();
     },
     ['SIGINT'],

@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { splitList } from '../../src/lib/text/split-list.ts';
+import { context } from '../context.ts';
 import { note } from '../output/output.ts';
 
 /** A login that `kvorum login` saved for later commands. */
@@ -20,7 +21,7 @@ const LOGINS_MAX = 100;
 
 /** Returns the path of the logins file, in the user's configuration directory. */
 export function loginsFile(): string {
-  const { XDG_CONFIG_HOME: config = '', APPDATA: data = '' } = process.env;
+  const { XDG_CONFIG_HOME: config = '', APPDATA: data = '' } = context().env;
   const folder = config || (process.platform === 'win32' && data) || join(homedir(), '.config');
   return join(folder, 'kvorum', 'logins.json');
 }
@@ -58,7 +59,7 @@ function addressesIn(endpoints: string): readonly string[] {
  * entries have no user or token.
  */
 function hostFile(): string {
-  const [folder = ''] = (process.env['XDG_CONFIG_DIRS'] ?? '').split(':');
+  const [folder = ''] = (context().env['XDG_CONFIG_DIRS'] ?? '').split(':');
   return join(folder || '/etc/xdg', 'kvorum', 'logins.json');
 }
 

@@ -2,6 +2,7 @@ import { openSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { WriteStream } from 'node:tty';
 import type { Command } from 'commander';
+import { context } from '../context.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { CommandFailure } from '../output/failure.ts';
 import { note, print, printJson } from '../output/output.ts';
@@ -71,7 +72,7 @@ export async function isExplicitlyConfirmed(
 
 /** Whether a user can answer a prompt. Both outputs may be redirected, as in `kvorum delete a 2>errors | cat`. */
 export function canAsk(): boolean {
-  return process.stdin.isTTY;
+  return context().stdin.isTTY;
 }
 
 /**
@@ -80,11 +81,11 @@ export function canAsk(): boolean {
  * @param subjects - what the question is about, one line each. `--quiet` does not suppress them.
  */
 export async function askYes(question: string, subjects: readonly string[] = []): Promise<boolean> {
-  const own = process.stderr.isTTY ? undefined : openTerminal();
-  const output = own ?? process.stderr;
+  const own = context().stderr.isTTY ? undefined : openTerminal();
+  const output = own ?? context().stderr;
   for (const line of subjects) output.write(`  ${printable(line)}\n`);
-  const terminal = createInterface({ input: process.stdin, output });
-  terminal.on('SIGINT', () => process.exit(EXIT.interrupted));
+  const terminal = createInterface({ input: context().stdin, output });
+  terminal.on('SIGINT', () => context().exit(EXIT.interrupted));
   const answer = await promptUser(terminal, `${printable(question)} [y/N] `);
   terminal.close();
   // At end of input the cursor is still on the prompt's line.

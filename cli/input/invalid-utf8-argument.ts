@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
+import { context } from '../context.ts';
 
 /** The replacement character, which Node.js substitutes for bytes that are not valid UTF-8. */
 const REPLACEMENT = '\u{fffd}';
@@ -9,7 +10,7 @@ const REPLACEMENT = '\u{fffd}';
  * different keys into the same key.
  */
 export function findInvalidUtf8Argument(): string | undefined {
-  const found = process.argv.slice(2).find((word) => word.includes(REPLACEMENT));
+  const found = context().args.find((word) => word.includes(REPLACEMENT));
   return found === undefined || isTyped() ? undefined : found;
 }
 
@@ -18,7 +19,7 @@ export function findInvalidUtf8Argument(): string | undefined {
  * when npm started the command.
  */
 function isTyped(): boolean {
-  if (process.env['npm_command'] !== undefined) return false;
+  if (context().env['npm_command'] !== undefined) return false;
   try {
     return isUtf8(readFileSync('/proc/self/cmdline'));
   } catch {

@@ -4,6 +4,7 @@ import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { hasReplacementCharacters } from '../../src/lib/text/clean-environment-value.ts';
 import { decodeText } from '../../src/lib/text/decode-text.ts';
+import { context } from '../context.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../output/failure.ts';
 import { note } from '../output/output.ts';
@@ -26,7 +27,7 @@ export async function readPassword(
   prompt: string,
   typed: Ask = ask,
 ): Promise<string> {
-  const { KVORUM_PASSWORD: fromEnvironment } = process.env;
+  const { KVORUM_PASSWORD: fromEnvironment } = context().env;
   const password = await readFrom(file, fromEnvironment, () => typed(prompt));
   if (password === '') throw badUsage(emptyPassword(file ?? fromEnvironment));
   if (password === undefined || hasReplacementCharacters(password))
@@ -41,7 +42,7 @@ export async function readPassword(
 
 /** Returns the error message for an empty password. If a script supplied none, the message explains how to supply one. */
 function emptyPassword(given: string | undefined): string {
-  return given !== undefined || process.stdin.isTTY
+  return given !== undefined || context().stdin.isTTY
     ? 'the password is empty'
     : 'there is no password: give its file with --password-file, or set KVORUM_PASSWORD';
 }
@@ -67,8 +68,8 @@ async function readFrom(
 ): Promise<string | undefined> {
   if (file !== undefined && file !== '-') return firstLine(await readFile(file).catch(refuseFile));
   if (file === undefined && fromEnvironment !== undefined) return fromEnvironment;
-  if (file === undefined && process.stdin.isTTY) return askForIt();
-  return firstLine(await buffer(process.stdin));
+  if (file === undefined && context().stdin.isTTY) return askForIt();
+  return firstLine(await buffer(context().stdin));
 }
 
 /** Throws the error for an unreadable password file. It omits the path, in case the user passed the password as the path. */
@@ -89,10 +90,10 @@ function firstLine(content: Uint8Array): string | undefined {
 
 /** Prompts for a name in the terminal. Throws CommandFailure BAD_USAGE if there is no terminal or the name is empty. */
 export async function askName(prompt: string): Promise<string> {
-  if (!process.stdin.isTTY)
+  if (!context().stdin.isTTY)
     throw badUsage('there is no name: write it after the command, such as `login ann`');
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  terminal.on('SIGINT', () => process.exit(130));
+  const terminal = createInterface({ input: context().stdin, output: context().stderr });
+  terminal.on('SIGINT', () => context().exit(130));
   const name = (await promptUser(terminal, prompt)) ?? '';
   terminal.close();
   if (name === '') throw badUsage('the name is empty');
@@ -101,15 +102,15 @@ export async function askName(prompt: string): Promise<string> {
 
 /** Prompts without echoing the input. */
 async function ask(prompt: string): Promise<string> {
-  process.stderr.write(prompt);
+  context().stderr.write(prompt);
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const terminal = createInterface({ input: process.stdin, output: silent, terminal: true });
+  const terminal = createInterface({ input: context().stdin, output: silent, terminal: true });
   // The terminal is in raw mode, so Ctrl-C arrives as a key and not as a signal.
-  terminal.on('SIGINT', () => process.exit(130));
+  terminal.on('SIGINT', () => context().exit(130));
   try {
     return (await promptUser(terminal, '')) ?? '';
   } finally {
     terminal.close();
-    process.stderr.write('\n');
+    context().stderr.write('\n');
   }
 }

@@ -1,13 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
+import { context } from '../context.ts';
 
 /**
  * Resolves a value argument: `-` reads standard input, and `@file` reads that file. Any other value is literal, as is a
  * value directly after `--`.
  */
 export async function readValue(word: string): Promise<string | Uint8Array> {
-  if (isLiteral(process.argv)) return word;
-  if (word === '-') return buffer(process.stdin);
+  if (isLiteral(context().args)) return word;
+  if (word === '-') return buffer(context().stdin);
   if (word.startsWith('@')) return readFile(word.slice(1));
   return word;
 }

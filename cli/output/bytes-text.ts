@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { SIGNS } from './signs.ts';
+import { signs } from './signs.ts';
 
 /** Bytes in JSON output: a string if they are valid UTF-8, otherwise `{ base64 }`. */
 export type JsonBytes = string | { readonly base64: string };
@@ -28,5 +28,5 @@ export function shorten(line: string, length = 60): string {
   const characters = Array.from(line);
   return characters.length <= length
     ? line
-    : `${characters.slice(0, length - SIGNS.ellipsis.length).join('')}${SIGNS.ellipsis}`;
+    : `${characters.slice(0, length - signs().ellipsis.length).join('')}${signs().ellipsis}`;
 }

@@ -1,6 +1,7 @@
+import { context } from '../context.ts';
 import { fitToWindow, visibleLineCount, type WindowSize } from './fit-to-window.ts';
 import { formatTable, print } from './output.ts';
-import { SIGNS } from './signs.ts';
+import { signs } from './signs.ts';
 
 /** Summary lines, and the tables below them. */
 export interface TablesView {
@@ -14,14 +15,14 @@ export interface TablesView {
  * @param drawn - number of lines in the previous frame
  */
 export function drawTables({ head, tables }: TablesView, drawn: number): number {
-  const { isTTY, columns, rows } = process.stdout;
+  const { isTTY, columns, rows } = context().stdout;
   if (!isTTY) {
     for (const line of [...fitTables(head, tables, { columns: 0, rows: 0 }), '']) print(line);
     return 0;
   }
   const lines = fitTables(head, tables, { columns, rows });
   const back = drawn === 0 ? '' : `\u001B[${drawn}A`;
-  process.stdout.write(`${back}${lines.map((line) => `\u001B[2K${line}\n`).join('')}\u001B[J`);
+  context().stdout.write(`${back}${lines.map((line) => `\u001B[2K${line}\n`).join('')}\u001B[J`);
   return lines.length;
 }
 
@@ -85,6 +86,6 @@ function sharesOf(wanted: readonly number[], availableLines: number): readonly n
 function mostImportant(rows: readonly TallRow[], most: number): readonly string[] {
   if (rows.length <= most) return rows.map(({ line }) => line);
   const shown = new Set(rows.toSorted((one, other) => other.rank - one.rank).slice(0, Math.max(0, most - 1)));
-  const more = `${SIGNS.ellipsis} and ${rows.length - shown.size} more; make the window taller`;
+  const more = `${signs().ellipsis} and ${rows.length - shown.size} more; make the window taller`;
   return [...rows.filter((row) => shown.has(row)).map(({ line }) => line), ...(most === 0 ? [] : [more])];
 }

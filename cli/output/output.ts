@@ -1,11 +1,12 @@
 import { styleText } from 'node:util';
+import { context, type OutputStream } from '../context.ts';
 import { printable } from './printable.ts';
 import { widthOf } from './text-width.ts';
 import { wrapCells } from './wrap-cells.ts';
 
 /** Prints one line of data on stdout, for scripts and for humans. */
 export function print(line: string): void {
-  process.stdout.write(`${line}\n`);
+  context().stdout.write(`${line}\n`);
 }
 
 /** Prints data as JSON on stdout: one object per line. */
@@ -13,21 +14,14 @@ export function printJson(value: unknown): void {
   print(JSON.stringify(value));
 }
 
-let isQuiet = false;
-
-/** With `--quiet`, a command prints only data and errors. */
-export function setQuiet(quiet: boolean): void {
-  isQuiet = quiet;
-}
-
 /** Prints a line for humans on stderr: progress and explanations, never data. Suppressed by `--quiet`. */
 export function note(line: string): void {
-  if (!isQuiet) printStderr(line);
+  if (!context().isQuiet) printStderr(line);
 }
 
 /** Prints an error or a warning on stderr, even with `--quiet`. */
 export function printStderr(line: string): void {
-  process.stderr.write(`${line}\n`);
+  context().stderr.write(`${line}\n`);
 }
 
 /** Prints the result of a command: an object with `--json`, otherwise a line. */
@@ -44,8 +38,8 @@ export function printDone({ json }: { readonly json?: boolean }, done: unknown, 
 
 /** Prints rows in borderless columns. On a terminal, the headings are dim, and long cells wrap to fit the width. */
 export function printTable(headings: readonly string[], rows: readonly (readonly string[])[]): void {
-  const [head = '', ...body] = formatTable(headings, wrapCells(headings, rows, process.stdout.columns));
-  print(process.stdout.isTTY ? dim(head) : head);
+  const [head = '', ...body] = formatTable(headings, wrapCells(headings, rows, context().stdout.columns));
+  print(context().stdout.isTTY ? dim(head) : head);
   for (const line of body) print(line);
 }
 
@@ -68,15 +62,15 @@ export function formatTable(
 
 /** Dims text for stdout. It stays plain if stdout is not a terminal or NO_COLOR is set. */
 export function dim(text: string): string {
-  return styled('dim', text, process.stdout);
+  return styled('dim', text, context().stdout);
 }
 
 /** Makes text for stderr red. It stays plain if stderr is not a terminal or NO_COLOR is set. */
 export function red(text: string): string {
-  return styled('red', text, process.stderr);
+  return styled('red', text, context().stderr);
 }
 
-function styled(style: 'dim' | 'red', text: string, stream: NodeJS.WriteStream): string {
-  const { NO_COLOR: noColor = '' } = process.env;
+function styled(style: 'dim' | 'red', text: string, stream: OutputStream): string {
+  const { NO_COLOR: noColor = '' } = context().env;
   return stream.isTTY && noColor === '' ? styleText(style, text) : text;
 }

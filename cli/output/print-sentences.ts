@@ -1,3 +1,4 @@
+import { context } from '../context.ts';
 import { dim, formatTable, print } from './output.ts';
 import { printable } from './printable.ts';
 import { widthOf } from './text-width.ts';
@@ -7,8 +8,8 @@ const INDENT = '  ';
 
 /** Prints a table whose last column holds sentences. If any row is too wide, every sentence goes below its row. */
 export function printSentences(headings: readonly string[], rows: readonly (readonly string[])[]): void {
-  const [head = '', ...body] = formatSentences(headings, rows, process.stdout.columns);
-  print(process.stdout.isTTY ? dim(head) : head);
+  const [head = '', ...body] = formatSentences(headings, rows, context().stdout.columns);
+  print(context().stdout.isTTY ? dim(head) : head);
   for (const line of body) print(line);
 }
 

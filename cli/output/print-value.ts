@@ -1,11 +1,12 @@
 import type { KeyValue } from '../../src/client/kv/key-value.ts';
+import { context } from '../context.ts';
 import { toJsonBytes } from './bytes-text.ts';
 import { printJson } from './output.ts';
 
 /** Prints the bytes of a value unchanged, adding a newline only on a terminal. */
 export function printValue(value: Uint8Array): void {
-  process.stdout.write(value);
-  if (process.stdout.isTTY) process.stdout.write('\n');
+  context().stdout.write(value);
+  if (context().stdout.isTTY) context().stdout.write('\n');
 }
 
 /** Prints the result of a change with `--previous`: the former value if there was one, or both as JSON. */

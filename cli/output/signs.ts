@@ -1,3 +1,5 @@
+import { context } from '../context.ts';
+
 /** Non-ASCII symbols that commands draw. If the locale is not UTF-8, such as `LANG=C`, ASCII characters replace them. */
 export interface Signs {
   readonly ellipsis: string;
@@ -29,7 +31,10 @@ export function signsFor(environment: NodeJS.ProcessEnv): Signs {
   return locale === undefined || /utf-?8/i.test(locale) ? UNICODE : PLAIN;
 }
 
-export const SIGNS: Signs = signsFor(process.env);
+/** Returns the symbols for the running command. */
+export function signs(): Signs {
+  return signsFor(context().env);
+}
 
 /** ASCII replacements for the drawing characters other than bars. */
 const ASCII_FALLBACKS: Readonly<Record<string, string>> = {
@@ -44,7 +49,7 @@ const ASCII_FALLBACKS: Readonly<Record<string, string>> = {
 };
 
 /** Replaces the symbols in a drawing with ASCII characters if the terminal cannot display them. */
-export function withAsciiFallback(text: string, { bars }: Pick<Signs, 'bars'> = SIGNS): string {
+export function withAsciiFallback(text: string, { bars }: Pick<Signs, 'bars'> = signs()): string {
   if (bars === UNICODE.bars) return text;
   return text.replaceAll(
     /[^ -~]/g,

@@ -1,4 +1,4 @@
-import { SIGNS } from './signs.ts';
+import { signs } from './signs.ts';
 
 /** Characters that are two columns wide in a terminal (Unicode Standard Annex 11), by block. */
 const WIDE =
@@ -16,14 +16,14 @@ export function widthOf(text: string): number {
 /** Truncates a text to at most this many columns, marking the cut with an ellipsis. */
 export function cutToWidth(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
-  let width = SIGNS.ellipsis.length;
+  let width = signs().ellipsis.length;
   let shown = '';
   for (const character of text) {
     width += widthOfCharacter(character);
     if (width > columns) break;
     shown += character;
   }
-  return `${shown}${SIGNS.ellipsis}`;
+  return `${shown}${signs().ellipsis}`;
 }
 
 function widthOfCharacter(character: string): number {

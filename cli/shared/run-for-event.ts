@@ -1,6 +1,7 @@
 import type { KvEvent } from '../../src/client/kv/key-value.ts';
-import { onStopSignal, type StopSignal } from '../../src/lib/process/stop-signals.ts';
+import type { StopSignal } from '../../src/lib/process/stop-signals.ts';
 import { exitStatusOfSignal, UserProgram } from '../commands/run/user-program.ts';
+import { context } from '../context.ts';
 import { toLine } from '../output/bytes-text.ts';
 import { note } from '../output/output.ts';
 
@@ -27,8 +28,8 @@ export async function runForEvent(
     KVORUM_KEY_VERSION: String(version),
   };
   let stoppedBy: StopSignal | undefined;
-  const forget = onStopSignal((signal, isAgain) => {
-    if (isAgain) process.exit(exitStatusOfSignal(signal, false));
+  const forget = context().onStopSignal((signal, isAgain) => {
+    if (isAgain) context().exit(exitStatusOfSignal(signal, false));
     stoppedBy = signal;
     program.forwardSignal(signal);
   });

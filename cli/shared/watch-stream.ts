@@ -2,6 +2,7 @@ import type { Client } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
 import { withClient } from '../connection/data-command.ts';
 import type { DataFlags } from '../connection/data-command.ts';
+import { context } from '../context.ts';
 import { note } from '../output/output.ts';
 
 /** Prints or handles an event. Returning an exit status stops the watch. */
@@ -29,11 +30,11 @@ export function streamEvents<Event>(
       const events = open(client, signal);
       await client.ready(call);
       reporter.begin();
-      if (process.stdout.isTTY && flags.json !== true) note('Watching until Ctrl-C.');
+      if (context().stdout.isTTY && flags.json !== true) note('Watching until Ctrl-C.');
       for await (const event of events) {
         const status = await take(event, signal);
         if (status === undefined) continue;
-        process.exitCode = status;
+        context().setExitStatus(status);
         return;
       }
     },

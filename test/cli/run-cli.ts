@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
+import { needsProcess, runInProcess, TEST_DIRECTORY } from './run-in-process.ts';
 
 export const PROGRAM: string = fileURLToPath(new URL('../../dist/package/kvorum.js', import.meta.url));
 
@@ -36,20 +37,10 @@ export function start(args: readonly string[], options: RunOptions = {}): Runnin
 }
 
 /** Starts a Node.js process with these arguments. It is killed at the end of the test. */
-export function startNode(
-  args: readonly string[],
-  { endpoints = [], input, env = {}, cwd, user }: RunOptions = {},
-): Running {
-  const { PATH = '', HOME = '', XDG_CONFIG_HOME = '', XDG_CONFIG_DIRS = '' } = process.env;
+export function startNode(args: readonly string[], options: RunOptions = {}): Running {
+  const { input, cwd = TEST_DIRECTORY, user } = options;
   const child = spawn(process.execPath, args, {
-    env: {
-      PATH,
-      HOME,
-      XDG_CONFIG_HOME,
-      XDG_CONFIG_DIRS,
-      ...(endpoints.length === 0 ? {} : { KVORUM_ENDPOINTS: endpoints.join(',') }),
-      ...env,
-    },
+    env: environmentOf(options),
     cwd,
     ...(user === undefined ? {} : { uid: user, gid: user }),
   });
@@ -65,7 +56,26 @@ export function startNode(
   return { process: child, ended, stdout: () => output.stdout, stderr: () => output.stderr };
 }
 
-/** Runs the CLI to completion. */
+/** Runs the CLI to completion: in the test's process, unless the command or its options need a separate one. */
 export function run(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
+  const { input, cwd, user } = options;
+  if (user !== undefined || needsProcess(args, options.env)) return runAsProcess(args, options);
+  return runInProcess(args, { env: environmentOf(options), input, cwd });
+}
+
+/** Runs the built CLI to completion as a separate process, for a test of the process itself. */
+export function runAsProcess(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
   return start(args, options).ended;
+}
+
+function environmentOf({ endpoints = [], env = {} }: RunOptions): NodeJS.ProcessEnv {
+  const { PATH = '', HOME = '', XDG_CONFIG_HOME = '', XDG_CONFIG_DIRS = '' } = process.env;
+  return {
+    PATH,
+    HOME,
+    XDG_CONFIG_HOME,
+    XDG_CONFIG_DIRS,
+    ...(endpoints.length === 0 ? {} : { KVORUM_ENDPOINTS: endpoints.join(',') }),
+    ...env,
+  };
 }

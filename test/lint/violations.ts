@@ -56,6 +56,11 @@ const anywhere: readonly Violation[] = [
     source: 'export const never = (): AbortSignal => AbortSignal.any([]);',
     rule: 'no-restricted-properties',
   },
+  {
+    path: 'cli/commands/status.ts',
+    source: "export const done = process.stdout.write('a');",
+    rule: 'no-restricted-properties',
+  },
   { path: 'src/node/default.ts', source: 'export default 1;', rule: 'no-default-export' },
   {
     path: 'src/node/floating.ts',

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
 import type { AlertChannel } from '../../../src/apps/alerts/channels/alert-channel.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { collect } from '../../input/parsers.ts';
 import { badUsage } from '../../output/failure.ts';
@@ -59,7 +59,7 @@ export function addAlertRunCommand(parent: Command): void {
       serveWithClient(flags, { name: 'kvorum-alerts', operator: true }, async (client) => {
         const ways = await channelsOf(flags);
         const stopping = new AbortController();
-        onStopSignal(() => stopping.abort());
+        context().onStopSignal(() => stopping.abort());
         const { runAlerts } = await import('../../../src/apps/alerts/run-alerts.ts');
         if (flags.json === true) printJson({ ways: ways.map(({ name }) => name) });
         else log(greeting(ways));
@@ -75,7 +75,7 @@ export function addAlertRunCommand(parent: Command): void {
 
 /** Returns the state directory that systemd assigns to the unit, or else the default data directory. */
 function stateDirectory(): string {
-  const [own] = (process.env['STATE_DIRECTORY'] ?? '').split(':');
+  const [own] = (context().env['STATE_DIRECTORY'] ?? '').split(':');
   return own || DEFAULT_DIRECTORY;
 }
 

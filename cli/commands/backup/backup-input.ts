@@ -4,6 +4,7 @@ import { systemCode } from '../../../src/lib/files/disk-error.ts';
 import type { BackupHeader } from '../../../src/node/backup/backup-file.ts';
 import type { BackupTimes } from '../../../src/node/backup/backup-times.ts';
 import type { TrialNode } from '../../../src/node/backup/trial-node.ts';
+import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../output/failure.ts';
 import { formatTimestamp } from '../../output/format-timestamp.ts';
@@ -33,8 +34,8 @@ export async function openBackupInput(
 ): Promise<AsyncIterable<Uint8Array>> {
   if (file !== '-')
     return decryptStream(readWithProgress(file, await sizeOfFile(file), json), identities, file);
-  if (process.stdin.isTTY) throw badUsage('a backup is binary: name a file, or pipe one in');
-  return decryptStream(process.stdin, identities, 'standard input');
+  if (context().stdin.isTTY) throw badUsage('a backup is binary: name a file, or pipe one in');
+  return decryptStream(context().stdin, identities, 'standard input');
 }
 
 async function sizeOfFile(file: string): Promise<number> {

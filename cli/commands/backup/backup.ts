@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmationPrompt,
@@ -54,7 +55,7 @@ function addVerifyBackupCommand(parent: Command): void {
           json,
         );
       } catch (error) {
-        process.exitCode = reportFailure(error, { json });
+        context().setExitStatus(reportFailure(error, { json }));
       }
     });
 }

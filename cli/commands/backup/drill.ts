@@ -1,9 +1,9 @@
 import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
 import { formatTime } from '../../output/format-time.ts';
@@ -43,7 +43,7 @@ export function addDrillCommand(parent: Command): void {
         const file = given ?? (await (hasPoint(flags) ? findDirectory : findBackup)(flags, identities));
         if (file !== undefined) await drill(file, flags, identities);
       } catch (error) {
-        process.exitCode = reportFailure(error, { json: flags.json === true });
+        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
       }
     });
 }
@@ -71,7 +71,7 @@ async function findBackup(flags: DrillFlags, identities: Identities): Promise<st
         );
       found = file;
     } catch (error) {
-      process.exitCode = reportFailure(error, { json });
+      context().setExitStatus(reportFailure(error, { json }));
     }
   }
   return found;
@@ -81,10 +81,10 @@ async function drill(file: string, flags: DrillFlags, identities: Identities): P
   const { json = false, check, machine } = flags;
   process.umask(0o077);
   // The new cluster must not inherit production credentials.
-  for (const name of Object.keys(process.env))
-    if (name.startsWith('KVORUM_')) Reflect.deleteProperty(process.env, name);
+  for (const name of Object.keys(context().env))
+    if (name.startsWith('KVORUM_')) Reflect.deleteProperty(context().env, name);
   const stopped = new Promise<void>((resolve) => {
-    onStopSignal((_, isAgain) => (isAgain ? process.exit(EXIT.interrupted) : resolve()));
+    context().onStopSignal((_, isAgain) => (isAgain ? context().exit(EXIT.interrupted) : resolve()));
   });
   try {
     requireNodeJs();
@@ -100,7 +100,7 @@ async function drill(file: string, flags: DrillFlags, identities: Identities): P
     });
     if (check !== true) await stopped;
   } catch (error) {
-    process.exitCode = reportFailure(error, { json });
+    context().setExitStatus(reportFailure(error, { json }));
   }
 }
 

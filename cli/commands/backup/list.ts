@@ -6,6 +6,7 @@ import {
   recoverable,
 } from '../../../src/core/machine/backup/backup-requests.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
 import { fitColumns } from '../../output/fit-columns.ts';
@@ -48,7 +49,7 @@ export function addListBackupsCommand(parent: Command): void {
     const { headings, rows } = fitColumns(
       { headings: HEADINGS, rows: runs.map(toCells) },
       OPTIONAL_COLUMNS,
-      process.stdout.columns,
+      context().stdout.columns,
     );
     printTable(headings, rows);
     if (all.length === 0)

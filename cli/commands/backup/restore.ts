@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { Backup } from '../../../src/node/backup/backup-file.ts';
 import { dataCommand, withClient, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
@@ -92,7 +93,7 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
       `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT`,
     );
   } catch (error) {
-    process.exitCode = reportFailure(error, { json });
+    context().setExitStatus(reportFailure(error, { json }));
   }
 }
 

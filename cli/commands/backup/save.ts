@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { badUsage } from '../../output/failure.ts';
 import { note } from '../../output/output.ts';
 import { writeOutputFile } from '../../output/write-output-file.ts';
@@ -38,7 +39,7 @@ export function addSaveBackupCommand(parent: Command): void {
     .option('--force', 'replace any file; without it, only an earlier backup is replaced')
     .addHelpText('after', HELP);
   onCluster(addRecipientFlags(command), async (work, file: string, flags: SaveFlags) => {
-    if (file === '-' && process.stdout.isTTY) throw badUsage('a backup is binary: name a file or a pipe');
+    if (file === '-' && context().stdout.isTTY) throw badUsage('a backup is binary: name a file or a pipe');
     const recipients = await recipientsOf(flags);
     const saved = await (file === '-'
       ? savePipe(await encryptStream(await requestBackup(work), recipients))
@@ -68,12 +69,14 @@ async function saveFile(
 function savePipe(backup: EncryptedStream): Promise<CheckedBackup> {
   // Removes the global stdout error handler, so that the command fails if the reader closes the pipe early and thus
   // gets an incomplete backup.
-  process.stdout.removeAllListeners('error').on('error', () => undefined);
+  context()
+    .stdout.removeAllListeners('error')
+    .on('error', () => undefined);
   return copy(
     backup,
     (bytes) =>
       new Promise((resolve, reject) => {
-        process.stdout.write(bytes, (error) => (error ? reject(error) : resolve()));
+        context().stdout.write(bytes, (error) => (error ? reject(error) : resolve()));
       }),
   );
 }

@@ -5,7 +5,7 @@ import { dataCommand, type DataFlags, onCluster } from '../../connection/data-co
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../input/confirm.ts';
 import { collect, parseWhole } from '../../input/parsers.ts';
 import { note, printDone } from '../../output/output.ts';
-import { SIGNS } from '../../output/signs.ts';
+import { signs } from '../../output/signs.ts';
 import { addShowCertCommand } from './show.ts';
 import {
   certCommand,
@@ -65,7 +65,7 @@ function addCaCommand(parent: Command): void {
         note(`Every node and client needs ${files.cert}.`);
         note(`Keep ${files.key} secret: its holder can impersonate any node or user.`);
         note(
-          `Next, for the first node: npx kvorum node ${SIGNS.ellipsis} --tls-ca ${files.cert} --ca-key ${files.key}`,
+          `Next, for the first node: npx kvorum node ${signs().ellipsis} --tls-ca ${files.cert} --ca-key ${files.key}`,
         );
         note('Then `npx kvorum member invite` admits the others.');
       }),
@@ -97,7 +97,7 @@ function addNodeCertCommand(parent: Command): void {
       const files = await issueFrom(flags, `node-${nodeId}`, { identity, hosts: host });
       if (files === undefined || flags.json === true) return;
       note(
-        `Next: npx kvorum node ${SIGNS.ellipsis} --tls-ca ${flags.ca} --tls-cert ${files.cert} --tls-key ${files.key}`,
+        `Next: npx kvorum node ${signs().ellipsis} --tls-ca ${flags.ca} --tls-cert ${files.cert} --tls-key ${files.key}`,
       );
     });
 }
@@ -127,7 +127,7 @@ function addServerCertCommand(parent: Command): void {
     .action(async (hosts: readonly string[], flags: IssueFlags) => {
       const files = await issueFrom(flags, hosts[0] ?? '', { hosts });
       if (files === undefined || flags.json === true) return;
-      note(`Next: npx kvorum gateway ${SIGNS.ellipsis} --tls-cert ${files.cert} --tls-key ${files.key}`);
+      note(`Next: npx kvorum gateway ${signs().ellipsis} --tls-cert ${files.cert} --tls-key ${files.key}`);
       note(`Its clients must trust ${flags.ca}.`);
     });
 }

@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
+import { context } from '../../context.ts';
 import { readSecret } from '../../input/read-secret.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
@@ -43,7 +44,7 @@ export function addShowCertCommand(parent: Command): void {
     try {
       await show(file, flags);
     } catch (error) {
-      process.exitCode = reportFailure(error, { json: flags.json === true });
+      context().setExitStatus(reportFailure(error, { json: flags.json === true }));
     }
   });
 }
@@ -61,7 +62,7 @@ async function show(file: string, flags: ShowFlags): Promise<void> {
       for (const line of describe(each, problem, flags)) print(line);
     }
   }
-  if (problems.some((problem) => problem !== undefined)) process.exitCode = EXIT.notFoundOrFalse;
+  if (problems.some((problem) => problem !== undefined)) context().setExitStatus(EXIT.notFoundOrFalse);
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import type { CertificateRequest, KeyedCertificate } from '../../../src/lib/tls/issue-certificate.ts';
+import { context } from '../../context.ts';
 import { timeParser } from '../../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
@@ -92,7 +93,7 @@ export async function writeCertificate(
     else for (const file of [files.cert, files.key]) print(file);
     return files;
   } catch (error) {
-    process.exitCode = reportFailure(error, { json });
+    context().setExitStatus(reportFailure(error, { json }));
     return undefined;
   }
 }

@@ -6,8 +6,8 @@ import { connectLocal } from '../../../cluster/connect-local.ts';
 import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { supervisorLogPath } from '../../../cluster/supervisor-process.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { lineLog } from '../../../src/node/event-log.ts';
+import { context } from '../../context.ts';
 import { type LiveTableOptions, showLiveTable } from './live-table.ts';
 import { reportingFailure } from './run.ts';
 import type { ClusterFlags } from './run.ts';
@@ -35,7 +35,7 @@ async function supervise(path: string): Promise<void> {
   if (run === undefined) return;
   const over = new AbortController();
   const cluster = LocalCluster.open({ path });
-  onStopSignal(() => over.abort());
+  context().onStopSignal(() => over.abort());
   const looking = setInterval(() => {
     const isNeeded = cluster.isUp || cluster.parts.some(({ process }) => process.hasDied);
     if (!isNeeded) over.abort();

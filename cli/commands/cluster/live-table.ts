@@ -3,6 +3,7 @@ import type { ShopReport } from '../../../cluster/local-shop.ts';
 import { MemberReports } from '../../../cluster/member-reports.ts';
 import type { NodeReport } from '../../../cluster/node-report.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
+import { context } from '../../context.ts';
 import { fitToWindow } from '../../output/fit-to-window.ts';
 import { note, print } from '../../output/output.ts';
 import { formatLine, formatProcesses, formatShopLine, toRow } from './node-table.ts';
@@ -26,7 +27,7 @@ type Show = (nodes: readonly NodeReport[], shop: readonly ShopReport[], messages
  * Otherwise it prints a line whenever a node's process state, role or term changes, or the shop's state changes.
  */
 export async function showLiveTable(cluster: LocalCluster, options: LiveTableOptions): Promise<void> {
-  const show = process.stdout.isTTY && !options.json ? inPlace() : onChange(options);
+  const show = context().stdout.isTTY && !options.json ? inPlace() : onChange(options);
   const members = new MemberReports(cluster);
   while (!options.signal.aborted && !options.isOver()) {
     const [nodes, shop] = await Promise.all([members.read(), cluster.shop.report()]);
@@ -39,11 +40,11 @@ export async function showLiveTable(cluster: LocalCluster, options: LiveTableOpt
 function inPlace(): Show {
   let drawn = 0;
   return (nodes, shop, messages) => {
-    const lines = fitToWindow(formatProcesses(nodes, shop, process.stdout.columns), process.stdout);
+    const lines = fitToWindow(formatProcesses(nodes, shop, context().stdout.columns), context().stdout);
     const back = drawn === 0 ? '' : `\u001B[${drawn}A`;
     const above = messages.map((line) => `\u001B[2K${line}\n`).join('');
     // The new table may be shorter than the previous one, so also erase everything below it.
-    process.stdout.write(`${back}${above}${lines.map((line) => `\u001B[2K${line}\n`).join('')}\u001B[J`);
+    context().stdout.write(`${back}${above}${lines.map((line) => `\u001B[2K${line}\n`).join('')}\u001B[J`);
     drawn = lines.length;
   };
 }

@@ -5,6 +5,7 @@ import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { SupervisorProcess } from '../../../cluster/supervisor-process.ts';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
+import { context } from '../../context.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
 import type { ExitStatus } from '../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../output/failure.ts';
@@ -67,7 +68,7 @@ export async function reportingFailure(flags: ClusterFlags, act: () => Promise<v
   try {
     await act();
   } catch (error) {
-    process.exitCode = reportFailure(asFailure(error), { json: flags.json === true });
+    context().setExitStatus(reportFailure(asFailure(error), { json: flags.json === true }));
   }
 }
 

@@ -8,7 +8,7 @@ import { waitUntilReady } from '../../../cluster/local-part.ts';
 import { forgetReplaced, MemberReports } from '../../../cluster/member-reports.ts';
 import { SupervisorProcess } from '../../../cluster/supervisor-process.ts';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
+import { context } from '../../context.ts';
 import { collect } from '../../input/parsers.ts';
 import { note, print, printJson } from '../../output/output.ts';
 import { showAndSupervise } from './keep.ts';
@@ -214,7 +214,7 @@ function printClusterJson(
  */
 function abortOnSignal(cluster: LocalCluster, run: ClusterRun): AbortSignal {
   const controller = new AbortController();
-  onStopSignal((signal, isAgain) => {
+  context().onStopSignal((signal, isAgain) => {
     controller.abort();
     if (isAgain && signal === 'SIGINT' && run.end() !== 'replaced') void cluster.killAll();
   });

@@ -4,6 +4,7 @@ import type { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { MemberReports } from '../../../cluster/member-reports.ts';
 import { reportedLeader } from '../../../cluster/node-report.ts';
 import { describeGroups } from '../../../cluster/partition.ts';
+import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { note, print, printJson } from '../../output/output.ts';
 import { notRunningMessage } from './find-part.ts';
@@ -34,7 +35,7 @@ export function addStatusCommand(parent: Command): void {
         if (flags.json === true) {
           printJson({ clusterId, endpoints, leader, partition, nodes: reports.map(toRow), shop });
         } else {
-          for (const line of formatProcesses(reports, shop, process.stdout.columns)) print(line);
+          for (const line of formatProcesses(reports, shop, context().stdout.columns)) print(line);
           if (cluster.living.length === 0) note(notRunningMessage(cluster));
           printConsulHint(cluster);
           printEtcdHint(cluster);
@@ -44,7 +45,7 @@ export function addStatusCommand(parent: Command): void {
             note(`partitioned into ${describeGroups(partition)}; \`${heal}\` heals it`);
           }
         }
-        if (leader === undefined) process.exitCode = EXIT.notReachable;
+        if (leader === undefined) context().setExitStatus(EXIT.notReachable);
       }),
     );
 }

@@ -6,6 +6,7 @@ import { PAGE_DOCUMENTS_MAX } from '../../../src/core/machine/collection/collect
 import type { DocumentKey } from '../../../src/core/machine/collection/collection-types.ts';
 import { toTypedJson } from '../../../src/lib/codec/typed-json.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../input/confirm.ts';
 import { collect, type LimitFlag, wholeParser } from '../../input/parsers.ts';
 import { shorten } from '../../output/bytes-text.ts';
@@ -59,7 +60,7 @@ function addGetCommand(parent: Command): void {
     const document = await collection.get(key, work.call);
     if (document === undefined) throw noDocument(name, key);
     const line = toTypedJson(document);
-    const isIndented = process.stdout.isTTY && json !== true;
+    const isIndented = context().stdout.isTTY && json !== true;
     const lines = isIndented ? JSON.stringify(JSON.parse(line), undefined, 2).split('\n') : [line];
     print(lines.map(printable).join('\n'));
   });
@@ -174,7 +175,7 @@ function printDocuments(documents: readonly object[], paths: readonly string[]):
     paths,
     rows.map(({ cells }) => cells),
   );
-  const { isTTY, columns } = process.stdout;
+  const { isTTY, columns } = context().stdout;
   const left = isTTY && columns ? columns - Math.max(...lines.map(widthOf)) - 2 : Infinity;
   printTable(
     [...paths, 'OTHER FIELDS'],

@@ -3,6 +3,7 @@ import { type Client, connect } from '../../../src/client/client.ts';
 import { cleanEnvironmentValue } from '../../../src/lib/text/clean-environment-value.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { findLogin } from '../../connection/saved-logins.ts';
+import { context, withCommandEnvironment } from '../../context.ts';
 
 /** Builds the CLI with only the command that the first arguments name, or with all commands if they name none. */
 export type CreateProgram = (word: string, next?: string) => Promise<Command>;
@@ -69,7 +70,7 @@ export async function candidatesFor(
   let command = words.length > 1 ? await create(words[0] ?? '', words[1]) : await create('');
   let isValue: Option | undefined;
   let place = 0;
-  let endpoints = cleanEnvironmentValue(process.env['KVORUM_ENDPOINTS']);
+  let endpoints = cleanEnvironmentValue(context().env['KVORUM_ENDPOINTS']);
   for (const word of words.slice(0, -1)) {
     if (isValue !== undefined) {
       if (isValue.long === '--endpoints') endpoints = word;
@@ -133,12 +134,13 @@ async function namesFrom(
   endpoints: string | undefined,
 ): Promise<readonly string[]> {
   const login = findLogin(endpoints);
-  const client = connect(endpoints ?? login?.endpoints, {
+  const options = {
     name: 'kvorum-complete',
     operator: true,
     timeoutMs: NAMES_TIMEOUT_MS,
     ...(login && accessOf({ login })),
-  });
+  };
+  const client = withCommandEnvironment(() => connect(endpoints ?? login?.endpoints, options));
   try {
     return await names(client, start);
   } catch {

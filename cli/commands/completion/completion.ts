@@ -1,4 +1,5 @@
 import { Argument, type Command } from 'commander';
+import { context } from '../../context.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { print } from '../../output/output.ts';
 import { candidatesFor, type CreateProgram } from './candidates.ts';
@@ -22,7 +23,7 @@ export function addCompletionCommand(parent: Command, create: CreateProgram): vo
     ],
     HELP,
   ).action((shell: Shell) => {
-    process.stdout.write(SCRIPTS[shell]);
+    context().stdout.write(SCRIPTS[shell]);
   });
   parent
     .command('complete', { hidden: true })

@@ -8,6 +8,7 @@ import { equalBytes } from '../../../src/lib/base/equal-bytes.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { decodeText, firstNonUtf8Line } from '../../../src/lib/text/decode-text.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
@@ -94,7 +95,7 @@ async function lossOf(
 }
 
 async function read(file: string): Promise<ReturnType<typeof readExport>> {
-  const bytes = file === '-' ? await buffer(process.stdin) : await readFile(file);
+  const bytes = file === '-' ? await buffer(context().stdin) : await readFile(file);
   const text = decodeText(bytes);
   if (text === undefined)
     throw badUsage(`nothing was imported: line ${firstNonUtf8Line(bytes).line} is neither UTF-8 nor UTF-16`);

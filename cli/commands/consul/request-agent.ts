@@ -1,3 +1,4 @@
+import { context } from '../../context.ts';
 import { badUsage } from '../../output/failure.ts';
 
 export const AGENT_URL = 'http://127.0.0.1:8500';
@@ -8,7 +9,7 @@ export const AGENT_URL = 'http://127.0.0.1:8500';
  * @throws CommandFailure BAD_USAGE with the reason
  */
 export async function requestAgent(agent: string, path: string, body?: object): Promise<void> {
-  const token = process.env['KVORUM_TOKEN'];
+  const token = context().env['KVORUM_TOKEN'];
   if (!URL.canParse(agent))
     throw badUsage(`${JSON.stringify(agent)} is not the address of an agent, such as ${AGENT_URL}`);
   const response = await fetch(new URL(path, agent), {

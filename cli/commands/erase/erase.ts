@@ -4,6 +4,7 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
 import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { ifAllowed } from '../../connection/if-allowed.ts';
+import { context } from '../../context.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../input/confirm.ts';
 import { parsePause, parseWhole, timeOption } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
@@ -78,7 +79,7 @@ async function erase(work: CliContext, flags: EraseFlags): Promise<void> {
   }
   const isDone = members.every(({ state }) => state === 'erased');
   printErasure({ erasure, isDone, members, ...(await findCopies(work, erasure, shopUser)) }, flags);
-  if (!isDone) process.exitCode = EXIT.timedOutOrUnknown;
+  if (!isDone) context().setExitStatus(EXIT.timedOutOrUnknown);
 }
 
 /** The shop keeps no record of a deleted user, so only some wrong ids can be refused. The others get a warning. */

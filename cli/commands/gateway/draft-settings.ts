@@ -5,7 +5,7 @@ import type { CliContext } from '../../connection/data-command.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
 import { note, print, printTable } from '../../output/output.ts';
-import { SIGNS } from '../../output/signs.ts';
+import { signs } from '../../output/signs.ts';
 import { comparableSettings, readLive } from './stored-settings.ts';
 
 /** Maximum number of names printed on one line. */
@@ -92,7 +92,7 @@ export function printChanges({ changes, fields }: SettingsPlan): void {
 }
 
 function withTerminalArrows(detail: string): string {
-  return detail.replaceAll(' → ', ` ${SIGNS.arrow} `);
+  return detail.replaceAll(' → ', ` ${signs().arrow} `);
 }
 
 /** Throws CommandFailure SAMPLE_FAILED if a sample request in the configuration file would not get its expected result. */

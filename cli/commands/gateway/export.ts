@@ -5,9 +5,9 @@ import type { ExportedConfig, ProxyKind } from '../../../src/apps/gateway/export
 import type { FileUpdate } from '../../../src/apps/gateway/export/exported-file.ts';
 import type { ServiceInstance } from '../../../src/core/machine/registry/registry-types.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
 import type { DataFlags, CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { collect } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { badUsage, CommandFailure, reportFailure } from '../../output/failure.ts';
@@ -96,7 +96,7 @@ async function followRegistry(
 ): Promise<void> {
   const { FollowedInstances } = await import('../../../src/apps/gateway/export/followed-instances.ts');
   // Treat the other stop signals like Ctrl-C, so that they also shut down gracefully.
-  onStopSignal(() => process.emit('SIGINT', 'SIGINT'), ['SIGTERM', 'SIGHUP']);
+  context().onStopSignal(() => process.emit('SIGINT', 'SIGINT'), ['SIGTERM', 'SIGHUP']);
   using _ = checkStore(work, 'the file is left unchanged');
   using followed = new FollowedInstances(work.client.registry, chosen, first);
   let instances: readonly ServiceInstance[] | undefined = first;

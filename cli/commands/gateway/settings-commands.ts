@@ -1,13 +1,14 @@
 import { type Command, Option } from 'commander';
 import { diffLines } from '../../../src/lib/text/diff-lines.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
 import { shorten } from '../../output/bytes-text.ts';
 import { notFound, reportFailure } from '../../output/failure.ts';
 import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
-import { SIGNS } from '../../output/signs.ts';
+import { signs } from '../../output/signs.ts';
 import {
   checkSamples,
   type Draft,
@@ -56,7 +57,7 @@ function addPlanCommand(parent: Command): void {
       try {
         printDraft(await readDraftOffline(file), flags);
       } catch (error) {
-        process.exitCode = reportFailure(error, { json: flags.json === true });
+        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
       }
     });
 }
@@ -175,7 +176,7 @@ function addDiffCommand(parent: Command): void {
     const lines = diffLines(old ?? [], current ?? []);
     if (flags.json === true) printJson({ from, to: after.revision, lines });
     else if (lines.length === 0) note(`revisions ${from} and ${after.revision} are equal`);
-    else for (const line of lines) print(line === '…' ? SIGNS.ellipsis : line);
+    else for (const line of lines) print(line === '…' ? signs().ellipsis : line);
   });
 }
 

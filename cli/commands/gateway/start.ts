@@ -7,6 +7,7 @@ import { nearestWord } from '../../../src/lib/config/nearest-word.ts';
 import { readRelease } from '../../../src/lib/process/release.ts';
 import { dashboardOptions } from '../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { parseListenPort, parsePause, parseTime, timeOption, wholeParser } from '../../input/parsers.ts';
 import { note, printJson } from '../../output/output.ts';
@@ -164,7 +165,7 @@ async function start(flags: StartFlags): Promise<void> {
       ...((tlsCert ?? tlsKey) !== undefined && { certificate: { cert: tlsCert, key: tlsKey } }),
       onCertificateFault: note,
       onWait: note,
-      ...(log !== 'off' && { log: process.stdout, logsErrorsOnly: log === 'errors' }),
+      ...(log !== 'off' && { log: context().stdout, logsErrorsOnly: log === 'errors' }),
       page: new Dashboard(await dashboardOptions(flags)),
       tracer: Tracer.ofEnvironment(note),
       keep: beside('instances'),

@@ -5,6 +5,7 @@ import type { GatewayReport } from '../../../src/apps/gateway/traffic/gateway-re
 import { isObject } from '../../../src/lib/base/is-object.ts';
 import { retry, sleep } from '../../../src/lib/process/retry.ts';
 import { REPORT_PATH } from '../../../src/service/gateway-views.ts';
+import { context } from '../../context.ts';
 import { drawTables } from '../../output/draw-tables.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../output/failure.ts';
@@ -61,7 +62,7 @@ async function top(flags: TopFlags): Promise<void> {
       if (once) return;
     }
   } catch (error) {
-    process.exitCode = reportFailure(error, { json });
+    context().setExitStatus(reportFailure(error, { json }));
   }
 }
 

@@ -1,5 +1,6 @@
 import type { GatewayReport, InstanceState } from '../../../src/apps/gateway/traffic/gateway-report.ts';
 import { latencyText } from '../../../src/lib/metrics/format-metric.ts';
+import { context } from '../../context.ts';
 import { type TablesView, type TallTable, tallTable } from '../../output/draw-tables.ts';
 import { fitColumns } from '../../output/fit-columns.ts';
 import { withAsciiFallback } from '../../output/signs.ts';
@@ -53,7 +54,7 @@ function fittedTable(
   rows: readonly (readonly string[])[],
   ranks: readonly number[],
 ): TallTable {
-  const fitted = fitColumns({ headings, rows }, OPTIONAL_COLUMNS, process.stdout.columns);
+  const fitted = fitColumns({ headings, rows }, OPTIONAL_COLUMNS, context().stdout.columns);
   // A lone dash stands for an unknown value.
   const rowsShown = fitted.rows.map((row) =>
     row.map((cell) => (cell === '–' ? withAsciiFallback(cell) : cell)),

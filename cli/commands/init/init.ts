@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline/promises';
 import { type Command, InvalidArgumentError } from 'commander';
 import { systemCode } from '../../../src/lib/files/disk-error.ts';
 import { splitList } from '../../../src/lib/text/split-list.ts';
+import { context } from '../../context.ts';
 import { promptUser } from '../../input/prompt-user.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { badUsage, CommandFailure, reportFailure } from '../../output/failure.ts';
@@ -51,16 +52,16 @@ export function addInitCommand(program: Command): void {
       if (json) printJson({ files });
       else printNextSteps(files, answers, out);
     } catch (error) {
-      process.exitCode = reportFailure(error, { json });
+      context().setExitStatus(reportFailure(error, { json }));
     }
   });
 }
 
 async function readAnswers({ hosts, names, backups, clusterId }: InitFlags): Promise<SiteAnswers> {
-  const terminal = process.stdin.isTTY
-    ? createInterface({ input: process.stdin, output: process.stderr })
+  const terminal = context().stdin.isTTY
+    ? createInterface({ input: context().stdin, output: context().stderr })
     : undefined;
-  terminal?.on('SIGINT', () => process.exit(130));
+  terminal?.on('SIGINT', () => context().exit(130));
   const ask = async (flag: string, given: string | undefined, question: string): Promise<string> => {
     if (given !== undefined) return given.trim();
     if (terminal === undefined) throw badUsage(`without a terminal, ${flag} is required`);

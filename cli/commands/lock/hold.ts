@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { LOCK_OWNER_LENGTH_MAX } from '../../../src/core/machine/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../src/lib/base/cap-timer-delays.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { parsePause, parseTime, timeOption } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
@@ -64,14 +64,14 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
     const environment = { KVORUM_LOCK: name, KVORUM_LOCK_TOKEN: String(held.token) };
     // Install the handler before spawning: the child may start, and a signal arrive, before this process runs again.
     let isStopped = false;
-    onStopSignal((stop, isAgain) => {
+    context().onStopSignal((stop, isAgain) => {
       isStopped = true;
       program.forwardSignal(stop, isAgain);
     });
     const program = new UserProgram(words, { environment });
     const fault = await program.reportSpawnFailure(flags);
     if (fault !== undefined) {
-      process.exitCode = fault;
+      context().setExitStatus(fault);
       await held.release();
       return;
     }
@@ -93,6 +93,6 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
     await held.release();
     if (isLost) throw held.signal.reason;
     // A command that a signal terminated counts as failed, even if this process sent the signal: its work is incomplete.
-    process.exitCode = status ?? exitStatusOfSignal(endedBy, false);
+    context().setExitStatus(status ?? exitStatusOfSignal(endedBy, false));
   });
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { readWords } from '../../input/argument-aliases.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../input/confirm.ts';
 import { addLimitFlag } from '../../input/parsers.ts';
@@ -12,7 +13,7 @@ import { addLockHoldCommand } from './hold.ts';
 /** Adds `kvorum lock`, which runs a command under a distributed lock and shows who holds which lock. */
 export function addLockCommand(program: Command): void {
   const lock = program.command('lock').description('Run a command while holding a distributed lock');
-  const locked = lockIn(addLockHoldCommand(lock), process.argv);
+  const locked = lockIn(addLockHoldCommand(lock), context().args);
   addLockListCommand(lock);
   if (locked !== 'show') addLockShowCommand(lock);
   addBreakCommand(lock, { example: 'npx kvorum lock break backup', isFree: (word) => word !== locked });

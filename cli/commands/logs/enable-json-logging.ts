@@ -1,4 +1,5 @@
 import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
+import { context } from '../../context.ts';
 import { jsonLineOf } from './log-line.ts';
 
 const { node: _, ...KINDS } = PROGRAM_KINDS;
@@ -19,9 +20,9 @@ const SERVERS: ReadonlyMap<string, string> = new Map([
  */
 export function enableJsonLogging(command: string): void {
   const service = SERVERS.get(command);
-  if (service === undefined || process.env['KVORUM_LOG'] !== 'json') return;
+  if (service === undefined || context().env['KVORUM_LOG'] !== 'json') return;
   const own = { service: `kvorum-${service}`, pid: process.pid };
-  for (const stream of [process.stdout, process.stderr]) {
+  for (const stream of [context().stdout, context().stderr]) {
     const write = stream.write.bind(stream) as (text: unknown, ...rest: unknown[]) => boolean;
     stream.write = (text: unknown, ...rest: unknown[]): boolean => {
       // Pass access log lines through unchanged: they are already JSON, and arrive in batches.

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
+import { context } from '../../context.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
@@ -80,7 +80,7 @@ export function addLogsCommand(parent: Command): void {
     try {
       await showLogs(service, flags);
     } catch (error) {
-      process.exitCode = reportFailure(error, { json: flags.json === true });
+      context().setExitStatus(reportFailure(error, { json: flags.json === true }));
     }
   });
 }
@@ -90,7 +90,7 @@ async function showLogs(service: string | undefined, flags: LogsFlags): Promise<
   const isPeriod = (since ?? until) !== undefined;
   const { limit = isPeriod ? Infinity : (flags.last ?? DEFAULT_LIMIT) } = flags;
   const stopping = new AbortController();
-  onStopSignal(() => stopping.abort());
+  context().onStopSignal(() => stopping.abort());
   await using logs = new OpenLogs(await logFolders(flags));
   await logs.open();
   if (logs.files.length === 0)
@@ -165,8 +165,8 @@ function nothingFound(service: string | undefined, { files }: OpenLogs): string 
 
 /** Returns a function that prints a line. It respects backpressure, so that a long log does not fill memory. */
 function writerOf({ json = false }: LogsFlags, { files }: OpenLogs): (line: SourcedLogLine) => Promise<void> {
-  const { stdout } = process;
-  const hasColours = stdout.isTTY && (process.env['NO_COLOR'] ?? '') === '';
+  const { stdout } = context();
+  const hasColours = stdout.isTTY && (context().env['NO_COLOR'] ?? '') === '';
   const width = Math.max(...files.map(({ program }) => program.length));
   return async (line) => {
     const text = json ? lineAsJson(line) : formatLogLine(line, { hasColours, width });

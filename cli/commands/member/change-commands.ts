@@ -3,6 +3,7 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { poll } from '../../../src/lib/process/retry.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { findMember } from '../../connection/find-member.ts';
+import { context } from '../../context.ts';
 import { addConfirmFlags, type ConfirmFlags } from '../../input/confirm.ts';
 import { NODE_FORMS, parseNode } from '../../input/node-name.ts';
 import { parseTime, timeOption } from '../../input/parsers.ts';
@@ -175,10 +176,10 @@ async function onceCaughtUp(
 function progressLine(learner: number): (words: string) => void {
   let reportedMs = -Infinity;
   return (words) => {
-    const isTerminal = process.stderr.isTTY;
+    const isTerminal = context().stderr.isTTY;
     if (!isTerminal && performance.now() - reportedMs < PROGRESS_INTERVAL_MS) return;
     reportedMs = performance.now();
-    if (isTerminal) process.stderr.write(`\r\u001B[2Knode ${learner}: ${words}`);
+    if (isTerminal) context().stderr.write(`\r\u001B[2Knode ${learner}: ${words}`);
     else note(`node ${learner}: ${words}`);
   };
 }

@@ -5,6 +5,7 @@ import { builtModule } from '../../../src/lib/base/built-module.ts';
 import { MUTANT_NAMES, type MutantName } from '../../../src/testing/simulation/play/mutants.ts';
 import { NODES_MAX, readRun } from '../../../src/testing/simulation/play/saved-run.ts';
 import { scenarioFrames, isScenario } from '../../../src/testing/simulation/scenario/scenario-frames.ts';
+import { context } from '../../context.ts';
 import { parseListenPort, wholeParser } from '../../input/parsers.ts';
 import { reportFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
@@ -86,7 +87,7 @@ async function play({
     else print(`play: open ${url} in a browser`);
     await closed;
   } catch (error) {
-    process.exitCode = reportFailure(error, { json });
+    context().setExitStatus(reportFailure(error, { json }));
   }
 }
 

@@ -6,13 +6,13 @@ import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { TIMER_MS_MAX } from '../../../src/lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { DAY_MS, SECOND_MS } from '../../../src/lib/base/time-units.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import {
   type DataCommandOptions,
   dataCommand,
   type DataFlags,
   withClient,
 } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { timeOption, timeParser } from '../../input/parsers.ts';
 import { formatTime } from '../../output/format-time.ts';
 import { note, printDone } from '../../output/output.ts';
@@ -69,11 +69,11 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
   const [name = ''] = work.command;
   // Check the program now. Otherwise a misspelled name would be noticed only at the first job, possibly days later.
   if (findProgram(name) === undefined) {
-    process.exitCode = reportMissing(name, flags);
+    context().setExitStatus(reportMissing(name, flags));
     return;
   }
   // Remove the listener limit, because each running command adds listeners to this process and its output streams.
-  for (const shared of [process, process.stdout, process.stderr]) shared.setMaxListeners(0);
+  for (const shared of [process, context().stdout, context().stderr]) shared.setMaxListeners(0);
   await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS }, async ({ client }) => {
     const { job, concurrency, onFree } = work;
     const { notice: noticeMs } = flags;
@@ -96,8 +96,8 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
       if (flags.json !== true) note(`${job.name} ${id}: ${await describeNext()}`);
     };
     const worker = client.job(job).work(act, { signals: false, concurrency, stopMs, onFailure });
-    const forget = onStopSignal((signal, isAgain) => {
-      if (isAgain) process.exit(exitStatusOfSignal(signal, false));
+    const forget = context().onStopSignal((signal, isAgain) => {
+      if (isAgain) context().exit(exitStatusOfSignal(signal, false));
       closing.abort();
       if (running > 0)
         note(`running commands have ${formatTime(noticeMs)} to finish; a second signal terminates them`);

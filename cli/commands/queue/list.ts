@@ -10,6 +10,7 @@ import type {
 import { durationText } from '../../../src/lib/text/duration.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { addLimitFlag, parseWhole } from '../../input/parsers.ts';
 import { shorten, toJsonBytes, toLine } from '../../output/bytes-text.ts';
 import { notFound } from '../../output/failure.ts';
@@ -46,7 +47,7 @@ export function addQueueListCommand(parent: Command): void {
 async function listQueues({ client, call }: CliContext, { json, limit }: ListFlags): Promise<void> {
   const queues = (await client.queues(call)).slice(0, limit);
   if (json === true) printJson({ queues: queues.map(queueJson) });
-  else printQueues(queues, { isLong: process.stdout.isTTY });
+  else printQueues(queues, { isLong: context().stdout.isTTY });
 }
 
 /** @param isLong - whether to add the SIZE and WAITS SINCE columns after the stable columns that scripts rely on */
@@ -157,7 +158,7 @@ async function listMessages(
 
 /** Formats a message body for the list. It is truncated only in a terminal; `kvorum queue show` prints it in full. */
 function textOf(body: Uint8Array): string {
-  return process.stdout.isTTY ? shorten(toLine(body), TEXT_LENGTH_MAX) : toLine(body);
+  return context().stdout.isTTY ? shorten(toLine(body), TEXT_LENGTH_MAX) : toLine(body);
 }
 
 /** Adds `kvorum queue show`. */

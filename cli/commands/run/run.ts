@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { wantsJson } from '../../input/argument-aliases.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { parsePause, timeOption } from '../../input/parsers.ts';
@@ -28,7 +28,7 @@ export function addRunCommand(program: Command): void {
     'npx kvorum run --service orders --port 3000 -- node app.js',
     'npx kvorum run --service api --port 8000 --health /healthz -- python3 -m app',
   ]);
-  if (!wantsJson(process.argv))
+  if (!wantsJson(context().args))
     command.showHelpAfterError(
       'Usage: npx kvorum run --service NAME --port PORT -- PROGRAM. Add --help for more.',
     );
@@ -87,7 +87,7 @@ function findFlagConflict({ instances, dryRun, address = '' }: RunFlags): string
 async function run(command: readonly string[], flags: RunFlags): Promise<void> {
   const { instances: range, restart = false, dryRun: isDry = false } = flags;
   const stopping = new AbortController();
-  onStopSignal(() => stopping.abort());
+  context().onStopSignal(() => stopping.abort());
   const stop = stopping.signal;
   const program = { command, flags };
   const supervised =
@@ -101,7 +101,7 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
     isReplaced = false;
     await withClient(flags, async ({ client }) => {
       const end = await (supervised?.run(client) ?? runProgram(client, { ...program, stop }));
-      process.exitCode = end.status;
+      context().setExitStatus(end.status);
       isReplaced = supervised !== undefined && end.isReplaced === true;
     });
   }

@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { hasTerminal, type StopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { type Exit, Subprocess } from '../../../src/lib/process/subprocess.ts';
 import type { Workload } from '../../../src/service/service.ts';
+import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../output/failure.ts';
 import { mapLines } from '../logs/line-splitter.ts';
@@ -54,18 +55,19 @@ export class UserProgram implements Workload {
     command: readonly string[],
     { environment = {}, fields, input, errors, isOwnGroup = !hasTerminal() }: UserProgramOptions = {},
   ) {
-    const isJson = fields !== undefined && process.env['KVORUM_LOG'] === 'json';
+    const isJson = fields !== undefined && context().env['KVORUM_LOG'] === 'json';
     const output = isJson ? 'pipe' : 'inherit';
     this.#subprocess = new Subprocess(command, {
       stdio: [input === undefined ? 'inherit' : 'pipe', output, errors === undefined ? output : 'pipe'],
-      env: { ...process.env, ...environment },
+      env: { ...context().env, ...environment },
       detached: isOwnGroup,
     });
     const { child, exited } = this.#subprocess;
     const asJson = (line: string): string => (line.trim() === '' ? line : jsonLineOf(line, fields ?? {}));
-    child.stdout?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(process.stdout, { end: false });
-    if (isJson) child.stderr?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(process.stderr, { end: false });
-    else child.stderr?.pipe(process.stderr, { end: false });
+    child.stdout?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(context().stdout, { end: false });
+    if (isJson)
+      child.stderr?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(context().stderr, { end: false });
+    else child.stderr?.pipe(context().stderr, { end: false });
     if (child.stderr) errors?.follow(child.stderr);
     child.stdin?.end(input);
     this.#name = command[0] ?? '';

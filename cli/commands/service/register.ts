@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { InstanceDescription } from '../../../src/client/registry-client.ts';
-import { onStopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
@@ -87,7 +87,7 @@ async function registerOnce(
 ): Promise<void> {
   const { id, replaced, revision } = await client.registry.registerOnce(description, call);
   printResult(flags, { service: description.service, id, replaced, revision }, id);
-  if (process.stderr.isTTY)
+  if (context().stderr.isTTY)
     note(
       'It stays in rotation only while it sends heartbeats: see --keep, --check and `npx kvorum service heartbeat`.',
     );
@@ -137,7 +137,7 @@ async function keepRegistered(
 /** Waits for Ctrl-C, for SIGTERM from a service manager, or for the terminal to close. */
 function untilStopped(): Promise<void> {
   return new Promise((resolve) => {
-    onStopSignal(() => resolve());
+    context().onStopSignal(() => resolve());
   });
 }
 

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import type { CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { badUsage } from '../../output/failure.ts';
 import { minorDigits } from './csv/currency.ts';
 import { formatPrice } from './csv/format-products.ts';
@@ -48,7 +49,7 @@ const MINOR: PriceStyle = { unit: '', format: String };
 
 /** Returns the price format for tables: the shop's currency in a terminal, and minor units such as cents otherwise. */
 export async function priceStyle(work: CliContext): Promise<PriceStyle> {
-  if (!process.stdout.isTTY) return MINOR;
+  if (!context().stdout.isTTY) return MINOR;
   try {
     const currency = await readCurrency(work);
     return { unit: ` ${currency}`, format: (priceMinor) => formatPrice(priceMinor, currency) };

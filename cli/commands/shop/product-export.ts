@@ -1,6 +1,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { printDone } from '../../output/output.ts';
 import { writeOutputFile } from '../../output/write-output-file.ts';
 import type { DecimalSign } from './csv/decimal-number.ts';
@@ -46,7 +47,7 @@ export function addExportProductsCommand(parent: Command): void {
     .addHelpText('after', HELP);
   onCluster(command, async (work, file: string, flags: Flags) => {
     if (file === '-') {
-      process.stdout.write((await exported(work, flags)).bytes);
+      context().stdout.write((await exported(work, flags)).bytes);
       return;
     }
     const write = async (output: FileHandle): Promise<number> => {

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { linesOf, writeSteps, type WrittenSteps } from '../../connection/write-steps.ts';
+import { context } from '../../context.ts';
 import { addConfirmFlags, askYes, canAsk, type ConfirmFlags } from '../../input/confirm.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../output/failure.ts';
@@ -160,9 +161,9 @@ async function write(
 ): Promise<WrittenSteps<ImportStep>> {
   let shownMs = performance.now();
   const onWritten = (count: number): void => {
-    if (!process.stderr.isTTY || performance.now() < shownMs + PROGRESS_EVERY_MS) return;
+    if (!context().stderr.isTTY || performance.now() < shownMs + PROGRESS_EVERY_MS) return;
     shownMs = performance.now();
-    process.stderr.write(`\r\x1b[K${count} of ${steps.length} products`);
+    context().stderr.write(`\r\x1b[K${count} of ${steps.length} products`);
   };
   const result = await writeSteps(
     steps,
@@ -170,7 +171,7 @@ async function write(
     (step) => writeStep(step, overwrite, work),
     onWritten,
   );
-  if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
+  if (context().stderr.isTTY) context().stderr.write('\r\x1b[K');
   return result;
 }
 

@@ -1,5 +1,6 @@
 import type { Order, Product, User } from '../../../src/core/machine/shop/shop-types.ts';
 import type { DataFlags, CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { shorten } from '../../output/bytes-text.ts';
 import { fitColumns } from '../../output/fit-columns.ts';
 import { formatTimestamp } from '../../output/format-timestamp.ts';
@@ -46,7 +47,7 @@ export async function printOrders(orders: readonly Order[], work: CliContext): P
       rows: orders.map((order) => orderRow(order, style)),
     },
     ['PRODUCT'],
-    process.stdout.columns,
+    context().stdout.columns,
   );
   printTable(headings, rows);
 }

@@ -5,6 +5,7 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { readRelease } from '../../../src/lib/process/release.ts';
 import { dataCommand, serveWithClient } from '../../connection/data-command.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { parseListenPort, parsePause, timeOption } from '../../input/parsers.ts';
 import { note, print, printJson } from '../../output/output.ts';
@@ -54,7 +55,7 @@ async function serve(names: readonly ShopServiceName[], flags: ServeFlags): Prom
       port,
       onWait: note,
       tls: { cert, key, clientCa },
-      serviceKey: process.env['KVORUM_SHOP_KEY'],
+      serviceKey: context().env['KVORUM_SHOP_KEY'],
       version: readRelease(),
       noticeMs: notice,
       onLoginFailed: (name, requestId) =>

@@ -2,6 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import { runSeed, type RunOptions, type RunResult } from '../../../src/testing/simulation/run.ts';
 import { SITUATIONS } from '../../../src/testing/simulation/situations.ts';
+import { context } from '../../context.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { explainFailure, replayOf } from './failure.ts';
 import type { SimWorkerData, SimWorkerReply } from './sim-worker.ts';
@@ -64,7 +65,7 @@ export async function runManySeeds(
     operations: 0,
   };
   const startedMs = performance.now();
-  const everyMs = process.stderr.isTTY ? PROGRESS_EVERY_MS : PROGRESS_LINE_EVERY_MS;
+  const everyMs = context().stderr.isTTY ? PROGRESS_EVERY_MS : PROGRESS_LINE_EVERY_MS;
   const progress = setInterval(() => showProgress(tally, seeds, startedMs), everyMs);
   let next = options.seed;
   let end = options.seed + seeds;
@@ -78,7 +79,7 @@ export async function runManySeeds(
   } finally {
     clearInterval(progress);
     process.off('SIGINT', stop).off('SIGTERM', stop);
-    if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
+    if (context().stderr.isTTY) context().stderr.write('\r\x1b[K');
   }
   const judgesMarks = test === undefined && options.faults === undefined && tally.done >= MARKS_FROM_SEEDS;
   const never = judgesMarks ? neverSeen(tally, options) : [];
@@ -137,7 +138,7 @@ function showProgress({ done, simulatedMs, failures }: Tally, seeds: number, sta
   const seconds = (performance.now() - startedMs) / 1000;
   const left = done === 0 ? '' : `, ${Math.ceil((seconds * (seeds - done)) / done)} s left`;
   const line = `${done} of ${seeds} seeds, ${(simulatedMs / 3.6e6).toFixed(1)} cluster-hours, ${failures.length} failed${left}`;
-  process.stderr.write(process.stderr.isTTY ? `\r\x1b[K${line}` : `${line}\n`);
+  context().stderr.write(context().stderr.isTTY ? `\r\x1b[K${line}` : `${line}\n`);
 }
 
 interface ReportOptions {

@@ -10,6 +10,7 @@ import {
 import { runSeed, type RunOptions, type RunResult } from '../../../src/testing/simulation/run.ts';
 import { simulateSale } from '../../../src/testing/simulation/sale.ts';
 import { FAULT_KINDS, type FaultKind } from '../../../src/testing/simulation/swarm.ts';
+import { context } from '../../context.ts';
 import { wholeParser } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
@@ -126,24 +127,24 @@ async function simulate(flags: SimFlags): Promise<void> {
   const { seeds, jobs, json, faults, test, shapes, shoppers, replay, ...others } = flags;
   const { seed = randomInt(2 ** 31), ...rest } = others;
   if (shapes === true) {
-    if (simulateShapes(seed, seeds, json === true)) process.exitCode = EXIT.notFoundOrFalse;
+    if (simulateShapes(seed, seeds, json === true)) context().setExitStatus(EXIT.notFoundOrFalse);
     return;
   }
   if (shoppers !== undefined) {
-    if (simulateShoppers(seed, shoppers, json === true)) process.exitCode = EXIT.notFoundOrFalse;
+    if (simulateShoppers(seed, shoppers, json === true)) context().setExitStatus(EXIT.notFoundOrFalse);
     return;
   }
   const subjectOf = await loadSubject(test).catch((error: unknown) => {
-    process.exitCode = reportFailure(error, { json: json === true });
+    context().setExitStatus(reportFailure(error, { json: json === true }));
   });
   if (subjectOf === undefined) return;
   const chosen = faults === FAULT_KINDS ? {} : { faults };
   if (replay !== undefined) {
     const isBroken = await replayFile(replay, subjectOf, { json: json === true }).catch((error: unknown) => {
-      process.exitCode = reportFailure(error, { json: json === true });
+      context().setExitStatus(reportFailure(error, { json: json === true }));
       return false;
     });
-    if (isBroken) process.exitCode = EXIT.notFoundOrFalse;
+    if (isBroken) context().setExitStatus(EXIT.notFoundOrFalse);
     return;
   }
   const options: RunOptions = { seed, ...rest, ...chosen };
@@ -151,7 +152,7 @@ async function simulate(flags: SimFlags): Promise<void> {
     seeds === 1
       ? simulateOne(options, json === true, test, subjectOf)
       : await runManySeeds(options, { seeds, jobs, json: json === true, test, subjectOf });
-  if (failed) process.exitCode = EXIT.notFoundOrFalse;
+  if (failed) context().setExitStatus(EXIT.notFoundOrFalse);
 }
 
 function simulateOne(
@@ -173,7 +174,7 @@ function simulateOne(
       samples: timeline?.samples,
     });
   } else {
-    drawTimeline(result, process.stdout.columns ?? 100);
+    drawTimeline(result, context().stdout.columns ?? 100);
     printMarks(result.marks);
     summary(result, wallMs);
   }

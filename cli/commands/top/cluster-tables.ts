@@ -10,7 +10,7 @@ import type {
 import { type TablesView, type TallTable, tallTable } from '../../output/draw-tables.ts';
 import { fitColumns } from '../../output/fit-columns.ts';
 import { printable } from '../../output/printable.ts';
-import { SIGNS, withAsciiFallback } from '../../output/signs.ts';
+import { signs, withAsciiFallback } from '../../output/signs.ts';
 
 const RATES = ['REQUESTS/S', 'ERRORS', 'P50', 'P99'];
 
@@ -23,7 +23,6 @@ const RANKS: readonly NodeRow['health'][] = ['sick', 'warning', 'fine'];
 /** Maximum number of processes without metrics that are listed by name. */
 const UNRESPONSIVE_SHOWN_MAX = 5;
 
-const { bars: BARS } = SIGNS;
 const WIDE = 30;
 const NARROW = 12;
 /** Minimum terminal width for wide sparklines, in columns. */
@@ -157,6 +156,7 @@ function highest(values: HourSeries): number | undefined {
 }
 
 function barOf(value: number, top: number): string {
-  const height = top === 0 ? 0 : Math.ceil((value / top) * (BARS.length - 1));
-  return BARS[height] ?? '';
+  const { bars } = signs();
+  const height = top === 0 ? 0 : Math.ceil((value / top) * (bars.length - 1));
+  return bars[height] ?? '';
 }

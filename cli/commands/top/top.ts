@@ -4,6 +4,7 @@ import { onAbort } from '../../../src/client/calls/on-abort.ts';
 import { evaluateCluster, noResponseError } from '../../../src/client/cluster/evaluate-cluster.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
 import { dataCommand, type DataFlags, withClient, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { drawTables } from '../../output/draw-tables.ts';
 import { printJson } from '../../output/output.ts';
 
@@ -56,7 +57,10 @@ async function showTraffic(
       const { summary, nodes } = view;
       if (json) printJson({ summary: summary?.text, health: summary?.health, ...report });
       else
-        drawn = drawTables(viewOfCluster(summary?.text ?? '', nodes, report, process.stdout.columns), drawn);
+        drawn = drawTables(
+          viewOfCluster(summary?.text ?? '', nodes, report, context().stdout.columns),
+          drawn,
+        );
       if (once) return;
       const restMs = Math.max(INTERVAL_MS, REST_FACTOR * (performance.now() - startMs));
       await sleep(restMs, { signal });

@@ -6,6 +6,7 @@ import type { Client } from '../../../src/client/client.ts';
 import type { Txn, TxnRefused } from '../../../src/client/txn/txn.ts';
 import { decodeText, firstNonUtf8Line } from '../../../src/lib/text/decode-text.ts';
 import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmationPrompt,
@@ -59,7 +60,7 @@ export function addTxnCommand(parent: Command): void {
         if (lacking !== undefined) printStderr(lacking);
       }
     }
-    if (outcome.kind === 'failure') process.exitCode = EXIT.notFoundOrFalse;
+    if (outcome.kind === 'failure') context().setExitStatus(EXIT.notFoundOrFalse);
   });
 }
 
@@ -100,8 +101,8 @@ function refused({ message, result }: TxnRefused): CommandFailure {
 }
 
 async function linesOf(file: string): Promise<readonly string[]> {
-  if (file === '-' && process.stdin.isTTY) return typedLines();
-  const bytes = file === '-' ? await buffer(process.stdin) : await readFile(file);
+  if (file === '-' && context().stdin.isTTY) return typedLines();
+  const bytes = file === '-' ? await buffer(context().stdin) : await readFile(file);
   const text = decodeText(bytes);
   if (text === undefined)
     throw badUsage(`line ${firstNonUtf8Line(bytes).line}: is neither UTF-8 nor UTF-16 text`);
@@ -119,7 +120,7 @@ async function typedLines(): Promise<readonly string[]> {
   const lines: string[] = [];
   let part = 0;
   ask(part);
-  for await (const line of createInterface({ input: process.stdin })) {
+  for await (const line of createInterface({ input: context().stdin })) {
     lines.push(line);
     if (line.trim() !== '') continue;
     if (++part === PARTS.length) break;

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { errorMessage, StoreError } from '../../../src/lib/base/errors.ts';
 import { type FieldPath, SettingsError, type SettingsIssue } from '../../../src/lib/config/settings-error.ts';
 import { poll } from '../../../src/lib/process/retry.ts';
+import { context } from '../../context.ts';
 import { hostOf, type LocalHostInfo, localHostInfo } from '../node/hosts.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { findLocalPlacement, namedPlacement, type LocalPlacement } from './local-placement.ts';
@@ -46,7 +47,7 @@ export interface LoadOptions {
  */
 export async function loadSite(file: string, { host, onWait }: LoadOptions = {}): Promise<LoadedSite> {
   const { site, own } = await findLocalHost(file, host, onWait);
-  const { programs, certificates, faults } = await planSite(site, own, process.env);
+  const { programs, certificates, faults } = await planSite(site, own, context().env);
   const files = host === undefined ? programs.flatMap(({ settings }) => settings.flatMap(fileErrors)) : [];
   // Check write access only for `kvorum up`, which sets `onWait`. Other users may read the configuration without it.
   const folders = onWait === undefined ? [] : dataDirectoryErrors(site);

@@ -12,6 +12,7 @@ import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/pro
 import { runWithRestarts, type ProgramEnd } from '../../../cluster/supervisor/run-with-restarts.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { killGroup } from '../../../src/lib/process/subprocess.ts';
+import { context } from '../../context.ts';
 import { NODE_EXIT_MEANINGS } from '../../output/exit-status.ts';
 import { note } from '../../output/output.ts';
 import { mapLines } from '../logs/line-splitter.ts';
@@ -114,7 +115,7 @@ export class SupervisedProgram {
     const text = `${this.plan.name} ${message}`;
     const fields = { time: new Date().toISOString(), level: 'warn', message: text, service: 'kvorum-up' };
     const line = JSON.stringify(fields);
-    note(process.env['KVORUM_LOG'] === 'json' ? line : text);
+    note(context().env['KVORUM_LOG'] === 'json' ? line : text);
     this.#log.input()(`${line}\n`);
   }
 
@@ -126,8 +127,8 @@ export class SupervisedProgram {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: {
         ...(isNode && ALLOCATOR),
-        ...(isNode && process.stderr.isTTY && { KVORUM_LOG: 'text' }),
-        ...process.env,
+        ...(isNode && context().stderr.isTTY && { KVORUM_LOG: 'text' }),
+        ...context().env,
         ...environment,
         [SUPERVISED_VARIABLE]: '1',
       },
@@ -136,8 +137,8 @@ export class SupervisedProgram {
     });
     this.#child = child;
     for (const [output, shown] of [
-      [child.stdout, process.stdout],
-      [child.stderr, process.stderr],
+      [child.stdout, context().stdout],
+      [child.stderr, context().stderr],
     ] as const) {
       const keep = this.#log.input();
       output

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { Client } from '../../../src/client/client.ts';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
-import { hasTerminal, onStopSignal } from '../../../src/lib/process/stop-signals.ts';
+import { hasTerminal } from '../../../src/lib/process/stop-signals.ts';
+import { context } from '../../context.ts';
 import { reportFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note } from '../../output/output.ts';
@@ -36,13 +37,13 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
       return next;
     };
     let loaded = await load();
-    for (const stream of [process.stdout, process.stderr]) stream.setMaxListeners(0);
+    for (const stream of [context().stdout, context().stderr]) stream.setMaxListeners(0);
     const notes = await runtimeDirectoryOf(loaded);
     const { logsFolder } = await import('./site-hosts.ts');
     claimSite(notes);
     const programs = new SiteSupervisor({ folder: notes, logs: logsFolder(loaded.site) });
     let shown: Promise<Client | undefined> | undefined;
-    onStopSignal((_, isAgain) => {
+    context().onStopSignal((_, isAgain) => {
       if (isAgain) return programs.kill();
       // Deregister this host before stopping the processes, because deregistration needs its node to be running.
       void shown?.then((client) => client?.close());
@@ -69,10 +70,10 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
       renew(loaded).catch((error: unknown) => reportFailure(error, { json: false }));
     }, RENEW_INTERVAL_MS).unref();
     await follow();
-    process.exitCode = await programs.ended();
+    context().setExitStatus(await programs.ended());
     await (await shown)?.close();
   } catch (error) {
-    process.exitCode = reportFailure(error, { json: false });
+    context().setExitStatus(reportFailure(error, { json: false }));
   }
 }
 
@@ -101,5 +102,5 @@ async function renew({ certificates }: LoadedSite): Promise<void> {
 async function runtimeDirectoryOf({ site }: LoadedSite): Promise<string> {
   const { dataFolder } = await import('./site-hosts.ts');
   const name = createHash('sha256').update(site.path).digest('hex').slice(0, 12);
-  return join(process.env['RUNTIME_DIRECTORY'] ?? dataFolder(site), `up-${name}`);
+  return join(context().env['RUNTIME_DIRECTORY'] ?? dataFolder(site), `up-${name}`);
 }

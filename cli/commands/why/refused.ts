@@ -12,6 +12,7 @@ import { findRequest } from '../../../src/service/requests/find-requests.ts';
 import type { HandledRequest } from '../../../src/service/requests/handled-request.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { context, withCommandEnvironment } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../output/failure.ts';
 import { trustOf } from '../../shared/trust-of.ts';
@@ -41,7 +42,7 @@ export function addRefusedCommand(parent: Command): void {
       try {
         printFinding(explainRequest(id, await findRefused(id, flags)), flags);
       } catch (error) {
-        process.exitCode = reportFailure(error, { json: flags.json === true });
+        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
       }
     });
 }
@@ -72,7 +73,8 @@ async function findRefused(id: string, flags: RefusedFlags): Promise<RequestLine
 async function queryGateways(id: string, flags: RefusedFlags): Promise<RequestLine | StoreError | undefined> {
   const { endpoints, timeout: timeoutMs } = flags;
   try {
-    await using client = connect(endpoints, { name: 'kvorum-cli', timeoutMs, ...accessOf(flags) });
+    const options = { name: 'kvorum-cli', timeoutMs, ...accessOf(flags) };
+    await using client = withCommandEnvironment(() => connect(endpoints, options));
     const { requests } = await findRequest(client.registry, id, trustOf(flags));
     const [first] = requests.filter(({ parent }) => parent === undefined);
     return first === undefined ? undefined : lineOf(first);

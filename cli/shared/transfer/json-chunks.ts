@@ -4,6 +4,7 @@ import { createReadStream } from 'node:fs';
 import { TextDecoder } from 'node:util';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { encodingOf, firstNonUtf8Line } from '../../../src/lib/text/decode-text.ts';
+import { context } from '../../context.ts';
 import { badUsage } from '../../output/failure.ts';
 
 /** The text of one or more JSON objects. */
@@ -53,7 +54,7 @@ export function withoutStrings(text: string): string {
 
 /** Yields the lines of a UTF-8 or UTF-16 file, without the byte-order mark that editors add. */
 async function* linesOf(file: string): AsyncGenerator<string, void, undefined> {
-  const input = file === '-' ? process.stdin : createReadStream(file);
+  const input = file === '-' ? context().stdin : createReadStream(file);
   let decoder: TextDecoder | undefined;
   let rest = '';
   let line = 1;

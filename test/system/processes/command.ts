@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { programPath } from '../../../cluster/spawn-process.ts';
+import { needsProcess, runInProcess } from '../../cli/run-in-process.ts';
 
 export interface Outcome {
   readonly status: number;
@@ -19,9 +20,10 @@ export function launch(
   return spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'pipe'], env });
 }
 
-/** Runs `kvorum` as a script would, and waits for it to exit. */
+/** Runs `kvorum` as a script would, and waits for it to finish. */
 export function kvorum(...args: readonly string[]): Promise<Outcome> {
-  return outcomeOf(launch(args));
+  if (needsProcess(args)) return outcomeOf(launch(args));
+  return runInProcess(args, { env: { ...process.env }, encoding: 'utf8' });
 }
 
 /** Waits for a command to exit, and returns its status and output. */

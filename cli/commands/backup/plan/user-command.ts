@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
 import { Subprocess } from '../../../../src/lib/process/subprocess.ts';
+import { context } from '../../../context.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { splitLine } from '../../completion/split-line.ts';
 
@@ -41,7 +42,7 @@ export class UserCommand {
   /** Starts the process. Its output goes to stderr, because stdout is reserved for data. */
   async start(file: string, input: 'pipe' | 'ignore'): Promise<RunningCommand> {
     const words = this.#commandLine.map((word) => word.replaceAll(FILE_VARIABLE_PATTERN, () => file));
-    const env = { ...process.env, [FILE_VARIABLE]: file };
+    const env = { ...context().env, [FILE_VARIABLE]: file };
     // A separate process group lets a signal reach every process that a script starts.
     const subprocess = new Subprocess(words, { env, stdio: [input, 2, 2], detached: true });
     try {

@@ -1,6 +1,6 @@
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
-import { SIGNS } from '../../../output/signs.ts';
+import { signs } from '../../../output/signs.ts';
 
 /** One error in a product list. */
 export interface ListError {
@@ -20,7 +20,7 @@ export function unreadableList(message: string, advice = ''): CommandFailure {
 /** Quotes a cell for a message, on one line and truncated. */
 export function quote(cell: string): string {
   return JSON.stringify(
-    cell.length <= QUOTED_LENGTH_MAX ? cell : `${cell.slice(0, QUOTED_LENGTH_MAX)}${SIGNS.ellipsis}`,
+    cell.length <= QUOTED_LENGTH_MAX ? cell : `${cell.slice(0, QUOTED_LENGTH_MAX)}${signs().ellipsis}`,
   );
 }
 

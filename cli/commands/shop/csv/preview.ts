@@ -1,6 +1,7 @@
+import { context } from '../../../context.ts';
 import { shorten } from '../../../output/bytes-text.ts';
 import { note, print, printTable } from '../../../output/output.ts';
-import { SIGNS } from '../../../output/signs.ts';
+import { signs } from '../../../output/signs.ts';
 import { PREVIEW_ROWS_MAX } from './csv-limits.ts';
 import { formatPrice } from './format-products.ts';
 import type { ListError } from './list-error.ts';
@@ -27,12 +28,12 @@ export function countSteps(steps: readonly ImportStep[]): StepCounts {
 /** Prints what an import would do: new products first, then changes. On a terminal, a long table is truncated. */
 export function printPreview(steps: readonly ImportStep[], currency: string): void {
   const sorted = ORDER.flatMap((wanted) => steps.filter(({ kind }) => kind === wanted));
-  const shown = process.stdout.isTTY ? sorted.slice(0, PREVIEW_ROWS_MAX) : sorted;
+  const shown = context().stdout.isTTY ? sorted.slice(0, PREVIEW_ROWS_MAX) : sorted;
   printTable(
     HEADINGS,
     shown.map((step) => toRow(step, currency)),
   );
-  if (shown.length < sorted.length) print(`${SIGNS.ellipsis} and ${sorted.length - shown.length} more`);
+  if (shown.length < sorted.length) print(`${signs().ellipsis} and ${sorted.length - shown.length} more`);
   const { added, changed, unchanged, gone } = countSteps(steps);
   print(`${added} new, ${changed} changed, ${unchanged} as they are${goneText(gone)}`);
 }
@@ -82,8 +83,8 @@ function describeChange(
     sku === undefined ? [] : `sku ${sku}`,
     name === undefined ? [] : `name ${JSON.stringify(shorten(name, 40))}`,
     description === undefined ? [] : 'description',
-    priceMinor === undefined ? [] : `price ${price(before.priceMinor)} ${SIGNS.arrow} ${price(priceMinor)}`,
-    restock === undefined ? [] : `stock ${before.stock} ${SIGNS.arrow} ${before.stock + restock}`,
+    priceMinor === undefined ? [] : `price ${price(before.priceMinor)} ${signs().arrow} ${price(priceMinor)}`,
+    restock === undefined ? [] : `stock ${before.stock} ${signs().arrow} ${before.stock + restock}`,
     active === undefined ? [] : active ? 'on sale' : 'not on sale',
   ]
     .flat()

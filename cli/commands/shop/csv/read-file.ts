@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { context } from '../../../context.ts';
 import { FILE_BYTES_MAX } from './csv-limits.ts';
 import { unreadableList } from './list-error.ts';
 
@@ -6,7 +7,7 @@ import { unreadableList } from './list-error.ts';
 export async function readListFile(file: string): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let length = 0;
-  for await (const chunk of file === '-' ? process.stdin : createReadStream(file)) {
+  for await (const chunk of file === '-' ? context().stdin : createReadStream(file)) {
     chunks.push(chunk as Buffer);
     length += (chunk as Buffer).length;
     if (length > FILE_BYTES_MAX) {

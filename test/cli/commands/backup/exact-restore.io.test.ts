@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { restoreExactly } from '../../../../cli/commands/backup/exact/restore-exactly.ts';
-import { setQuiet } from '../../../../cli/output/output.ts';
+import { context } from '../../../../cli/context.ts';
 import { type Backup, readBackup } from '../../../../src/node/backup/backup-file.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { runAtTerminal } from '../../at-terminal.ts';
@@ -75,8 +75,8 @@ test('restore --exact fails with a conflict that names the keys which others wro
   };
   const backup = { header: (await open()).header, timeMs: 0, open };
   const call = { timeoutMs: 60_000, signal: new AbortController().signal };
-  setQuiet(true);
-  onTestFinished(() => setQuiet(false));
+  context().isQuiet = true;
+  onTestFinished(() => void (context().isQuiet = false));
   await expect(restoreExactly(backup, 'u/', { yes: true }, { client, call })).rejects.toMatchObject({
     code: 'RESTORE_CONFLICT',
     status: 6,
