@@ -1,40 +1,52 @@
 /**
  * Makes a fresh clone ready to run; `npm start` and `npm test` call it first. It checks the Node version, installs the
  * dependencies if they are missing or differ from the lock file, and builds if a source has changed. It is plain JavaScript
- * without dependencies, because it runs before they are installed. `--compile` compiles without bundling.
+ * without dependencies, because it runs before they are installed.
+ *
+ * The build has two parts, and `--only` selects one. `bundle` is all that a cluster needs. `compile` emits the
+ * declarations, and the modules for tests and stress programs. Neither checks types: `npm run check` does.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { writeRelease } from './release.mjs';
 import { withSetupLock } from './setup-turn.mjs';
 
 const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), '../..');
 const NODE_NEEDED = { major: 20, minor: 19 };
-const SOURCE_FOLDERS = ['src', 'cli', 'cluster', 'bench', 'test'];
+const PRODUCT_FOLDERS = ['src', 'cli', 'cluster'];
+const ALL_FOLDERS = [...PRODUCT_FOLDERS, 'bench', 'test'];
 const SOURCE = /\.(?:tsx?|mjs|html|css|svg)$/;
 const INSTALLED_MARK = join(ROOT, 'node_modules', '.kvorum-setup');
 const COMPILER = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
 const COMPILED_MARK = join(ROOT, 'dist', '.kvorum-compiled');
-const BUILT_MARK = join(ROOT, 'dist', '.kvorum-build');
+const BUNDLED_MARK = join(ROOT, 'dist', '.kvorum-build');
 /** Names the process that installs or builds. */
 const TURN = join(ROOT, 'dist', '.kvorum-setup');
 const BUILD_FAILED = 'the build failed; the messages above say where';
 
-main(process.argv.slice(2));
+const BUILD_PARTS = { compile, bundle };
 
-function main(args) {
-  if (args[0] === '--is-compiled') process.exit(isCompiled(fingerprintOfSources()) ? 0 : 1);
-  const steps = args[0] === '--steps' ? Number(args[1]) : 2;
+main();
+
+function main() {
   checkNodeVersion();
+  const { values: flags } = parseArgs({
+    options: {
+      only: { type: 'string' },
+      steps: { type: 'string', default: '2' },
+      prepare: { type: 'boolean' },
+      'is-compiled': { type: 'boolean' },
+    },
+  });
+  if (flags['is-compiled']) process.exit(readIfThere(COMPILED_MARK) === fingerprint(ALL_FOLDERS) ? 0 : 1);
   withSetupLock(TURN, waiting, () => {
-    if (args[0] === '--prepare' && isInstalling()) return prepare();
-    const installed = installDependencies();
-    report(1, steps, 'dependencies', installed);
-    const built = args[0] === '--compile' ? compile(fingerprintOfSources()) : build();
-    report(2, steps, 'build', built);
+    if (flags.prepare && isInstalling()) return prepare();
+    report(1, flags.steps, 'dependencies', installDependencies());
+    report(2, flags.steps, 'build', build(flags.only));
     linkBin();
   });
 }
@@ -55,8 +67,7 @@ function prepare() {
   if (!existsSync(COMPILER))
     return note('kvorum: not built, since the development dependencies are not installed');
   writeFileSync(INSTALLED_MARK, lockHash());
-  // Checking the types would take most of the installation's time, and changes no output.
-  build(['--noCheck']);
+  build();
   linkBin();
 }
 
@@ -79,40 +90,38 @@ function installDependencies() {
   return `npm ci, ${secondsSince(startedMs)}`;
 }
 
-function build(compilerFlags = []) {
-  const wanted = fingerprintOfSources();
-  if (isBuilt(wanted)) {
-    // The commit may be another one, although no source has changed.
-    writeRelease(ROOT);
-    return 'up to date';
-  }
+/** Builds the parts that are out of date, or only the named one. Returns what was done, for the progress line. */
+function build(only) {
   const startedMs = Date.now();
-  compile(wanted, compilerFlags);
-  run(process.execPath, [join(ROOT, 'cluster/build/bundle.mjs')], BUILD_FAILED);
-  writeFileSync(BUILT_MARK, wanted);
-  return secondsSince(startedMs);
+  const parts = only === undefined ? Object.values(BUILD_PARTS) : [BUILD_PARTS[only]];
+  return parts.map((part) => part()).includes(true) ? secondsSince(startedMs) : 'up to date';
 }
 
-function compile(fingerprint, flags = []) {
-  if (isCompiled(fingerprint)) return 'up to date';
-  const startedMs = Date.now();
-  run(process.execPath, [COMPILER, '-p', ROOT, ...flags], BUILD_FAILED);
-  writeFileSync(COMPILED_MARK, fingerprint);
-  return secondsSince(startedMs);
+function compile() {
+  return runIfChanged(COMPILED_MARK, ALL_FOLDERS, [COMPILER, '-p', ROOT, '--noCheck']);
 }
 
-function isCompiled(fingerprint) {
-  return readIfThere(COMPILED_MARK) === fingerprint;
+function bundle() {
+  if (!existsSync(join(ROOT, 'dist', 'package', 'kvorum.js'))) rmSync(BUNDLED_MARK, { force: true });
+  const hasRun = runIfChanged(BUNDLED_MARK, PRODUCT_FOLDERS, [join(ROOT, 'cluster/build/bundle.mjs')]);
+  // The commit may be another one, although no source has changed.
+  if (!hasRun) writeRelease(ROOT);
+  return hasRun;
 }
 
-function isBuilt(fingerprint) {
-  return readIfThere(BUILT_MARK) === fingerprint && existsSync(join(ROOT, 'dist', 'package', 'kvorum.js'));
+/** Runs a build script, unless the file `mark` shows that it has run on the same sources. Returns whether it ran. */
+function runIfChanged(mark, folders, args) {
+  const wanted = fingerprint(folders);
+  if (readIfThere(mark) === wanted) return false;
+  run(process.execPath, args, BUILD_FAILED);
+  writeFileSync(mark, wanted);
+  return true;
 }
 
 /** Hash of the path, size and change time of every source. It changes as well when a source is removed. */
-function fingerprintOfSources() {
+function fingerprint(folders) {
   const lines = [];
-  for (const folder of SOURCE_FOLDERS) {
+  for (const folder of folders) {
     const at = join(ROOT, folder);
     if (!existsSync(at)) continue;
     for (const name of readdirSync(at, { recursive: true })) {
