@@ -3,8 +3,10 @@ import type { Reporter, TestModule, TestSpecification } from 'vitest/node';
 
 /** Approximate number of progress lines to print when the output is not a terminal. */
 const LINES = 20;
+/** Number of files that are listed with their durations after a run of more files. */
+const SLOWEST_FILES = 10;
 
-/** Shows test progress: one updating line on a terminal, or an occasional new line in a file. */
+/** Shows test progress: one updating line on a terminal, or an occasional new line in a file. Lists the slowest files at the end. */
 export class ProgressReporter implements Reporter {
   readonly #beganMs: number = performance.now();
   readonly #isTerminal: boolean = process.stderr.isTTY;
@@ -27,6 +29,16 @@ export class ProgressReporter implements Reporter {
     const isLast = this.#ended === this.#files;
     if (this.#isTerminal) process.stderr.write(`\r\u001b[K${this.#line()}${isLast ? '\n' : ''}`);
     else if (isLast || this.#ended % step === 0) process.stderr.write(`${this.#line()}\n`);
+  }
+
+  onTestRunEnd(modules: readonly TestModule[]): void {
+    if (modules.length <= SLOWEST_FILES) return;
+    const lines = modules
+      .map((module) => ({ path: module.relativeModuleId, seconds: module.diagnostic().duration / 1_000 }))
+      .toSorted((one, other) => other.seconds - one.seconds)
+      .slice(0, SLOWEST_FILES)
+      .map(({ path, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${path}\n`);
+    process.stderr.write(`\nSlowest files:\n${lines.join('')}`);
   }
 
   #line(): string {
