@@ -58,6 +58,8 @@ function drawHolderFault({ random }: WorkloadClient): HolderFault {
 class Holder implements Disposable {
   readonly #process: ChildProcess;
   readonly #onExit = (): void => void this.#process.kill('SIGKILL');
+  /** A holder may finish its increment before the kill arrives, and its exit is reported later. Sending to it would fail. */
+  #isKilled = false;
 
   constructor({ name, endpoints }: WorkloadClient) {
     this.#process = fork(PROGRAM, [name, ...endpoints()]);
@@ -65,7 +67,7 @@ class Holder implements Disposable {
   }
 
   get isAlive(): boolean {
-    return this.#process.exitCode === null && this.#process.signalCode === null;
+    return !this.#isKilled && this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
   /** Has the process increment the counter at a key. Resolves to the new value. */
@@ -89,7 +91,10 @@ class Holder implements Disposable {
   }
 
   async #inject(fate: HolderFault): Promise<void> {
-    if (fate === 'is killed') this.#process.kill('SIGKILL');
+    if (fate === 'is killed') {
+      this.#isKilled = true;
+      this.#process.kill('SIGKILL');
+    }
     if (fate !== 'is paused') return;
     this.#process.kill('SIGSTOP');
     await sleep(PAUSE_MS);
