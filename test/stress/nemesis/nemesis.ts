@@ -65,6 +65,7 @@ async function main(): Promise<number> {
   mkdirSync(path, { recursive: true });
   const replay = `npm run stress -- nemesis ${[
     `--minutes ${flags.minutes} --seed ${flags.seed} --nodes ${flags.nodes} --rate ${flags.rate}`,
+    `--progress-ms ${flags['progress-ms']}`,
     ...(flags.tls ? ['--tls'] : []),
     ...(flags.only === undefined ? [] : [`--only ${flags.only}`]),
     ...(flags.without === undefined ? [] : [`--without ${flags.without}`]),
