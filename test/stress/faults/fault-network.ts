@@ -46,10 +46,12 @@ export class FaultNetwork {
   /** Current faults, each with the links that it affects. */
   readonly #faults = new Map<symbol, { readonly links: ReadonlySet<string>; readonly fault: LinkFault }>();
   readonly #effective = new Map<string, LinkFault>();
-  readonly #total: LinkFaultCounts = noCounts();
+  readonly #total: LinkFaultCounts;
 
-  constructor(random: Random) {
+  /** @param counts - where to count the faults that take effect */
+  constructor(random: Random, counts: LinkFaultCounts = noCounts()) {
     this.#random = random;
+    this.#total = counts;
   }
 
   /** Number of times that each kind of fault has taken effect, over all links. */

@@ -61,3 +61,23 @@ export interface LinkFaultCounts {
 export function noCounts(): LinkFaultCounts {
   return { cuts: 0, stalls: 0, delays: 0, throttles: 0, resets: 0, flips: 0, truncations: 0, drops: 0 };
 }
+
+/** Allocates memory for {@link sharedCounts}. */
+export function countsMemory(): SharedArrayBuffer {
+  return new SharedArrayBuffer(Object.keys(noCounts()).length * Uint32Array.BYTES_PER_ELEMENT);
+}
+
+/** Returns counts that are stored in `memory`. One thread may change them, and any thread may read them. */
+export function sharedCounts(memory: SharedArrayBuffer): LinkFaultCounts {
+  const cells = new Uint32Array(memory);
+  const counts = noCounts();
+  for (const [at, name] of Object.keys(counts).entries()) {
+    Object.defineProperty(counts, name, {
+      get: () => Atomics.load(cells, at),
+      set: (count: number) => {
+        Atomics.store(cells, at, count);
+      },
+    });
+  }
+  return counts;
+}

@@ -8,12 +8,12 @@ import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { present } from '../../../src/lib/base/assert.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
-import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { FakedClock } from '../faults/faked-clock.ts';
-import { FaultNetwork, type ProxiedNode } from '../faults/fault-network.ts';
+import type { ProxiedNode } from '../faults/fault-network.ts';
 import { InjectedDisk } from '../faults/injected-disk.ts';
 import { LoopDisk } from '../faults/loop-disk.ts';
 import { addAddress } from '../faults/network-namespace.ts';
+import { ThreadedFaultNetwork } from '../faults/threaded-fault-network.ts';
 import { Authority } from './authority.ts';
 import type { Tool } from './faults/all-faults.ts';
 import type { Newcomer } from './faults/fault-context.ts';
@@ -48,7 +48,7 @@ export function exitOnSignals(): void {
 
 /** A cluster for fault injection tests. It has proxies between its nodes, and each node has its own disk and clock. */
 export class Arena {
-  readonly network: FaultNetwork;
+  readonly network: ThreadedFaultNetwork;
   readonly disks: ReadonlyMap<NodeId, LoopDisk>;
   readonly clocks: ReadonlyMap<NodeId, FakedClock>;
   readonly injected: ReadonlyMap<NodeId, InjectedDisk>;
@@ -68,7 +68,7 @@ export class Arena {
 
   private constructor(options: ArenaOptions) {
     this.#options = options;
-    this.network = new FaultNetwork(new SeededRandom(options.seed));
+    this.network = new ThreadedFaultNetwork(options.seed);
     this.disks = this.#disks;
     this.clocks = this.#clocks;
     this.injected = this.#injected;
@@ -147,10 +147,8 @@ export class Arena {
   }
 
   async #moveTo(places: readonly ProxiedNode[]): Promise<void> {
-    for (const place of places) {
-      this.cluster.relocate(place);
-      this.network.remove(place.id);
-    }
+    for (const place of places) this.cluster.relocate(place);
+    for (const { id } of places) await this.network.remove(id);
     for (const place of places) await this.network.add(place);
   }
 
@@ -158,7 +156,7 @@ export class Arena {
   async dismiss(id: NodeId): Promise<void> {
     await this.cluster.stop([id]);
     this.cluster.forget(id);
-    this.network.remove(id);
+    await this.network.remove(id);
     this.#disks.get(id)?.removeNow();
     for (const equipment of [this.#disks, this.#clocks, this.#injected]) equipment.delete(id);
   }
@@ -201,15 +199,18 @@ export class Arena {
     return this.cluster.readiness.waitUntilLed(LEADER_TIMEOUT_MS);
   }
 
-  /** Kills the processes and unmounts the disks, but leaves the logs. Idempotent. */
+  /** Kills the processes and unmounts the disks, but leaves the logs. Idempotent. Rejects if the proxies have failed. */
   async close(): Promise<void> {
     const { cluster } = this;
     if (this.#closed) return;
     this.#closed = true;
     await cluster.killAll();
-    await this.network.close();
-    for (const disk of this.disks.values()) disk.removeNow();
-    process.off('exit', this.#onExit);
+    try {
+      await this.network.close();
+    } finally {
+      for (const disk of this.disks.values()) disk.removeNow();
+      process.off('exit', this.#onExit);
+    }
   }
 
   /** Kills the processes and unmounts the disks synchronously, because an exiting process cannot wait. */

@@ -2,9 +2,10 @@ import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import type { Random } from '../../../../src/lib/base/random.ts';
 import type { FakedClock } from '../../faults/faked-clock.ts';
-import type { FaultNetwork, Link } from '../../faults/fault-network.ts';
+import type { Link } from '../../faults/fault-network.ts';
 import type { InjectedDisk } from '../../faults/injected-disk.ts';
 import type { LoopDisk } from '../../faults/loop-disk.ts';
+import type { ThreadedFaultNetwork } from '../../faults/threaded-fault-network.ts';
 import type { Authority } from '../authority.ts';
 import type { SingleWriterKey } from '../single-writer-key.ts';
 import type { Watchers } from '../workloads/watchers.ts';
@@ -22,7 +23,7 @@ export interface Newcomer {
 /** The cluster, with its proxies, disks and clocks, on which faults act. */
 export interface FaultContext {
   readonly cluster: LocalCluster;
-  readonly network: FaultNetwork;
+  readonly network: ThreadedFaultNetwork;
   /** Disks by node; empty if this host has no loop-mounted disks. */
   readonly disks: ReadonlyMap<NodeId, LoopDisk>;
   readonly clocks: ReadonlyMap<NodeId, FakedClock>;

@@ -79,16 +79,16 @@ function drawLinks(
   return { links: all, tells: 'all links' };
 }
 
-function injectLinkFault(
+async function injectLinkFault(
   field: FaultContext,
   links: readonly Link[],
   kind: LinkFaultKind,
   drawn: DrawnLinkFault,
   where: string,
-): ActiveFault {
+): Promise<ActiveFault> {
   const sum = (): number => kind.counts.reduce((sum, name) => sum + field.network.counts[name], 0);
   const before = sum();
-  const heal = field.network.inject(links, drawn.fault);
+  const heal = await field.network.inject(links, drawn.fault);
   const nodes = [...new Set(links.flat())].filter((end) => end !== 'client');
   return { description: `${where}: ${drawn.tells}`, nodes, heal, fired: () => sum() - before, lingers: true };
 }

@@ -24,16 +24,16 @@ export const restoredCopy: FaultKind = {
   strike: async (field) => {
     const ids = reserveAllNodes(field);
     if (ids === undefined) return undefined;
-    const connectAgain = field.network.inject(clientLinks(field), { cut: true });
-    const heal = (): void => {
-      connectAgain();
+    const connectAgain = await field.network.inject(clientLinks(field), { cut: true });
+    const heal = async (): Promise<void> => {
+      await connectAgain();
       release(field, ids);
     };
     try {
       const notified = await loseWrites(field, ids);
       return { description: 'all are put back to a copy', nodes: ids, heal, fired: () => notified };
     } catch (error) {
-      heal();
+      await heal();
       throw error;
     }
   },
