@@ -1,6 +1,15 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -75,13 +84,28 @@ async function buildWithoutInstall(root: string, source: string): Promise<boolea
   const bundler = ['cluster/build/bundle.mjs', 'cluster/bundle.mjs'].find((path) =>
     existsSync(join(source, path)),
   );
-  const compiler = [join(root, 'node_modules/typescript/bin/tsc'), '-p', '.', '--noCheck'];
-  const { stdout, stderr } = await run(process.execPath, bundler === undefined ? compiler : [bundler], {
-    cwd: source,
-  });
+  const words = bundler === undefined ? compilerCommand(root, source) : [bundler];
+  const { stdout, stderr } = await run(process.execPath, words, { cwd: source });
   chmodSync(join(source, manifestOf(source).bin.kvorum), 0o755);
   // The bundler only warns of a development dependency that this clone no longer has.
   return !`${stdout}${stderr}`.includes('UNRESOLVED_IMPORT');
+}
+
+/** Configures the compiler for a commit without a bundler, and returns its command. It emits only the product's JavaScript. */
+function compilerCommand(root: string, source: string): readonly string[] {
+  const compilerOptions = {
+    noCheck: true,
+    types: [],
+    declaration: false,
+    isolatedDeclarations: false,
+    sourceMap: false,
+    incremental: false,
+    tsBuildInfoFile: null,
+  };
+  const config = join(source, 'tsconfig.product.json');
+  const include = ['src', 'cli', 'cluster'];
+  writeFileSync(config, JSON.stringify({ extends: './tsconfig.json', compilerOptions, include }));
+  return [join(root, 'node_modules/typescript/bin/tsc'), '-p', config];
 }
 
 function manifestOf(directory: string): Manifest {

@@ -175,10 +175,10 @@ async function programOf(root: string): Promise<CreateProgram> {
   return () => Promise.resolve(program);
 }
 
-/** Adds modules and declaration files to the build of a release, which may be only a bundle. Returns its directory. */
+/** Adds modules and declaration files to the build of a release, which has only what is needed to run it. Returns its directory. */
 async function compiled(build: BuiltCommit): Promise<string> {
   const root = rootOf(build);
-  if (existsSync(join(root, 'dist/cli/kvorum.js'))) return root;
+  if (entryPointsOf(root).every(({ file }) => existsSync(file))) return root;
   const config = join(root, 'tsconfig.surface.json');
   const files = entryPointsOf(root).map(({ file }) => file.replace(/\/dist(\/src\/.*)\.d\.ts$/, '$1.ts'));
   const compilerOptions = { noCheck: true, sourceMap: false, incremental: false, tsBuildInfoFile: null };
