@@ -5,7 +5,8 @@ import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { KeyWriter } from '../../../src/apps/etcd/import/key-writer.ts';
 import { type Client, connect, op } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_6, PROTOCOL_11, PROTOCOL_13 } from '../../../src/lib/base/version.ts';
+import { ticket, tickets } from '../../client/collection/fixture.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { RELEASES } from './releases.ts';
 
@@ -60,6 +61,9 @@ const LATER: readonly (readonly [number, (client: Client) => Promise<unknown>])[
   [PROTOCOL_11, ({ auth }) => auth.users()],
   [PROTOCOL_11, ({ alerts }) => alerts.list()],
   [PROTOCOL_11, ({ spares }) => spares.list()],
+  [PROTOCOL_13, (client) => client.collection(tickets).insert(ticket(1))],
+  [PROTOCOL_13, (client) => client.collection(tickets).query('byEmail')],
+  [PROTOCOL_13, ({ collections }) => collections.list()],
 ];
 
 async function codeOf(call: Promise<unknown>): Promise<string> {
@@ -88,8 +92,10 @@ test.each(RELEASES)(
         wrong.push(`${String(call)}: ${code}`);
     }
     expect(wrong).toEqual([]);
-    // An import from etcd falls back to new revisions.
+    // An import from etcd falls back to new revisions. Nodes that could keep etcd's refuse because of the keys above.
     const source = { name: 'etcd', revision: 100 };
-    expect((await KeyWriter.open(client, source)).obstacle).toContain('needs version 13');
+    expect((await KeyWriter.open(client, source)).obstacle).toContain(
+      protocol < PROTOCOL_13 ? 'needs version 13' : 'has user keys',
+    );
   },
 );

@@ -1,9 +1,9 @@
-/** The gateway configurations of release 0.12.0 in this release, and that release's gateway with a newer configuration. */
+/** The gateway configurations of releases 0.12.0 and 0.13.0 in this release, and the gateway of 0.12.0 with a newer configuration. */
 
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { loadSite } from '../../../cli/commands/up/load-site.ts';
 import { describeRoute } from '../../../src/apps/gateway/plan/describe-route.ts';
@@ -17,55 +17,68 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { GatewayProcess } from '../processes/gateway/gateway-process.ts';
 
-const COMMIT = '3517d66e';
-const PAGES = ['', 'filters/', 'guards/', 'https/', 'proxy/'].map(
-  (each) => `src/apps/gateway/${each}README.md`,
-);
+/** Each release, with the pathspec of the gateway's pages in its manual, and the timeout flags of the site that it generates. */
+const RELEASED = [
+  { commit: '3517d66e', pages: 'src/apps/gateway/*README.md', timeoutFlags: [] },
+  { commit: '159d9b45', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
+];
 
-let released: string;
-
-beforeAll(async () => {
-  released = (await builtCommit(COMMIT)).program;
-}, 600_000);
-
-function examplesIn(page: string): readonly string[] {
-  const text = execFileSync('git', ['show', `${COMMIT}:${page}`], { encoding: 'utf8' });
+function examplesIn(commit: string, pages: string): readonly string[] {
+  // The empty pattern matches every line.
+  const text = execFileSync(
+    'git',
+    ['grep', '-h', '--no-color', '--no-line-number', '-e', '', commit, '--', pages],
+    { encoding: 'utf8' },
+  );
   return Array.from(text.matchAll(/^ *```yaml\n([\s\S]*?)^ *```$/gm), ([, code = '']) => code);
 }
 
-test("every example in the release's manual is valid, and each of its routes has the same rules as then", async () => {
-  const { client, write } = await createSettingsFixture();
-  const examples = PAGES.flatMap(examplesIn);
-  expect(examples.length).toBeGreaterThan(10);
-  for (const text of examples) {
-    const file = await write(text);
-    for (const page of text.match(/\w+\.html/g) ?? []) writeFileSync(join(file, '..', page), '<p>{{status}}');
-    const settings = await loadFile(file);
-    for (const { host, path = '/' } of settings.routes ?? []) {
-      const address = `http://${String(host ?? 'any.example')}${path.replace('*', 'a')}`;
-      const words = [released, 'gateway', 'explain', address, '--file', file, '--json'];
-      const { stdout } = await startNode(words, { endpoints: client.endpoints }).ended;
-      const found = explainAddress(settings, { method: 'GET', address });
-      const now = found.kind === 'route' && { route: found.route.name, rules: describeRoute(found.route) };
-      const { route, rules } = JSON.parse(stdout) as Record<string, unknown>;
-      expect(now).toEqual({ route, rules });
+test.each(RELEASED)(
+  'every example in the manual of $commit is valid, and its routes have the same rules as then',
+  async ({ commit, pages }) => {
+    const released = (await builtCommit(commit)).program;
+    const { client, write } = await createSettingsFixture();
+    const examples = examplesIn(commit, pages);
+    expect(examples.length).toBeGreaterThan(10);
+    for (const text of examples) {
+      const file = await write(text);
+      for (const page of text.match(/\w+\.html/g) ?? [])
+        writeFileSync(join(file, '..', page), '<p>{{status}}');
+      const settings = await loadFile(file);
+      for (const { host, path = '/' } of settings.routes ?? []) {
+        const address = `http://${String(host ?? 'any.example')}${path.replace('*', 'a')}`;
+        const words = [released, 'gateway', 'explain', address, '--file', file, '--json'];
+        const { stdout } = await startNode(words, { endpoints: client.endpoints }).ended;
+        const found = explainAddress(settings, { method: 'GET', address });
+        const now = found.kind === 'route' && {
+          route: found.route.name,
+          rules: { ...describeRoute(found.route), rewritten: found.rewritten },
+        };
+        const { route, rules } = JSON.parse(stdout) as Record<string, unknown>;
+        expect(now).toEqual({ route, rules });
+      }
     }
-  }
-});
+  },
+);
 
-test('the files that the release has generated start the gateway with the same flags', async () => {
-  const cwd = temporaryDirectory();
-  const words = [released, 'init', '--hosts', '10.0.0.1', '--names', 'shop.example.org', '--backups', ''];
-  expect(await startNode(words, { cwd }).ended).toMatchObject({ status: 0 });
-  const { programs } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: '10.0.0.1' });
-  const flags = programs.find(({ name }) => name === 'gateway')?.words ?? [];
-  expect(flags).toEqual(
-    expect.arrayContaining(['--host=0.0.0.0', '--port=443', '--http-port=80', '--log=errors']),
-  );
-  expect(flags.join(' ')).not.toContain('--response-timeout');
-});
+test.each(RELEASED)(
+  'the files that $commit has generated start the gateway with the same flags',
+  async ({ commit, timeoutFlags }) => {
+    const released = (await builtCommit(commit)).program;
+    const cwd = temporaryDirectory();
+    const words = [released, 'init', '--hosts', '10.0.0.1', '--names', 'shop.example.org', '--backups', ''];
+    expect(await startNode(words, { cwd }).ended).toMatchObject({ status: 0 });
+    const { programs } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: '10.0.0.1' });
+    const flags = programs.find(({ name }) => name === 'gateway')?.words ?? [];
+    expect(flags).toEqual(
+      expect.arrayContaining(['--host=0.0.0.0', '--port=443', '--http-port=80', '--log=errors']),
+    );
+    expect(flags.filter((flag) => flag.includes('--response-timeout'))).toEqual(timeoutFlags);
+  },
+);
 
-test("the release's gateway never serves a route with forwardAuth", async () => {
+test('the gateway of 3517d66e never serves a route with forwardAuth', async () => {
+  const released = (await builtCommit('3517d66e')).program;
   const { client, gateway, write } = await createSettingsFixture();
   const urls = [await startInstance((_, response) => response.end('secret'))];
   await using earlier = await GatewayProcess.start(client.endpoints, released);

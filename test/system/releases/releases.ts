@@ -1,4 +1,10 @@
-import { PROTOCOL_2, PROTOCOL_12, PROTOCOL_6, PROTOCOL_11 } from '../../../src/lib/base/version.ts';
+import {
+  PROTOCOL_2,
+  PROTOCOL_6,
+  PROTOCOL_11,
+  PROTOCOL_12,
+  PROTOCOL_13,
+} from '../../../src/lib/base/version.ts';
 
 /** A released commit that users may be running. */
 export interface Release {
@@ -17,4 +23,5 @@ export const RELEASES: readonly Release[] = [
   { commit: '7bd9c86', number: '0.1.0', protocol: PROTOCOL_6 },
   { commit: '00bcaf52', number: '0.11.0', protocol: PROTOCOL_11 },
   { commit: '3517d66e', number: '0.12.0', protocol: PROTOCOL_12 },
+  { commit: '159d9b45', number: '0.13.0', protocol: PROTOCOL_13 },
 ];

@@ -1,6 +1,6 @@
 /**
  * Replaying a log of an earlier cluster version gives the same records as in the release that wrote it, byte for byte.
- * The fingerprints were produced by the three releases, each for its own version. Nodes of two releases can form one
+ * The fingerprints were produced by the releases, each for its own version. Nodes of two releases can form one
  * cluster, and would stop if their states diverged.
  */
 
@@ -11,7 +11,7 @@ import { createRoot } from '../../../src/core/machine/root.ts';
 import { shop } from '../../../src/core/machine/shop/shop.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
-import { FIRST_VERSION, PROTOCOL_6, PROTOCOL_11 } from '../../../src/lib/base/version.ts';
+import { FIRST_VERSION, PROTOCOL_6, PROTOCOL_11, PROTOCOL_13 } from '../../../src/lib/base/version.ts';
 
 const NAMES = ['ada', 'bob', 'Ada', 'eve', 'BOB'];
 const PASSWORD_HASH = {
@@ -95,9 +95,10 @@ function replay(clusterVersion: number): string {
 }
 
 test('commands of earlier versions give the same records and results as in their release', () => {
-  expect([FIRST_VERSION, PROTOCOL_6, PROTOCOL_11].map(replay)).toEqual([
+  expect([FIRST_VERSION, PROTOCOL_6, PROTOCOL_11, PROTOCOL_13].map(replay)).toEqual([
     '57b9ded25a3d3ff8',
     'a9912ec72257e641',
     '326a8fafa206d5c2',
+    'ce5eec967ffc4f70',
   ]);
 });

@@ -1,6 +1,6 @@
 /**
- * The last two releases alongside this one: their nodes are upgraded while their clients, gateways and a service keep
- * working. One cluster covers both releases, since it moves to the last release's version as soon as all nodes support it.
+ * Earlier releases alongside this one: their nodes are upgraded while their clients, gateways and a service keep
+ * working. One cluster covers all of them, since it moves to each release's version as soon as all nodes support it.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { findFreeBlock } from '../../../cluster/ports.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { present } from '../../../src/lib/base/assert.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
-import { PROTOCOL_12, PROTOCOL_VERSION, PROTOCOL_11 } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13, PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
 import { BurstLoad } from '../processes/burst-load.ts';
@@ -23,16 +23,19 @@ import { ReleasedProgram } from './released-program.ts';
 import { RELEASES } from './releases.ts';
 
 /** Rolling upgrades are supported from the second release on. */
-const [BEFORE, MIDDLE, LATEST] = RELEASES.slice(1).map(({ commit }) => commit);
+const [BEFORE, MIDDLE, UNBATCHED, LATEST] = RELEASES.slice(1).map(({ commit }) => commit);
 const SERVER = `require('node:http').createServer((_, answer) => answer.end('hi')).listen(process.argv[1])`;
 
 let before: BuiltCommit;
 let middle: BuiltCommit;
+/** The last release without batches. */
+let unbatched: BuiltCommit;
 let latest: BuiltCommit;
 
 beforeAll(async () => {
   before = await builtCommit(present(BEFORE, 'the release is listed'));
   middle = await builtCommit(present(MIDDLE, 'the release is listed'));
+  unbatched = await builtCommit(present(UNBATCHED, 'the release is listed'));
   latest = await builtCommit(present(LATEST, 'the release is listed'));
 });
 
@@ -79,20 +82,38 @@ async function reach(cluster: ProcessCluster, version: number): Promise<void> {
     await cluster.statusWhere(id, 'goes over', ({ clusterVersion }) => clusterVersion === version);
 }
 
-/** Upgrades nodes 1 and 3 to this release, while a client of this release changes from single puts to batches. */
+/**
+ * Upgrades nodes 1 and 3 to this release, while a client of this release changes from single puts to batches. Node 3 runs
+ * the latest release in between, as a follower and as the leader, and a client of that release runs throughout.
+ */
 async function finishUpgrade(cluster: ProcessCluster, client: Client): Promise<void> {
+  using program = new ReleasedProgram(latest.library, cluster.endpoints);
   const bursts = new BurstLoad(client);
+  const moreBatches = async (): Promise<void> => {
+    const { batched } = bursts;
+    await until('batches', () => bursts.batched > batched + 10 || bursts.failures.length > 0);
+  };
   try {
     await until('single puts', () => bursts.single + bursts.failures.length > 0);
     await change(cluster, 1, undefined);
     expect(bursts.batched).toBe(0);
+    await change(cluster, 3, latest.program);
+    await reach(cluster, PROTOCOL_13);
+    for (const leader of [1, 3]) {
+      await until(`node ${leader} leads`, async () => {
+        await client.leader.transfer(leader).catch(() => undefined);
+        return (await cluster.leader()) === leader;
+      });
+      await moreBatches();
+    }
     await change(cluster, 3, undefined);
     await reach(cluster, PROTOCOL_VERSION);
-    await until('batches', () => bursts.batched > 10 || bursts.failures.length > 0);
+    await moreBatches();
   } finally {
     await bursts.stop();
   }
   expect(bursts.failures).toEqual([]);
+  expect((await program.stop()).failures).toEqual([]);
 }
 
 test('clients, gateways and services of earlier releases work while the nodes are upgraded', async () => {
@@ -142,7 +163,7 @@ test('clients, gateways and services of earlier releases work while the nodes ar
       (await fetch(middleUrl)).ok ? true : undefined,
     );
     const visitors = [visitor, new GatewayTraffic(middleUrl)];
-    for (const id of [1, 3]) await change(cluster, id, latest.program);
+    for (const id of [1, 3]) await change(cluster, id, unbatched.program);
     await reach(cluster, PROTOCOL_12);
     await finishUpgrade(cluster, client);
     const answered = visitors.map((each) => each.answered);

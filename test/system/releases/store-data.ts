@@ -1,17 +1,26 @@
 /**
  * Writes the data that `stored-data.io.test.ts` opens. `node dist/test/system/releases/store-data.js COMMIT` builds the
  * commit and runs one of its nodes twice. The first run shuts down gracefully and leaves a state on disk; the second
- * run extends the log and is killed.
+ * run extends the log and is killed. A third run, on a new directory, writes the same records under continuous backup.
+ * COMMIT must be release 0.13.0 or later.
  */
 
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
+import { BackupsClient } from '../../../cli/commands/backup/backups-client.ts';
+import type { LogRange } from '../../../src/core/machine/backup/backup-requests.ts';
 import type * as kvorum from '../../../src/index.ts';
+import { ticket, tickets } from '../../client/collection/fixture.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { until } from '../../support/until.ts';
+
+type Library = typeof kvorum;
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -33,7 +42,7 @@ const API = { service: 'api', id: 'a1', address: '10.0.0.9', port: 80, ttlMs: DA
 const HTTP_CHECK = { id: 'http', name: 'http', status: 'passing', output: '200' } as const;
 
 /** Writes records of every state machine. */
-async function fill(client: kvorum.Client): Promise<void> {
+async function fill(client: kvorum.Client, library: Library): Promise<void> {
   const { kv, shop, auth } = client;
   for (let key = 0; key < 40; key++) await kv.put(`key/${key}`, `value ${key}`);
   await kv.put('large', new Uint8Array(3_000).fill(7));
@@ -67,10 +76,23 @@ async function fill(client: kvorum.Client): Promise<void> {
   const { productId } = (added as { readonly product: { readonly productId: number } }).product;
   for (const quantity of [1, 2]) await shop.orders.place({ userId, lines: [{ productId, quantity }] });
   await shop.orders.openCart(userId, [{ productId, quantity: 3 }]);
+  for (const number of [1, 2, 3]) await client.collection(tickets).insert(ticket(number));
+  await startWorkflow(client, library);
+}
+
+/** Leaves a workflow that has completed one step and waits for a signal. */
+async function startWorkflow(client: kvorum.Client, { defineJob }: Library): Promise<void> {
+  const job = client.job(defineJob('order'));
+  await using _ = job.work(async (__, run) => {
+    await run.step('charge', () => 'receipt 17');
+    await run.waitFor('paid', { timeoutMs: LONG_MS });
+  });
+  await job.send({});
+  await until('the wait', async () => (await client.queue('order').counts()).delayed === 1);
 }
 
 /** Changes some of the records again. */
-async function change(client: kvorum.Client, op: typeof kvorum.op): Promise<void> {
+async function change(client: kvorum.Client, { op }: Library): Promise<void> {
   const { kv, shop, queue } = { kv: client.kv, shop: client.shop, queue: client.queue('mails') };
   await kv.put('key/3', 'changed');
   await kv.delete('key/5');
@@ -81,17 +103,50 @@ async function change(client: kvorum.Client, op: typeof kvorum.op): Promise<void
   await client.auth.grant('bob', 'reader');
   const { orders } = await shop.orders.find();
   await shop.orders.pay(orders[0]?.orderId ?? 0, { paymentReference: 'invoice 17' });
+  await client.collection(tickets).update('t2', { status: 'done' });
+  await client.collection(tickets).delete('t3');
+  await client.collection(tickets).insert(ticket(4));
+  // Concurrent puts share one log entry.
+  await Promise.all(['key/10', 'key/11', 'key/12'].map((key) => kv.put(key, 'batched')));
   await kv.put('late', 'after the restart');
 }
 
-async function run(library: string, directory: string, isFirst: boolean): Promise<void> {
-  const { connect, nodeConfig, op, startNode } = (await import(library)) as typeof kvorum;
+/** Writes all records after the full backup, so that a restore must replay them from the log segments. */
+async function backUp(client: kvorum.Client, library: Library, commit: string, to: string): Promise<void> {
+  const { program } = await builtCommit(commit);
+  const words = ['backup', 'run', '--to', to, '--continuous', '--endpoints', client.endpoints.join(',')];
+  const shipper = spawn(process.execPath, [program, ...words], { stdio: 'inherit' });
+  const range = async (): Promise<LogRange | undefined> =>
+    (await new BackupsClient(client).list()).logRanges?.[0];
+  try {
+    await client.kv.put('early', 'in the full backup');
+    await until('the full backup', async () => (await range())?.from);
+    await fill(client, library);
+    await change(client, library);
+    const { revision } = await client.kv.range({ prefix: 'late' });
+    await until('the last segment', async () => ((await range())?.to?.revision ?? 0) >= revision);
+  } finally {
+    shipper.kill('SIGTERM');
+    await once(shipper, 'exit');
+  }
+}
+
+/** @param path - the data directory; for the part `backups`, the destination of the backups */
+async function run(commit: string, path: string, part: string | undefined): Promise<void> {
+  const library = (await import((await builtCommit(commit)).library)) as Library;
+  const { connect, nodeConfig, startNode } = library;
   const limits = { logSegmentBytes: 1 << 20 };
-  const place = { directory, members: MEMBERS, listen: '127.0.0.1:0' };
+  // The backup process must reach the node at its member address.
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const place =
+    part === 'backups'
+      ? { directory: temporaryDirectory(), members: [{ id: 1, address }] }
+      : { directory: path, members: MEMBERS, listen: '127.0.0.1:0' };
   const node = await startNode(nodeConfig({ id: 1, clusterId: 'release', ...place, limits }));
   const client = connect(node.address, { timeoutMs: 60_000 });
-  await (isFirst ? fill(client) : change(client, op));
-  if (!isFirst) process.kill(process.pid, 'SIGKILL');
+  if (part === 'backups') await backUp(client, library, commit, path);
+  else await (part === 'first' ? fill : change)(client, library);
+  if (part === 'second') process.kill(process.pid, 'SIGKILL');
   await node.stop();
   // The client is not closed, because closing would release its lock.
   process.exit();
@@ -101,17 +156,24 @@ async function run(library: string, directory: string, isFirst: boolean): Promis
 const OMITTED = /^lock-|LOCK$|LOG(\.old)?$|spare\.segment$/;
 
 async function write(commit: string): Promise<void> {
-  const release = await builtCommit(commit);
-  const directory = temporaryDirectory();
-  const self = fileURLToPath(import.meta.url);
-  for (const part of ['first', 'second'])
-    spawnSync(process.execPath, [self, release.library, directory, part], { stdio: 'inherit' });
+  await builtCommit(commit);
+  const [data, backups] = [temporaryDirectory(), temporaryDirectory()];
+  const self = [fileURLToPath(import.meta.url), commit];
+  execFileSync(process.execPath, [...self, data, 'first'], { stdio: 'inherit' });
+  const { signal } = spawnSync(process.execPath, [...self, data, 'second'], { stdio: 'inherit' });
+  if (signal !== 'SIGKILL') throw new Error('the second run failed');
+  execFileSync(process.execPath, [...self, backups, 'backups'], { stdio: 'inherit' });
+  pack(data, commit);
+  pack(backups, `${commit}-backups`);
+}
+
+function pack(directory: string, archive: string): void {
   const found = readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();
   const names = found.filter((name) => !OMITTED.test(name) && statSync(join(directory, name)).isFile());
   const files = names.map((name) => [name, readFileSync(join(directory, name)).toString('base64')]);
   const packed = gzipSync(JSON.stringify(Object.fromEntries(files)), { level: 9 });
-  writeFileSync(join('test/system/releases', `${commit}.json.gz`), packed);
+  writeFileSync(join('test/system/releases', `${archive}.json.gz`), packed);
 }
 
-const [first = '', directory, part] = process.argv.slice(2);
-await (directory === undefined ? write(first) : run(first, directory, part === 'first'));
+const [commit = '', path, part] = process.argv.slice(2);
+await (path === undefined ? write(commit) : run(commit, path, part));

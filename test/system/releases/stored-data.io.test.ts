@@ -1,16 +1,22 @@
 /**
  * A node opens everything that earlier builds stored. Each file holds the data directory of a single-node cluster,
  * written by the commit that it is named after: a state on disk and a log that extends it, as left by a SIGKILL.
+ * A file named `COMMIT-backups` holds a full backup and the log segments that follow it.
  */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
+import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { nodeConfig } from '../../../src/node/config.ts';
 import { startNode } from '../../../src/node/node.ts';
+import { run } from '../../cli/run-cli.ts';
+import { idsOf, ticket, tickets } from '../../client/collection/fixture.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { until } from '../../support/until.ts';
 
 function unpack(release: string): string {
   const directory = temporaryDirectory();
@@ -85,60 +91,114 @@ async function changesOf(client: Client, key: string): Promise<readonly (string 
   return values;
 }
 
-test.each(['00bcaf52', '3517d66e'])(
-  'a node opens the data of every state machine that %s stored',
-  async (commit) => {
-    const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
-    const members = [{ id: 1, address: '127.0.0.1:1' }];
-    const limits = { logSegmentBytes: 1 << 20 };
-    const node = await startNode(nodeConfig({ ...settings, members, limits, listen: '127.0.0.1:0' }));
-    const client = connect(node.address, { timeoutMs: 60_000 });
-    const { kv, auth, alerts, shop } = client;
-    const listOf = async (name: string): Promise<unknown> =>
-      (await client.machine(name).query({ kind: 'list' })).result;
-    try {
-      expect(await kv.count({ prefix: '' })).toBe(46);
-      expect((await kv.range({ prefix: 'both/' })).entries.map((entry) => entry.text())).toEqual(['1', '2']);
-      expect((await kv.get('late'))?.text()).toBe('after the restart');
-      expect(await changesOf(client, 'key/3')).toEqual(['changed', 'value 3']);
-      expect(await client.past.limits()).toMatchObject({ ageMs: 365 * 86_400_000 });
-      expect(await client.leases.keys(17n)).toEqual(['leased']);
-      expect((await kv.timeToLive('timed'))?.leftMs).toBeGreaterThan(86_400_000);
-      expect(await client.locks.list()).toMatchObject([
-        { name: 'report', holders: [{ program: 'reporter' }] },
-      ]);
-      expect(await client.locks.counter('visits').add(1)).toMatchObject({ value: 8 });
-      expect(await client.queues()).toMatchObject([{ counts: { ready: 1, delayed: 1, received: 1 } }]);
-      expect(await client.quotas.list()).toMatchObject({
-        keys: [{ prefix: 'key/', keysMax: 100, keys: 38 }],
-      });
-      expect(await auth.users()).toMatchObject([{ name: 'bob', roles: ['reader'], hasPassword: true }]);
-      expect((await auth.roles()).at(-1)).toMatchObject({ name: 'reader', read: ['kv:key/'] });
-      expect(await auth.tokens()).toMatchObject([{ user: 'bob', label: 'a program' }]);
-      const [plans, good] = [[{ plan: 'nightly' }], [{ file: 'a.kvorum', revision: 5 }]];
-      expect(await listOf('kvorum-backup')).toMatchObject({ plans, good, runs: good });
-      expect(await listOf('kvorum-hold')).toMatchObject({ holds: [{ member: 1, reason: 'work' }] });
-      const silences = [{ reason: 'a new disk comes' }];
-      expect(await alerts.list()).toMatchObject({ alerts: [{ name: 'disk-full', subject: 'n1' }], silences });
-      expect((await alerts.events()).map(({ name }) => name)).toEqual([
-        'alert-began',
-        'silenced',
-        'restarted',
-      ]);
-      expect(await client.gateway.read()).toMatchObject({ revision: 1, document: '{"routes":[]}' });
-      const checks = [{ id: 'http', output: '200' }];
-      expect(await client.registry.lookup('api')).toMatchObject([{ id: 'a1', host: 'h1', checks }]);
-      const { userId = 0 } = (await shop.users.login('ann', 'correct horse')) ?? {};
-      expect(await shop.users.sessions(userId)).toMatchObject([{ label: 'a laptop' }]);
-      const { orders } = await shop.orders.page(userId, { carts: true });
-      expect(orders.map(({ state }) => state)).toEqual(['paid', 'created', 'cart']);
-      expect(await shop.orders.checkout(orders[2]!.orderId)).toMatchObject({ order: { totalMinor: 1_350 } });
-      const [message] = await client.queue('mails').receive();
-      expect(message?.text()).toBe('to eve');
-      expect((await kv.put('new', 'x')).revision).toBeGreaterThan(69);
-    } finally {
-      await client.close();
-      await node.stop();
-    }
-  },
-);
+test.each([
+  ['00bcaf52', []],
+  ['3517d66e', []],
+  ['159d9b45', [{ queue: 'order', counts: { delayed: 1 } }]],
+])('a node opens the data of every state machine that %s stored', async (commit, workflows) => {
+  const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
+  const members = [{ id: 1, address: '127.0.0.1:1' }];
+  const limits = { logSegmentBytes: 1 << 20 };
+  const node = await startNode(nodeConfig({ ...settings, members, limits, listen: '127.0.0.1:0' }));
+  const client = connect(node.address, { timeoutMs: 60_000 });
+  const { kv, auth, alerts, shop } = client;
+  const listOf = async (name: string): Promise<unknown> =>
+    (await client.machine(name).query({ kind: 'list' })).result;
+  try {
+    expect(await kv.count({ prefix: '' })).toBe(46);
+    expect((await kv.range({ prefix: 'both/' })).entries.map((entry) => entry.text())).toEqual(['1', '2']);
+    expect((await kv.get('late'))?.text()).toBe('after the restart');
+    expect(await changesOf(client, 'key/3')).toEqual(['changed', 'value 3']);
+    expect(await client.past.limits()).toMatchObject({ ageMs: 365 * 86_400_000 });
+    expect(await client.leases.keys(17n)).toEqual(['leased']);
+    expect((await kv.timeToLive('timed'))?.leftMs).toBeGreaterThan(86_400_000);
+    expect(await client.locks.list()).toMatchObject([{ name: 'report', holders: [{ program: 'reporter' }] }]);
+    expect(await client.locks.counter('visits').add(1)).toMatchObject({ value: 8 });
+    expect(await client.queues()).toMatchObject([
+      { counts: { ready: 1, delayed: 1, received: 1 } },
+      ...workflows,
+    ]);
+    expect(await client.quotas.list()).toMatchObject({
+      keys: [{ prefix: 'key/', keysMax: 100, keys: 38 }],
+    });
+    expect(await auth.users()).toMatchObject([{ name: 'bob', roles: ['reader'], hasPassword: true }]);
+    expect((await auth.roles()).at(-1)).toMatchObject({ name: 'reader', read: ['kv:key/'] });
+    expect(await auth.tokens()).toMatchObject([{ user: 'bob', label: 'a program' }]);
+    const [plans, good] = [[{ plan: 'nightly' }], [{ file: 'a.kvorum', revision: 5 }]];
+    expect(await listOf('kvorum-backup')).toMatchObject({ plans, good, runs: good });
+    expect(await listOf('kvorum-hold')).toMatchObject({ holds: [{ member: 1, reason: 'work' }] });
+    const silences = [{ reason: 'a new disk comes' }];
+    expect(await alerts.list()).toMatchObject({ alerts: [{ name: 'disk-full', subject: 'n1' }], silences });
+    expect((await alerts.events()).map(({ name }) => name)).toEqual(['alert-began', 'silenced', 'restarted']);
+    expect(await client.gateway.read()).toMatchObject({ revision: 1, document: '{"routes":[]}' });
+    const checks = [{ id: 'http', output: '200' }];
+    expect(await client.registry.lookup('api')).toMatchObject([{ id: 'a1', host: 'h1', checks }]);
+    const { userId = 0 } = (await shop.users.login('ann', 'correct horse')) ?? {};
+    expect(await shop.users.sessions(userId)).toMatchObject([{ label: 'a laptop' }]);
+    const { orders } = await shop.orders.page(userId, { carts: true });
+    expect(orders.map(({ state }) => state)).toEqual(['paid', 'created', 'cart']);
+    expect(await shop.orders.checkout(orders[2]!.orderId)).toMatchObject({ order: { totalMinor: 1_350 } });
+    const [message] = await client.queue('mails').receive();
+    expect(message?.text()).toBe('to eve');
+    expect((await kv.put('new', 'x')).revision).toBeGreaterThan(69);
+  } finally {
+    await client.close();
+    await node.stop();
+  }
+});
+
+/** Checks the batch, the collection and the waiting workflow, which release 0.13 introduced. */
+async function expectRecordsOfProtocol13(client: Client): Promise<void> {
+  for (const key of ['key/10', 'key/11', 'key/12'])
+    expect((await client.kv.get(key))?.text()).toBe('batched');
+  const collection = client.collection(tickets);
+  const { documents } = await collection.query('byEmail');
+  expect(documents).toEqual([ticket(1), ticket(2, { status: 'done' }), ticket(4)]);
+  expect(idsOf(await collection.query('byStatus', { equal: ['open'] }))).toEqual(['t1', 't4']);
+  await expect(collection.insert(ticket(1, { id: 'new' }))).rejects.toMatchObject({ code: 'DUPLICATE' });
+
+  const job = client.job(defineJob('order'));
+  let results: readonly unknown[] | undefined;
+  await using _ = job.work(async (__, workflow) => {
+    results = [
+      await workflow.step('charge', () => 'charged again'),
+      await workflow.waitFor('paid', { timeoutMs: 60_000 }),
+    ];
+  });
+  const { value: waiting } = await client.queue('order').list({ state: 'delayed' }).next();
+  expect(await job.signal(waiting!.id, 'paid', 995)).toBe(true);
+  expect(await until('the end of the workflow', () => results)).toEqual(['receipt 17', 995]);
+}
+
+test('a node continues with the batches, collections and workflows that 159d9b45 stored', async () => {
+  const settings = { id: 1, clusterId: 'release', directory: unpack('159d9b45') };
+  const members = [{ id: 1, address: '127.0.0.1:1' }];
+  const limits = { logSegmentBytes: 1 << 20 };
+  const node = await startNode(nodeConfig({ ...settings, members, limits, listen: '127.0.0.1:0' }));
+  onTestFinished(() => node.stop());
+  await using client = connect(node.address, { timeoutMs: 60_000 });
+  await expectRecordsOfProtocol13(client);
+});
+
+test('a restore replays the log segments that 159d9b45 shipped', async () => {
+  const directory = join(temporaryDirectory(), 'data');
+  const restored = await run([
+    'backup',
+    'restore',
+    unpack('159d9b45-backups'),
+    directory,
+    '--latest',
+    '--json',
+  ]);
+  expect(restored).toMatchObject({ status: 0 });
+  const { clusterId } = JSON.parse(restored.stdout) as { readonly clusterId: string };
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const node = await startNode(nodeConfig({ id: 1, clusterId, directory, address }));
+  onTestFinished(() => node.stop());
+  await using client = connect(address, { timeoutMs: 60_000 });
+  expect((await client.kv.get('early'))?.text()).toBe('in the full backup');
+  expect((await client.kv.get('late'))?.text()).toBe('after the restart');
+  expect(await client.kv.count({ prefix: 'key/' })).toBe(38);
+  expect(await client.shop.users.login('ann', 'correct horse')).toMatchObject({ name: 'ann' });
+  await expectRecordsOfProtocol13(client);
+});
