@@ -16,7 +16,7 @@ import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { TestAuthority } from '../node/test-authority.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
-import { clientOf } from './fixture.ts';
+import { clientOf, isUnreachable, timeOutAfter } from './fixture.ts';
 import { startTlsProxy } from './tls-proxy.ts';
 
 const CA = createAuthority({ name: 'Test CA' });
@@ -120,7 +120,7 @@ test('plaintext to a TLS port and TLS to a plaintext port both fail with advice'
   });
   const secure = await startTlsProxy(plain, member);
   // The port closes the connection without a response, as a crashing node does.
-  await expect(clientOf([secure], { timeoutMs: 500 }).kv.get('a')).rejects.toMatchObject({
+  await expect(timeOutAfter(isUnreachable, [secure], ({ kv }) => kv.get('a'))).rejects.toMatchObject({
     code: 'UNREACHABLE',
     message: expect.stringContaining('this port may require TLS'),
   });

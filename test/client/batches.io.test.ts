@@ -4,6 +4,7 @@ import { op } from '../../src/client/txn/operations.ts';
 import { type Batch, isBatch, unpackBatch } from '../../src/core/machine/batch/batch-requests.ts';
 import type { CommandFrame } from '../../src/wire/client-frames.ts';
 import type { ClientFrame } from '../../src/wire/frames.ts';
+import { StoppedClock } from '../support/stopped-clock.ts';
 import { until } from '../support/until.ts';
 import { setUp } from './fixture.ts';
 import type { Fault, ScriptedCluster } from './scripted-cluster.ts';
@@ -158,15 +159,17 @@ test.for<Fault>(['cut-after', 'cut-before', 'LEADERSHIP_LOST'])(
 );
 
 test('a new leader applies a batch once, although its callers have partly stopped waiting', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUpBatches();
   failBatches(cluster, 'mute');
   const abort = new AbortController();
   const aborted = failureOf(client.kv.put('a', '', { signal: abort.signal }));
   const patient = client.kv.put('b', '');
-  const hasty = failureOf(client.kv.put('c', '', { timeoutMs: 1_000 }));
+  const hasty = failureOf(client.kv.put('c', '', { timeoutMs: 50 }));
   await until('the batch', () => cluster.version('c') === 1);
   abort.abort();
   expect(await aborted).toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
+  clock.advance(50);
   expect(await hasty).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
   cluster.leader = 2;
   await cluster.node(1).stop();

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { captureWarnings } from '../support/capture-output.ts';
-import { freePorts } from '../support/free-ports.ts';
+import { StoppedClock } from '../support/stopped-clock.ts';
 import { until } from '../support/until.ts';
-import { clientOf, setUp } from './fixture.ts';
+import { clientOf, isUnreachable, refusingEndpoint, setUp, timeOutAfter } from './fixture.ts';
 
 test('put, get and delete work', async () => {
   const { client } = await setUp();
@@ -166,28 +166,34 @@ test('a command that may have been applied in a lost session has an unknown outc
 });
 
 test('without a reply, a put has an unknown outcome, and a get has no effect', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
   await client.kv.put('a', '1');
   cluster.fault = () => 'mute';
   const options = { timeoutMs: 100 };
-  const [put, get] = await Promise.all([
-    failure(client.kv.put('a', '2', options)),
-    failure(client.kv.get('a', options)),
-  ]);
-  expect(put).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
-  expect(get).toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
+  const put = failure(client.kv.put('a', '2', options));
+  const get = failure(client.kv.get('a', options));
+  await until('the put', () => cluster.version('a') === 2);
+  await until('the get', () => cluster.seen.some(({ frame }) => frame.kind === 'query'));
+  clock.advance(options.timeoutMs);
+  expect(await put).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
+  expect(await get).toMatchObject({ code: 'TIMEOUT', outcome: 'not-applied' });
 });
 
 test('without a leader a call fails with NO_LEADER, and has no effect', async () => {
-  const { cluster, client } = await setUp();
+  const { cluster } = await setUp();
   cluster.leader = undefined;
-  const error = await failure(client.kv.put('a', '1', { timeoutMs: 300 }));
-  expect(error).toMatchObject({ code: 'NO_LEADER', outcome: 'not-applied' });
+  const put = timeOutAfter(
+    ({ kind }) => kind === 'connected',
+    cluster.endpoints,
+    ({ kv }) => kv.put('a', '1'),
+  );
+  expect(await failure(put)).toMatchObject({ code: 'NO_LEADER', outcome: 'not-applied' });
 });
 
 test('without a reachable node a call fails with UNREACHABLE', async () => {
-  const client = clientOf(['127.0.0.1:1']);
-  const error = await failure(client.kv.put('a', '1', { timeoutMs: 200 }));
+  const endpoints = [await refusingEndpoint()];
+  const error = await failure(timeOutAfter(isUnreachable, endpoints, ({ kv }) => kv.put('a', '1')));
   expect(error).toMatchObject({ code: 'UNREACHABLE', outcome: 'not-applied' });
   expect(error.message).toContain('connection refused');
 });
@@ -195,7 +201,7 @@ test('without a reachable node a call fails with UNREACHABLE', async () => {
 test('a node of another cluster is rejected with CLUSTER_MISMATCH', async () => {
   const { cluster } = await setUp(1);
   const client = clientOf(cluster.endpoints, { clusterId: 'another' });
-  expect(await failure(client.kv.get('a', { timeoutMs: 200 }))).toMatchObject({ code: 'CLUSTER_MISMATCH' });
+  expect(await failure(client.kv.get('a'))).toMatchObject({ code: 'CLUSTER_MISMATCH' });
 });
 
 test('calls and watches fail immediately if their cluster has been replaced by another', async () => {
@@ -217,7 +223,7 @@ test('a client never switches to another cluster', async () => {
   await client.kv.put('a', '1');
   cluster.clusterId = 'another';
   cluster.node(1).cut();
-  const get = failure(client.kv.get('a', { timeoutMs: 300 }));
+  const get = failure(client.kv.get('a'));
   expect(await get).toMatchObject({ code: 'CLUSTER_MISMATCH', outcome: 'not-applied' });
 });
 
@@ -261,10 +267,11 @@ test('an aborted call fails with ABORTED, and reports whether it may take effect
 });
 
 test('the error of an aborted call says that no node responded', async () => {
-  const [port] = await freePorts(1);
-  const { kv } = clientOf([`127.0.0.1:${port}`]);
-  const { message } = await failure(kv.put('a', '1', { signal: AbortSignal.timeout(50) }));
-  expect(message).toContain(`the call was aborted; no node responds at 127.0.0.1:${port}: `);
+  const endpoint = await refusingEndpoint();
+  const controller = new AbortController();
+  const { kv } = clientOf([endpoint], { onConnection: () => controller.abort() });
+  const { message } = await failure(kv.put('a', '1', { signal: controller.signal }));
+  expect(message).toContain(`the call was aborted; no node responds at ${endpoint}: `);
 });
 
 test('many calls and watches can share one abort signal without a warning', async () => {
@@ -284,7 +291,7 @@ test('many calls and watches can share one abort signal without a warning', asyn
 });
 
 test('calls beyond the queue limit are rejected', async () => {
-  const client = clientOf(['127.0.0.1:1'], { queueMax: 2, timeoutMs: 200 });
+  const client = clientOf([await refusingEndpoint()], { queueMax: 2, timeoutMs: 200 });
   const waiting = [client.kv.get('a'), client.kv.get('b')].map(failure);
   expect(await failure(client.kv.get('c'))).toMatchObject({
     code: 'TOO_BUSY',
@@ -353,8 +360,8 @@ test('an endpoint that accepts connections but never responds does not block the
   onTestFinished(() => void mute.close());
   const { cluster } = await setUp();
   const { port } = mute.address() as AddressInfo;
-  const client = clientOf([`127.0.0.1:${port}`, ...cluster.endpoints]);
-  await client.kv.put('a', '1', { timeoutMs: 1_400 });
+  const client = clientOf([`127.0.0.1:${port}`, ...cluster.endpoints], { handshakeTimeoutMs: 3_600_000 });
+  expect(await client.kv.put('a', '1')).toMatchObject({ version: 1 });
 });
 
 test('an endpoint that speaks another protocol counts as unreachable', async () => {
@@ -362,8 +369,8 @@ test('an endpoint that speaks another protocol counts as unreachable', async () 
   await once(garbage, 'listening');
   onTestFinished(() => void garbage.close());
   const { port } = garbage.address() as AddressInfo;
-  const client = clientOf([`127.0.0.1:${port}`]);
-  expect(await failure(client.ready({ timeoutMs: 300 }))).toMatchObject({ code: 'UNREACHABLE' });
+  const ready = timeOutAfter(isUnreachable, [`127.0.0.1:${port}`], (client) => client.ready());
+  expect(await failure(ready)).toMatchObject({ code: 'UNREACHABLE' });
 });
 
 test('closing a client fails all its calls and closes its session', async () => {
@@ -411,7 +418,7 @@ test('status reports every node, including those that are not among the endpoint
   const { cluster } = await setUp();
   const client = clientOf([cluster.node(2).address]);
   await cluster.node(3).stop();
-  const reports = await client.statusAll({ timeoutMs: 1_000 });
+  const reports = await client.statusAll({ timeoutMs: 30_000 });
   const reported = reports.map((report) => ('status' in report ? report.status.nodeId : report.endpoint));
   expect(reported).toEqual([2, 1, cluster.node(3).address]);
   expect(reports[2]).toMatchObject({ nodeId: 3 });

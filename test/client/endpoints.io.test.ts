@@ -5,7 +5,7 @@ import { StoreError } from '../../src/lib/base/errors.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { until } from '../support/until.ts';
-import { clientOf, setUp } from './fixture.ts';
+import { clientOf, isUnreachable, refusingEndpoint, setUp, timeOutAfter } from './fixture.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 async function failure(call: Promise<unknown>): Promise<StoreError> {
@@ -91,7 +91,7 @@ test('a client works even if one endpoint is down or unresponsive', async () => 
   const silent = await ScriptedCluster.start(1);
   onTestFinished(() => silent.close());
   silent.fault = () => 'ignore';
-  const client = clientOf(['127.0.0.1:1', ...silent.endpoints, ...cluster.endpoints]);
+  const client = clientOf([await refusingEndpoint(), ...silent.endpoints, ...cluster.endpoints]);
   expect(await client.kv.put('a', '1')).toMatchObject({ version: 1 });
 });
 
@@ -165,11 +165,12 @@ test('a client bypasses a partitioned node and writes through a node that reache
 
 test("a client that cannot reach the leader gets an error that names the leader's address", async () => {
   const { cluster } = await setUp(2);
-  cluster.advertised = ['127.0.0.1:1', ...cluster.endpoints.slice(1)];
-  const client = clientOf(cluster.endpoints.slice(1));
-  const error = await failure(client.kv.put('a', '1', { timeoutMs: 500 }));
+  const leader = await refusingEndpoint();
+  const others = cluster.endpoints.slice(1);
+  cluster.advertised = [leader, ...others];
+  const error = await failure(timeOutAfter(isUnreachable, others, ({ kv }) => kv.put('a', '1')));
   expect(error).toMatchObject({ code: 'UNREACHABLE', outcome: 'not-applied' });
-  expect(error.message).toContain('the leader is at 127.0.0.1:1, which cannot be reached from here');
+  expect(error.message).toContain(`the leader is at ${leader}, which cannot be reached from here`);
   expect(error.advice).toContain('KVORUM_ENDPOINTS');
 });
 

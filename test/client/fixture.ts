@@ -1,7 +1,9 @@
 import { expect, onTestFinished } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import type { Client } from '../../src/client/client.ts';
-import type { ClientOptions } from '../../src/client/options.ts';
+import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
+import { refusingPorts } from '../support/refusing-ports.ts';
+import { StoppedClock } from '../support/stopped-clock.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 /** Starts a cluster and a client for it. Both are closed at the end of the test. */
@@ -22,6 +24,34 @@ export function clientOf(
   const client = connect(endpoints, { timeoutMs: 30_000, ...options });
   onTestFinished(() => client.close());
   return client;
+}
+
+/**
+ * Makes a call with a new client, whose timeout expires only after a connection event for which `isAwaited` returns
+ * true. The call's error then describes that event, however slow the host is.
+ */
+export async function timeOutAfter<T>(
+  isAwaited: (event: ConnectionEvent) => boolean,
+  endpoints: readonly string[],
+  call: (client: Client) => Promise<T>,
+): Promise<T> {
+  using clock = StoppedClock.ofClients();
+  const timeoutMs = 20;
+  const onConnection = (event: ConnectionEvent): void => {
+    if (isAwaited(event)) clock.advance(timeoutMs);
+  };
+  return await call(clientOf(endpoints, { timeoutMs, onConnection }));
+}
+
+export function isUnreachable({ kind }: ConnectionEvent): boolean {
+  return kind === 'unreachable';
+}
+
+/** Returns an endpoint that refuses connections until the end of the test. */
+export async function refusingEndpoint(): Promise<string> {
+  const { ports, release } = await refusingPorts(1);
+  onTestFinished(release);
+  return `127.0.0.1:${ports[0]}`;
 }
 
 /** Reads the next `count` items, or fewer if there are no more. */

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import { resolveReadOptions } from '../../src/client/options.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
-import { setUp } from './fixture.ts';
+import { refusingEndpoint, setUp } from './fixture.ts';
 
 const KINDS = [
   { consistency: 'linearizable' },
@@ -100,13 +100,14 @@ test('the value size limit is set by the nodes, not by the client', async () => 
 test('a read from an unknown node fails with MEMBER_UNKNOWN', async () => {
   await using cluster = await InProcessCluster.start(1);
   await using client = connect(cluster.address(1));
+  await client.ready({ timeoutMs: 60_000 });
   await expect(client.kv.get('a', { from: 9, timeoutMs: 300 })).rejects.toMatchObject({
     code: 'MEMBER_UNKNOWN',
   });
 });
 
 test('contradictory read options are rejected', async () => {
-  await using client = connect('127.0.0.1:1');
+  await using client = connect(await refusingEndpoint());
   const wrong = [
     { maxStaleMs: 5 },
     { consistency: 'lease', maxStaleMs: 5 },

@@ -3,8 +3,10 @@
 import { createConnection } from 'node:net';
 import { expect, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
+import type { ConnectionEvent } from '../../src/client/options.ts';
 import { capClientLimits } from '../../src/node/clients/cap-client-limits.ts';
 import { DEFAULT_LIMITS } from '../../src/node/config.ts';
+import { clientOf, timeOutAfter } from '../client/fixture.ts';
 import { until } from '../support/until.ts';
 import { get, InProcessCluster, TestSession } from './in-process-cluster.ts';
 import { RawClient } from './raw-client.ts';
@@ -44,9 +46,14 @@ test('peers, health checks and operators can connect even if clients use all the
   await until('a peer is back', () => cluster.nodes.get(late)?.status().leader === leader || undefined);
   expect((await fetch(`http://${address}/ready`)).status).toBe(200);
   const endpoints = cluster.members.map((member) => member.address);
-  await using surplus = connect(endpoints, { timeoutMs: 2_000 });
-  await expect(surplus.kv.get('a')).rejects.toMatchObject({ code: 'CONNECTION_LIMIT' });
-  expect(await surplus.status(address)).toMatchObject({ role: 'leader' });
+  let isConnected = false;
+  const isTurnedAway = ({ kind, endpoint }: ConnectionEvent): boolean => {
+    isConnected ||= kind === 'connected';
+    return isConnected && kind === 'unreachable' && endpoint === address;
+  };
+  const surplus = timeOutAfter(isTurnedAway, endpoints, ({ kv }) => kv.get('a'));
+  await expect(surplus).rejects.toMatchObject({ code: 'CONNECTION_LIMIT' });
+  expect(await clientOf(endpoints).status(address)).toMatchObject({ role: 'leader' });
   await using operator = connect(endpoints, { timeoutMs: 60_000, operator: true });
   expect(await operator.kv.get('a')).toBeUndefined();
   for (const client of crowd) client.close();

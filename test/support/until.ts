@@ -2,6 +2,9 @@ const POLL_MIN_MS = 5;
 const POLL_MAX_MS = 25;
 const TIMEOUT_MS = 60_000;
 
+/** Bound at load time, so that a wait also times out while a test has stopped the clock. */
+const realNowMs = performance.now.bind(performance);
+
 /**
  * Polls `probe` until it returns something other than `undefined` or `false`, and returns that. The interval grows
  * during a long wait.
@@ -13,11 +16,11 @@ export async function until<T>(
   probe: () => Promise<T | undefined | false> | T | undefined | false,
 ): Promise<T> {
   const { what, timeoutMs } = typeof wait === 'string' ? { what: wait, timeoutMs: TIMEOUT_MS } : wait;
-  const startMs = performance.now();
+  const startMs = realNowMs();
   for (;;) {
     const found = await probe();
     if (found !== undefined && found !== false) return found;
-    const waitedMs = performance.now() - startMs;
+    const waitedMs = realNowMs() - startMs;
     if (waitedMs > timeoutMs) throw new Error(`timed out after ${timeoutMs} ms of waiting for: ${what}`);
     await new Promise((resolve) => {
       setTimeout(resolve, Math.min(POLL_MAX_MS, POLL_MIN_MS + waitedMs / 50));

@@ -5,8 +5,12 @@ import type { ClientFrame } from '../../../src/wire/frames.ts';
 import { clientOf, setUp } from '../../client/fixture.ts';
 import type { ScriptedCluster } from '../../client/scripted-cluster.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
+import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 import { SERVICE_KEY } from './shop-fixture.ts';
+
+/** Timeout of the shop's calls on a stopped clock. */
+const STORE_MS = 50;
 
 interface Started {
   readonly cluster: ScriptedCluster;
@@ -37,8 +41,12 @@ function addProduct({ url }: ShopServer, key: string): Promise<Response> {
 }
 
 test('without a quorum, requests get 503 with Retry-After', async () => {
-  const { cluster, server } = await start(1_000);
-  cluster.fault = () => 'NO_LEADER';
+  const { cluster, server } = await start(STORE_MS);
+  using clock = StoppedClock.ofClients();
+  cluster.fault = () => {
+    clock.advance(STORE_MS);
+    return 'NO_LEADER';
+  };
   const response = await fetch(`${server.url}/v1/products`);
   expect(response.status).toBe(503);
   expect(response.headers.get('retry-after')).toBe('1');
@@ -48,9 +56,14 @@ test('without a quorum, requests get 503 with Retry-After', async () => {
 });
 
 test('a change with an unknown outcome gets 504, and its retry takes effect once', async () => {
-  const { cluster, server } = await start(1_000);
+  const { cluster, server } = await start(STORE_MS);
+  using clock = StoppedClock.ofClients();
   expect((await fetch(`${server.url}/v1/products`)).status).toBe(200);
-  cluster.fault = (frame) => (frame.kind === 'command' ? 'mute' : undefined);
+  cluster.fault = (frame) => {
+    if (frame.kind !== 'command' || frame.machine !== 'shop') return undefined;
+    clock.advance(STORE_MS);
+    return 'mute';
+  };
   const response = await addProduct(server, 'once');
   expect(response.status).toBe(504);
   expect(await response.json()).toMatchObject({

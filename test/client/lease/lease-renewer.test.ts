@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { LeaseRenewer } from '../../../src/client/lease/lease-renewer.ts';
 import { Lease, type LeaseHost } from '../../../src/client/lease/lease.ts';
+import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 
 const HOST: LeaseHost = {
@@ -9,20 +10,22 @@ const HOST: LeaseHost = {
   keys: () => Promise.resolve([]),
   letGo: () => undefined,
 };
-const TTL_MS = 1_500;
+const TTL_MS = 150;
 
 test('a slow response renews a lease only from when the renewal was sent', async () => {
+  using clock = StoppedClock.ofClients();
   let sentMs: number | undefined;
   const waiting: ((ttlsMs: readonly number[]) => void)[] = [];
   const renewer = new LeaseRenewer(() => {
-    sentMs ??= performance.now();
+    sentMs ??= clock.nowMs;
     return new Promise((resolve) => waiting.push(resolve));
   });
-  const lease = new Lease(1n, TTL_MS, performance.now(), HOST);
+  const lease = new Lease(1n, TTL_MS, clock.nowMs, HOST);
   const grantedEndMs = lease.endsMs;
   renewer.add(lease);
+  clock.advance(TTL_MS / 3);
   await until('a renewal', () => sentMs !== undefined);
-  await until('a slow answer', () => performance.now() > (sentMs ?? 0) + 200);
+  clock.advance(TTL_MS / 3);
   waiting[0]?.([TTL_MS]);
   await until('the renewal', () => lease.endsMs > grantedEndMs);
   // The cluster may expire the lease one TTL after the renewal was sent. Clocks may drift by a tenth.
@@ -31,14 +34,16 @@ test('a slow response renews a lease only from when the renewal was sent', async
 });
 
 test('a lost lease stays lost, even if an in-flight renewal succeeds', async () => {
+  using clock = StoppedClock.ofClients();
   let renewals = 0;
   const waiting: ((ttlsMs: readonly number[]) => void)[] = [];
   const renewer = new LeaseRenewer(() => {
     renewals++;
     return new Promise((resolve) => waiting.push(resolve));
   });
-  const lost = new Lease(1n, TTL_MS, performance.now(), HOST);
+  const lost = new Lease(1n, TTL_MS, clock.nowMs, HOST);
   renewer.add(lost);
+  clock.advance(TTL_MS / 3);
   await until('a renewal', () => renewals === 1);
   lost.end('it was revoked');
   waiting[0]?.([TTL_MS]);
@@ -47,9 +52,12 @@ test('a lost lease stays lost, even if an in-flight renewal succeeds', async () 
     groups.push(leases);
     return Promise.resolve(leases.map(() => TTL_MS));
   });
-  const live = new Lease(2n, TTL_MS, performance.now(), HOST);
+  const live = new Lease(2n, TTL_MS, clock.nowMs, HOST);
   for (const lease of [lost, live]) next.add(lease);
-  await until('renewals', () => groups.length === 2);
+  for (const round of [1, 2]) {
+    clock.advance(TTL_MS / 3);
+    await until(`renewal ${round}`, () => live.renewedMs === clock.nowMs);
+  }
   expect(groups).toEqual([[live], [live]]);
   expect(lost.signal.aborted).toBe(true);
   expect(renewals).toBe(1);

@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest';
+import type { Lease } from '../../../src/client/lease/lease.ts';
 import { KEEP_ALIVES_MAX } from '../../../src/core/machine/lease/lease-requests.ts';
+import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 import { clientOf, LEADERLESS, setUp, take } from '../fixture.ts';
 import type { ScriptedCluster } from '../scripted-cluster.ts';
+
+/** TTL of the leases on a stopped clock. It is short because their timers are real. */
+const TTL_MS = 150;
 
 /** Returns the bodies of the lease commands of this kind that the nodes have received. */
 function sent(cluster: ScriptedCluster, kind: string): readonly { readonly ids?: readonly string[] }[] {
@@ -13,6 +18,12 @@ function sent(cluster: ScriptedCluster, kind: string): readonly { readonly ids?:
       ? [frame.body as { readonly ids?: readonly string[] }]
       : [],
   );
+}
+
+/** Advances the clock until the lease is due, and waits for its renewal. */
+async function untilRenewed(clock: StoppedClock, lease: Lease): Promise<void> {
+  clock.advance(TTL_MS / 3);
+  await until('a renewal', () => lease.renewedMs === clock.nowMs);
 }
 
 test('a key is deleted when its TTL expires, and the event gives the reason', async () => {
@@ -115,10 +126,11 @@ test('an invalid TTL is rejected, and nothing is written', async () => {
 });
 
 test('one command renews all leases of a client', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
-  const grants = Array.from({ length: 300 }, () => client.leases.grant({ ttlMs: 3_000 }));
+  const grants = Array.from({ length: 300 }, () => client.leases.grant({ ttlMs: TTL_MS }));
   const leases = await Promise.all(grants);
-  await until('two renewals', () => sent(cluster, 'keep-alive').length >= 2);
+  for (let round = 0; round < 2; round++) await untilRenewed(clock, leases[0]!);
   const [first, second] = sent(cluster, 'keep-alive');
   expect(first?.ids).toHaveLength(leases.length);
   expect(second?.ids).toHaveLength(leases.length);
@@ -138,15 +150,16 @@ test('concurrent manual renewals share one command', async () => {
 });
 
 test('a lease that another client revoked is lost, and never renewed again', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
-  const lease = await client.leases.grant({ ttlMs: 600, id: 7n });
-  const other = await client.leases.grant({ ttlMs: 600 });
+  const lease = await client.leases.grant({ ttlMs: TTL_MS, id: 7n });
+  const other = await client.leases.grant({ ttlMs: TTL_MS });
   const { signal } = lease;
   await clientOf(cluster.endpoints).leases.revoke(lease.id);
-  await until('the loss', () => signal.aborted);
+  await untilRenewed(clock, other);
   expect(signal.reason).toMatchObject({ code: 'LEASE_GONE' });
   const renewals = sent(cluster, 'keep-alive').length;
-  await until('more renewals', () => sent(cluster, 'keep-alive').length >= renewals + 2);
+  for (let round = 0; round < 2; round++) await untilRenewed(clock, other);
   expect(
     sent(cluster, 'keep-alive')
       .slice(renewals)
@@ -165,28 +178,29 @@ test('a lease that another client revoked is lost, and never renewed again', asy
 });
 
 test('a client that gets no responses treats its lease as lost before the cluster expires it', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
-  const lease = await client.leases.grant({ ttlMs: 1_000 });
+  const lease = await client.leases.grant({ ttlMs: TTL_MS });
   const { signal } = lease;
-  await until('a renewal', () => sent(cluster, 'keep-alive').length === 1);
-  let sentMs = 0;
-  cluster.fault = ({ kind }) => {
-    if (kind !== 'command') return undefined;
-    if (sentMs === 0) sentMs = performance.now();
-    return 'ignore';
-  };
+  await untilRenewed(clock, lease);
+  const expiresMs = clock.nowMs + TTL_MS;
+  cluster.fault = ({ kind }) => (kind === 'command' ? 'ignore' : undefined);
+  clock.advance(TTL_MS / 3);
+  await until('a renewal without a response', () => sent(cluster, 'keep-alive').length === 2);
+  expect(signal.aborted).toBe(false);
+  clock.advance(expiresMs - 1 - clock.nowMs);
   await until('the loss', () => signal.aborted);
-  expect(performance.now() - sentMs).toBeLessThan(1_000);
-  expect(lease.signal.aborted).toBe(true);
+  expect(signal.reason).toMatchObject({ code: 'LEASE_GONE' });
+  cluster.fault = () => undefined;
 });
 
 test('leases are renewed across a failover', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(3);
-  const lease = await client.leases.grant({ ttlMs: 3_000 });
-  await until('a renewal', () => sent(cluster, 'keep-alive').length === 1);
+  const lease = await client.leases.grant({ ttlMs: TTL_MS });
+  await untilRenewed(clock, lease);
   cluster.leader = 2;
-  const before = sent(cluster, 'keep-alive').length;
-  await until('more renewals', () => sent(cluster, 'keep-alive').length >= before + 4);
+  for (let round = 0; round < 4; round++) await untilRenewed(clock, lease);
   expect(lease.signal.aborted).toBe(false);
 });
 

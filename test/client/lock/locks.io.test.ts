@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 import { clientOf, LEADERLESS, setUp, take } from '../fixture.ts';
 import type { ScriptedCluster } from '../scripted-cluster.ts';
@@ -82,6 +83,8 @@ test('clients waiting for a lock or an election continue after a cluster outage'
   const first = leader.next();
   await expect(client.locks.mutex('m').tryLock()).rejects.toMatchObject(LEADERLESS);
   await expect(client.kv.get('later')).rejects.toMatchObject(LEADERLESS);
+  // From here on, no call may exceed the short timeout.
+  using _ = StoppedClock.ofClients();
   cluster.leader = 1;
   expect(await first).toEqual({ done: false, value: undefined });
   await leader.return();
@@ -89,14 +92,18 @@ test('clients waiting for a lock or an election continue after a cluster outage'
 });
 
 test('a client whose lease expired while it waited for a lock requests the lock again', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
   const other = clientOf(cluster.endpoints);
   const held = await other.locks.mutex('m').lock({ ttlMs: 600_000 });
-  const waiting = client.locks.mutex('m').lock({ ttlMs: 1_000 });
+  const waiting = client.locks.mutex('m').lock({ ttlMs: 100 });
   await until('the request', () => sent(cluster, 'acquire') === 2);
   cluster.leader = undefined;
-  const awayMs = performance.now();
-  await until('the end of the lease', () => performance.now() > awayMs + 1_000);
+  const frames = cluster.seen.length;
+  clock.advance(100);
+  await until('a command after the end of the lease', () =>
+    cluster.seen.slice(frames).some(({ frame }) => frame.kind === 'command'),
+  );
   cluster.leader = 1;
   await until('the next request', () => sent(cluster, 'acquire') >= 3);
   await held.release();
@@ -106,11 +113,12 @@ test('a client whose lease expired while it waited for a lock requests the lock 
 
 // node-redlock#299: after a long wait, the lock had already expired when its holder got it.
 test('a client whose lease is granted too late requests another one', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
-  const startMs = performance.now();
   cluster.leader = undefined;
   const lock = client.locks.mutex('m').lock({ ttlMs: 500 });
-  await until('the end of the lease', () => performance.now() > startMs + 500);
+  await until('a connection for the grant', () => cluster.node(1).connections > 0);
+  clock.advance(500);
   cluster.leader = 1;
   expect((await lock).name).toBe('m');
 });

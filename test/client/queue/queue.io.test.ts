@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { op } from '../../../src/client/txn/operations.ts';
+import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 import { clientOf, LEADERLESS, setUp, take } from '../fixture.ts';
 
@@ -35,6 +36,8 @@ test('a waiting consumer continues after a cluster outage', async () => {
   cluster.leader = undefined;
   const waiting = client.queue('mails').receive();
   await expect(client.kv.get('later')).rejects.toMatchObject(LEADERLESS);
+  // From here on, no call may exceed the short timeout.
+  using _ = StoppedClock.ofClients();
   cluster.leader = 1;
   await clientOf(cluster.endpoints).queue('mails').send('hello');
   expect((await waiting).map((message) => message.text())).toEqual(['hello']);

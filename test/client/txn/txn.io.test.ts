@@ -4,6 +4,7 @@ import type { KeyValue } from '../../../src/client/kv/key-value.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import { command, defineMachine } from '../../../src/core/machine/define-machine.ts';
 import { field } from '../../../src/core/machine/field.ts';
+import { StoppedClock } from '../../support/stopped-clock.ts';
 import { clientOf, setUp } from '../fixture.ts';
 
 const counter = defineMachine({
@@ -148,6 +149,7 @@ test("a callback can add another state machine's command, and nothing changes if
 });
 
 test('an error thrown by a callback is reported even during a cluster outage', async () => {
+  using clock = StoppedClock.ofClients();
   const { cluster, client } = await setUp(1);
   const wrong = new Error('too little money');
   const run = client.transact(
@@ -155,9 +157,14 @@ test('an error thrown by a callback is reported even during a cluster outage', a
       await tx.get('a');
       await tx.get('b');
       cluster.leader = undefined;
+      // The timeout expires while the client checks whether its reads were consistent.
+      cluster.fault = () => {
+        clock.advance(50);
+        return undefined;
+      };
       throw wrong;
     },
-    { timeoutMs: 500 },
+    { timeoutMs: 50 },
   );
   await expect(run).rejects.toBe(wrong);
 });
