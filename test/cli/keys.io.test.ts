@@ -2,8 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { setUp } from '../client/fixture.ts';
+import { refusingEndpoint, setUp } from '../client/fixture.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { StoppedClock } from '../support/stopped-clock.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 import { PROGRAM, run, start } from './run-cli.ts';
@@ -131,18 +132,30 @@ test('without a leader a stale read works, and other reads report NO_LEADER', as
   await client.close();
   cluster.leader = undefined;
   expect(await run(['get', 'a', '--stale'], { endpoints })).toMatchObject({ status: 0, stdout: '1' });
+  using clock = StoppedClock.ofClients();
+  let hellos = 0;
+  // The timeout expires once the command has asked every node.
+  cluster.fault = ({ kind }) => {
+    if (kind === 'hello' && ++hellos > endpoints.length) clock.advance(300);
+    return undefined;
+  };
   const refused = await run(['get', 'a', '--timeout', '300ms'], { endpoints });
   expect(refused).toMatchObject({ status: 3, stdout: '' });
   expect(refused.stderr).toContain('(NO_LEADER)');
 });
 
 test('an unreachable cluster gives status 3, and a put without a reply gives status 4', async () => {
-  const options = ['--timeout', '200ms', '--endpoints', '127.0.0.1:1'];
+  const options = ['--timeout', '200ms', '--endpoints', await refusingEndpoint()];
   const unreachable = await run(['get', 'a', ...options]);
   expect(unreachable.status).toBe(3);
   expect(unreachable.stderr).toMatch(/^error: .*connection refused \(UNREACHABLE\)\nCheck the endpoints/);
   const { cluster } = await setUp(1);
-  cluster.fault = (frame) => (frame.kind === 'command' && frame.machine === 'kv' ? 'mute' : undefined);
+  using clock = StoppedClock.ofClients();
+  cluster.fault = (frame) => {
+    if (frame.kind !== 'command' || frame.machine !== 'kv') return undefined;
+    clock.advance(2_000);
+    return 'mute';
+  };
   const unknown = await run(['put', 'a', '1', '--timeout', '2s', '--json'], {
     endpoints: cluster.endpoints,
   });
@@ -207,7 +220,7 @@ test('watch exits silently when the reader of its output closes the pipe', async
 });
 
 test('Ctrl-C while connecting to a cluster gives exit status 130', async () => {
-  const get = start(['get', 'a', '--timeout', '60s', '--endpoints', '127.0.0.1:1']);
+  const get = start(['get', 'a', '--timeout', '60s', '--endpoints', await refusingEndpoint()]);
   await until('a note', () => get.stderr().includes('still looking for the leader'));
   get.process.kill('SIGINT');
   expect(await get.ended).toMatchObject({ status: 130, stdout: '' });
@@ -234,7 +247,7 @@ test('status prints a table of all nodes, and gives status 3 if none is reachabl
       { reachable: false, error: { code: 'UNREACHABLE' } },
     ],
   });
-  expect(await run(['status', '--endpoints', '127.0.0.1:1'])).toMatchObject({ status: 3 });
+  expect(await run(['status', '--endpoints', await refusingEndpoint()])).toMatchObject({ status: 3 });
 });
 
 test('ttl prints the remaining seconds, -1 for a key that never expires, and fails for a missing key', async () => {

@@ -1,7 +1,18 @@
 import { expect, test } from 'vitest';
+import { toLeaseId } from '../../src/client/lease/lease-id.ts';
 import { setUp } from '../client/fixture.ts';
+import type { ScriptedCluster } from '../client/scripted-cluster.ts';
 import { until } from '../support/until.ts';
 import { run, start } from './run-cli.ts';
+
+/** Returns the number of renewals that the nodes have received for a lease. */
+function renewals(cluster: ScriptedCluster, id: bigint): number {
+  return cluster.seen.filter(({ frame }) => {
+    if (frame.kind !== 'command') return false;
+    const { kind, ids } = frame.body as { readonly kind: string; readonly ids: readonly string[] };
+    return kind === 'keep-alive' && ids.includes(toLeaseId(id));
+  }).length;
+}
 
 test('put and touch set the TTL of a key, and get shows it', async () => {
   const { cluster, client } = await setUp(1);
@@ -52,22 +63,18 @@ test('lease ids are hexadecimal, and an id that is in use is rejected', async ()
 test('keep-alive renews a lease until Ctrl-C, or until it is revoked', async () => {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
-  await run(['lease', 'grant', '600ms', '--id', '7'], { endpoints });
-  const renewals = (): number =>
-    cluster.seen.filter(
-      ({ frame }) =>
-        frame.kind === 'command' && (frame.body as { readonly kind: string }).kind === 'keep-alive',
-    ).length;
+  // The TTL is also the timeout of each renewal, so it must outlast a stall of the host.
+  for (const id of ['7', '8']) await run(['lease', 'grant', '4s', '--id', id], { endpoints });
   expect(await run(['lease', 'keep-alive', '7', '--once'], { endpoints })).toMatchObject({ status: 0 });
-  expect(renewals()).toBe(1);
+  expect(renewals(cluster, 7n)).toBe(1);
   const stopped = start(['lease', 'keep-alive', '7'], { endpoints });
-  await until('renewals', () => renewals() >= 4);
+  const lost = start(['lease', 'keep-alive', '8'], { endpoints });
+  await until('a renewal', () => lost.stderr().includes('until Ctrl-C'));
+  await client.leases.revoke(8n);
+  expect(await lost.ended).toMatchObject({ status: 1, stderr: expect.stringContaining('NOT_FOUND') });
+  await until('renewals', () => renewals(cluster, 7n) >= 4);
   stopped.process.kill('SIGINT');
   expect((await stopped.ended).status).toBe(130);
-  const lost = start(['lease', 'keep-alive', '7'], { endpoints });
-  await until('a renewal', () => lost.stderr().includes('until Ctrl-C'));
-  await client.leases.revoke(7n);
-  expect(await lost.ended).toMatchObject({ status: 1, stderr: expect.stringContaining('NOT_FOUND') });
 });
 
 test('keep-alive sleeps between renewals of a lease with a TTL of months', async () => {
@@ -76,11 +83,11 @@ test('keep-alive sleeps between renewals of a lease with a TTL of months', async
   const { id } = await client.leases.grant({ ttlMs: 400 * 86_400_000 });
   const renewer = start(['lease', 'keep-alive', id.toString(16)], { endpoints });
   await until('the first renewal', () => renewer.stderr().includes('until Ctrl-C'));
-  const frames = cluster.seen.length;
   await run(['lease', 'list'], { endpoints });
-  expect(cluster.seen.length - frames).toBeLessThan(10);
   renewer.process.kill('SIGINT');
-  expect(await renewer.ended).toMatchObject({ status: 130 });
+  // Node warns of a delay that does not fit into 31 bits, and fires the timer immediately.
+  expect(await renewer.ended).toMatchObject({ status: 130, stderr: expect.not.stringContaining('Overflow') });
+  expect(renewals(cluster, id)).toBe(1);
 });
 
 test('`kvorum add` changes a number only within the given limits', async () => {
