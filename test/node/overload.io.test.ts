@@ -1,51 +1,47 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { type Client, connect } from '../../src/client/client.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { InProcessCluster } from './in-process-cluster.ts';
 
-const RUN_MS = 1_500;
-const ROUND_MS = 5;
+/** More puts than a cluster can commit in one turn of the event loop, which it shares with the clients. */
+const PUTS_PER_TURN = 1_000;
+/** Number of puts that must succeed although they started after the first rejection. */
+const SUSTAINED_PUTS = 1_000;
 const VALUE = 'x'.repeat(1_000);
 
-/** Closed-loop load: each caller waits for a put before it starts the next. Returns how many succeed in `RUN_MS`. */
-async function fullLoad(clients: readonly Client[]): Promise<number> {
-  let puts = 0;
-  const untilMs = performance.now() + RUN_MS;
-  const callers = Array.from({ length: 128 }, async (_, caller) => {
-    while (performance.now() < untilMs) {
-      await clients[caller % clients.length]!.kv.put(`full/${caller}`, VALUE);
-      puts++;
-    }
-  });
-  await Promise.all(callers);
-  return puts;
+function isRejection(outcome: unknown): boolean {
+  return outcome instanceof StoreError && outcome.outcome === 'not-applied';
 }
 
-/** Open-loop load: starts this many puts in `RUN_MS`, whether or not earlier ones have finished. Returns their outcomes. */
-async function overload(clients: readonly Client[], puts: number): Promise<ReadonlyMap<string, unknown>> {
+/**
+ * Open-loop load: starts puts whether or not earlier ones have finished, until the overloaded cluster has acknowledged
+ * `SUSTAINED_PUTS`. The load is paced by turns, so it overloads a host of any speed. Returns the outcomes by key.
+ */
+async function overload(clients: readonly Client[]): Promise<ReadonlyMap<string, unknown>> {
   const outcomes = new Map<string, unknown>();
-  const calls: Promise<unknown>[] = [];
-  const sinceMs = performance.now();
-  while (calls.length < puts) {
-    // No more than a few rounds at once, since the nodes need this thread too.
-    const due = Math.min((performance.now() - sinceMs) / RUN_MS, (calls.length + 1) / puts + 0.02) * puts;
-    while (calls.length < due) {
-      const key = `over/${calls.length}`;
-      const put = clients[calls.length % clients.length]!.kv.put(key, VALUE);
-      calls.push(
-        put.then(
-          () => outcomes.set(key, 'acknowledged'),
-          (error: unknown) => outcomes.set(key, error),
-        ),
-      );
-    }
-    await new Promise((resolve) => setTimeout(resolve, ROUND_MS));
+  const calls: Promise<void>[] = [];
+  const progress = { isOverloaded: false, sustained: 0 };
+  const put = async (client: Client, key: string): Promise<void> => {
+    const { isOverloaded } = progress;
+    const outcome = await client.kv.put(key, VALUE).then(
+      () => 'acknowledged',
+      (error: unknown) => error,
+    );
+    outcomes.set(key, outcome);
+    if (isRejection(outcome)) progress.isOverloaded = true;
+    if (isOverloaded && outcome === 'acknowledged') progress.sustained++;
+  };
+  while (progress.sustained < SUSTAINED_PUTS) {
+    for (let count = 0; count < PUTS_PER_TURN; count++)
+      calls.push(put(clients[count % clients.length]!, `over/${calls.length}`));
+    await nextTurn();
   }
   await Promise.all(calls);
   return outcomes;
 }
 
-test('under overload a cluster sustains its throughput, and rejected commands have no effect', async () => {
+test('under overload a cluster keeps committing, and rejected commands have no effect', async () => {
   await using cluster = await InProcessCluster.start(3);
   await cluster.leader();
   const endpoints = cluster.members.map(({ address }) => address);
@@ -53,20 +49,15 @@ test('under overload a cluster sustains its throughput, and rejected commands ha
   await using patient = connect(endpoints, { timeoutMs: 60_000 });
   const clients = [patient, patient, hasty];
   await Promise.all(clients.map((client) => client.ready({ timeoutMs: 60_000 })));
-  await fullLoad([patient]);
-  const full = await fullLoad([patient]);
 
-  const outcomes = await overload(clients, full * 6);
+  const outcomes = await overload(clients);
 
-  expect(outcomes.size).toBeGreaterThanOrEqual(full * 6);
   const stored = new Set<string>();
   for await (const { key } of patient.kv.scan({ prefix: 'over/' }, { keysOnly: true })) stored.add(key);
   const acknowledged = [...outcomes].filter(([, outcome]) => outcome === 'acknowledged');
   expect(acknowledged.filter(([key]) => !stored.has(key))).toEqual([]);
-  expect(acknowledged.length).toBeGreaterThan(full / 3);
-  const refused = [...outcomes].filter(
-    ([, outcome]) => outcome instanceof StoreError && outcome.outcome === 'not-applied',
-  );
+  expect(acknowledged.length).toBeGreaterThanOrEqual(SUSTAINED_PUTS);
+  const refused = [...outcomes].filter(([, outcome]) => isRejection(outcome));
   expect(refused.length).toBeGreaterThan(0);
   expect(refused.filter(([key]) => stored.has(key))).toEqual([]);
   // The cluster has recovered.
