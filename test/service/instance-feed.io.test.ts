@@ -1,9 +1,10 @@
 import { performance } from 'node:perf_hooks';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import { ChangeCoalescer } from '../../src/service/registry/change-coalescer.ts';
 import { InstanceFeed } from '../../src/service/registry/instance-feed.ts';
 import { watchMultiplexerOf } from '../../src/service/registry/registry-watch-multiplexer.ts';
+import { setUp } from '../client/fixture.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { until } from '../support/until.ts';
 
@@ -31,6 +32,30 @@ test('bursts of changes are coalesced, and slow updates leave time for other wor
   changes.close();
   changes.flush();
   expect(takenMs).toHaveLength(3);
+});
+
+test('a rollout causes one update for all the events that arrive before the update is due', async () => {
+  const { registry } = (await setUp(1)).client;
+  const register = (id: string): Promise<unknown> =>
+    registry.registerOnce({ service: 'crowd', id, address: '127.0.0.1', port: 1 });
+  const numbers = Array.from({ length: 100 }, (_, at) => at);
+  await Promise.all(numbers.map((at) => register(`old-${at}`)));
+  const updates: ReadonlySet<string>[] = [];
+  const feed = new InstanceFeed(registry, 'crowd', (instances) =>
+    updates.push(new Set(instances.map(({ id }) => id))),
+  );
+  onTestFinished(() => feed.close());
+  await feed.started;
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  for (const at of numbers) {
+    await register(`new-${at}`);
+    await registry.deregister('crowd', `old-${at}`);
+  }
+  // The response follows the last event on the connection.
+  await registry.lookup('crowd');
+  vi.runOnlyPendingTimers();
+  expect(updates).toEqual(['old', 'new'].map((age) => new Set(numbers.map((at) => `${age}-${at}`))));
 });
 
 test("a client can watch more services than a node's watch limit", async () => {

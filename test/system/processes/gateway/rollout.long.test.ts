@@ -1,4 +1,7 @@
-/** A rollout of one large service must not affect the clients of another service. */
+/**
+ * A rollout of one large service must not affect the clients of another service. The times are only printed, since they
+ * depend on the host. `test/service/instance-feed.io.test.ts` counts the updates that a rollout causes.
+ */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,11 +15,6 @@ const shared = useGatewayDeployment();
 const INSTANCES = 3_000;
 /** Number of instances that are replaced concurrently. */
 const CONCURRENCY = 32;
-/**
- * CPU time in ms that the gateway may use during the rollout, at 100 requests per second. If every event caused an
- * update, it would need a minute. Client latency would show the same, but only on an idle host.
- */
-const WORK_MAX_MS = 10_000;
 
 interface Latencies {
   readonly visits: number;
@@ -118,5 +116,4 @@ test('clients of one service are unaffected while 3,000 instances of another are
   const [visitors, ofCrowd, direct] = await endVisits();
   console.info(`${INSTANCES} instances were replaced`, { tookMs, workMs, visitors, ofCrowd, direct });
   expect([visitors?.failures, ofCrowd?.failures]).toEqual([[], []]);
-  expect(workMs).toBeLessThan(WORK_MAX_MS);
 });
