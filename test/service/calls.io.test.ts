@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import type { RequestListener } from 'node:http';
+import type { RequestListener, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { type RemoteRequest, RemoteService } from '../../src/service/calls/remote-service.ts';
 import { resultOfError } from '../../src/service/calls/try-instance.ts';
 import { clientOf, setUp } from '../client/fixture.ts';
@@ -108,12 +108,21 @@ test('calls with a short deadline do not open the circuit breaker', async () => 
 });
 
 test('the timeout of a call covers the response headers, but not the body', async () => {
-  const service = await serve((_, response) => {
+  const held: ServerResponse[] = [];
+  const service = await serve(({ url }, response) => {
     response.write('first ');
-    setTimeout(() => response.end('last'), 1_500);
+    if (url === '/held') held.push(response);
+    else response.end();
   });
   await until('the instance', () => service.instances.length === 1);
-  const answer = await service.fetch('/', { timeoutMs: 1_000 });
+  // The first `fetch` of a process creates a timer that it keeps, which must be a real one.
+  await (await service.fetch('/')).text();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const answer = await service.fetch('/held', { timeoutMs: 1_000 });
+  await vi.advanceTimersByTimeAsync(1_500);
+  await new Promise(setImmediate);
+  held[0]?.end('last');
   expect(await answer.text()).toBe('first last');
 });
 

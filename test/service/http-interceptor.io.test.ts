@@ -81,16 +81,19 @@ test('a stopping service first completes its in-flight responses', async () => {
 });
 
 test('a service does not wait for the pipelined requests of a disconnected client', async () => {
-  const { client: store } = await setUp(1);
   let reached = 0;
-  const service = await startService({ store, service: 'left' }, () => reached++);
-  const client = new PlainClient(urlOf(service)).send('GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(5));
-  await until('the requests', async () => reached === 5);
+  const server = await listen(() => reached++);
+  const shared = { isReady: () => true, metrics: undefined };
+  const routes = new BuiltInRoutes({ ...shared, isLost: () => false });
+  const interceptor = new HttpInterceptor(server, { ...shared, routes, noticeMs: 0 });
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = new PlainClient(url).send('GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(5));
+  await until('the requests', () => reached === 5);
   client.socket.destroy();
-  const sinceMs = performance.now();
-  // In-flight requests would have 30 s to finish.
-  await service.close();
-  expect(performance.now() - sinceMs).toBeLessThan(20_000);
+  // The handler never responds, and the interceptor has no timeout of its own.
+  await interceptor.finish();
+  expect(server.listening).toBe(false);
+  await interceptor.end();
 });
 
 test('a service suspended during shutdown still serves the requests that arrived meanwhile', async () => {

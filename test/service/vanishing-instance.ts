@@ -2,7 +2,7 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 
 /**
@@ -48,7 +48,9 @@ export class VanishingInstance {
     for (let isQueued = true; isQueued;) {
       const socket = connect(this.#port, '127.0.0.1').on('error', () => undefined);
       this.#queued.push(socket);
-      isQueued = await Promise.race([once(socket, 'connect').then(() => true), sleep(500, false)]);
+      // After a stall, the timer fires before Node has noticed the connection.
+      const late = sleep(500).then(() => nextTurn(false));
+      isQueued = await Promise.race([once(socket, 'connect').then(() => true), late]);
     }
   }
 }

@@ -1,5 +1,4 @@
 import { constants } from 'node:http2';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { type EtcdCall, stream, unary } from '../../../src/apps/etcd/calls/etcd-call.ts';
 import { until } from '../../support/until.ts';
@@ -88,12 +87,13 @@ test('a stream applies backpressure for a slow reader, and blocks no other call'
   const slow = caller.open('Watch/Watch');
   slow.on('error', () => undefined);
   await until('the first bytes', () => sent.bytes > 0);
-  await sleep(50);
-  const before = sent.bytes;
-  expect((await caller.send('KV/Range', QUESTION)).code).toBe(0);
-  await sleep(50);
-  expect(sent.bytes).toBe(before);
-  expect(before).toBeLessThan(4 * 1_024 * 1_024);
+  // The stream has stopped once it sends nothing during several other calls on its connection.
+  let before = 0;
+  while (before !== sent.bytes) {
+    before = sent.bytes;
+    expect(before).toBeLessThan(4 * 1_024 * 1_024);
+    for (let call = 0; call < 5; call++) expect((await caller.send('KV/Range', QUESTION)).code).toBe(0);
+  }
   slow.resume();
   await until('more bytes', () => sent.bytes > 2 * before);
   slow.close(constants.NGHTTP2_CANCEL);

@@ -4,6 +4,7 @@ import { SignJWT, UnsecuredJWT } from 'jose';
 import { expect, test } from 'vitest';
 import { issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
 import { CA } from '../../../lib/tls/certificate-files.ts';
+import { StoppedClock } from '../../../support/stopped-clock.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { bearer, startGate, type TestGate } from './guard-fixture.ts';
 import { AUDIENCE, TestIssuer } from './test-issuer.ts';
@@ -117,6 +118,7 @@ test('a token that is unsigned, or signed with a shared key, is rejected', async
 test("an issuer's new key is fetched, but unknown keys do not each cause a fetch", async () => {
   const issuer = await TestIssuer.start();
   const gate = await startGate({ auth: ['login'] }, { issuers: { login: issuer.settings } });
+  using _ = StoppedClock.ofServers();
   const other = await TestIssuer.start();
   await other.addKey('unknown');
   const unknown = await other.token({ iss: issuer.url }, 'unknown');
@@ -130,7 +132,6 @@ test("an issuer's new key is fetched, but unknown keys do not each cause a fetch
     const made = await other.token({ iss: issuer.url }, `unknown-${key}`);
     expect((await gate.ask(bearer(made))).status).toBe(401);
   }
-  // A slow host needs many seconds for this loop, and fetches the keys a few more times.
   expect(issuer.reads).toBeLessThan(15);
 });
 

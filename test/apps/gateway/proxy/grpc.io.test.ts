@@ -28,7 +28,7 @@ test('a gRPC call may take longer than other requests, unless a timeout is confi
   const free = await startGateway({ ...settings, route: { timeoutMs: 50, grpcTimeoutMs: 60_000 } });
   expect(await clientOf(free.url).ask('say')('late')).toBe('late');
   const limited = await startGateway({ ...settings, route: { timeoutMs: 50 } });
-  await expect(clientOf(limited.url).ask('say')('late')).rejects.toMatchObject({
+  await expect(clientOf(limited.url).ask('say')('wait')).rejects.toMatchObject({
     code: status.DEADLINE_EXCEEDED,
   });
 });

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
 import {
   type ClientHttp2Session,
   connect,
@@ -7,6 +9,7 @@ import {
 } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../support/until.ts';
 import { startGateway, startInstance, untilIdle } from './gateway-fixture.ts';
 
 interface Answer {
@@ -97,13 +100,17 @@ test('a request that its caller cancels is cancelled at the service too', async 
 });
 
 test('a graceful shutdown loses no HTTP/2 request', async () => {
-  const url = await startInstance((_, response) => void setTimeout(() => response.end('late'), 200));
-  const gateway = await startGateway({ services: { a: [url] } });
+  const held: ServerResponse[] = [];
+  const url = await startInstance((_, response) => void held.push(response));
+  const gateway = await startGateway({ services: { a: [url] } }, { limits: { drainMs: 60_000 } });
   const session = open(gateway.url);
   await ask(session, { ':path': '/livez' });
   const answers = Promise.all(Array.from({ length: 20 }, () => ask(session, { ':path': '/a' })));
-  await new Promise((resolve) => setTimeout(resolve, 50));
-  await gateway.close();
+  await until('the requests', () => held.length === 20);
+  const closing = gateway.close();
+  await once(session, 'goaway');
+  for (const response of held) response.end('late');
+  await closing;
   expect((await answers).map(({ body }) => body.toString())).toEqual(Array(20).fill('late'));
   expect(session.closed).toBe(true);
 });

@@ -1,3 +1,4 @@
+import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { VanishingInstance } from '../../../service/vanishing-instance.ts';
@@ -18,8 +19,13 @@ test('requests to a dead host are soon retried on another instance', async () =>
 });
 
 test('a slow response is accepted while its host is reachable', async () => {
-  const slow = await startInstance((_, response) => void sleep(3_000).then(() => response.end('slow')));
-  const gateway = await startGateway({ services: { a: [slow] } }, { limits: { lostHostMs: 200 } });
+  const held: ServerResponse[] = [];
+  const slow = await startInstance(
+    (_, response) => void held.push(response),
+    // The instance responds only after the gateway has closed a probe's connection.
+    (server) => server.on('connection', (socket) => socket.on('close', () => held.pop()?.end('slow'))),
+  );
+  const gateway = await startGateway({ services: { a: [slow] } });
   const answer = await fetch(`${gateway.url}/a`, { method: 'POST', body: 'pay' });
   expect(await answer.text()).toBe('slow');
 });

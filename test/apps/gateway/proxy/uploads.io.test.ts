@@ -3,19 +3,27 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { PROXY_LIMITS } from '../../../../src/apps/gateway/proxy-limits.ts';
+import { StoppedClock } from '../../../support/stopped-clock.ts';
+import { until } from '../../../support/until.ts';
 import { PlainClient, startGateway, startInstance } from './gateway-fixture.ts';
 
 const POST = 'POST /a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n';
 
 test("a slow upload may take longer than the service's timeout", async () => {
+  const timeoutMs = 20;
+  let received = 0;
   const url = await startInstance((request, response) => {
-    request.resume().on('end', () => response.end('stored'));
+    request.on('data', ({ length }: Buffer) => (received += length)).on('end', () => response.end('stored'));
   });
-  const gateway = await startGateway({ services: { a: [url] }, route: { timeoutMs: 1_000 } });
+  const gateway = await startGateway({ services: { a: [url] }, route: { timeoutMs } });
+  using clock = StoppedClock.ofServers();
   const client = new PlainClient(gateway.url).send(POST);
-  for (let at = 0; at < 3; at++) {
-    await sleep(700);
+  for (let sent = 1; sent <= 3; sent++) {
     client.send('1\r\nx\r\n');
+    await until('the chunk', () => received === sent);
+    clock.advance(2 * timeoutMs);
+    // Lets the gateway's timer fire.
+    await sleep(2 * timeoutMs);
   }
   client.send('0\r\n\r\n');
   expect(await client.until(/stored|\}\n/)).toMatch(/^HTTP\/1\.1 200 /);
@@ -36,9 +44,9 @@ test('a request times out if the service does not read its large body', async ()
 
 test('a request times out if the service hangs after the upload', async () => {
   const url = await startInstance((request) => void request.resume());
-  const gateway = await startGateway({ services: { a: [url] }, route: { timeoutMs: 500 } });
+  const gateway = await startGateway({ services: { a: [url] }, route: { timeoutMs: 50 } });
   const client = new PlainClient(gateway.url).send(POST);
-  await sleep(700);
+  await sleep(100);
   client.send('1\r\nx\r\n0\r\n\r\n');
   expect(await client.until('}\n')).toMatch(/^HTTP\/1\.1 504 /);
 });
