@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 interface DevToolsMessage {
   readonly id?: number;
@@ -107,11 +106,11 @@ export class Browser implements AsyncDisposable {
     return result.value;
   }
 
-  /** Records the browser's tasks for a period of time, with CPU times that exclude waits on a busy host. */
-  async recordWork(timeMs: number): Promise<readonly BrowserTask[]> {
+  /** Records the browser's tasks until `work` is done, with CPU times that exclude waits on a busy host. */
+  async recordWork(work: () => Promise<unknown>): Promise<readonly BrowserTask[]> {
     const includedCategories = ['disabled-by-default-devtools.timeline'];
     await this.send('Tracing.start', { traceConfig: { includedCategories } });
-    await sleep(timeMs);
+    await work();
     const recorded = new Promise<void>((resolve) => (this.#onRecorded = resolve));
     await this.send('Tracing.end');
     await recorded;

@@ -17,7 +17,7 @@ const MESSAGES = 200;
 /** Time for which each message is delayed, in ms. */
 const HELD_MS = 60_000;
 const POLL_INTERVAL_US = 50_000;
-const MEASURED_MS = 3_000;
+const MEASURED_FRAMES = 60;
 const TO_THE_END = 'scrollTo(0, document.body.scrollHeight)';
 const FRAME_MS_MAX = 50;
 
@@ -228,12 +228,26 @@ function crowdedRun(): string {
   return run.text;
 }
 
+/** Waits until the page has drawn this many more animation frames. */
+function untilDrawn(frames: number): Promise<void> {
+  return browser.evaluate(`new Promise((resolve) => {
+    const request = requestAnimationFrame;
+    let left = ${frames};
+    window.requestAnimationFrame = (draw) => request((timeMs) => {
+      draw(timeMs);
+      if (--left > 0) return;
+      window.requestAnimationFrame = request;
+      resolve();
+    });
+  })`);
+}
+
 test('no frame takes more than 50 ms with 200 messages in flight', async () => {
   await open(crowdedRun());
   const count = `document.querySelectorAll('.picture .flight').length`;
   await until('messages', async () => (await browser.evaluate<number>(count)) >= MESSAGES);
   await press('Play');
-  const tasks = await browser.recordWork(MEASURED_MS);
+  const tasks = await browser.recordWork(() => untilDrawn(MEASURED_FRAMES));
   const frames = tasks.filter(({ name }) => name === 'FireAnimationFrame');
   expect(frames.length).toBeGreaterThan(10);
   const workMs = tasks.map(({ name, tdur = 0 }) => (name === 'RunTask' ? tdur / 1_000 : 0));
