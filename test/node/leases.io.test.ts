@@ -23,9 +23,9 @@ test('a leader change neither shortens nor resets a TTL', async () => {
   await using client = clientOf(cluster);
   const ttlMs = 3_600_000;
   const lease = await client.leases.grant({ ttlMs });
+  const startMs = performance.now();
   await client.kv.put('timed', '1', { ttlMs });
   await client.kv.put('leased', '1', { lease });
-  const startMs = performance.now();
   await until('some time has passed', async () => (await leftMs(client, 'timed')) < ttlMs - 200 || undefined);
   const before = await leftMs(client, 'timed');
   await cluster.stop(await cluster.leader());
@@ -40,10 +40,14 @@ test('a leader change neither shortens nor resets a TTL', async () => {
 test('keys that expire during an outage are deleted after it', async () => {
   await using cluster = await InProcessCluster.start(3);
   await using client = clientOf(cluster);
-  const events = client.watch({ prefix: '' });
-  const lease = await client.leases.grant({ ttlMs: 1_000 });
-  await client.kv.put('leased', '1', { lease });
-  await client.kv.put('timed', '1', { ttlMs: 1_000 });
+  const { revision } = await client.kv.put('first', '');
+  const events = client.watch({ prefix: '', fromRevision: revision + 1 });
+  // Sent together, so that the lease cannot expire before its key is written.
+  const [lease] = await Promise.all([
+    client.leases.grant({ ttlMs: 1_000, id: 7n }),
+    client.kv.put('leased', '1', { lease: 7n }),
+    client.kv.put('timed', '1', { ttlMs: 1_000 }),
+  ]);
   for (const id of [1, 2]) await cluster.stop(id);
   await until('the client has given up its lease', () => lease.signal.aborted || undefined);
   for (const id of [1, 2]) await cluster.startNode(id);

@@ -11,16 +11,21 @@ setInterval(() => console.log(Math.round((Date.now() - performance.now() - begin
 const HOUR = 3_600;
 const noLibrary = FakedClock.missing() !== undefined;
 
+/** Matches an offset in seconds. A stall between the script's first two clock readings shifts all its offsets. */
+function isNear(offset: number): (line: string) => boolean {
+  return (line) => Math.abs(Number(line) - offset) < 60;
+}
+
 async function jumps(fromInside: boolean): Promise<void> {
   const clock = new FakedClock(temporaryDirectory(), 'c', { fromInside });
   const printer = child(OFFSET_PRINTER, clock.environment);
-  await printer.until('the right time', (line) => line === '0');
+  await printer.until('the right time', isNear(0));
   clock.setOffset(HOUR);
-  await printer.until('an hour later', (line) => Math.abs(Number(line) - HOUR) < 60);
+  await printer.until('an hour later', isNear(HOUR));
   clock.setOffset(-10 * HOUR);
-  await printer.until('ten hours earlier', (line) => Math.abs(Number(line) + 10 * HOUR) < 60);
+  await printer.until('ten hours earlier', isNear(-10 * HOUR));
   clock.setOffset(0);
-  await printer.until('the right time again', (line) => line === '0');
+  await printer.until('the right time again', isNear(0));
   if (fromInside) expect(clock.hits).toBeGreaterThan(0);
 }
 

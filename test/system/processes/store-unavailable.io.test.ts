@@ -76,10 +76,12 @@ const IN_MEMORY: Readonly<Record<string, boolean>> = {
 };
 
 test('a process with an in-memory store exits only if it is not waiting for anything', async () => {
+  // A single timer would fire in a process that stalled before its exit. A stall counts as only one turn.
   const programs = Object.entries(IN_MEMORY).map(([work, waits]) => {
     const text = `import { memoryStore } from ${JSON.stringify(TESTING)}; const store = memoryStore(); ${work}
       process.once('beforeExit', () => console.log('ends'));
-      setTimeout(() => console.log('waits'), 200).unref();`;
+      let turns = 0;
+      setInterval(() => ++turns === 20 && console.log('waits'), 10).unref();`;
     return { work, waits, program: startNode(['--input-type=module', '--eval', text]) };
   });
   for (const { work, waits, program } of programs) {

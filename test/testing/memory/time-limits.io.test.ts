@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { command, defineMachine, query } from '../../../src/core/machine/define-machine.ts';
 import { field } from '../../../src/core/machine/field.ts';
 import type { AnyMachine } from '../../../src/core/machine/machine.ts';
@@ -71,6 +71,35 @@ const endless = defineMachine({
 
 const options = { machines: [endless], time: 'virtual', machineTimeMs: 150 } as const;
 
+/**
+ * The watchdog's clock. Only inside `limited` does it move, by 1 ms per reading, and only there is work terminated. So a
+ * stall of the host cannot fail a finite call, and an endless call has left the store's code long before it is terminated.
+ */
+const clock = { nowMs: 0, isRunning: false };
+
+beforeEach(() => {
+  const watchdog = new VmWatchdog();
+  const run = watchdog.run.bind(watchdog);
+  vi.spyOn(VmWatchdog.prototype, 'nowMs').mockImplementation(() =>
+    clock.isRunning ? ++clock.nowMs : clock.nowMs,
+  );
+  vi.spyOn(VmWatchdog.prototype, 'run').mockImplementation((timeoutMs, work) =>
+    run(clock.isRunning ? timeoutMs : 60_000, work),
+  );
+});
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** Runs an action that is meant to exceed the time limit. */
+async function limited<Result>(action: () => Result | Promise<Result>): Promise<Result> {
+  clock.isRunning = true;
+  try {
+    return await action();
+  } finally {
+    clock.isRunning = false;
+  }
+}
+
 test.for([
   ['command', { kind: 'write' }, 'the command write'],
   ['command', { kind: 'parse' }, 'parse for parse'],
@@ -80,7 +109,7 @@ test.for([
   ['query', { kind: 'yields' }, 'the query yields'],
 ] as const)('the endless %s %o fails by name, and changes nothing', async ([method, body, name]) => {
   await using store = memoryStore(options);
-  await expect(store.machine('endless')[method](body)).rejects.toMatchObject({
+  await expect(limited(() => store.machine('endless')[method](body))).rejects.toMatchObject({
     code: 'MACHINE_FAILED',
     retryable: false,
     message: expect.stringContaining(`${name} of the state machine endless exceeded its time limit`),
@@ -92,7 +121,9 @@ test.for([
 test('an endless expire fails the call that advances the time', async () => {
   await using store = memoryStore(options);
   await store.machine(endless).command({ kind: 'remind' });
-  expect(() => store.advance(100)).toThrow('expire of the state machine endless exceeded its time limit');
+  await expect(limited(() => store.advance(100))).rejects.toThrow(
+    'expire of the state machine endless exceeded its time limit',
+  );
   await store.kv.put('after', 'works');
 });
 
@@ -104,7 +135,7 @@ function clearDue(records: Records): [] {
 test('a skipped expire resumes once a higher version is active, and not at a restart', async () => {
   await using store = memoryStore(options);
   await store.machine(endless).command({ kind: 'remind' });
-  expect(() => store.advance(100)).toThrow('exceeded its time limit');
+  await expect(limited(() => store.advance(100))).rejects.toThrow('exceeded its time limit');
   const keys = async (): Promise<unknown> => (await store.machine(endless).query({ kind: 'keys' })).result;
   await store.upgrade([endless]);
   store.advance(100);
@@ -120,16 +151,20 @@ test('a migration that is endless only after its dry run is stopped, and a highe
   await wallet.command({ kind: 'pay', who: 'ada', euros: 2 });
   let calls = 0;
   const faulty = { ...walletV1, migrations: { 1: () => (++calls === 1 ? 0 : forever()) } };
-  await expect(store.upgrade([faulty])).rejects.toThrow(/"ada".*exceeded the time limit/);
-  await expect(wallet.query({ kind: 'read', who: 'ada' })).rejects.toThrow('exceeded its time limit');
-  await expect(wallet.command({ kind: 'pay', who: 'ada', euros: 1 })).rejects.toThrow('time limit');
+  await expect(limited(() => store.upgrade([faulty]))).rejects.toThrow(/"ada".*exceeded the time limit/);
+  await expect(limited(() => wallet.query({ kind: 'read', who: 'ada' }))).rejects.toThrow(
+    'exceeded its time limit',
+  );
+  await expect(limited(() => wallet.command({ kind: 'pay', who: 'ada', euros: 1 }))).rejects.toThrow(
+    'time limit',
+  );
   expect((await wallet.command({ kind: 'pay', who: 'bob', euros: 1 })).result).toBe(1);
   await store.upgrade([{ ...walletV1, version: 2, previous: faulty }]);
   expect((await wallet.query({ kind: 'read', who: 'ada' })).result).toBe(2);
   expect((await wallet.query({ kind: 'read', who: 'bob' })).result).toBe(1);
 });
 
-test('an endless mayGrow, usesReserve or since counts as absent, and keyOf is never called', () => {
+test('an endless mayGrow, usesReserve or since counts as absent, and keyOf is never called', async () => {
   const raw = { name: 'raw', parseCommand: forever, parseQuery: forever, apply: forever, query: forever };
   const rootWith = (functions: Partial<AnyMachine>, limitMs: number): Root =>
     createTimedRoot([{ ...raw, ...functions }], () => new TimeLimit(limitMs, new VmWatchdog()));
@@ -140,7 +175,7 @@ test('an endless mayGrow, usesReserve or since counts as absent, and keyOf is ne
     root.versionNeeded(sent),
   ];
   const looping = rootWith({ mayGrow: forever, usesReserve: forever, since: forever, keyOf: forever }, 20);
-  expect(checks(looping)).toEqual([true, false, 1]);
+  expect(await limited(() => checks(looping))).toEqual([true, false, 1]);
   expect(looping.machine('raw')?.keyOf?.(null)).toBeUndefined();
   const finite = rootWith({ mayGrow: () => false, usesReserve: () => true, since: () => 2 }, 60_000);
   expect(checks(finite)).toEqual([false, true, 2]);
