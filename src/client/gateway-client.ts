@@ -8,7 +8,7 @@ import {
 import type { ServiceInstance } from '../core/machine/registry/registry-types.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
-import { PROTOCOL_13 } from '../lib/base/version.ts';
+import { SINCE } from '../lib/base/version.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
@@ -99,7 +99,9 @@ export class GatewayClient {
     // Gateways register under the name of their state machine.
     const gateways = await new RegistryClient(this.#channel).lookup(GATEWAY_REQUESTS.name, options);
     const outdated = gateways
-      .filter((gateway) => followsStore(gateway) && Number(gateway.meta['configVersion'] ?? 0) < PROTOCOL_13)
+      .filter(
+        (gateway) => followsStore(gateway) && Number(gateway.meta['configVersion'] ?? 0) < SINCE.forwardAuth,
+      )
       .map(({ address, port }) => formatHostPort(address, port));
     if (outdated.length === 0) return;
     throw new StoreError(

@@ -1,19 +1,22 @@
-import { BATCH_SINCE, isBatch } from '../core/machine/batch/batch-requests.ts';
+import { isBatch } from '../core/machine/batch/batch-requests.ts';
 import { BUILT_IN_REQUESTS } from '../core/machine/built-in-requests.ts';
 import { type Requests, versionNeeded, withoutNewerFields } from '../core/machine/requests.ts';
 import { TXN } from '../core/machine/txn/txn-requests.ts';
 import { isObject } from '../lib/base/is-object.ts';
-import { FIRST_VERSION, PROTOCOL_11, PROTOCOL_13 } from '../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../lib/base/version.ts';
 import { hasExtendedWatchOptions, withoutExtendedWatchOptions } from './extended-watch-options.ts';
 import type { ClientFrame } from './frames.ts';
 
 /** Returns the minimum protocol version that a node must support to accept this frame. */
 export function requiredVersionOf(frame: ClientFrame): number {
-  if (frame.kind === 'skip-entry') return PROTOCOL_13;
+  if (frame.kind === 'skip-entry') return SINCE.skippedEntries;
   if (frame.kind === 'watch') {
-    return Math.max(hasExtendedWatchOptions(frame) ? PROTOCOL_11 : FIRST_VERSION, sinceOf(frame.machine));
+    return Math.max(
+      hasExtendedWatchOptions(frame) ? SINCE.watchOptions : FIRST_VERSION,
+      sinceOf(frame.machine),
+    );
   }
-  if (frame.kind === 'command' && isBatch(frame.machine, frame.body)) return BATCH_SINCE;
+  if (frame.kind === 'command' && isBatch(frame.machine, frame.body)) return SINCE.batches;
   const request = requestIn(frame);
   if (request === undefined) return FIRST_VERSION;
   const { requests, body } = request;
@@ -28,7 +31,7 @@ function sinceOf(machine: unknown): number {
 /** Returns the version from which nodes run the state machines that an unvalidated transaction uses. */
 function partsSince(part: unknown): number {
   if (!isObject(part)) return FIRST_VERSION;
-  if (part['target'] === 'documents') return PROTOCOL_13;
+  if (part['target'] === 'documents') return SINCE.collections;
   if (part['kind'] === 'command') return sinceOf(part['machine']);
   const parts = [part['compare'], part['success'], part['failure']].flat();
   return parts.reduce<number>((since, each) => Math.max(since, partsSince(each)), FIRST_VERSION);
@@ -36,7 +39,8 @@ function partsSince(part: unknown): number {
 
 /** Downgrades a frame to an earlier protocol version, by removing the newer features that the request does not need. */
 export function downgradeFrame(frame: ClientFrame, version: number): ClientFrame {
-  if (frame.kind === 'watch') return version < PROTOCOL_11 ? withoutExtendedWatchOptions(frame) : frame;
+  if (frame.kind === 'watch')
+    return version < SINCE.watchOptions ? withoutExtendedWatchOptions(frame) : frame;
   const request = requestIn(frame);
   if (request === undefined) return frame;
   const body = withoutNewerFields(request.requests, request.body, version);

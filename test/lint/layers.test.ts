@@ -18,6 +18,11 @@ test('every file imports only what its layer allows', () => {
   expect([...SOURCES].flatMap(([path, source]) => wrongImports(path, source))).toEqual([]);
 });
 
+test('code compares a protocol version with a feature of SINCE, never with the version of a release', () => {
+  const gate = /(?:[<>]=?|since:) PROTOCOL_\d/;
+  expect([...SOURCES].filter(([, source]) => gate.test(source)).map(([path]) => path)).toEqual([]);
+});
+
 test('a layer imports only layers that come earlier in the table', () => {
   for (const [position, { path, imports }] of LAYERS.entries()) {
     const earlier = LAYERS.slice(0, position).map((layer) => layer.path);

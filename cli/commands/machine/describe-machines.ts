@@ -1,5 +1,5 @@
 import type { MachineStatus } from '../../../src/core/machine/versions/machines-requests.ts';
-import { PROTOCOL_13 } from '../../../src/lib/base/version.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import type { NodeStatus } from '../../../src/wire/client-frames.ts';
 
@@ -16,7 +16,9 @@ export interface MachineSummary extends Pick<
 
 /** Returns the custom state machines, sorted by name. Leaves out the nodes whose release does not report them. */
 export function summarizeMachines(all: readonly NodeStatus[]): readonly MachineSummary[] {
-  const statuses = all.filter(({ protocol, role }) => protocol >= PROTOCOL_13 && role !== 'forming');
+  const statuses = all.filter(
+    ({ protocol, role }) => protocol >= SINCE.machineVersions && role !== 'forming',
+  );
   // The first report of each machine is from the node that has applied the most.
   const reports = statuses
     .toSorted((a, b) => b.appliedIndex - a.appliedIndex)

@@ -1,5 +1,5 @@
 import type { Product } from '../../../src/core/machine/shop/shop-types.ts';
-import { PROTOCOL_6 } from '../../../src/lib/base/version.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
 import { uniqueClusterId } from '../../../src/lib/text/cluster-name.ts';
 import type { NodeStatus } from '../../../src/wire/client-frames.ts';
 import type { CliContext } from '../../connection/data-command.ts';
@@ -34,7 +34,7 @@ function statusOf({ client, call }: CliContext): Promise<NodeStatus> {
   return Promise.any(client.endpoints.map((endpoint) => client.status(endpoint, call)));
 }
 
-/** Returns the shop's currency. Before cluster version `PROTOCOL_6`, a shop has no configuration and uses EUR. */
+/** Returns the shop's currency. Before cluster version `SINCE.shopSettings`, a shop has no configuration and uses EUR. */
 async function currencyOf({ client, call }: CliContext, { clusterVersion }: NodeStatus): Promise<string> {
-  return clusterVersion < PROTOCOL_6 ? 'EUR' : (await client.shop.settings(call)).currency;
+  return clusterVersion < SINCE.shopSettings ? 'EUR' : (await client.shop.settings(call)).currency;
 }

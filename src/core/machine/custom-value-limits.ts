@@ -4,7 +4,7 @@
  */
 
 import { hasMoreFields } from '../../lib/base/has-more-fields.ts';
-import { PROTOCOL_2 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import { checkSize, sizeOf, type ValueLimits, ValueTooLargeError } from '../records/size-of.ts';
 import { isBuiltIn } from './built-in-requests.ts';
 import type { NewRevision } from './history/revision-record.ts';
@@ -30,7 +30,7 @@ const EVENTS: ValueLimits = { bytesMax: EVENTS_BYTES_MAX, fieldsMax };
  * command's result, so entries from cluster versions that predate them are applied without limits.
  */
 export function recordLimits({ name }: AnyMachine, at: At): ValueLimits | undefined {
-  return !isBuiltIn(name) && at.clusterVersion > PROTOCOL_2 ? RECORD : undefined;
+  return !isBuiltIn(name) && at.clusterVersion >= SINCE.customValueLimits ? RECORD : undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The deadlines of all state machines: which is next, and processing those that are due. */
 
-import { PROTOCOL_2 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { AppliedAt } from './applied-at.ts';
 import { isBuiltIn } from './built-in-requests.ts';
@@ -35,7 +35,7 @@ export function expireDue(
   hasTimeMoved: boolean,
   progress: EntryProgress | undefined,
 ): RootState {
-  if (!hasTimeMoved && readVersion(tree) > PROTOCOL_2) return state;
+  if (!hasTimeMoved && readVersion(tree) >= SINCE.expiryOnlyAsTimeMoves) return state;
   let reached = state;
   for (const each of expiring) {
     const machine = activeMachine(each, tree);
@@ -49,7 +49,7 @@ export function expireDue(
 
 /** Whether a machine's deadlines count. They do not until every node runs it, nor after an operator has skipped them. */
 function mayExpire({ name }: AnyMachine, tree: RecordTree): boolean {
-  if (isBuiltIn(name) || readVersion(tree) <= PROTOCOL_2) return true;
+  if (isBuiltIn(name) || readVersion(tree) < SINCE.machineRollout) return true;
   return readEnabledMachines(tree).includes(name) && !isExpirySuspended(tree, name);
 }
 

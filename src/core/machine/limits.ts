@@ -3,7 +3,7 @@
  * and are not configurable. A limit may only change on all nodes together.
  */
 
-import { PROTOCOL_2, PROTOCOL_11 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import type { At } from './machine.ts';
 
 /** Minimum number of revisions that the history retains, regardless of age. Before cluster version 11, the maximum too. */
@@ -29,7 +29,7 @@ type Version = Pick<At, 'clusterVersion'>;
  * the work. Before cluster version 6 the limit was higher, and a round took up to 100 ms.
  */
 export function expireRecordsMax({ clusterVersion }: Version): number {
-  return clusterVersion > PROTOCOL_2 ? 256 : 4_096;
+  return clusterVersion >= SINCE.shortSteps ? 256 : 4_096;
 }
 
 /**
@@ -37,7 +37,7 @@ export function expireRecordsMax({ clusterVersion }: Version): number {
  * remain. Cluster versions 6 to 10 use a lower limit, which keeps each command short.
  */
 export function deleteRangeMax({ clusterVersion }: Version): number {
-  const isShort = clusterVersion > PROTOCOL_2 && clusterVersion < PROTOCOL_11;
+  const isShort = clusterVersion >= SINCE.shortSteps && clusterVersion < SINCE.largeRangeDeletes;
   return isShort ? 1_000 : 10_000;
 }
 

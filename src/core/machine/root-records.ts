@@ -1,7 +1,7 @@
 /** The records that the root state machine stores in its own space: its state, the cluster version, and the members. */
 
 import type { Index, NodeId, Revision } from '../../lib/base/flavor.ts';
-import { PROTOCOL_2, FIRST_VERSION, PROTOCOL_12 } from '../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
 import type { Draft } from '../records/draft.ts';
 import { RecordSpace } from '../records/record-space.ts';
 import type { RecordTree } from '../records/record-tree.ts';
@@ -101,8 +101,9 @@ export function raiseVersion(tree: RecordTree, body: unknown): void {
   const version = readVersion(tree);
   if (typeof raiseTo !== 'number' || raiseTo <= version) return;
   tree.space(SPACE).put(VERSION, raiseTo);
-  if (version <= PROTOCOL_2 && raiseTo > PROTOCOL_2) enableMachines(tree, machinesInUse(tree));
-  if ('number' in body && raiseTo >= PROTOCOL_12) tree.space(SPACE).put(NUMBER, body.number);
+  if (version < SINCE.machineRollout && raiseTo >= SINCE.machineRollout)
+    enableMachines(tree, machinesInUse(tree));
+  if ('number' in body && raiseTo >= SINCE.clusterNumber) tree.space(SPACE).put(NUMBER, body.number);
 }
 
 /** Returns the number (1 to 2^32 - 1) that distinguishes clusters of the same name. Undefined before cluster version 12. */

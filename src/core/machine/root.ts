@@ -1,13 +1,13 @@
 import { assert, present } from '../../lib/base/assert.ts';
 import type { Codec } from '../../lib/base/codec.ts';
 import type { Index, Term } from '../../lib/base/flavor.ts';
-import { FIRST_VERSION, PROTOCOL_11 } from '../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ReadSpaces } from '../records/spaces.ts';
 import { AppliedAt } from './applied-at.ts';
 import type { ChangeObserver } from './applied-change.ts';
 import { parseBatch } from './batch/admit-batch.ts';
-import { BATCH_SINCE, isBatch } from './batch/batch-requests.ts';
+import { isBatch } from './batch/batch-requests.ts';
 import { isBuiltIn } from './built-in-requests.ts';
 import { COLLECTIONS } from './collection/collection-requests.ts';
 import { stopBackfills } from './collection/collection-tasks.ts';
@@ -225,7 +225,7 @@ export function createRoot(
       machine !== CLOCK && (isBatch(machine, body) || (named.get(machine)?.mayGrow?.(body) ?? true)),
     usesReserve: ({ machine, body }) => named.get(machine)?.usesReserve?.(body) === true,
     versionNeeded: ({ machine, body }) =>
-      isBatch(machine, body) ? BATCH_SINCE : (named.get(machine)?.since?.(body) ?? FIRST_VERSION),
+      isBatch(machine, body) ? SINCE.batches : (named.get(machine)?.since?.(body) ?? FIRST_VERSION),
     nextDeadlineMs: (tree, wallMs = 0) => firstDeadlineMs(rules, tree, wallMs),
     hasTimers: (tree) =>
       expiring.some(
@@ -367,7 +367,7 @@ function applyOne(
  */
 function withEpochs(tree: RecordTree, state: RootState, history: EventHistoryLimits): RootState {
   if (state.epoch !== undefined) return ageHistory(tree, state, history);
-  if (readVersion(tree) < PROTOCOL_11) return state;
+  if (readVersion(tree) < SINCE.historyEpochs) return state;
   const first = beginFirstEpoch(tree, state);
   return first.revision > 0 ? first : appendHistory(tree, first, INITIAL_REVISION, history);
 }

@@ -1,7 +1,7 @@
 /** Runs one step of a state machine. A machine that throws changes nothing on any node. */
 
 import { InvariantError } from '../../lib/base/assert.ts';
-import { PROTOCOL_13 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { sizeOf, type ValueLimits } from '../records/size-of.ts';
 import { isBuiltIn } from './built-in-requests.ts';
@@ -130,7 +130,7 @@ export function runExpire(
     const message = failureMessage(error);
     tree.rollback();
     machine.onFailure?.(error, 'expire', undefined, at);
-    if (!isBuiltIn(machine.name) && at.clusterVersion >= PROTOCOL_13)
+    if (!isBuiltIn(machine.name) && at.clusterVersion >= SINCE.expiryBackoff)
       extendExpireBackoff(tree, machine.name, at.timeMs, message);
     return state;
   }

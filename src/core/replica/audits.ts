@@ -1,7 +1,7 @@
 import { binaryText } from '../../lib/base/binary-string.ts';
 import type { Codec } from '../../lib/base/codec.ts';
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
-import { PROTOCOL_12, PROTOCOL_13 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import type { LoggedCommand } from '../machine/command.ts';
 import { readVersion } from '../machine/root-records.ts';
 import { CLOCK } from '../machine/root.ts';
@@ -101,7 +101,9 @@ export class Audits {
     this.#lastIndex = index;
     if (this.#audit.isUnderWay) return;
     const version = readVersion(tree);
-    this.#audit.begin(tree.sweep(codec, version >= PROTOCOL_12), index, { bySpace: version >= PROTOCOL_13 });
+    this.#audit.begin(tree.sweep(codec, version >= SINCE.quickChecksums), index, {
+      bySpace: version >= SINCE.auditsBySpace,
+    });
   }
 
   /** Cancels the audit in progress, because the state is being discarded. */

@@ -1,5 +1,5 @@
 import type { NodeId, Term } from '../../lib/base/flavor.ts';
-import { PROTOCOL_13 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import type { Message, WallClockMessage } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { ReplicaConfig } from './config.ts';
@@ -73,7 +73,7 @@ export class ClusterClock {
     if (!isDue) return NO_MESSAGES;
     const { configuration, term } = this.#raft;
     this.#reported = { offsetMs, atMs: monotonicMs, term };
-    if (this.#versions.local < PROTOCOL_13) return NO_MESSAGES;
+    if (this.#versions.local < SINCE.clusterClock) return NO_MESSAGES;
     const report = {
       kind: 'wall-clock',
       from: this.#id,
@@ -81,7 +81,7 @@ export class ClusterClock {
       wallMs: Math.max(0, Math.floor(wallMs)),
     } as const;
     return [...configuration.members.keys()]
-      .filter((to) => to !== this.#id && this.#versions.supports(to, PROTOCOL_13))
+      .filter((to) => to !== this.#id && this.#versions.supports(to, SINCE.clusterClock))
       .map((to) => ({ ...report, to }));
   }
 

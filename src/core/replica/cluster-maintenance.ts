@@ -1,5 +1,5 @@
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
-import { PROTOCOL_13 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
 import { backfillsToStop } from '../machine/collection/collection-tasks.ts';
 import type { AnyMachine } from '../machine/machine.ts';
@@ -122,7 +122,7 @@ export class ClusterMaintenance {
     const { leader, term } = this.#raft;
     if (historyBytesMax === undefined || leader === undefined) return [];
     if (leader === this.#id) this.spaceReclaimer.request(historyBytesMax);
-    else if ([this.#id, leader].every((id) => this.versions.supports(id, PROTOCOL_13)))
+    else if ([this.#id, leader].every((id) => this.versions.supports(id, SINCE.spaceRequests)))
       return [{ kind: 'space-request', from: this.#id, to: leader, term, historyBytesMax }];
     return [];
   }

@@ -3,13 +3,7 @@ import type { Codec } from '../../lib/base/codec.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
 import type { Random } from '../../lib/base/random.ts';
-import {
-  FIRST_VERSION,
-  PROTOCOL_12,
-  PROTOCOL_13,
-  PROTOCOL_VERSION,
-  PROTOCOL_11,
-} from '../../lib/base/version.ts';
+import { FIRST_VERSION, PROTOCOL_VERSION, SINCE } from '../../lib/base/version.ts';
 import type { StageClock } from '../../lib/metrics/stages.ts';
 import { authMode } from '../machine/auth/authorize.ts';
 import { commandCount, isBatch, type RequestRefusal } from '../machine/batch/batch-requests.ts';
@@ -268,7 +262,8 @@ export class Proposals {
   #raiseVersion(timeMs: number, { wallMs }: Now): void {
     const due = this.#maintenance.versions.due();
     if (due === undefined) return;
-    const raise = due.raiseTo < PROTOCOL_12 ? due : { ...due, number: this.#random.integer(1, 2 ** 32 - 1) };
+    const raise =
+      due.raiseTo < SINCE.clusterNumber ? due : { ...due, number: this.#random.integer(1, 2 ** 32 - 1) };
     const clock = { machine: CLOCK, session: undefined, body: raise, timeMs, wallMs };
     const { kind } = this.#raft.propose([encodeLogged(this.#codec, clock)]);
     if (kind !== 'refused') this.#maintenance.versions.onProposed(raise);
@@ -290,8 +285,8 @@ export class Proposals {
     const payloads: Uint8Array[] = [];
     const logged: (LoggedCommand | undefined)[] = [];
     const refusals: ReplicaReply[] = [];
-    const namesUsers = this.#maintenance.versions.cluster >= PROTOCOL_11;
-    const mayStage = this.#maintenance.versions.cluster >= PROTOCOL_13;
+    const namesUsers = this.#maintenance.versions.cluster >= SINCE.auth;
+    const mayStage = this.#maintenance.versions.cluster >= SINCE.largeTransactions;
     const queue = taken.filter((input) => {
       if (this.#staging.hold(input, monotonicMs)) return false;
       const { caller, by } = input;

@@ -1,5 +1,5 @@
 import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
-import { PROTOCOL_6, PROTOCOL_13 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import { isBuiltIn } from '../machine/built-in-requests.ts';
 import type { Command } from '../machine/command.ts';
 import { type EnableMachines, readEnabledMachines } from '../machine/root-records.ts';
@@ -190,7 +190,7 @@ export class Rollout {
   #refuseDisabled(caller: CallerId, machine: string, tree: RecordTree): ReplicaReply | undefined {
     // Nodes of the first release cannot report their state machines, so a cluster with such nodes uses state machines
     // without enabling them.
-    const isOld = tree.space(machine).size > 0 || this.#versions.hasOlder(PROTOCOL_6);
+    const isOld = tree.space(machine).size > 0 || this.#versions.hasOlder(SINCE.machineReports);
     if (!this.#canEnable && isOld) return undefined;
     const { leader } = this.#raft;
     const missing = this.#missing(machine);
@@ -199,7 +199,8 @@ export class Rollout {
       const message = `the machine ${machine} is just being enabled`;
       return { kind: 'error', caller, code: 'TOO_BUSY', message, leader };
     }
-    if (!this.#canEnable) return this.#versions.refuse(caller, `the state machine ${machine}`, PROTOCOL_6);
+    if (!this.#canEnable)
+      return this.#versions.refuse(caller, `the state machine ${machine}`, SINCE.machineReports);
     const reasons = missing.map((id) =>
       this.#hasResponded(id) ? `node ${id} does not run it` : `node ${id} does not respond`,
     );
@@ -265,12 +266,12 @@ export class Rollout {
 
   /** Whether the cluster version supports enabling state machines through a log entry. */
   get #canEnable(): boolean {
-    return this.#versions.cluster >= PROTOCOL_6;
+    return this.#versions.cluster >= SINCE.machineReports;
   }
 
   /** Whether the cluster version supports versions of state machines. */
   get #canActivate(): boolean {
-    return this.#versions.cluster >= PROTOCOL_13;
+    return this.#versions.cluster >= SINCE.machineVersions;
   }
 
   /** Modules of this node that are not rolled out yet. */
@@ -318,7 +319,7 @@ export class Rollout {
     const names = machines.map(({ name }) => name);
     const { id: from } = this.#config.raft;
     const message: MachinesMessage = { kind: 'machines', from, to, term: this.#raft.term, names, asks };
-    const isShared = [from, to].every((id) => this.#versions.supports(id, PROTOCOL_13));
+    const isShared = [from, to].every((id) => this.#versions.supports(id, SINCE.machineVersions));
     if (!isDetailed && !isShared) return message;
     const modules = machines.map(({ name, version = 0, commandShape = NO_SHAPE }) => ({
       name,

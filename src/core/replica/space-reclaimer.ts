@@ -1,5 +1,5 @@
 import type { Index, Term } from '../../lib/base/flavor.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import { SESSIONS_MAX, STORE_RESERVE_SHARE } from '../machine/limits.ts';
 import { findAbandonedSessions, type ReclaimSpace } from '../machine/reclaim-space.ts';
 import { readRootState } from '../machine/root-records.ts';
@@ -113,7 +113,7 @@ export class SpaceReclaimer {
    * @param diskSpace - free space on the leader's disk
    */
   due(tree: RecordTree, applied: Index, timeMs: number, diskSpace: DiskCapacity): ReclaimSpace | undefined {
-    if (this.#versions.cluster < PROTOCOL_6) return undefined;
+    if (this.#versions.cluster < SINCE.spaceReclaiming) return undefined;
     if (this.#proposed.term === this.#raft.term && this.#proposed.index > applied) return undefined;
     const own = this.#dueForLeader(tree, timeMs, diskSpace);
     if (this.#requested?.term !== this.#raft.term) return own;
@@ -125,7 +125,7 @@ export class SpaceReclaimer {
     const { bytes: stateBytesMax } = this.#limit;
     const eventBytes = compactableBytes(tree);
     const isShort = this.#limit.countedBytes(tree) > stateBytesMax || diskSpace === 'low';
-    const hasEpochs = this.#versions.cluster >= PROTOCOL_11;
+    const hasEpochs = this.#versions.cluster >= SINCE.historyEpochs;
     const isLong = hasEpochs && eventBytes > HISTORY_SLACK * HISTORY_SHARE_MAX * stateBytesMax;
     if (!isShort && !isLong) return undefined;
     if (!isShort) return { historyBytesMax: Math.floor(HISTORY_SHARE_MAX * stateBytesMax), endSessions: [] };

@@ -1,5 +1,5 @@
 import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
-import { PROTOCOL_11 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import { membersInMaintenance } from '../machine/maintenance/maintenance-records.ts';
 import { readSpares } from '../machine/spare/spare-records.ts';
 import {
@@ -82,7 +82,7 @@ export class SpareMonitor {
   poll(tree: RecordTree, applied: Index, now: Now): SpareObservationBody | undefined {
     const passedMs = this.#passedMs(now);
     const records = tree.space(SPARES);
-    if (records.size === 0 || this.#versions.cluster < PROTOCOL_11) return undefined;
+    if (records.size === 0 || this.#versions.cluster < SINCE.spares) return undefined;
     const state = readSpares(records);
     const view: MemberView = {
       members: this.#raft.members,

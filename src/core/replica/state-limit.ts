@@ -1,5 +1,5 @@
 import type { NodeId, Term } from '../../lib/base/flavor.ts';
-import { PROTOCOL_11 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import { readStateLimit, type SetStateLimit, type StateLimitRecord } from '../machine/root-records.ts';
 import type { MemoryMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -133,7 +133,7 @@ export class StateLimit {
   /** Whether this node sets the store size limit: it is the leader, knows its memory, and the cluster version allows it. */
   get #decides(): boolean {
     const { memoryBytes = 0 } = this.#config;
-    return memoryBytes > 0 && this.#raft.role === 'leader' && this.#versions.cluster >= PROTOCOL_11;
+    return memoryBytes > 0 && this.#raft.role === 'leader' && this.#versions.cluster >= SINCE.stateLimit;
   }
 
   /** Memory of all members; undefined if a member has not responded yet. */

@@ -1,5 +1,5 @@
 import type { NodeId, Term } from '../../lib/base/flavor.ts';
-import { FIRST_VERSION, PROTOCOL_13 } from '../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
 import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
 import { type RaiseVersion, readVersion } from '../machine/root-records.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -93,9 +93,9 @@ export class Versions {
 
   /** Rejects a query of collections during an upgrade, as the members that are not upgraded yet would. */
   refuseQuery({ caller, machine }: QueryInput): ReplicaReply | undefined {
-    if (machine !== COLLECTIONS || this.#cluster >= PROTOCOL_13 || !this.hasOlder(PROTOCOL_13))
+    if (machine !== COLLECTIONS || this.#cluster >= SINCE.collections || !this.hasOlder(SINCE.collections))
       return undefined;
-    return this.refuse(caller, `this query of ${machine}`, PROTOCOL_13);
+    return this.refuse(caller, `this query of ${machine}`, SINCE.collections);
   }
 
   /** The latest version that all members are known to support. */

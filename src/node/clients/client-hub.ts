@@ -4,14 +4,14 @@ import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { Principal } from '../../core/machine/auth/auth-types.ts';
-import { BATCH_SINCE, BATCH_WRITES_MAX } from '../../core/machine/batch/batch-requests.ts';
+import { BATCH_WRITES_MAX } from '../../core/machine/batch/batch-requests.ts';
 import { readVersion } from '../../core/machine/root-records.ts';
 import type { WatchId } from '../../core/replica/input.ts';
 import type { ReplicaReply, WatchOutput } from '../../core/replica/output.ts';
 import { present } from '../../lib/base/assert.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { PROTOCOL_VERSION, PROTOCOL_11, PROTOCOL_13 } from '../../lib/base/version.ts';
+import { PROTOCOL_VERSION, SINCE } from '../../lib/base/version.ts';
 import type { AdminFrame, ClusterFrame, ConnectedClient } from '../../wire/admin-frames.ts';
 import type { HelloFrame, NodeStatus, RequestId, WelcomeFrame } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
@@ -30,7 +30,7 @@ import { LeaderRelay, type LeaderRelayOptions } from './leader-relay.ts';
 import { MessageMemory } from './message-memory.ts';
 import { SendBudget } from './send-budget.ts';
 
-/** Alarm codes that clients older than `PROTOCOL_11` do not know. */
+/** Alarm codes that clients older than `SINCE.extendedStatus` do not know. */
 const LATER_ALARMS: readonly ErrorCode[] = ['UNPROTECTED', 'CERTIFICATE_REFUSED', 'BACKUP_LATE'];
 
 export interface ClientHubOptions extends ClientRequestsOptions {
@@ -176,7 +176,7 @@ export class ClientHub implements ClientConnectionHandler {
     const inFlightMax = this.requests.load.inFlightMax(performance.now());
     const batchMax = this.#batchMax;
     for (const connection of touched) {
-      reportLoad(connection, inFlightMax, connection.client.protocol >= BATCH_SINCE ? batchMax : undefined);
+      reportLoad(connection, inFlightMax, connection.client.protocol >= SINCE.batches ? batchMax : undefined);
       connection.flush();
     }
     if (touched.size > 0) stages.ended('reply', sinceMs);
@@ -186,7 +186,7 @@ export class ClientHub implements ClientConnectionHandler {
   get #batchMax(): number | undefined {
     const { limits, records } = this.#options;
     const tree = records();
-    if (tree === undefined || readVersion(tree) < BATCH_SINCE) return undefined;
+    if (tree === undefined || readVersion(tree) < SINCE.batches) return undefined;
     const { requestsInFlightMax, heldCommandsMax, pendingCommandsMax, commandsPerTurnMax } = limits;
     const commandsMax = Math.min(
       requestsInFlightMax,
@@ -318,8 +318,8 @@ function reportLoad(connection: ClientConnection, inFlightMax: number, batchMax:
 }
 
 function forClient(full: NodeStatus, { protocol }: ClientTraits): NodeStatus {
-  if (protocol >= PROTOCOL_13) return full;
+  if (protocol >= SINCE.machineVersions) return full;
   const { machines: _, ...status } = full;
-  if (protocol >= PROTOCOL_11) return status;
+  if (protocol >= SINCE.extendedStatus) return status;
   return { ...status, alarms: status.alarms.filter(({ code }) => !LATER_ALARMS.includes(code)), counts: {} };
 }

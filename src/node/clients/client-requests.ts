@@ -17,7 +17,7 @@ import type { ReplicaReply } from '../../core/replica/output.ts';
 import { present } from '../../lib/base/assert.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { RisingMap } from '../../lib/base/rising-map.ts';
-import { PROTOCOL_11, PROTOCOL_13 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import type { CommandFrame, QueryFrame, RequestId } from '../../wire/client-frames.ts';
 import type { NodeLimits } from '../config.ts';
 import type { Metrics } from '../metrics/metrics.ts';
@@ -160,7 +160,7 @@ export class ClientRequests {
     const count = metrics.requests.of(root.machines.includes(machine) ? machine : 'unknown', kind);
     countFailure(refusal, sizeOfRequest(frame), count);
     const error = { ...errorFrame(request, kind, code, message, this.#options.leader()), writes };
-    const knowsTime = connection.client.protocol >= PROTOCOL_11;
+    const knowsTime = connection.client.protocol >= SINCE.quotas;
     connection.push(knowsTime && retryAfterMs !== undefined ? { ...error, retryAfterMs } : error);
   }
 
@@ -202,7 +202,7 @@ export class ClientRequests {
       countFailure(reply, size, count);
       const error = { ...errorFrame(request, kind, code, message, leader), writes };
       // Earlier clients reject a code that they do not know. They give up on this one too, and report the frame's outcome.
-      const isTooNew = code === 'RESULT_ERASED' && connection.client.protocol < PROTOCOL_13;
+      const isTooNew = code === 'RESULT_ERASED' && connection.client.protocol < SINCE.erasure;
       connection.push(isTooNew ? { ...error, code: 'SEQUENCE_STALE' } : error);
     }
     touched.add(connection);

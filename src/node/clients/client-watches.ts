@@ -1,7 +1,7 @@
 import type { WatchId } from '../../core/replica/input.ts';
 import type { WatchEvents, WatchOutput } from '../../core/replica/output.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
-import { PROTOCOL_11 } from '../../lib/base/version.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import type { RequestId, WatchFrame } from '../../wire/client-frames.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientRequestsOptions } from './client-requests.ts';
@@ -91,7 +91,8 @@ export class ClientWatches {
     this.#watchers.delete(output.watch);
     connection.watches.delete(request);
     const { code, message } = output;
-    const compactedRevision = connection.client.protocol < PROTOCOL_11 ? undefined : output.compactedRevision;
+    const compactedRevision =
+      connection.client.protocol < SINCE.watchOptions ? undefined : output.compactedRevision;
     connection.push({ kind: 'watch-ended', request, code, message, compactedRevision });
   }
 

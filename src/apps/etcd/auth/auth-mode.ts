@@ -6,7 +6,7 @@
 import type { ConnectedClient, NodeStatus } from '../../../client/cluster/cluster-state.ts';
 import { ADMIN, ANONYMOUS } from '../../../core/machine/auth/auth-requests.ts';
 import type { AuthUser } from '../../../core/machine/auth/auth-types.ts';
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import { CALLER_CLIENT, SERVER_CLIENT } from '../client-names.ts';
@@ -91,7 +91,7 @@ async function inspectNodes(
   const reports = await node.client.statusAll({ timeoutMs: timeoutMs / 4 });
   const running = reports.flatMap((report) => ('status' in report ? report : []));
   if (running.length === 0) throw new EtcdError('unavailable', 'request timed out');
-  if (running.some(({ status }) => status.protocol < PROTOCOL_13))
+  if (running.some(({ status }) => status.protocol < SINCE.clientList))
     throw refusal(`nodes of an earlier release do not list their clients: run \`npx kvorum auth ${verb}\``);
   return Promise.all(
     running.map(async ({ endpoint, status }) => {

@@ -1,4 +1,4 @@
-import { PROTOCOL_12, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, field, line, pageLimit } from '../field.ts';
 import { part, type Requests } from '../requests.ts';
 
@@ -152,7 +152,7 @@ const condition = field.object({ name, subject, severity, text, waitMs: field.in
 /** Alerts describe the state of the nodes, so permission to read the status is enough to read alerts. */
 export const ALERT_REQUESTS: Requests<AlertsCommand, AlertsResult, AlertsQuery, AlertList | EventList> = {
   name: ALERTS,
-  since: PROTOCOL_11,
+  since: SINCE.alerts,
   isFree: true,
   commands: {
     report: {
@@ -177,7 +177,7 @@ export const ALERT_REQUESTS: Requests<AlertsCommand, AlertsResult, AlertsQuery, 
     },
     note: { fields: { name, subject, reason: text }, needs: part('write', 'alerts') },
   },
-  laterTexts: [{ kind: 'told', field: 'state', pattern: /^partly$/, since: PROTOCOL_12 }],
+  laterTexts: [{ kind: 'told', field: 'state', pattern: /^partly$/, since: SINCE.partialAlertDelivery }],
   queries: {
     list: { needs: part('read', 'status') },
     events: {

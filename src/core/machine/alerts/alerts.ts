@@ -1,5 +1,5 @@
 import { unreachable } from '../../../lib/base/assert.ts';
-import { PROTOCOL_12 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { defineBuiltInMachine, withoutEvents } from '../define-built-in-machine.ts';
 import type { At, Machine } from '../machine.ts';
@@ -48,7 +48,7 @@ export const alerts: Machine<AlertsCommand, AlertsResult, AlertsQuery, AlertList
     },
     nextDeadlineMs: nextAlertMs,
     upgrade: (records, before, { clusterVersion }) => {
-      if (before < PROTOCOL_12 && clusterVersion >= PROTOCOL_12)
+      if (before < SINCE.shortAlertIds && clusterVersion >= SINCE.shortAlertIds)
         changeAlerts(records, () => true, { hasShortId: true });
     },
     // A full store still accepts alerts, since operators need them most then, and these records have their own limits.

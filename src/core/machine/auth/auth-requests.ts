@@ -1,5 +1,5 @@
 import type { PasswordHash } from '../../../lib/base/password-hash.ts';
-import { PROTOCOL_13, PROTOCOL_12, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, type Field, field, pageLimit, deduplicated } from '../field.ts';
 import { KEY_BYTES_MAX } from '../kv/kv-limits.ts';
 import { malformed } from '../parse.ts';
@@ -37,7 +37,7 @@ export const userName: Field<string> = {
 /** Before cluster version 12, names allowed only ASCII letters and digits. */
 export const LATER_NAME: Pick<VersionedTextFormat, 'pattern' | 'since'> = {
   pattern: /[^\0-\x7f]/,
-  since: PROTOCOL_12,
+  since: SINCE.unicodeNames,
 };
 const roles = field.optional(deduplicated(field.list(userName, { max: limits.ROLES_EACH_MAX })));
 const flag = field.optional(field.boolean());
@@ -93,7 +93,7 @@ const requireDelegation = (role: string, asked: PermissionCheck): void =>
  */
 export const AUTH_REQUESTS: Requests<AuthCommand, AuthResult, AuthQuery, AuthQueryResult> = {
   name: AUTH,
-  since: PROTOCOL_11,
+  since: SINCE.auth,
   isFree: true,
   commands: {
     'put-user': {
@@ -145,7 +145,7 @@ export const AUTH_REQUESTS: Requests<AuthCommand, AuthResult, AuthQuery, AuthQue
       },
       needs: administer,
     },
-    'end-certificates': { since: PROTOCOL_12, fields: { user: userName }, needs: administer },
+    'end-certificates': { since: SINCE.certificateRevocation, fields: { user: userName }, needs: administer },
     'end-token': { fields: { id }, needs: administer },
     'use-token': {
       fields: {
@@ -164,7 +164,7 @@ export const AUTH_REQUESTS: Requests<AuthCommand, AuthResult, AuthQuery, AuthQue
     },
     // Needs no permission, because every server that accepts client certificates must learn of revocations.
     certificates: {
-      since: PROTOCOL_13,
+      since: SINCE.revocationQuery,
       fields: { certificates: field.list(certificateClaims, { max: limits.PAGE_MAX }) },
       needs: () => undefined,
     },
@@ -175,7 +175,7 @@ export const AUTH_REQUESTS: Requests<AuthCommand, AuthResult, AuthQuery, AuthQue
       needs: readAuthData,
     },
   },
-  later: { certificate: PROTOCOL_12 },
+  later: { certificate: SINCE.certificateRevocation },
   laterTexts: ['name', 'user', 'role', 'roles'].map((field) => ({ field, ...LATER_NAME })),
   watch: readAuthData,
 };

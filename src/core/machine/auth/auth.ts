@@ -1,6 +1,6 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import { binaryText, textKey } from '../../../lib/base/binary-string.ts';
-import { PROTOCOL_12 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
 import { defineBuiltInMachine } from '../define-built-in-machine.ts';
@@ -33,7 +33,7 @@ export const auth: Machine<AuthCommand, AuthResult, AuthQuery, AuthQueryResult> 
     nextDeadlineMs: table.firstTokenExpiryMs,
     mayGrow: () => false,
     upgrade: (records, _, { clusterVersion }) => {
-      if (clusterVersion >= PROTOCOL_12) records.put('version', clusterVersion);
+      if (clusterVersion >= SINCE.extendedRoles) records.put('version', clusterVersion);
     },
   },
 );
@@ -119,7 +119,7 @@ function deleteUser(records: Records, name: string, at: At): Applied<AuthResult>
   if (table.getUser(records, name) === undefined) return unknownUser(name);
   records.delete(table.userKey(name));
   // Revokes the certificates, since a later user with this name may be a different person.
-  if (at.clusterVersion >= PROTOCOL_12) records.put(table.certificatesKey(name), at.wallMs);
+  if (at.clusterVersion >= SINCE.certificateRevocation) records.put(table.certificatesKey(name), at.wallMs);
   const tokens = [...table.tokensAfter(AppliedAt.space(at, AUTH), 0)];
   for (const [hash, token] of tokens) if (token.user === name) table.removeToken(records, hash, token);
   return done('user', name);

@@ -1,5 +1,5 @@
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
-import { PROTOCOL_11, PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field, line } from '../field.ts';
 import { part, type Requests } from '../requests.ts';
 
@@ -180,12 +180,12 @@ const plan = field.text({
 const text = line({ max: BACKUP_TEXT_LENGTH_MAX });
 const count = field.integer({ min: 0 });
 const point = field.object({ revision: count, wallMs: count });
-const logCommand = { since: PROTOCOL_13, needs: part('write', 'backup') };
+const logCommand = { since: SINCE.continuousBackup, needs: part('write', 'backup') };
 
 /** Requests of `kvorum-backup`. Listing backup plans and runs requires the same permission as reading a backup. */
 export const BACKUP_REQUESTS: Requests<BackupCommand, BackupResult, BackupQuery, BackupList> = {
   name: BACKUPS,
-  since: PROTOCOL_11,
+  since: SINCE.backupSchedule,
   isFree: true,
   commands: {
     plan: {

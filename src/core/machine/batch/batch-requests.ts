@@ -11,14 +11,11 @@ import { binaryText } from '../../../lib/base/binary-string.ts';
 import type { ErrorCode } from '../../../lib/base/errors.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import { hashOfBytes } from '../../../lib/base/hash.ts';
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
 import { COLLECTIONS } from '../collection/collection-requests.ts';
 import type { WriteDocument } from '../collection/collection-types.ts';
 import { KV } from '../kv/kv-requests.ts';
 import type { KvDelete, KvPut } from '../kv/kv-types.ts';
 
-/** Cluster version from which a batch may enter the log. */
-export const BATCH_SINCE: number = PROTOCOL_13;
 /** Maximum number of writes in a batch. Followers replicate one batch while the client builds the next. */
 export const BATCH_WRITES_MAX = 128;
 /** Maximum size in bytes of a key or value in a batch. A larger write gains little, and is sent alone. */

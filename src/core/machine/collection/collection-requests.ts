@@ -1,4 +1,4 @@
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field, withDefault } from '../field.ts';
 import { TTL_MAX_MS } from '../kv/kv-limits.ts';
 import { part, type PermissionCheck, type Requests } from '../requests.ts';
@@ -36,7 +36,7 @@ export const COLLECTION_REQUESTS: Requests<
   CollectionQueryResult
 > = {
   name: COLLECTIONS,
-  since: PROTOCOL_13,
+  since: SINCE.collections,
   commands: {
     write: {
       fields: {

@@ -1,4 +1,4 @@
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { type Field, field } from '../field.ts';
 import { malformed } from '../parse.ts';
 import type { PermissionCheck, Requests } from '../requests.ts';
@@ -93,7 +93,7 @@ const read = (_: unknown, asked: PermissionCheck): void => asked.key(GATEWAY, 'r
 
 export const GATEWAY_REQUESTS: Requests<GatewayCommand, GatewayResult, GatewayQuery, GatewayQueryResult> = {
   name: GATEWAY,
-  since: PROTOCOL_6,
+  since: SINCE.gatewayConfig,
   isFree: true,
   commands: {
     apply: { fields: { document, ...change }, needs: write },

@@ -9,7 +9,7 @@
  */
 
 import { describeThrown } from '../../../lib/base/describe-thrown.ts';
-import { FIRST_VERSION, PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import type { RecordSpace } from '../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { AnyMachine, Applied, At, MachineEvent, Parsed } from '../machine.ts';
@@ -121,7 +121,8 @@ class MachineCalls {
 
   /** Runs code that may change the records while a log entry is applied. */
   change<T>(records: Records, at: At, call: (records: Records, isIsolated: boolean) => T): T {
-    if (at.clusterVersion < PROTOCOL_13) return this.#run(undefined, this.#warn, () => call(records, false));
+    if (at.clusterVersion < SINCE.machineIsolation)
+      return this.#run(undefined, this.#warn, () => call(records, false));
     const own = new IsolatedRecords(records, records as RecordSpace);
     return this.#run(own, this.#onSource, () => call(own, true));
   }

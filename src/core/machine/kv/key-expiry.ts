@@ -1,7 +1,7 @@
 /** Key expiry: a key expires either at its own log time or with a lease. */
 
 import { present } from '../../../lib/base/assert.ts';
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { AppliedAt } from '../applied-at.ts';
 import {
   attachKey,
@@ -40,7 +40,7 @@ export function expiryRefusal(
   if (typeof life !== 'string' || life === before) return undefined;
   const lease = getLease(AppliedAt.space(at, LEASES), life);
   if (lease === undefined || lease.deadlineMs <= at.timeMs) return 'lease-gone';
-  const keysMax = at.clusterVersion >= PROTOCOL_13 ? LEASE_KEYS_MAX : 10_000;
+  const keysMax = at.clusterVersion >= SINCE.largeLeases ? LEASE_KEYS_MAX : 10_000;
   const isFull = lease.keys >= keysMax || lease.keyBytes + key.length > LEASE_KEY_BYTES_MAX;
   return isFull ? 'lease-full' : undefined;
 }

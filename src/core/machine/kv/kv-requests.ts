@@ -1,4 +1,4 @@
-import { PROTOCOL_12, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
 import type { PermissionCheck, Requests } from '../requests.ts';
 import type { Steps } from '../steps.ts';
@@ -47,35 +47,35 @@ export const KV_REQUESTS: Requests<KvCommand, KvResult, KvQuery, KvQueryResult |
     'delete-prefix': { needs: ({ prefix }, asked) => asked.prefix(KV, 'write', prefix) },
     touch: {
       needs: (command, asked) => (command.ttlMs === undefined ? read : write)(command, asked),
-      since: PROTOCOL_11,
+      since: SINCE.leases,
     },
     add: {
       needs: (command, asked) => {
         write(command, asked);
         read(command, asked);
       },
-      since: PROTOCOL_11,
+      since: SINCE.counters,
     },
   },
   queries: {
     get: { needs: read },
     range: { needs: ({ from, to }, asked) => asked.range(KV, 'read', from, to) },
-    list: { needs: ({ prefix }, asked) => asked.prefix(KV, 'read', prefix), since: PROTOCOL_11 },
-    changes: { needs: read, since: PROTOCOL_11 },
+    list: { needs: ({ prefix }, asked) => asked.prefix(KV, 'read', prefix), since: SINCE.keyHistory },
+    changes: { needs: read, since: SINCE.keyHistory },
   },
   later: {
-    ttlMs: PROTOCOL_11,
-    lease: PROTOCOL_11,
-    keepTtl: PROTOCOL_11,
-    fence: PROTOCOL_11,
-    whole: PROTOCOL_11,
-    revision: PROTOCOL_11,
-    createRevisionMin: PROTOCOL_11,
-    createRevisionMax: PROTOCOL_11,
-    modRevisionMin: PROTOCOL_11,
-    modRevisionMax: PROTOCOL_11,
-    sortBy: PROTOCOL_11,
-    endsAfterMs: PROTOCOL_12,
+    ttlMs: SINCE.leases,
+    lease: SINCE.leases,
+    keepTtl: SINCE.leases,
+    fence: SINCE.locks,
+    whole: SINCE.largeRangeDeletes,
+    revision: SINCE.keyHistory,
+    createRevisionMin: SINCE.keyHistory,
+    createRevisionMax: SINCE.keyHistory,
+    modRevisionMin: SINCE.keyHistory,
+    modRevisionMax: SINCE.keyHistory,
+    sortBy: SINCE.keyHistory,
+    endsAfterMs: SINCE.expiringCounters,
   },
   leftOut: { keepTtl: false },
 };

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../lib/base/flavor.ts';
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field } from '../field.ts';
 import { part, type Requests } from '../requests.ts';
 
@@ -44,7 +44,7 @@ export const LEADER = 'kvorum-leader';
 /** Setting preferred leaders requires the same permissions as a leadership transfer. */
 export const LEADER_REQUESTS: Requests<LeaderCommand, LeaderResult, LeaderQuery, LeaderPreferenceState> = {
   name: LEADER,
-  since: PROTOCOL_13,
+  since: SINCE.preferredLeaders,
   isFree: true,
   commands: {
     prefer: {

@@ -1,4 +1,4 @@
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, type Field, field, pageLimit } from '../field.ts';
 import { TTL_MAX_MS, TTL_MIN_MS } from '../kv/kv-limits.ts';
 import { malformed } from '../parse.ts';
@@ -81,7 +81,7 @@ const requireLeaseAccess = (_: unknown, asked: PermissionCheck): void => asked.k
  */
 export const LEASE_REQUESTS: Requests<LeaseCommand, LeaseResult, LeaseQuery, LeaseQueryResult> = {
   name: LEASES,
-  since: PROTOCOL_11,
+  since: SINCE.leases,
   commands: {
     grant: { fields: { ttlMs, id: field.optional(newId) }, needs: requireLeaseAccess },
     'keep-alive': {

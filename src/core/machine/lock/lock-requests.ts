@@ -1,4 +1,4 @@
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, field, pageLimit } from '../field.ts';
 import { leaseId, LEASES } from '../lease/lease-requests.ts';
 import { requireNamedWatch, type PermissionCheck, type Requests } from '../requests.ts';
@@ -126,7 +126,7 @@ const write = (request: { readonly name: string }, asked: PermissionCheck): void
 /** Requests of `kvorum-lock`. Permissions are granted per lock name. */
 export const LOCK_REQUESTS: Requests<LockCommand, LockResult, LockQuery, LockQueryResult> = {
   name: LOCKS,
-  since: PROTOCOL_11,
+  since: SINCE.locks,
   commands: {
     acquire: {
       fields: {

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../lib/base/flavor.ts';
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field } from '../field.ts';
 import { part, type Requests } from '../requests.ts';
 
@@ -59,7 +59,7 @@ export const MAINTENANCE_MODE_REQUESTS: Requests<
   MaintenanceModeList
 > = {
   name: MAINTENANCE_MODE,
-  since: PROTOCOL_11,
+  since: SINCE.maintenanceMode,
   isFree: true,
   commands: {
     hold: {

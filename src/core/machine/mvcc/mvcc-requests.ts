@@ -1,5 +1,5 @@
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
-import { PROTOCOL_11, PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field } from '../field.ts';
 import { KEY_BYTES_MAX } from '../kv/kv-limits.ts';
 import { KV } from '../kv/kv-requests.ts';
@@ -148,9 +148,9 @@ function requireImportPermission(_: unknown, asked: PermissionCheck): void {
 export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQueryResult> = {
   name: MVCC,
   spaces: [DELETED_RECORDS],
-  since: PROTOCOL_11,
+  since: SINCE.keyHistory,
   isFree: true,
-  later: { keepEvents: PROTOCOL_13 },
+  later: { keepEvents: SINCE.keptEvents },
   leftOut: { keepEvents: 'any' },
   commands: {
     compact: {
@@ -161,9 +161,9 @@ export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQue
       fields: { ageMs: field.optional(ageMs), bytesMax: field.optional(bytesMax) },
       needs: part('write', 'past'),
     },
-    erase: { since: PROTOCOL_13, needs: part('write', 'past') },
+    erase: { since: SINCE.erasure, needs: part('write', 'past') },
     'begin-import': {
-      since: PROTOCOL_13,
+      since: SINCE.erasure,
       fields: {
         source: field.text({ min: 1, max: 1_024 }),
         revision: sourceRevision,
@@ -172,7 +172,7 @@ export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQue
       needs: requireImportPermission,
     },
     import: {
-      since: PROTOCOL_13,
+      since: SINCE.erasure,
       fields: {
         revision: sourceRevision,
         keys: field.list(importedKey, { max: IMPORT_KEYS_MAX }),
@@ -184,6 +184,6 @@ export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQue
   queries: {
     limits: { needs: part('read', 'past') },
     // Whoever takes or restores backups must know of erasures. The result holds only positions and times.
-    erasures: { since: PROTOCOL_13, needs: () => undefined },
+    erasures: { since: SINCE.erasure, needs: () => undefined },
   },
 };

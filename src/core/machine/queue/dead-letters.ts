@@ -1,6 +1,6 @@
 /** Takes messages out of the dead-letter queue: to retry them, on request, or when their retention expires. */
 
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { Applied, At } from '../machine.ts';
 import { nextScan, removeReport, setRetentionScan } from './dead-letter-records.ts';
@@ -42,7 +42,7 @@ export function requeueDeadLetters(
   });
   const result = { kind: 'returned', count: messages.length, more: rest !== undefined } as const;
   return {
-    result: rest === undefined || at.clusterVersion < PROTOCOL_13 ? result : { ...result, rest },
+    result: rest === undefined || at.clusterVersion < SINCE.deadLetterRanges ? result : { ...result, rest },
     events,
   };
 }

@@ -1,4 +1,4 @@
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { At } from '../machine.ts';
 import { endTurn, firstRankedId, keyInTurn, NO_KEY, setUnkeyedTurn } from './limit-keys.ts';
@@ -25,7 +25,7 @@ export function deliverMessages(records: Records, command: QueueReceive, at: At)
     if (next.length === 0) break;
     for (const message of next) {
       const body = getBody(records, message);
-      const isAlone = mustRunAlone(message.notes ?? {}) && at.clusterVersion >= PROTOCOL_13;
+      const isAlone = mustRunAlone(message.notes ?? {}) && at.clusterVersion >= SINCE.suspectJobsRunAlone;
       bytes += body.length;
       if (delivered.length > 0 && (isAlone || bytes > RECEIVE_BYTES_MAX)) return delivered;
       delivered.push(deliver(records, message, body, command, at));

@@ -5,7 +5,7 @@
  * - `U`: the size of all results.
  */
 
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
 import type { KvRecord } from '../kv/kv-types.ts';
@@ -25,7 +25,7 @@ export function trackJobResult(
   after: KvRecord | undefined,
 ): void {
   const queue = RESULT_KEY.exec(key)?.[1];
-  if (queue === undefined || at.clusterVersion < PROTOCOL_13) return;
+  if (queue === undefined || at.clusterVersion < SINCE.queueBudgets) return;
   const records = AppliedAt.space(at, QUEUES);
   const [bytes, fromRevision] = records.get<ResultsRow>(`u${queue}`) ?? [0, at.revision];
   const freed = before !== undefined && before.modRevision >= fromRevision ? sizeOf(key, before) : 0;

@@ -1,6 +1,6 @@
 /** State transitions of a message after it was sent. Each returns the events that wake consumers. */
 
-import { PROTOCOL_12, PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
 import type { At, MachineEvent } from '../machine.ts';
 import { addDeadLetter, removeReport } from './dead-letter-records.ts';
@@ -25,7 +25,7 @@ export function finish(records: Records, message: MessageRecord, at: At): readon
   const { state } = message;
   // Before protocol version 12, deleting a dead-lettered message unblocks the next message of its group, even if
   // another message of that group is in flight.
-  const isInFront = state === 'failed' ? at.clusterVersion < PROTOCOL_12 : state !== 'behind';
+  const isInFront = state === 'failed' ? at.clusterVersion < SINCE.strictMessageGroups : state !== 'behind';
   if (state === 'failed') removeReport(records, message);
   const unblocked = isInFront ? unblockGroup(records, message, at) : [];
   return [...unblocked, ...unblockKey(records, message, at)];
@@ -87,7 +87,7 @@ function redeliver(
 function deadLetter(records: Records, message: MessageRecord, at: At): readonly MachineEvent[] {
   const { queue, id } = message;
   leaveGroup(records, message);
-  const dueMs = at.clusterVersion < PROTOCOL_13 ? message.dueMs : at.timeMs;
+  const dueMs = at.clusterVersion < SINCE.deadLetterRetention ? message.dueMs : at.timeMs;
   changeMessage(records, message, { ...message, state: 'failed', dueMs });
   return [
     { kind: 'fail', key: `s${queue}`, value: { id } },

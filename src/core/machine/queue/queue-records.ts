@@ -23,7 +23,7 @@
  */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../lib/base/binary-string.ts';
-import { PROTOCOL_12, PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { CountedRecords, ReadRecords, Records } from '../../records/records.ts';
 import { sizeOf } from '../../records/size-of.ts';
 import { lengthPrefixed } from '../length-prefixed.ts';
@@ -152,8 +152,8 @@ function rowForNewMessage(
   { clusterVersion, revision }: At,
 ): readonly number[] {
   const stored = records.get<readonly number[]>(`n${queue}`);
-  const row = stored ?? (clusterVersion >= PROTOCOL_12 ? [0, 0, 0, 0, 0, 1] : []);
-  if (clusterVersion < PROTOCOL_13 || row.length !== BYTES_AT) return row;
+  const row = stored ?? (clusterVersion >= SINCE.jobs ? [0, 0, 0, 0, 0, 1] : []);
+  if (clusterVersion < SINCE.queueBudgets || row.length !== BYTES_AT) return row;
   return [...row, 0, stored === undefined ? 0 : revision];
 }
 

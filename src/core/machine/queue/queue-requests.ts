@@ -1,4 +1,4 @@
-import { PROTOCOL_13, PROTOCOL_12, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, type Field, field, line, pageLimit } from '../field.ts';
 import { TTL_MAX_MS } from '../kv/kv-limits.ts';
 import { ttlMs } from '../lease/lease-requests.ts';
@@ -65,7 +65,7 @@ export const QUEUE_REQUESTS: Requests<
   QueueQueryResult | Steps<QueueQueryResult>
 > = {
   name: QUEUES,
-  since: PROTOCOL_11,
+  since: SINCE.queues,
   commands: {
     send: {
       fields: {
@@ -96,10 +96,10 @@ export const QUEUE_REQUESTS: Requests<
       },
       needs: receive,
     },
-    leave: { since: PROTOCOL_12, fields: { queue, waiter: id }, needs: receive, isFree: true },
+    leave: { since: SINCE.jobs, fields: { queue, waiter: id }, needs: receive, isFree: true },
     acknowledge: { fields: receipt, needs: receive, isFree: true },
     'acknowledge-all': {
-      since: PROTOCOL_12,
+      since: SINCE.jobs,
       fields: {
         queue,
         receipts: field.list(field.object(receiptOfOne), { max: limits.RECEIVE_MAX }),
@@ -120,23 +120,23 @@ export const QUEUE_REQUESTS: Requests<
     },
     extend: { fields: { ...receipt, finishMs: ttlMs, progress: note }, needs: receive, isFree: true },
     return: { fields: { queue, id: field.optional(id), range }, needs: both },
-    purge: { since: PROTOCOL_13, fields: { queue, range }, needs: both },
+    purge: { since: SINCE.deadLetterRanges, fields: { queue, range }, needs: both },
     configure: {
-      since: PROTOCOL_13,
+      since: SINCE.queueBudgets,
       fields: { queue, bytesMax: field.optional(id), failedTtlMs: delayMs },
       needs: both,
     },
     report: {
-      since: PROTOCOL_13,
+      since: SINCE.deadLetterHandlers,
       fields: { queue, finishMs: ttlMs, handled: field.optional(field.object(receiptOfOne)) },
       needs: receive,
     },
     remove: { fields: { queue, id }, needs: both },
-    pause: { since: PROTOCOL_12, fields: { queue, forMs: delayMs }, needs: both },
-    resume: { since: PROTOCOL_12, fields: { queue }, needs: both },
-    unschedule: { since: PROTOCOL_12, fields: { queue }, needs: both },
+    pause: { since: SINCE.jobs, fields: { queue, forMs: delayMs }, needs: both },
+    resume: { since: SINCE.jobs, fields: { queue }, needs: both },
+    unschedule: { since: SINCE.jobs, fields: { queue }, needs: both },
     step: {
-      since: PROTOCOL_13,
+      since: SINCE.workflows,
       fields: {
         ...receipt,
         name: stepName,
@@ -147,14 +147,14 @@ export const QUEUE_REQUESTS: Requests<
       needs: receive,
     },
     wait: {
-      since: PROTOCOL_13,
+      since: SINCE.workflows,
       fields: { ...receipt, name: stepName, timeoutMs: field.integer({ min: 0, max: TTL_MAX_MS }) },
       needs: receive,
     },
-    signal: { since: PROTOCOL_13, fields: { queue, id, name: stepName, value: stepValue }, needs: send },
+    signal: { since: SINCE.workflows, fields: { queue, id, name: stepName, value: stepValue }, needs: send },
   },
   queries: {
-    steps: { since: PROTOCOL_13, fields: { queue, id }, needs: receive },
+    steps: { since: SINCE.workflows, fields: { queue, id }, needs: receive },
     queues: {
       fields: {
         queue: field.optional(queue),
@@ -170,22 +170,22 @@ export const QUEUE_REQUESTS: Requests<
     },
   },
   later: {
-    losses: PROTOCOL_12,
-    unique: PROTOCOL_12,
-    dueWallMs: PROTOCOL_12,
-    schedule: PROTOCOL_12,
-    isJoining: PROTOCOL_12,
-    waits: PROTOCOL_12,
-    host: PROTOCOL_12,
-    rate: PROTOCOL_12,
-    progress: PROTOCOL_12,
-    reason: PROTOCOL_12,
-    isFinal: PROTOCOL_12,
-    replace: PROTOCOL_13,
-    priority: PROTOCOL_13,
-    keyLimit: PROTOCOL_13,
-    range: PROTOCOL_13,
-    forMs: PROTOCOL_13,
+    losses: SINCE.jobs,
+    unique: SINCE.jobs,
+    dueWallMs: SINCE.jobs,
+    schedule: SINCE.jobs,
+    isJoining: SINCE.jobs,
+    waits: SINCE.jobs,
+    host: SINCE.jobs,
+    rate: SINCE.jobs,
+    progress: SINCE.jobs,
+    reason: SINCE.jobs,
+    isFinal: SINCE.jobs,
+    replace: SINCE.pendingDeduplication,
+    priority: SINCE.jobPriorities,
+    keyLimit: SINCE.jobPriorities,
+    range: SINCE.deadLetterRanges,
+    forMs: SINCE.timedPauses,
   },
   leftOut: { losses: 'any', dueWallMs: 'any', waits: 'any', host: 'any', progress: 'any', reason: 'any' },
   mayRepeat: ({ kind }) => kind === 'send',

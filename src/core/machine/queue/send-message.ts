@@ -1,4 +1,4 @@
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../machine.ts';
 import { setKeyLimit } from './limit-keys.ts';
@@ -94,7 +94,7 @@ function add(
 function findDuplicate(records: Records, { queue, unique }: QueueSend, at: At): MessageRecord | undefined {
   const id = unique === undefined ? undefined : findByDeduplicationKey(records, queue, unique);
   const message = id === undefined ? undefined : getMessage(records, queue, id);
-  if (message === undefined || at.clusterVersion < PROTOCOL_13) return message;
+  if (message === undefined || at.clusterVersion < SINCE.pendingDeduplication) return message;
   return message.attempts > 0 || message.notes?.lost !== undefined ? undefined : message;
 }
 
@@ -104,7 +104,8 @@ function findDuplicate(records: Records, { queue, unique }: QueueSend, at: At): 
  */
 function groupOf(records: Records, command: QueueSend, at: At): string | undefined {
   const { queue, group, schedule } = command;
-  if (group !== undefined || schedule !== undefined || at.clusterVersion < PROTOCOL_13) return group;
+  if (group !== undefined || schedule !== undefined || at.clusterVersion < SINCE.serialSchedules)
+    return group;
   const isScheduled = getQueueMetadata(records, queue).schedule !== undefined;
   return isScheduled && delayOf(command, at) === 0 ? SCHEDULE_GROUP : undefined;
 }
@@ -114,7 +115,7 @@ function groupOf(records: Records, command: QueueSend, at: At): string | undefin
  * ahead, so the cluster's clock must agree.
  */
 function delayOf({ delayMs = 0, dueWallMs }: QueueSend, { wallMs, clusterVersion }: At): number {
-  return clusterVersion < PROTOCOL_13 || dueWallMs === undefined
+  return clusterVersion < SINCE.wallClockDelays || dueWallMs === undefined
     ? delayMs
     : Math.max(delayMs, dueWallMs - wallMs);
 }
@@ -130,7 +131,7 @@ function cancelBackoff(
   at: At,
 ): readonly MachineEvent[] {
   if (schedule === undefined || dueWallMs === undefined) return [];
-  const isLegacy = at.clusterVersion < PROTOCOL_13;
+  const isLegacy = at.clusterVersion < SINCE.serialSchedules;
   if (isLegacy && waiting === undefined) return [];
   const message = getGroupHead(records, queue, group) ?? waiting;
   if (message?.state !== 'delayed') return [];

@@ -1,4 +1,4 @@
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
 import type { At, MachineEvent } from '../machine.ts';
 import { canDeliver } from './deliver-messages.ts';
@@ -19,7 +19,7 @@ export function wakeConsumers(
   if (isStopped(notes) || !canDeliver(records, queue)) return [];
   const allowed = rateAllowance(notes, at);
   // The rate limit does not apply to waking all consumers: each dead one would otherwise cost another `WAKE_MS`.
-  const wakesAll = count === Infinity && at.clusterVersion >= PROTOCOL_13;
+  const wakesAll = count === Infinity && at.clusterVersion >= SINCE.unlimitedWakeAll;
   if (allowed.count > 0)
     return wake(records, queue, Math.min(count, wakesAll ? Infinity : allowed.count, WAITERS_MAX), at);
   scheduleRecheck(records, queue, { timeMs: allowed.nextMs, wakesAll: false });

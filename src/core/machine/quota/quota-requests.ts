@@ -1,4 +1,4 @@
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { LATER_NAME, userName } from '../auth/auth-requests.ts';
 import { field } from '../field.ts';
 import { part, type Requests } from '../requests.ts';
@@ -86,7 +86,7 @@ const source = { of: field.oneOf('user', 'role'), name: userName };
 export const QUOTA_REQUESTS: Requests<QuotaCommand, QuotaResult, QuotaQuery, QuotaQueryResult> = {
   name: QUOTAS,
   spaces: [QUOTA_USAGE],
-  since: PROTOCOL_11,
+  since: SINCE.quotas,
   isFree: true,
   commands: {
     'limit-keys': { fields: { prefix, keysMax: count, bytesMax: count }, needs: part('write', 'quota') },

@@ -1,4 +1,4 @@
-import { PROTOCOL_12, PROTOCOL_6, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, type Field, field, pageLimit, deduplicated } from '../field.ts';
 import type { PermissionCheck, Requests } from '../requests.ts';
 import type { Steps } from '../steps.ts';
@@ -49,7 +49,11 @@ const check = field.object({
 const checks = field.optional(field.list(check, { max: limits.CHECKS_MAX }));
 const limit = pageLimit(limits.LOOKUP_LIMIT_MAX);
 /** Before cluster version 12, service names could not contain these characters. */
-const LATER_NAME = { field: 'service', pattern: /[^A-Za-z0-9._-]|^[._-]/, since: PROTOCOL_12 } as const;
+const LATER_NAME = {
+  field: 'service',
+  pattern: /[^A-Za-z0-9._-]|^[._-]/,
+  since: SINCE.unicodeNames,
+} as const;
 
 const write = ({ service }: { readonly service: string }, asked: PermissionCheck): void =>
   asked.key(REGISTRY, 'write', service);
@@ -122,18 +126,18 @@ export const REGISTRY_REQUESTS: Requests<
     },
   },
   later: {
-    registration: PROTOCOL_6,
-    status: PROTOCOL_6,
-    host: PROTOCOL_11,
-    hostId: PROTOCOL_11,
-    weights: PROTOCOL_11,
-    checks: PROTOCOL_11,
-    hostNote: PROTOCOL_12,
+    registration: SINCE.instanceStatus,
+    status: SINCE.instanceStatus,
+    host: SINCE.consulCatalog,
+    hostId: SINCE.consulCatalog,
+    weights: SINCE.consulCatalog,
+    checks: SINCE.consulCatalog,
+    hostNote: SINCE.hostNotes,
   },
   laterTexts: [
     ...['register', 'deregister', 'heartbeat', 'lookup'].map((kind) => ({ kind, ...LATER_NAME })),
-    { kind: 'register', field: 'port', pattern: /^0$/, since: PROTOCOL_11 },
-    { kind: 'register', field: 'tags', pattern: /[^,]{129}/, since: PROTOCOL_11 },
+    { kind: 'register', field: 'port', pattern: /^0$/, since: SINCE.consulCatalog },
+    { kind: 'register', field: 'tags', pattern: /[^,]{129}/, since: SINCE.consulCatalog },
   ],
   // A heartbeat without a status means that the instance is passing.
   leftOut: { registration: 'any', status: 'passing', hostNote: 'any' },

@@ -1,5 +1,5 @@
 import { present, unreachable } from '../../../lib/base/assert.ts';
-import { PROTOCOL_2 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
 import { defineBuiltInMachine } from '../define-built-in-machine.ts';
 import { expireRecordsMax, REGISTRY_INSTANCES_MAX } from '../limits.ts';
@@ -80,11 +80,11 @@ function register(records: Records, command: RegisterCommand, at: At): Applied<R
   if (!replaced && countInstances(records) >= REGISTRY_INSTANCES_MAX) {
     return { result: { kind: 'refused', reason: 'too-many-instances' }, events: [] };
   }
-  const number = at.clusterVersion > PROTOCOL_2 ? { registration: at.index } : {};
+  const number = at.clusterVersion >= SINCE.registrationNumbers ? { registration: at.index } : {};
   const isCritical = command.checks?.some((check) => check.status === 'critical') === true;
   const status = isCritical ? 'critical' : 'passing';
   const result = { kind: 'registered', replaced, ...number } as const;
-  if (at.clusterVersion > PROTOCOL_2 && replaced && isSame(before.instance, command)) {
+  if (at.clusterVersion >= SINCE.registrationNumbers && replaced && isSame(before.instance, command)) {
     return { result, events: heartbeat(records, { ...before, ...number }, { status }, at).events };
   }
   const instance: ServiceInstance = {

@@ -1,6 +1,6 @@
 import { present } from '../../../lib/base/assert.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import { PROTOCOL_2 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { Principal } from '../auth/auth-types.ts';
 import { defineBuiltInMachine } from '../define-built-in-machine.ts';
@@ -80,7 +80,7 @@ function open(
   if (table.countSessions(records) >= SESSIONS_MAX) {
     return { kind: 'refused', code: 'SESSION_LIMIT', message: `${SESSIONS_MAX} sessions are open already` };
   }
-  let id = at.clusterVersion > PROTOCOL_2 ? (drawnId ?? at.index) : at.index;
+  let id = at.clusterVersion >= SINCE.randomSessionIds ? (drawnId ?? at.index) : at.index;
   // A collision of random ids is extremely unlikely, but must not crash the cluster.
   while (table.getSession(records, id) !== undefined) id += 1;
   table.addSession(records, {

@@ -1,7 +1,7 @@
 /** Carts, and how they become orders. A cart reserves no stock, and shows current product names and prices. */
 
 import { assert } from '../../../lib/base/assert.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { Applied, At } from '../machine.ts';
 import { withPaymentStatus } from './money.ts';
@@ -88,7 +88,7 @@ export function checkout(
   const today = buildOrderLines(records, wanted, at);
   if (isRefused(today)) return today;
   const isNew = order.state === 'cart';
-  const lines = isNew || at.clusterVersion < PROTOCOL_11 ? today : linesOf(order);
+  const lines = isNew || at.clusterVersion < SINCE.heldPrices ? today : linesOf(order);
   const priced = withReservationTimeout(withLines(withDetails(order, details), lines), details, at);
   const refusal = refusalOf(priced, details);
   if (refusal !== undefined) return refusal;
@@ -140,7 +140,7 @@ function newOrder(userId: number, state: OrderState, lines: readonly OrderLine[]
   assert(Number.isSafeInteger(totalMinor), 'limits keep the total a safe integer');
   const first = { orderId: at.index, userId, ...firstLineFields(lines), totalMinor };
   const order: Order = { ...first, state, createdWallMs: at.wallMs };
-  return at.clusterVersion < PROTOCOL_6 ? order : { ...order, lines };
+  return at.clusterVersion < SINCE.carts ? order : { ...order, lines };
 }
 
 function putLine(
@@ -188,7 +188,8 @@ function buildOrderLines(
   const lines = new Map<number, OrderLine>();
   for (const each of wanted) {
     const line = lineFor(records, each);
-    if (isRefused(line)) return at.clusterVersion < PROTOCOL_11 ? line : refuseAll(records, wanted, line);
+    if (isRefused(line))
+      return at.clusterVersion < SINCE.unsoldLines ? line : refuseAll(records, wanted, line);
     const quantity = line.quantity + (lines.get(line.productId)?.quantity ?? 0);
     lines.set(line.productId, { ...line, quantity });
   }

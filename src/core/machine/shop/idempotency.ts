@@ -6,7 +6,7 @@
 
 import { byteOrder, orderedKey } from '../../../lib/base/binary-string.ts';
 import { isRecord } from '../../../lib/base/is-object.ts';
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
 import type { Applied, At } from '../machine.ts';
 import { ExpiringList } from './expiring-list.ts';
@@ -149,7 +149,7 @@ function fingerprintsOf(
   { clusterVersion }: At,
 ): readonly [number, ...number[]] {
   const asWritten = fingerprint(JSON.stringify(command));
-  return clusterVersion < PROTOCOL_11
+  return clusterVersion < SINCE.canonicalFingerprints
     ? [asWritten]
     : [fingerprint(JSON.stringify(command, withSortedFields)), asWritten];
 }

@@ -6,7 +6,7 @@
 
 import { present } from '../../../lib/base/assert.ts';
 import { orderedKey } from '../../../lib/base/binary-string.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { At } from '../machine.ts';
 import { addDeadline } from './deadlines.ts';
@@ -27,9 +27,9 @@ interface SecondaryIndex {
 }
 
 const INDEXES: ReadonlyMap<string, SecondaryIndex> = new Map<string, SecondaryIndex>([
-  [ORDERS_BY_STATE, { since: PROTOCOL_6, name: 'ol', add: addOrders('state') }],
-  [ORDERS_BY_TIME, { since: PROTOCOL_11, name: 'ot', add: addOrders('time') }],
-  [PRODUCTS_BY_SALE, { since: PROTOCOL_11, name: 'pl', add: addProducts }],
+  [ORDERS_BY_STATE, { since: SINCE.orderSearch, name: 'ol', add: addOrders('state') }],
+  [ORDERS_BY_TIME, { since: SINCE.shopListings, name: 'ot', add: addOrders('time') }],
+  [PRODUCTS_BY_SALE, { since: SINCE.shopListings, name: 'pl', add: addProducts }],
 ]);
 
 /** Starts the backfill of the indexes that are new in this cluster version. */

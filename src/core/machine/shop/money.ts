@@ -1,5 +1,5 @@
 /** Amounts that are still owed for an order, or due to be refunded. */
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { At } from '../machine.ts';
 import type { Order, Payment } from './shop-types.ts';
 
@@ -58,7 +58,7 @@ export function withRefundDue(order: Order): Order {
  */
 export function withPaymentStatus(order: Order, { wallMs, clusterVersion }: At): Order {
   const { paymentReference: known, state } = order;
-  const isFree = order.totalMinor === 0 && clusterVersion >= PROTOCOL_11;
+  const isFree = order.totalMinor === 0 && clusterVersion >= SINCE.freeOrders;
   const payments = order.payments ?? (isFree ? [] : undefined);
   if (state !== 'created' || payments === undefined || heldMinor(order) < owedMinor(order))
     return withRefundDue(order);

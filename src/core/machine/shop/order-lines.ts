@@ -1,7 +1,7 @@
 /** Order lines, and the stock that they reserve, sell and release. */
 
 import { present } from '../../../lib/base/assert.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { At, MachineEvent } from '../machine.ts';
 import { linesOf, readOrder } from './order-records.ts';
@@ -103,8 +103,8 @@ export function reserve(
     const message = short.map(({ productId, stock }) => `${stock} pieces of product ${productId} are left`);
     const lines = short.map((line): UnsoldLine => ({ ...line, reason: 'out-of-stock' }));
     const details = {
-      ...(at.clusterVersion >= PROTOCOL_6 && { short }),
-      ...(at.clusterVersion >= PROTOCOL_11 && { lines }),
+      ...(at.clusterVersion >= SINCE.carts && { short }),
+      ...(at.clusterVersion >= SINCE.unsoldLines && { lines }),
     };
     return refuse('out-of-stock', message.join('; '), details);
   }

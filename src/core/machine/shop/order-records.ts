@@ -8,7 +8,7 @@
  */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../lib/base/binary-string.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { At } from '../machine.ts';
 import { addDeadline, removeDeadline } from './deadlines.ts';
@@ -35,7 +35,7 @@ export function linesOf({
 export function putOrder(records: Records, before: Order | undefined, after: Order, at: At): Order {
   const { orderId, userId } = after;
   if (before === undefined) records.put(`ou/${orderedKey(userId)}/${orderedKey(orderId)}`, 1);
-  if (at.clusterVersion < PROTOCOL_6) {
+  if (at.clusterVersion < SINCE.orderSearch) {
     records.put(orderKey(orderId), after);
     return after;
   }
@@ -111,10 +111,10 @@ function updateIndexes(
   records: Records,
   before: Order | undefined,
   after: Order | undefined,
-  { clusterVersion }: Pick<At, 'clusterVersion'> = { clusterVersion: PROTOCOL_11 },
+  { clusterVersion }: Pick<At, 'clusterVersion'> = { clusterVersion: SINCE.shopListings },
 ): void {
   const keys = after === undefined ? [] : indexKeys(after, clusterVersion);
-  const old = before === undefined ? [] : indexKeys(before, PROTOCOL_11);
+  const old = before === undefined ? [] : indexKeys(before, SINCE.shopListings);
   for (const key of old) if (!keys.includes(key)) records.delete(key);
   for (const key of keys) if (!old.includes(key)) records.put(key, 1);
   const { deadlineMs: oldMs, orderId = 0 } = before ?? {};
@@ -124,7 +124,7 @@ function updateIndexes(
 }
 
 function indexKeys(order: Order, clusterVersion: number): readonly string[] {
-  return clusterVersion < PROTOCOL_11 ? stateKeys(order) : [...stateKeys(order), ...timeKeys(order)];
+  return clusterVersion < SINCE.shopListings ? stateKeys(order) : [...stateKeys(order), ...timeKeys(order)];
 }
 
 function stateKeys({ orderId, state, stateIndex = orderId, refundDueMinor }: Order): readonly string[] {

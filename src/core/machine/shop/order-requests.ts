@@ -1,4 +1,4 @@
-import { PROTOCOL_12, PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { type Field, field } from '../field.ts';
 import type { RequestDeclarations } from '../requests.ts';
 import { id, line, money, number, optionalFlag, reason, writes } from './shop-fields.ts';
@@ -43,29 +43,29 @@ export const ORDER_COMMANDS: RequestDeclarations<OrderCommand> = {
     fields: { orderId: id, by: field.optional(field.oneOf('customer', 'staff')) },
     needs: writes('orders', 'orders'),
   },
-  'open-cart': { since: PROTOCOL_6, fields: { userId: id, lines }, needs: writes('orders') },
+  'open-cart': { since: SINCE.carts, fields: { userId: id, lines }, needs: writes('orders') },
   'set-line': {
-    since: PROTOCOL_6,
+    since: SINCE.carts,
     fields: { orderId: id, line: line(0) },
     needs: writes('orders', 'orders'),
   },
   checkout: {
-    since: PROTOCOL_6,
+    since: SINCE.carts,
     fields: { orderId: id, ...details },
     needs: writes('orders', 'orders'),
   },
   'change-address': {
-    since: PROTOCOL_12,
+    since: SINCE.addressChanges,
     fields: { orderId: id, address },
     needs: writes('orders', 'orders'),
   },
   'place-order': {
-    since: PROTOCOL_6,
+    since: SINCE.carts,
     fields: { userId: id, lines, ...details },
     needs: writes('orders'),
   },
   'record-payment': {
-    since: PROTOCOL_6,
+    since: SINCE.carts,
     fields: {
       orderId: id,
       provider: field.text({
@@ -87,7 +87,7 @@ export const ORDER_COMMANDS: RequestDeclarations<OrderCommand> = {
     needs: writes('orders', 'orders'),
   },
   'refund-order': {
-    since: PROTOCOL_6,
+    since: SINCE.payments,
     fields: {
       orderId: id,
       amountMinor: total,
@@ -98,7 +98,7 @@ export const ORDER_COMMANDS: RequestDeclarations<OrderCommand> = {
     needs: writes('orders', 'orders'),
   },
   'settle-refund': {
-    since: PROTOCOL_6,
+    since: SINCE.payments,
     fields: { orderId: id, refundId: id, succeeded: field.boolean() },
     needs: writes('orders', 'orders'),
   },

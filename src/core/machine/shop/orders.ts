@@ -1,5 +1,5 @@
 import { present, unreachable } from '../../../lib/base/assert.ts';
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../machine.ts';
 import { unknownOrder } from './archive/archive-orders.ts';
@@ -116,7 +116,7 @@ function isDuplicatePayment(
   if (command.kind !== 'pay-order' || (state !== 'paid' && state !== 'confirmed')) return false;
   if (payments?.length === 0) return true;
   const isKnown = command.paymentReference !== undefined && command.paymentReference === paymentReference;
-  return isKnown && at.clusterVersion >= PROTOCOL_6;
+  return isKnown && at.clusterVersion >= SINCE.payments;
 }
 
 function confirm(records: Records, order: Order, at: At): Applied<ShopResult> {
@@ -159,7 +159,7 @@ function deleteCart(records: Records, cart: Order, at: At): Applied<ShopResult> 
  * delivery address if the order's user has been deleted.
  */
 function closed(records: Records, order: Order, at: At, by?: Order['cancelledBy']): Order {
-  if (at.clusterVersion < PROTOCOL_6) return order;
+  if (at.clusterVersion < SINCE.payments) return order;
   const ended = withRefundDue(withoutDeadline(by === undefined ? order : { ...order, cancelledBy: by }));
   return readUser(records, order.userId) === undefined ? withoutAddress(ended) : ended;
 }

@@ -3,7 +3,7 @@
  * `py/<provider>/<reference>` stores the id of the order to which a payment belongs.
  */
 
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
 import type { Applied, At } from '../machine.ts';
 import {
@@ -67,7 +67,7 @@ export function payOrder(
 ): Applied<ShopResult> {
   const reference = paymentReference === undefined ? {} : { paymentReference };
   const paid: Order = { ...order, state: 'paid', ...reference, paidWallMs: at.wallMs };
-  if (at.clusterVersion < PROTOCOL_6)
+  if (at.clusterVersion < SINCE.payments)
     return applyOrderChange(records, 'order-paid', { before: order, after: paid }, at);
   const payment: Payment = {
     provider: MANUAL_PROVIDER,

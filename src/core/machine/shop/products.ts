@@ -1,6 +1,6 @@
 import { assert, unreachable } from '../../../lib/base/assert.ts';
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../lib/base/binary-string.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { SUPPLIED_MAX } from '../limits.ts';
 import type { Applied, At, MachineEvent } from '../machine.ts';
@@ -64,7 +64,7 @@ export function* productsById(records: ReadRecords, after: number): Generator<Pr
 
 /** Adds a product to the on-sale index, if the cluster version has that index. */
 export function indexProduct(records: Records, product: Product, { clusterVersion }: At): void {
-  if (clusterVersion < PROTOCOL_11) return;
+  if (clusterVersion < SINCE.shopListings) return;
   const { productId } = product;
   const active = isOnSale(product);
   records.put(`${saleIndexPrefix(active)}/${orderedKey(productId)}`, 1);
@@ -175,7 +175,8 @@ function putProduct(records: Records, changed: Product, at: At): Product {
   assert(stock >= 0, 'stock is never below zero');
   assert(reserved >= 0 && sold >= 0, 'no counter of pieces is below zero');
   assert(supplied === stock + reserved + sold, 'no piece is lost or made');
-  const product = at.clusterVersion < PROTOCOL_6 ? changed : { ...changed, modRevision: at.revision };
+  const product =
+    at.clusterVersion < SINCE.shopRevisions ? changed : { ...changed, modRevision: at.revision };
   records.put(productKey(product.productId), product);
   return product;
 }

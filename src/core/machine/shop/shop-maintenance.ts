@@ -1,7 +1,7 @@
 /** Background maintenance of the shop: expiry as log time passes, and one-time migrations when the cluster version rises. */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH } from '../../../lib/base/binary-string.ts';
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { expireRecordsMax } from '../limits.ts';
 import type { At, MachineEvent } from '../machine.ts';
@@ -25,7 +25,7 @@ interface TaskResult {
 
 /** Runs the tasks that are due, for at most about `expireRecordsMax` records. A later command does the rest. */
 export function expireShop(records: Records, at: At): readonly MachineEvent[] {
-  if (at.clusterVersion < PROTOCOL_6) return [];
+  if (at.clusterVersion < SINCE.shopExpiry) return [];
   const events: MachineEvent[] = [];
   let left = expireRecordsMax(at);
   while (left > 0) {
@@ -55,7 +55,8 @@ export function nextShopDeadlineMs(records: ReadRecords): number | undefined {
 export function upgradeShop(records: Records, before: number, at: At): void {
   const [first] = records.range('', undefined, { limit: 1 });
   if (first === undefined) return;
-  if (before < PROTOCOL_6 && at.clusterVersion >= PROTOCOL_6) changeLog.beginAfter(records, at.revision - 1);
+  if (before < SINCE.shopChangeLog && at.clusterVersion >= SINCE.shopChangeLog)
+    changeLog.beginAfter(records, at.revision - 1);
   startBackfills(records, before, at);
 }
 

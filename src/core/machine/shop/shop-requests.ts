@@ -1,4 +1,4 @@
-import { PROTOCOL_12, PROTOCOL_13, PROTOCOL_6, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, field } from '../field.ts';
 import { SUPPLIED_MAX } from '../limits.ts';
 import type { RequestDeclarations, Requests } from '../requests.ts';
@@ -43,7 +43,7 @@ const PRODUCT_COMMANDS: RequestDeclarations<ProductCommand | SettingsCommand> = 
   },
   'delete-product': { fields: { productId: id }, needs: writes('products') },
   'set-currency': {
-    since: PROTOCOL_6,
+    since: SINCE.shopSettings,
     fields: {
       currency: field.text({
         min: 3,
@@ -57,19 +57,19 @@ const PRODUCT_COMMANDS: RequestDeclarations<ProductCommand | SettingsCommand> = 
 };
 
 const QUERIES: RequestDeclarations<ShopQuery> = {
-  'read-settings': { since: PROTOCOL_6, needs: reads('settings') },
+  'read-settings': { since: SINCE.shopSettings, needs: reads('settings') },
   'read-user': { fields: { userId: id }, needs: reads('users') },
   'find-user': { fields: { name: shared.loginName }, needs: reads('users') },
-  'list-users': { since: PROTOCOL_13, fields: page, needs: reads('users') },
+  'list-users': { since: SINCE.userList, fields: page, needs: reads('users') },
   login: { fields: { name: shared.loginName }, needs: reads('passwords') },
   'read-session': {
-    since: PROTOCOL_6,
+    since: SINCE.userAccounts,
     fields: { tokenHash: shared.tokenHash },
     needs: reads('sessions', 'users'),
   },
-  'list-sessions': { since: PROTOCOL_6, fields: { userId: id }, needs: reads('sessions') },
+  'list-sessions': { since: SINCE.userAccounts, fields: { userId: id }, needs: reads('sessions') },
   'read-product': { fields: { productId: id }, needs: reads('products') },
-  'find-product': { since: PROTOCOL_6, fields: { sku: shared.sku }, needs: reads('products') },
+  'find-product': { since: SINCE.productCatalog, fields: { sku: shared.sku }, needs: reads('products') },
   'list-products': {
     fields: { ...page, namePrefix: field.optional(shared.productName), active: optionalFlag },
     needs: reads('products'),
@@ -77,7 +77,7 @@ const QUERIES: RequestDeclarations<ShopQuery> = {
   'read-order': { fields: { orderId: id, carts: optionalFlag }, needs: reads('orders') },
   'list-orders': { fields: { userId: id, ...page, carts: optionalFlag }, needs: reads('orders') },
   'find-orders': {
-    since: PROTOCOL_6,
+    since: SINCE.orderSearch,
     fields: {
       after: field.optional(field.object({ index: number, orderId: number })),
       limit,
@@ -92,7 +92,7 @@ const QUERIES: RequestDeclarations<ShopQuery> = {
   },
   ...ARCHIVE_QUERIES,
   'list-events': {
-    since: PROTOCOL_6,
+    since: SINCE.shopChangeLog,
     fields: page,
     needs: reads('users', 'sessions', 'products', 'orders'),
   },
@@ -144,28 +144,28 @@ export const SHOP_REQUESTS: Requests<
   commands: COMMANDS,
   queries: QUERIES,
   later: {
-    sku: PROTOCOL_6,
-    active: PROTOCOL_6,
-    idempotencyKey: PROTOCOL_6,
-    caller: PROTOCOL_6,
-    displayName: PROTOCOL_6,
-    role: PROTOCOL_6,
-    keepSessionId: PROTOCOL_6,
-    ifRevision: PROTOCOL_6,
-    ifRevisions: PROTOCOL_11,
-    actor: PROTOCOL_12,
-    reason: PROTOCOL_6,
-    by: PROTOCOL_6,
-    carts: PROTOCOL_6,
-    namePrefix: PROTOCOL_6,
-    newest: PROTOCOL_11,
+    sku: SINCE.productCatalog,
+    active: SINCE.productCatalog,
+    idempotencyKey: SINCE.idempotencyKeys,
+    caller: SINCE.idempotencyKeys,
+    displayName: SINCE.userAccounts,
+    role: SINCE.userAccounts,
+    keepSessionId: SINCE.userAccounts,
+    ifRevision: SINCE.shopRevisions,
+    ifRevisions: SINCE.revisionLists,
+    actor: SINCE.shopActors,
+    reason: SINCE.payments,
+    by: SINCE.payments,
+    carts: SINCE.carts,
+    namePrefix: SINCE.productCatalog,
+    newest: SINCE.shopListings,
   },
   laterTexts: [
-    { kind: 'find-user', field: 'name', pattern: /@/, since: PROTOCOL_6 },
-    { kind: 'login', field: 'name', pattern: /@/, since: PROTOCOL_6 },
-    { kind: 'register-user', field: 'email', pattern: /[^\x21-\x7e\s]/, since: PROTOCOL_11 },
-    { kind: 'update-user', field: 'email', pattern: /[^\x21-\x7e\s]/, since: PROTOCOL_11 },
-    { kind: 'find-orders', field: 'userId', pattern: /^\d/, since: PROTOCOL_11 },
+    { kind: 'find-user', field: 'name', pattern: /@/, since: SINCE.userAccounts },
+    { kind: 'login', field: 'name', pattern: /@/, since: SINCE.userAccounts },
+    { kind: 'register-user', field: 'email', pattern: /[^\x21-\x7e\s]/, since: SINCE.unicodeEmails },
+    { kind: 'update-user', field: 'email', pattern: /[^\x21-\x7e\s]/, since: SINCE.unicodeEmails },
+    { kind: 'find-orders', field: 'userId', pattern: /^\d/, since: SINCE.shopListings },
   ],
   leftOut: { newest: false, active: true, caller: 'any', actor: 'any', reason: 'any', by: 'any' },
   watch: ({ key, to }, asked) => {

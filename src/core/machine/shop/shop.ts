@@ -1,4 +1,4 @@
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { defineBuiltInMachine } from '../define-built-in-machine.ts';
 import type { Applied, At, Machine } from '../machine.ts';
@@ -66,7 +66,7 @@ interface Subject {
 }
 
 function applyShop(records: Records, command: ShopCommand, at: At): Applied<ShopResult> {
-  if (at.clusterVersion < PROTOCOL_6) return applyOne(records, command, at);
+  if (at.clusterVersion < SINCE.idempotencyKeys) return applyOne(records, command, at);
   const known = replayResult(records, command, at);
   if (known !== undefined) return known;
   const applied = refuseChanged(records, command) ?? applyOne(records, command, at);

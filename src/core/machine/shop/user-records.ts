@@ -5,7 +5,7 @@
 
 import { orderedKey, textKey } from '../../../lib/base/binary-string.ts';
 import type { PasswordHash } from '../../../lib/base/password-hash.ts';
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { At } from '../machine.ts';
 import type { User } from './shop-types.ts';
@@ -53,7 +53,7 @@ export function putUser(
   at: At,
 ): UserRecord {
   if (before !== undefined) removeNames(records, before);
-  const user = at.clusterVersion < PROTOCOL_6 ? after : { ...after, modRevision: at.revision };
+  const user = at.clusterVersion < SINCE.shopRevisions ? after : { ...after, modRevision: at.revision };
   records.put(userKey(user.userId), user);
   records.put(nameKey(user.name), user.userId);
   records.put(emailKey(user.email), user.userId);

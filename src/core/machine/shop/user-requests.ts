@@ -1,4 +1,4 @@
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field } from '../field.ts';
 import type { RequestDeclarations } from '../requests.ts';
 import { email, id, number, passwordHash, tokenHash, writes } from './shop-fields.ts';
@@ -34,9 +34,9 @@ export const USER_COMMANDS: RequestDeclarations<UserCommand | SessionCommand> = 
     },
     needs: writes('users', 'users'),
   },
-  'delete-user': { since: PROTOCOL_6, fields: { userId: id }, needs: writes('users') },
+  'delete-user': { since: SINCE.userAccounts, fields: { userId: id }, needs: writes('users') },
   'start-session': {
-    since: PROTOCOL_6,
+    since: SINCE.userAccounts,
     fields: {
       userId: id,
       tokenHash,
@@ -46,23 +46,23 @@ export const USER_COMMANDS: RequestDeclarations<UserCommand | SessionCommand> = 
     needs: writes('sessions', 'users'),
   },
   'renew-session': {
-    since: PROTOCOL_6,
+    since: SINCE.userAccounts,
     fields: { tokenHash },
     needs: writes('sessions', 'sessions', 'users'),
   },
   'end-session': {
-    since: PROTOCOL_6,
+    since: SINCE.userAccounts,
     fields: { userId: id, sessionId: id },
     needs: writes('sessions'),
   },
   'end-sessions': {
-    since: PROTOCOL_6,
+    since: SINCE.userAccounts,
     fields: { userId: id, keepSessionId },
     needs: writes('sessions'),
   },
-  'issue-reset': { since: PROTOCOL_6, fields: { userId: id, tokenHash }, needs: writes('passwords') },
+  'issue-reset': { since: SINCE.userAccounts, fields: { userId: id, tokenHash }, needs: writes('passwords') },
   'reset-password': {
-    since: PROTOCOL_6,
+    since: SINCE.userAccounts,
     fields: { tokenHash, passwordHash },
     needs: writes('passwords', 'users'),
   },

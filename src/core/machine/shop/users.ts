@@ -1,6 +1,6 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import { orderedKey } from '../../../lib/base/binary-string.ts';
-import { PROTOCOL_6, PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../machine.ts';
 import { addDeadline } from './deadlines.ts';
@@ -81,7 +81,7 @@ function registerUser(records: Records, command: CommandOf<'register-user'>, at:
     ...(displayName !== undefined && { displayName }),
     registeredWallMs: at.wallMs,
     passwordHash,
-    ...(at.clusterVersion >= PROTOCOL_6 && { passwordIndex: at.index }),
+    ...(at.clusterVersion >= SINCE.userAccounts && { passwordIndex: at.index }),
   };
   return changed('user-registered', putUser(records, undefined, user, at));
 }
@@ -95,7 +95,7 @@ function updateUser(records: Records, command: CommandOf<'update-user'>, at: At)
   if ((ownerOfName(records, name) ?? userId) !== userId) return nameTaken(name);
   if ((ownerOfEmail(records, email) ?? userId) !== userId) return emailTaken(email);
   const ended =
-    passwordHash === undefined || at.clusterVersion < PROTOCOL_6
+    passwordHash === undefined || at.clusterVersion < SINCE.userAccounts
       ? []
       : closeAllSessions(records, userId, keepSessionId);
   return changed('user-updated', putUser(records, before, after, at), ended);
@@ -111,7 +111,7 @@ function updated(before: UserRecord, command: CommandOf<'update-user'>, at: At):
     ...(name !== undefined && { name }),
     ...(email !== undefined && { email }),
     ...(passwordHash !== undefined && { passwordHash }),
-    ...(passwordHash !== undefined && at.clusterVersion >= PROTOCOL_6 && { passwordIndex: at.index }),
+    ...(passwordHash !== undefined && at.clusterVersion >= SINCE.userAccounts && { passwordIndex: at.index }),
     ...(newDisplayName !== '' && { displayName: newDisplayName }),
     ...(newRole !== 'customer' && { role: newRole }),
   };
@@ -124,7 +124,7 @@ function deleteUser(records: Records, userId: number, at: At): Applied<ShopResul
   const ended = closeAllSessions(records, userId);
   removeResetToken(records, userId);
   removeUser(records, user);
-  if (at.clusterVersion >= PROTOCOL_13) putLastUserDeletion(records, at.revision);
+  if (at.clusterVersion >= SINCE.orderArchive) putLastUserDeletion(records, at.revision);
   addDeadline(records, at.timeMs, orderCleanupDeadline(userId, 0));
   const event: MachineEvent = { kind: 'user-deleted', key: `user/${userId}`, value: { userId } };
   return { result: { kind: 'user-deleted', userId }, events: [event, ...ended] };

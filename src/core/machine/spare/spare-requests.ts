@@ -1,5 +1,5 @@
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field } from '../field.ts';
 import { part, type Requests } from '../requests.ts';
 
@@ -88,7 +88,7 @@ const member = field.integer({ min: 1 });
 /** Managing spares requires the same permissions as membership changes. */
 export const SPARE_REQUESTS: Requests<SpareCommand, SpareResult, SpareQuery, SpareState> = {
   name: SPARES,
-  since: PROTOCOL_11,
+  since: SINCE.spares,
   isFree: true,
   commands: {
     offer: {

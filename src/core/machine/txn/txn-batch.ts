@@ -3,7 +3,7 @@
  * `txn-batch-requests.ts`) are read from its bytes, without a list of objects.
  */
 
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import { sizeOf } from '../../records/size-of.ts';
 import { type Batch, type BatchItem, BatchReader, keyHashesOf } from '../batch/batch-requests.ts';
@@ -39,7 +39,7 @@ export function runTxnOfPuts(
   if ((puts?.count ?? success.length) < TXN_PUTS_MIN || !success.every(isPlainPut)) return undefined;
   if (compare.length > 0) {
     // Earlier cluster versions have a lower limit for compared keys than a query has.
-    if (at.clusterVersion < PROTOCOL_13) return undefined;
+    if (at.clusterVersion < SINCE.largeTransactions) return undefined;
     const check = { kind: 'txn', compare, success: [], failure: [] };
     const checked = machine.query(tree.space(TXN), check, tree) as TxnResult;
     if (checked.kind !== 'txn' || !checked.succeeded) return undefined;

@@ -1,4 +1,4 @@
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { type Batch, BatchReader } from '../batch/batch-requests.ts';
 import { COLLECTIONS } from '../collection/collection-requests.ts';
 import type { DocumentsComparison } from '../collection/collection-types.ts';
@@ -142,7 +142,7 @@ const txn = {
  */
 export const TXN_REQUESTS: Requests<Txn, TxnResult, Txn, TxnResult> = {
   name: TXN,
-  since: PROTOCOL_11,
+  since: SINCE.transactions,
   commands: { txn },
   queries: { txn },
 };

@@ -1,5 +1,5 @@
 import { present } from '../../../lib/base/assert.ts';
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { prefixEnd } from '../../records/records.ts';
 import { sizeOf } from '../../records/size-of.ts';
 import type { ReadSpaces } from '../../records/spaces.ts';
@@ -109,7 +109,7 @@ class TxnRun {
     this.#machines = machines;
     this.#spaces = spaces;
     this.#at = at;
-    this.#hasOneLimit = at !== undefined && at.clusterVersion < PROTOCOL_13;
+    this.#hasOneLimit = at !== undefined && at.clusterVersion < SINCE.largeTransactions;
     this.#kv = this.#machine('kv');
   }
 

@@ -1,5 +1,5 @@
 import { present } from '../../../lib/base/assert.ts';
-import { PROTOCOL_13, PROTOCOL_12, PROTOCOL_11 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { COLLECTIONS } from '../collection/collection-requests.ts';
 import type { Command } from '../command.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
@@ -63,9 +63,9 @@ export function createTxn(machines: Machines): Machine<Txn, TxnResult | BatchTxn
 
 /** Returns the cluster version that a transaction needs, apart from what each of its operations needs. */
 function ownVersionNeeded(txn: Txn): number {
-  if (txn.puts !== undefined || comparesDocuments(txn)) return PROTOCOL_13;
-  if (!hasTwo(txn, ({ machine }) => machine)) return PROTOCOL_11;
-  return hasTwo(txn, aboutOf) ? PROTOCOL_13 : PROTOCOL_12;
+  if (txn.puts !== undefined || comparesDocuments(txn)) return SINCE.largeTransactions;
+  if (!hasTwo(txn, ({ machine }) => machine)) return SINCE.transactions;
+  return hasTwo(txn, aboutOf) ? SINCE.largeTransactions : SINCE.crossMachineTransactions;
 }
 
 function comparesDocuments({ compare, success, failure }: Txn): boolean {

@@ -1,4 +1,4 @@
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { field, pageLimit, withDefault } from '../field.ts';
 import { RECORD_BYTES_MAX } from '../limits.ts';
 import type { Requests } from '../requests.ts';
@@ -63,7 +63,7 @@ const KEY = withDefault(field.key({ min: 0, max: RECORD_BYTES_MAX }), '');
 /** Reading a custom state machine's records requires the same permission as its queries. */
 export const MACHINES_REQUESTS: Requests<never, never, MachineRecordsQuery, Steps<MachineRecordsPage>> = {
   name: MACHINES,
-  since: PROTOCOL_13,
+  since: SINCE.machineVersions,
   commands: {},
   queries: {
     records: {

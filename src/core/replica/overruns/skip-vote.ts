@@ -11,7 +11,7 @@
  */
 
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { readRootState } from '../../machine/root-records.ts';
 import { stepOf } from '../../machine/time-limit/entry-progress.ts';
 import type { Message, OverrunMessage } from '../../raft/message.ts';
@@ -75,8 +75,8 @@ export class SkipVote {
         ? this.#skipped(caller, latest)
         : this.#error(caller, this.#whyNot(index));
     }
-    if (Math.max(versions.cluster, versions.common) < PROTOCOL_13)
-      return versions.refuse(caller, 'skipping an entry', PROTOCOL_13);
+    if (Math.max(versions.cluster, versions.common) < SINCE.skippedEntries)
+      return versions.refuse(caller, 'skipping an entry', SINCE.skippedEntries);
     const entry: SkipEntry = { action: 'hold', index, step: stepOf(stall.overrun), call: stall.overrun };
     const hold = this.#propose(entry);
     if (hold === undefined)
@@ -107,7 +107,7 @@ export class SkipVote {
     if (about === undefined || this.#ticks++ % config.raft.heartbeatTicks !== 0) return [];
     const question = { index: about.index, step: about.step, hold: vote?.hold ?? 0, answer: 'asks' } as const;
     return this.#members
-      .filter((id) => id !== this.#self && versions.supports(id, PROTOCOL_13))
+      .filter((id) => id !== this.#self && versions.supports(id, SINCE.skippedEntries))
       .map((to) => this.#message(to, question));
   }
 

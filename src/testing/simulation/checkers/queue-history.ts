@@ -2,7 +2,7 @@ import type { QueueCommand, QueueResult } from '../../../core/machine/queue/queu
 import type { RaiseVersion } from '../../../core/machine/root-records.ts';
 import { CLOCK } from '../../../core/machine/root.ts';
 import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
-import { PROTOCOL_13 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
 import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
 import { claim } from '../violation.ts';
@@ -37,7 +37,7 @@ export function checkQueueHistory({
     ({ timeMs } = entry.logged);
     const { machine, body } = entry.logged;
     isProtocol13 ||=
-      machine === CLOCK && ((body as Partial<RaiseVersion> | null)?.raiseTo ?? 0) >= PROTOCOL_13;
+      machine === CLOCK && ((body as Partial<RaiseVersion> | null)?.raiseTo ?? 0) >= SINCE.serialSchedules;
     for (const { command, result } of commandsIn(entry)) {
       let queue = queues.get(command.queue);
       if (queue === undefined) queues.set(command.queue, (queue = new QueueModel()));

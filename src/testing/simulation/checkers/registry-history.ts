@@ -7,7 +7,7 @@ import type {
   RegistryResult,
 } from '../../../core/machine/registry/registry-types.ts';
 import { CLOCK } from '../../../core/machine/root.ts';
-import { FIRST_VERSION, PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import type { CallRecord } from '../calls.ts';
 import { versionIn } from '../cluster-version.ts';
 import { deepEqual } from '../deep-equal.ts';
@@ -53,7 +53,7 @@ export function checkRegistryHistory(calls: readonly CallRecord[], reference: Co
     if (logged.machine === CLOCK) version = Math.max(version, versionIn(logged.body));
     if (logged.machine !== 'registry' || !effective || outcome.kind !== 'applied') continue;
     const command = logged.body as RegistryCommand;
-    const number = version >= PROTOCOL_6 ? index : 0;
+    const number = version >= SINCE.instanceStatus ? index : 0;
     if (number > 0 && isUnchangedRegistration(model, command))
       checkNoEvent(command, index, reference.eventsOf(index));
     const expected = apply(model, command, logged.timeMs, number);

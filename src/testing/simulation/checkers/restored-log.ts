@@ -4,7 +4,7 @@ import { CLOCK, type Root } from '../../../core/machine/root.ts';
 import { sessions } from '../../../core/machine/sessions/sessions.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
 import { claim } from '../violation.ts';
 
@@ -27,7 +27,7 @@ export function checkRestoredLog(
   const half = Math.floor(all.length / 2);
   const tree = new RecordTree();
   for (const { index, logged } of all.slice(0, half)) root.apply(tree, logged, { index, term: 1 });
-  if (readVersion(tree) < PROTOCOL_6) return;
+  if (readVersion(tree) < SINCE.randomSessionIds) return;
   const opening = all.slice(half).filter(({ outcome }) => openedId(outcome) !== undefined);
   const lost = new Set(opening.map(({ outcome }) => openedId(outcome)));
   for (const { index, logged } of opening) {

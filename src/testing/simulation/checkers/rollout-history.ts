@@ -1,7 +1,7 @@
 import { isBuiltIn } from '../../../core/machine/built-in-requests.ts';
 import { machinesToEnable, readEnabledMachines } from '../../../core/machine/root-records.ts';
 import { CLOCK } from '../../../core/machine/root.ts';
-import { FIRST_VERSION, PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';
 import type { CommittedHistory } from '../reference.ts';
 import { claim } from '../violation.ts';
@@ -20,7 +20,7 @@ export function checkRolloutHistory(history: Pick<CommittedHistory, 'entries' | 
   const enabled = new Set<string>();
   const records = new Map<string, number>();
   let version = FIRST_VERSION;
-  const isGated = (): boolean => version >= PROTOCOL_6;
+  const isGated = (): boolean => version >= SINCE.machineReports;
   for (const { index, logged } of history.entries.values()) {
     for (const { key, before, after } of history.changesOf(index)) {
       const machine = key.slice(0, key.indexOf('/'));

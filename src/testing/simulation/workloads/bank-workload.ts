@@ -3,7 +3,7 @@ import { EVENT_KIND_LENGTH_MAX } from '../../../core/machine/limits.ts';
 import { CLOCK } from '../../../core/machine/root.ts';
 import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
-import { FIRST_VERSION, PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';
 import type { CommittedHistory } from '../reference.ts';
 import { claim } from '../violation.ts';
@@ -65,7 +65,7 @@ export class BankWorkload implements Workload {
       if (hasFailed && failed.has(stamp)) continue;
       if (hasFailed) failed.add(stamp);
       const left = balanceOf(from) - amount;
-      const isTooLarge = version >= PROTOCOL_6 && purpose.length > EVENT_KIND_LENGTH_MAX;
+      const isTooLarge = version >= SINCE.machineReports && purpose.length > EVENT_KIND_LENGTH_MAX;
       claim(
         hasFailed === (left < 0 || isTooLarge),
         NAME,

@@ -2,7 +2,7 @@ import { defineMachine } from '../../../core/machine/define-machine.ts';
 import type { AnyMachine, MachineEvent } from '../../../core/machine/machine.ts';
 import { complete, type Steps } from '../../../core/machine/steps.ts';
 import type { ReadRecords, Records } from '../../../core/records/records.ts';
-import { PROTOCOL_6 } from '../../../lib/base/version.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
 import { claim } from '../violation.ts';
 
@@ -49,7 +49,7 @@ export const bank: AnyMachine = defineMachine<
     gained: { parse: () => ({}), answer: gained },
   },
   expire: (records, { clusterVersion }) => {
-    const mayAct = clusterVersion >= PROTOCOL_6;
+    const mayAct = clusterVersion >= SINCE.machineReports;
     if (mayAct && records.get(OWN_ACCOUNT) === undefined) records.put(OWN_ACCOUNT, OPENING_BALANCE);
     return [];
   },

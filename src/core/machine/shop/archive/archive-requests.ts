@@ -1,6 +1,6 @@
 /** Requests about archive files, and the rules that clients share with the state machine. */
 
-import { PROTOCOL_13 } from '../../../../lib/base/version.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { field, line } from '../../field.ts';
 import { malformed } from '../../parse.ts';
 import type { RequestDeclarations } from '../../requests.ts';
@@ -22,7 +22,7 @@ const orders: typeof versions = {
 
 export const ARCHIVE_COMMANDS: RequestDeclarations<ArchiveCommand> = {
   'archive-orders': {
-    since: PROTOCOL_13,
+    since: SINCE.orderArchive,
     fields: {
       file: field.object({
         fileId: field.text({
@@ -51,7 +51,7 @@ export const ARCHIVE_COMMANDS: RequestDeclarations<ArchiveCommand> = {
 
 export const ARCHIVE_QUERIES: RequestDeclarations<Extract<ShopQuery, { readonly kind: 'list-archives' }>> = {
   'list-archives': {
-    since: PROTOCOL_13,
+    since: SINCE.orderArchive,
     fields: { ...page, orderId: field.optional(id), userId: field.optional(id) },
     needs: reads('archives'),
   },

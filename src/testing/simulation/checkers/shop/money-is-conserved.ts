@@ -1,5 +1,5 @@
 import type { Order, OrderState } from '../../../../core/machine/shop/shop-types.ts';
-import { PROTOCOL_6, PROTOCOL_11 } from '../../../../lib/base/version.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /** Order states in which the order's total is owed to the shop, whether or not it has been paid yet. */
@@ -23,7 +23,7 @@ export class MoneyIsConserved implements ShopRule {
   readonly #reported = new Map<number, Map<string, number>>();
 
   check(step: ShopStep): void {
-    if (step.version < PROTOCOL_6) return;
+    if (step.version < SINCE.payments) return;
     for (const { orderId } of archivedIn(step)) this.#reported.delete(orderId);
     const paidId = this.#report(step);
     if (paidId !== undefined) this.#compare(step, paidId);
@@ -75,7 +75,7 @@ function checkMoney(step: ShopStep, before: Order | undefined, after: Order): vo
   const isNewlyPaid = PAID.includes(after.state) && !PAID.includes(before?.state);
   claimAt(!isNewlyPaid || retained >= price, step, () => `${what()}: it is not paid`);
   const isNew = before === undefined || before.state === 'cart';
-  const isCovered = (captured > 0 || (isNew && step.version >= PROTOCOL_11)) && retained >= price;
+  const isCovered = (captured > 0 || (isNew && step.version >= SINCE.freeOrders)) && retained >= price;
   claimAt(after.state !== 'created' || !isCovered, step, () => `${what()}: it is paid`);
 }
 

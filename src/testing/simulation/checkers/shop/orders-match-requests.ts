@@ -1,5 +1,5 @@
 import type { Order, ShopCommand, WantedLine } from '../../../../core/machine/shop/shop-types.ts';
-import { PROTOCOL_11 } from '../../../../lib/base/version.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, unitsOf, type ShopContents, type ShopRule, type ShopStep } from './shop-step.ts';
 
 type Quantities = ReadonlyMap<number, number>;
@@ -51,7 +51,7 @@ function orderBefore({ orders, shop }: ShopStep, orderId: number): Order | undef
 /** Returns the prices that a repeated checkout must preserve, by product. Empty before protocol version 11. */
 function heldPrices(step: ShopStep, orderId: number): ReadonlyMap<number, number> {
   const before = orderBefore(step, orderId);
-  if (before?.state !== 'created' || step.version < PROTOCOL_11) return new Map();
+  if (before?.state !== 'created' || step.version < SINCE.heldPrices) return new Map();
   return new Map((before.lines ?? [before]).map(({ productId, priceMinor }) => [productId, priceMinor]));
 }
 

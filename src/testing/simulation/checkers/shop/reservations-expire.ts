@@ -1,4 +1,4 @@
-import { PROTOCOL_6 } from '../../../../lib/base/version.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 const RESERVE_MS = 900_000;
@@ -22,7 +22,7 @@ export class ReservationsExpire implements ShopRule {
     }
     for (const { before, after } of step.orders)
       if (after?.state !== 'created') this.#expiries.delete((after ?? before)?.orderId ?? 0);
-    if (version >= PROTOCOL_6 && changes < ROUND_CHANGES) this.#checkOverdue(step);
+    if (version >= SINCE.shopExpiry && changes < ROUND_CHANGES) this.#checkOverdue(step);
     this.#reserve(step);
   }
 

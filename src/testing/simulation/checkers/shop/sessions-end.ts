@@ -1,4 +1,4 @@
-import { PROTOCOL_6 } from '../../../../lib/base/version.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, type ShopRead, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**
@@ -41,7 +41,7 @@ export class SessionsEnd implements ShopRule {
   }
 
   #apply(step: ShopStep, { command, result }: NonNullable<ShopStep['asked']>): void {
-    const passwordIndex = step.version < PROTOCOL_6 ? 0 : step.index;
+    const passwordIndex = step.version < SINCE.userAccounts ? 0 : step.index;
     switch (command.kind) {
       case 'register-user':
         if (result.kind === 'user') this.#passwords.set(result.user.userId, passwordIndex);
