@@ -18,8 +18,6 @@ interface DevToolsMessage {
 /** One task in a browser trace. */
 export interface BrowserTask {
   readonly name: string;
-  /** CPU time spent on the task, in µs. */
-  readonly tdur?: number;
 }
 
 /** Flags with which Chromium makes no DNS queries and reaches only this host. */

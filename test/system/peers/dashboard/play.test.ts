@@ -19,7 +19,8 @@ const HELD_MS = 60_000;
 const POLL_INTERVAL_US = 50_000;
 const MEASURED_FRAMES = 60;
 const TO_THE_END = 'scrollTo(0, document.body.scrollHeight)';
-const FRAME_MS_MAX = 50;
+/** A frame needs one layout. A script that measured each message after moving it would cause one per message. */
+const LAYOUTS_PER_FRAME_MAX = 5;
 
 let server: PlayServer;
 let browser: Browser;
@@ -242,7 +243,7 @@ function untilDrawn(frames: number): Promise<void> {
   })`);
 }
 
-test('no frame takes more than 50 ms with 200 messages in flight', async () => {
+test('with 200 messages in flight, a frame lays the page out as a whole, not once per message', async () => {
   await open(crowdedRun());
   const count = `document.querySelectorAll('.picture .flight').length`;
   await until('messages', async () => (await browser.evaluate<number>(count)) >= MESSAGES);
@@ -250,8 +251,9 @@ test('no frame takes more than 50 ms with 200 messages in flight', async () => {
   const tasks = await browser.recordWork(() => untilDrawn(MEASURED_FRAMES));
   const frames = tasks.filter(({ name }) => name === 'FireAnimationFrame');
   expect(frames.length).toBeGreaterThan(10);
-  const workMs = tasks.map(({ name, tdur = 0 }) => (name === 'RunTask' ? tdur / 1_000 : 0));
-  expect(Math.max(...workMs)).toBeLessThan(FRAME_MS_MAX);
+  const layouts = tasks.filter(({ name }) => name === 'Layout');
+  expect(layouts.length).toBeGreaterThan(0);
+  expect(layouts.length).toBeLessThanOrEqual(frames.length * LAYOUTS_PER_FRAME_MAX);
   expect(await browser.evaluate<number>(count)).toBeGreaterThanOrEqual(MESSAGES);
 });
 
