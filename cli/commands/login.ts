@@ -47,7 +47,7 @@ async function logIn(user: string, flags: Flags): Promise<SavedLogin> {
   // Ignores the token of the previous login, which may have expired.
   const { token: _, tokenFile: _file, ...access } = accessOf(flags);
   const { NodeHttp } = await import('../../src/client/access/node-http.ts');
-  const http = withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...access }));
+  using http = withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...access }));
   const password = await readPassword(flags.passwordFile, `password for ${user}: `);
   const { token, endsAt } = await http.logIn({ user, password, ttlMs: flags.ttl });
   const options = { ...access, token, name: 'kvorum-cli', operator: true, timeoutMs: flags.timeout };

@@ -98,12 +98,14 @@ export async function withClient(
         onConnection(event);
       },
     });
+    let http: Promise<NodeHttp> | undefined;
     try {
       const call = { timeoutMs: flags.timeout, signal: interrupted };
-      await act({ client, signal: interrupted, call, http: () => nodeHttp(flags) });
+      await act({ client, signal: interrupted, call, http: () => (http ??= nodeHttp(flags)) });
     } finally {
       waiting.end();
       await client.close();
+      (await http)?.close();
     }
   } catch (error) {
     context().setExitStatus(
@@ -151,7 +153,7 @@ export async function serveWithClient(
 }
 
 /** Creates an HTTP client with the same endpoints and credentials as the command's client. */
-export async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
+async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
   const { NodeHttp } = await import('../../src/client/access/node-http.ts');
   return withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...accessOf(flags) }));
 }

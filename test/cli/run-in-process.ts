@@ -7,14 +7,15 @@ export const TEST_DIRECTORY: string = process.cwd();
 
 /**
  * Command lines that need a separate process. They serve until a signal, start other programs, import the user's
- * modules, or set the umask.
+ * modules, set the umask, or let the gateway read the standard input.
  */
 const OWN_PROCESS: readonly RegExp[] = [
   /^(node|up|config|run|shell|schedule|elect|sim|play|dashboard|recover)\b/,
   /^\S+ (start|serve|run|work|register|restore|drill|recover|test)\b/,
-  /^lock (?!(list|show|release)\b)/,
+  /^lock (?!list\b)/,
   /^cluster (?!status\b)/,
   /^watch .*--exec\b/,
+  /^gateway .* -( |$)/,
   /\.[cm]?[jt]s( |$)/,
 ];
 

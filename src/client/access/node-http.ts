@@ -47,6 +47,10 @@ export class NodeHttp {
     closeAccess(this.#settings.access);
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   readonly #open: OpenSocket = (request) => new EndpointAddresses(this.#settings).open(request);
 }
 

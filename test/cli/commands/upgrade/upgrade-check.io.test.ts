@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { upgradeChecks } from '../../../../cli/commands/upgrade/upgrade-checks.ts';
 import { connect } from '../../../../src/client/client.ts';
+import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
+import { until } from '../../../support/until.ts';
 import { run } from '../../run-cli.ts';
 
 interface Check {
@@ -15,6 +17,9 @@ test('the upgrade check says to wait for a node that is down, even in maintenanc
   const endpoints = cluster.members.map(({ address }) => address);
   await using client = connect(endpoints);
   await client.kv.put('greeting', 'hi');
+  await until('the latest cluster version on all nodes', () =>
+    [...cluster.nodes.values()].every((node) => node.status().clusterVersion === PROTOCOL_VERSION),
+  );
   const check = async (): Promise<{ readonly status: number | null; readonly checks: readonly Check[] }> => {
     const { status, stdout } = await run(['upgrade', 'check', '--json'], { endpoints });
     return { status, checks: JSON.parse(stdout) };

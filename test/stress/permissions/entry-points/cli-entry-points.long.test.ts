@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { run } from '../../../cli/run-cli.ts';
+import { runAsProcess } from '../../../cli/run-cli.ts';
 import { GuardedCluster } from '../../../node/guarded-cluster.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { notes } from '../world.ts';
@@ -31,7 +31,7 @@ test('a command is denied without its required permission, and the error names t
   const work = async (): Promise<void> => {
     for (let words = left.shift(); words !== undefined; words = left.shift()) {
       const typed = words.map((word) => (word === PORT ? port : word));
-      const { status, stdout, stderr } = await run(typed, {
+      const { status, stdout, stderr } = await runAsProcess(typed, {
         cwd: folder,
         endpoints: [address],
         env: { KVORUM_PASSWORD: 'a long password' },
