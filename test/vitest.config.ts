@@ -3,10 +3,23 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import type { UserWorkspaceConfig, ViteUserConfig } from 'vitest/config';
+import { parseCLI } from 'vitest/node';
 import { BUILT, builtModules } from './support/built-modules.ts';
 import { LongestFirst } from './support/longest-first.ts';
 import { ProgressReporter } from './support/progress-reporter.ts';
-import { BROWSER, IO, KUBERNETES, LONG, NODES, PEERS, SAMPLES, SITE } from './support/test-files.ts';
+import {
+  BROWSER,
+  IO,
+  KUBERNETES,
+  LONG,
+  NODES,
+  PACKAGE,
+  PEERS,
+  RELEASES,
+  SAMPLES,
+  SITE,
+  SMOKE,
+} from './support/test-files.ts';
 
 type ProjectOptions = NonNullable<UserWorkspaceConfig['test']>;
 
@@ -50,7 +63,11 @@ const shared = {
 const plugins = [builtModules()];
 
 const ALL = ['test/**/*.test.ts'];
-const NOT_IN_NPM_TEST = [...SAMPLES, ...PEERS, ...LONG];
+const SLOW = [...SAMPLES, ...PEERS, ...LONG, ...PACKAGE];
+const LONG_TIMEOUTS = { testTimeout: 600_000, hookTimeout: 600_000 };
+
+/** With a path, as in `npm test -- test/cli`, a project also runs those files of its kind that another one has taken. */
+const HAS_FILTER = parseCLI(['vitest', ...process.argv.slice(2)]).filter.length > 0;
 
 const config: ViteUserConfig = defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
@@ -58,20 +75,19 @@ const config: ViteUserConfig = defineConfig({
     reporters: ['minimal', new ProgressReporter(), ...json],
     sequence: { sequencer: LongestFirst },
     projects: [
-      project('io', 0, { include: [...IO], exclude: NOT_IN_NPM_TEST }),
+      project('smoke', 0, { include: [...(HAS_FILTER ? IO : SMOKE)], exclude: SLOW }),
       // These have their own workers, so that no connection that an earlier file left open counts against them.
       project('fast', 0, {
         include: ALL,
-        exclude: [...IO, ...NOT_IN_NPM_TEST],
+        exclude: [...IO, ...SLOW],
         setupFiles: [...shared.setupFiles, 'test/support/forbid-io.ts'],
       }),
       // The mutants choose among these. One project needs fewer workers than two.
-      project('unit', 1, { include: ALL, exclude: ['test/system/processes/**', ...NOT_IN_NPM_TEST] }),
-      project('long', 2, {
-        include: [...LONG],
-        testTimeout: 600_000,
-        hookTimeout: 600_000,
-      }),
+      project('unit', 1, { include: ALL, exclude: ['test/system/processes/**', ...SLOW] }),
+      project('io', 2, { include: [...IO], exclude: [...SLOW, ...(HAS_FILTER ? [] : SMOKE)] }),
+      project('releases', 2, { include: [...RELEASES], ...LONG_TIMEOUTS }),
+      project('package', 2, { include: [...PACKAGE], ...LONG_TIMEOUTS }),
+      project('long', 2, { include: [...LONG], exclude: HAS_FILTER ? [] : [...RELEASES], ...LONG_TIMEOUTS }),
       project('peers', 3, {
         include: [...PEERS],
         exclude: [...BROWSER, ...SITE, ...KUBERNETES],

@@ -1,26 +1,24 @@
 /**
- * `npm run check`, after setup.mjs has compiled the sources: lints the changed files, checks the types of changed pages,
- * and runs the fast tests, all at the same time. Arguments go to vitest.
+ * `npm run check`, after setup.mjs has compiled the sources: checks the types, lints the changed files, and runs the
+ * fast tests, all at the same time. Arguments go to vitest.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 
-const changed = changedFiles();
-const sources = changed.filter((path) => /\.(?:tsx?|mjs)$/.test(path) && existsSync(path));
-const pages = new Set(changed.flatMap((path) => /^src\/apps\/[^/]+\/page(?=\/)/.exec(path) ?? []));
+const sources = changedFiles().filter((path) => /\.(?:tsx?|mjs)$/.test(path) && existsSync(path));
 const TESTS = ['run', '--config', 'test/vitest.config.ts', '--project', 'fast'];
 
 // Use one worker per CPU. Fast tests rarely wait, so more workers would only load and optimize the same modules again.
 process.env.VITEST_MAX_WORKERS ??= String(availableParallelism());
 
 const failures = await Promise.all([
-  run('tests', 'vitest/vitest.mjs', [...TESTS, ...process.argv.slice(2)]),
+  run('tests', 'node_modules/vitest/vitest.mjs', [...TESTS, ...process.argv.slice(2)]),
   sources.length === 0
     ? []
-    : run('lint', 'oxlint/bin/oxlint', ['--type-aware', '--deny-warnings', ...sources]),
-  ...Array.from(pages, (page) => run(`types of ${page}`, 'typescript/bin/tsc', ['-p', page])),
+    : run('lint', 'node_modules/oxlint/bin/oxlint', ['--type-aware', '--deny-warnings', ...sources]),
+  run('types', process.env.npm_execpath, ['run', '--silent', 'types']),
 ]);
 for (const name of failures.flat()) {
   console.error(`failed: ${name}`);
@@ -37,9 +35,9 @@ function git(...args) {
   return spawnSync('git', args, { encoding: 'utf8' }).stdout?.match(/.+/g) ?? [];
 }
 
-/** Runs the program of a package. Returns `[name]` if it fails. */
+/** Runs a Node.js program. Returns `[name]` if it fails. */
 async function run(name, program, args) {
-  const child = spawn(process.execPath, [`node_modules/${program}`, ...args], { stdio: 'inherit' });
+  const child = spawn(process.execPath, [program, ...args], { stdio: 'inherit' });
   const [status] = await once(child, 'exit');
   return status === 0 ? [] : [name];
 }

@@ -8,7 +8,7 @@ const GO_ENVIRONMENT = { GO111MODULE: 'off', GOPATH: '/usr/share/gocode', CGO_EN
 
 /**
  * Compiles a Go program that consists of one file, and returns the path of its executable in a temporary directory.
- * The first build on a host takes a minute, so `.ci/run` fills Go's cache by building every `*.go` file under `test`.
+ * The first build on a host takes a minute, so `.ci/install` fills Go's cache by building every `*.go` file under `test`.
  *
  * @param source - path of the file, absolute or from the repository's root
  */

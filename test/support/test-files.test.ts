@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { BROWSER, IO, KUBERNETES, LONG, LONGEST, NODES, PEERS, SAMPLES, SITE } from './test-files.ts';
+import * as groups from './test-files.ts';
 
 test('every listed path and glob matches a test file', () => {
   const names = readdirSync(new URL('..', import.meta.url), { recursive: true, encoding: 'utf8' });
-  const unmatched = [IO, LONG, PEERS, BROWSER, SITE, KUBERNETES, NODES, SAMPLES, LONGEST]
+  const unmatched = Object.values(groups)
     .flat()
     .filter((glob) => {
       const source = glob.replaceAll('.', '\\.').replaceAll('*', '[^/]*').replaceAll('[^/]*[^/]*/', '(.*/)?');

@@ -3,13 +3,29 @@
 /** Tests that open a socket, start a process, need the bundle, or take more than three seconds. */
 export const IO: readonly string[] = ['test/**/*.io.test.ts'];
 
-/** Left out of `npm test`, and run by `npm run test:long`: they take minutes, or the network. */
-export const LONG: readonly string[] = ['test/system/package/**/*.test.ts', 'test/**/*.long.test.ts'];
+/** The tests of `IO` that `npm test` runs: each main guarantee and feature once. `npm run test:io` runs the others. */
+export const SMOKE: readonly string[] = [
+  'test/core/raft/random-members.io.test.ts',
+  'test/system/processes/features.io.test.ts',
+  'test/system/processes/leader-lost.io.test.ts',
+  'test/system/processes/restart.io.test.ts',
+  'test/testing/simulation/run.io.test.ts',
+  'test/testing/simulation/schedule.io.test.ts',
+];
+
+/** Run by `npm run test:long`, unless they are in a group below: they take half a minute or more. */
+export const LONG: readonly string[] = ['test/**/*.long.test.ts'];
+
+/** Run by `npm run test:releases`: they build and run earlier releases. */
+export const RELEASES: readonly string[] = ['test/system/releases/**/*.long.test.ts'];
+
+/** Run by `npm run test:package`: they install the package, and need the npm registry. */
+export const PACKAGE: readonly string[] = ['test/system/package/**/*.test.ts'];
 
 /** Run by `npm run test:peers`: they need third-party programs, such as Prometheus. */
 export const PEERS: readonly string[] = ['test/system/peers/**/*.test.ts'];
 
-/** One of these measures pauses of a browser, so they run after the others, and alone. */
+/** Run by `npm run test:browser`. Chromium needs most of a host, so they run one at a time. */
 export const BROWSER: readonly string[] = ['test/system/peers/dashboard/**/*.test.ts'];
 
 /** Checks the manual's failover times with three hosts' processes on one, so it runs alone as well. */
@@ -60,4 +76,6 @@ export const LONGEST: readonly string[] = [
   'test/testing/simulation/partitions.long.test.ts',
   'test/testing/simulation/run.io.test.ts',
   'test/system/processes/up.long.test.ts',
+  'test/cli/commands/backup/continuous-backup.io.test.ts',
+  'test/cli/erase.io.test.ts',
 ];

@@ -5,6 +5,7 @@ import { Slab } from '../../../src/lib/base/slab.ts';
 import { msgpackCodec, msgpackViewCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { PlainReader } from '../../../src/lib/codec/plain-reader.ts';
 import { writePlain } from '../../../src/lib/codec/plain-writer.ts';
+import { cases } from '../../support/cases.ts';
 import { expectSame } from '../../wire/expect-same.ts';
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, moreTypes: false });
@@ -106,7 +107,7 @@ test('random bytes are decoded as by msgpackr, or not at all', () => {
       const value = viewing.read(bytes);
       if (value !== undefined) expect(packr.decode(bytes)).toEqual(value);
     }),
-    { numRuns: 20_000 },
+    { numRuns: cases(20_000) },
   );
 });
 

@@ -1,15 +1,16 @@
 import { expect, test } from 'vitest';
+import { cases } from '../../support/cases.ts';
 import { fuzz } from './fuzz.ts';
 import { mutate } from './mutate.ts';
 import { TARGETS } from './targets.ts';
 
 const SEED = Number(process.env['SEED'] ?? 1) % 2 ** 20;
-const CASES = 1_500;
+const CASES = cases(1_500);
 
 test.each(TARGETS)('corrupted input to $name is decoded correctly or rejected', async (target) => {
-  const { cases, taken } = await fuzz(target, SEED, 0, CASES);
-  expect(cases).toBe(CASES);
-  expect(taken).toBeLessThan(CASES);
+  const result = await fuzz(target, SEED, 0, CASES);
+  expect(result.cases).toBe(CASES);
+  expect(result.taken).toBeLessThan(CASES);
 });
 
 test('an unexpected error of a decoder is reported with the case that caused it', async () => {

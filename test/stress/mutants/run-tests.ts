@@ -26,7 +26,7 @@ export async function runTests(folder: string, words: readonly string[]): Promis
     ['-c', '"$@" >&2; status=$?; times; exit $status', 'sh', process.execPath, vitest, ...flags, ...words],
     {
       cwd: folder,
-      env: { ...process.env, TEST_REPORT: report },
+      env: { ...process.env, TEST_REPORT: report, THOROUGH: '1' },
       stdio: ['ignore', 'pipe', 'ignore'],
     },
   );

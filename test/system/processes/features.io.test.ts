@@ -23,7 +23,7 @@ const greet = defineJob('greet', {
 
 /** Sends a request to the shop. Returns the body of its response. */
 async function post(url: string, body: object, token?: string): Promise<Record<string, string>> {
-  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
   const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });
   const text = await response.text();
   expect(response.ok, text).toBe(true);

@@ -1,4 +1,4 @@
-/** Builds every release once. `.ci/run` calls this before the long tests, several of which would build them in parallel. */
+/** Builds every release once. `npm run test:releases` calls this before its tests, several of which would build them in parallel. */
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { RELEASES } from './releases.ts';
 

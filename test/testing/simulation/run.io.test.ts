@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import { replayCommand, runSeed, type RunOptions } from '../../../src/testing/simulation/run.ts';
+import { cases } from '../../support/cases.ts';
 
 /** The first seed, derived from the test run's seed, which is new each time. */
 const BASE = (Number(process.env['SEED']) % 1_000_000) * 1000;
 
 /** Number of seeds in each of three batches. seeds.long.test.ts runs more. */
-const SEEDS = 15;
+const SEEDS = cases(15);
 
 function mustHold(options: RunOptions): void {
   const { failure } = runSeed(options);

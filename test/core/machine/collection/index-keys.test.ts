@@ -10,6 +10,7 @@ import {
   INDEX_END,
 } from '../../../../src/core/machine/collection/index-keys.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import { cases } from '../../../support/cases.ts';
 
 type Value = null | boolean | number | bigint | Date | string | Uint8Array;
 
@@ -62,7 +63,7 @@ const TYPES: readonly fc.Arbitrary<Value>[] = [
   fc.oneof(fc.uint8Array(), fc.uint8Array({ max: 2, maxLength: 4 })),
 ];
 const pair = fc.oneof(...TYPES.map((type) => fc.tuple(type, type)));
-const runs = { numRuns: 3_000 };
+const runs = { numRuns: cases(3_000) };
 
 function encode(value: unknown, collation: Collation = 'binary'): string {
   return encodeValue(JSON.parse(toTypedJson(value)), collation) ?? 'none';

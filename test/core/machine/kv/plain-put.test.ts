@@ -21,6 +21,7 @@ import { packTxn, unpackTxnResult } from '../../../../src/core/machine/txn/txn-b
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 import { auditLine } from '../../../../src/node/audit/audit-line.ts';
+import { cases } from '../../../support/cases.ts';
 import { all, Store } from '../store.ts';
 
 const HISTORY = { revisionsMax: 512, bytesMax: 60_000, past: { ageMs: 5_000, bytesMax: 60_000 } };
@@ -173,7 +174,7 @@ test('the fast and the general path give equal results, events, audit lines, rec
       expect(observe(steps, 'fast')).toEqual(general);
       expect(observe(steps, 'batch')).toEqual(general);
     }),
-    { numRuns: 12 },
+    { numRuns: cases(12) },
   );
 });
 
@@ -261,7 +262,7 @@ test('a batch changes the store exactly like its writes sent one by one', () => 
     fc.property(batches, (lists) => {
       expect(observeBatches(lists, together)).toEqual(observeBatches(lists, alone));
     }),
-    { numRuns: 12 },
+    { numRuns: cases(12) },
   );
 });
 

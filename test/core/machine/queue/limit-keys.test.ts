@@ -6,6 +6,7 @@ import type {
   ReceivedMessage,
 } from '../../../../src/core/machine/queue/queue-types.ts';
 import { QueueModel } from '../../../../src/testing/simulation/checkers/queue-model.ts';
+import { cases } from '../../../support/cases.ts';
 import { body, Jobs, QUEUE, receiptOf } from './jobs-driver.ts';
 
 const idsOf = (messages: readonly { readonly id: number }[]): readonly number[] =>
@@ -149,6 +150,6 @@ test('any sequence of commands agrees with the model, and a drained queue leaves
       jobs.pass(1_000);
       expect(jobs.records).toEqual([]);
     }),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   );
 });

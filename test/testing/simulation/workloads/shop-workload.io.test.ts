@@ -4,10 +4,11 @@ import { shop } from '../../../../src/core/machine/shop/shop.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { ShopWorkload } from '../../../../src/testing/simulation/workloads/shop-workload.ts';
+import { cases } from '../../../support/cases.ts';
 import { PlainLog } from '../checkers/plain-log.ts';
 
 const BASE = Number(process.env['SEED']);
-const RUNS = 100;
+const RUNS = cases(100);
 /** Three times the number of runs needed to use every command. */
 const FIXED_RUNS = 36;
 const CALLS = 300;
