@@ -168,7 +168,7 @@ export type {
   QueueSummary,
   ReceivedMessage,
 } from './core/machine/queue/queue-types.ts';
-export type { Fence } from './core/machine/lock/lock-requests.ts';
+export type { Fence } from './core/machine/kv/kv-types.ts';
 export type { LeaseSummary } from './core/machine/lease/lease-requests.ts';
 export { op } from './client/txn/operations.ts';
 export type { Operation, RangeResult, ResultsOf } from './client/txn/operations.ts';

@@ -1,5 +1,5 @@
-import type { Principal } from '../core/machine/auth/auth-types.ts';
 import { authMode } from '../core/machine/auth/authorize.ts';
+import type { Principal } from '../core/machine/requests.ts';
 import { readRootState } from '../core/machine/root-records.ts';
 import type { Root } from '../core/machine/root.ts';
 import type { Output } from '../core/replica/output.ts';

@@ -1,4 +1,5 @@
 import { STORE_FULL_SHARE } from '../core/machine/limits.ts';
+import { QUEUES } from '../core/machine/queue/queue-requests.ts';
 import type { FailedMigration } from '../core/machine/versions/machines-requests.ts';
 import type { ReplicaStatus } from '../core/replica/input.ts';
 import type { RaftStatus } from '../core/replica/raft-status.ts';
@@ -142,7 +143,8 @@ function migrationAlarm({ machine, version, key, message, isActive }: FailedMigr
 
 /** Returns the alarms for a store that is full or nearly full; none while it has enough capacity. */
 function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
-  const { stateShare, messagesShare, stateLimit } = status;
+  const { stateShare, budgetShares, stateLimit } = status;
+  const messagesShare = budgetShares.get(QUEUES) ?? 0;
   const { bytes, member } = stateLimit;
   const ofMessages = messagesShare > MESSAGES_ALARM ? [messagesAlarm(messagesShare)] : [];
   const state = ALARMS.find(({ share }) => stateShare > share)?.state;

@@ -1,4 +1,4 @@
-import { commandCount } from '../core/machine/batch/batch-requests.ts';
+import { commandCount } from '../core/machine/built-in-requests.ts';
 import type { Input } from '../core/replica/input.ts';
 
 /** Number of consecutive turns (see `TurnLoop`) with exactly one request after which the load counts as serial. */

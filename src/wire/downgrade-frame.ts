@@ -1,5 +1,4 @@
-import { isBatch } from '../core/machine/batch/batch-requests.ts';
-import { BUILT_IN_REQUESTS } from '../core/machine/built-in-requests.ts';
+import { BUILT_IN_REQUESTS, isBatch } from '../core/machine/built-in-requests.ts';
 import { type Requests, versionNeeded, withoutNewerFields } from '../core/machine/requests.ts';
 import { TXN } from '../core/machine/txn/txn-requests.ts';
 import { isObject } from '../lib/base/is-object.ts';

@@ -4,11 +4,11 @@ import { WebSocketServer } from 'ws';
 import type { WebSocket } from 'ws';
 import { bodyForLog } from '../../src/core/machine/body-for-log.ts';
 import { builtInMachines } from '../../src/core/machine/built-in-machines.ts';
-import type { StoreEvent } from '../../src/core/machine/command.ts';
+import { CLOCK, type StoreEvent } from '../../src/core/machine/command.ts';
 import { eventsFrom } from '../../src/core/machine/history/read-events.ts';
+import type { Upgrade } from '../../src/core/machine/internal-command.ts';
 import { readRootState } from '../../src/core/machine/root-records.ts';
-import type { RaiseVersion } from '../../src/core/machine/root-records.ts';
-import { CLOCK, createRoot } from '../../src/core/machine/root.ts';
+import { createRoot } from '../../src/core/machine/root.ts';
 import { openSessions } from '../../src/core/machine/state-metrics.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
 import { ERROR_FACTS } from '../../src/lib/base/errors.ts';
@@ -83,7 +83,7 @@ export class ScriptedCluster {
 
   private constructor(servers: readonly WebSocketServer[]) {
     this.nodes = servers.map((server, at) => new ScriptedNode(this, at + 1, server));
-    const body: RaiseVersion = { raiseTo: PROTOCOL_VERSION };
+    const body: Upgrade = { raiseTo: PROTOCOL_VERSION };
     const raise = { machine: CLOCK, session: undefined, body, timeMs: 0, wallMs: 0 };
     this.#root.apply(this.#tree, raise, { index: ++this.#index, term: 1 });
   }

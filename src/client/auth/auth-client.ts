@@ -8,8 +8,8 @@ import type {
   AuthRole,
   AuthToken,
   AuthUser,
-  Verb,
 } from '../../core/machine/auth/auth-types.ts';
+import type { Verb } from '../../core/machine/requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { hashPassword } from '../../lib/passwords/password.ts';
 import { subjectHashOf } from '../../lib/tls/certificate-parts.ts';

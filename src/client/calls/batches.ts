@@ -5,6 +5,8 @@ import {
   unpackOutcomes,
   type WriteOutcome,
 } from '../../core/machine/batch/batch-requests.ts';
+import type { WriteDocument } from '../../core/machine/collection/collection-types.ts';
+import type { KvDelete, KvPut } from '../../core/machine/kv/kv-types.ts';
 import { packTxn, unpackTxnResult } from '../../core/machine/txn/txn-batch-requests.ts';
 import { TXN } from '../../core/machine/txn/txn-requests.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
@@ -152,7 +154,7 @@ function isNewWrite(call: Call): boolean {
 }
 
 function bytesOf({ body }: Call): number {
-  const write = body as BatchWrite;
+  const write = body as KvPut | KvDelete | WriteDocument;
   // A character takes at most three bytes.
   if (write.kind === 'write') return write.collection.length + 3 * write.document.length;
   return write.key.length + (write.kind === 'put' ? write.value.length : 0);

@@ -1,7 +1,8 @@
-import { type Batch, isBatchWrite } from '../../core/machine/batch/batch-requests.ts';
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import type { Batch } from '../../core/machine/batch/batch-requests.ts';
+import { COLLECTIONS, isSmallInsert } from '../../core/machine/collection/collection-requests.ts';
+import { isBatchWrite } from '../../core/machine/kv/kv-requests.ts';
 import { LEASE_ID_LENGTH } from '../../core/machine/lease/lease-requests.ts';
-import type { SessionsCommand } from '../../core/machine/sessions/sessions.ts';
+import type { SessionsCommand } from '../../core/machine/sessions/sessions-requests.ts';
 import { isBinary } from '../../lib/base/binary-string.ts';
 import type { StoreError } from '../../lib/base/errors.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';
@@ -212,7 +213,7 @@ function isWellTypedDocumentWrite(body: Readonly<Record<string, unknown>>): bool
   for (const name in body) if (typeof body[name] !== DOCUMENT_WRITE_FIELDS.get(name)) return false;
   const { kind, collection, document } = body;
   if (kind !== 'write' || collection === undefined || document === undefined) return false;
-  return isBatchWrite(body as { readonly kind: string });
+  return isSmallInsert(body);
 }
 
 /**

@@ -1,6 +1,5 @@
 /** Builds key-value commands and queries in the form that nodes expect. */
 
-import { BATCH_FIELD_BYTES_MAX } from '../../core/machine/batch/batch-requests.ts';
 import type {
   KvCommand,
   KvExpectation,
@@ -9,6 +8,7 @@ import type {
   KvQueryRequest,
   KvRangeDetails,
 } from '../../core/machine/kv/kv-types.ts';
+import { BATCH_FIELD_BYTES_MAX } from '../../core/machine/limits.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';

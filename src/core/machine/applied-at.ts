@@ -4,7 +4,6 @@ import type { RecordTree } from '../records/record-tree.ts';
 import type { ValueLimits } from '../records/size-of.ts';
 import type { LoggedCommand } from './command.ts';
 import type { At, VersionedAt } from './machine.ts';
-import type { Growth } from './quota/quota-records.ts';
 import { readVersion, type RootState } from './root-records.ts';
 
 /**
@@ -90,4 +89,10 @@ export class AppliedAt implements VersionedAt {
   static epoch(at: At): Revision | undefined {
     return #epoch in at ? at.#epoch : undefined;
   }
+}
+
+/** Change in the usage of a quota's prefix caused by one command. */
+export interface Growth {
+  keys: number;
+  bytes: number;
 }

@@ -1,11 +1,10 @@
 import type { Index, Revision } from '../../lib/base/flavor.ts';
-import type { Principal } from './auth/auth-types.ts';
+import type { AnyBuiltInMachine } from './built-in-machine.ts';
 import { isBuiltIn } from './built-in-requests.ts';
-import type { LoggedCommand } from './command.ts';
 import type { RevisionRecord } from './history/revision-record.ts';
 import { MVCC } from './mvcc/mvcc-requests.ts';
+import type { Principal } from './requests.ts';
 import type { MachineStep } from './run-machine.ts';
-import { SHOP } from './shop/shop-fields.ts';
 
 /** A command that changed state, and who sent it. */
 export interface AppliedChange {
@@ -34,21 +33,18 @@ export type ChangeObserver = (change: AppliedChange) => void;
 export function notifyChange(
   observer: ChangeObserver,
   by: Principal,
-  { machine, body, wallMs }: Pick<LoggedCommand, 'machine' | 'body' | 'wallMs'>,
+  machine: AnyBuiltInMachine,
+  body: unknown,
+  wallMs: number,
   { outcome, added }: MachineStep,
 ): void {
   if (outcome.kind === 'refused') return;
-  if (added === undefined && isBuiltIn(machine) && machine !== MVCC) return;
+  const { name } = machine;
+  if (added === undefined && isBuiltIn(name) && name !== MVCC) return;
   const { index, revision } = outcome;
-  const { kind, actor } = (body ?? {}) as { readonly kind?: unknown; readonly actor?: unknown };
-  const change = {
-    by,
-    index,
-    revision,
-    wallMs,
-    machine,
-    kind: typeof kind === 'string' ? kind : undefined,
-    record: added?.record,
-  };
-  observer(machine === SHOP && typeof actor === 'string' ? { ...change, actor } : change);
+  const given = (body as { readonly kind?: unknown } | null | undefined)?.kind;
+  const kind = typeof given === 'string' ? given : undefined;
+  const change = { by, index, revision, wallMs, machine: name, kind, record: added?.record };
+  const actor = isBuiltIn(name) ? machine.actorOf?.(body) : undefined;
+  observer(actor === undefined ? change : { ...change, actor });
 }

@@ -1,8 +1,8 @@
 import type { Random } from '../../lib/base/random.ts';
-import type { Principal } from './auth/auth-types.ts';
 import type { Command } from './command.ts';
 import { LEASES } from './lease/lease-requests.ts';
 import { type LeaseCommand, withRandomLeaseId } from './lease/lease.ts';
+import type { Principal } from './requests.ts';
 import { sessions, type SessionsCommand, withRandomSessionId } from './sessions/sessions.ts';
 import { type Txn, TXN } from './txn/txn-requests.ts';
 import { mapCommands } from './txn/txn.ts';

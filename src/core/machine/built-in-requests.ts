@@ -1,7 +1,9 @@
 import { ALERT_REQUESTS } from './alerts/alerts-requests.ts';
 import { AUTH_REQUESTS } from './auth/auth-requests.ts';
 import { BACKUP_REQUESTS } from './backup/backup-requests.ts';
+import type { Batch } from './batch/batch-requests.ts';
 import { COLLECTION_REQUESTS } from './collection/collection-requests.ts';
+import type { Command } from './command.ts';
 import { GATEWAY_REQUESTS } from './gateway/gateway-requests.ts';
 import { KV_REQUESTS } from './kv/kv-requests.ts';
 import { LEADER_REQUESTS } from './leader/leader-requests.ts';
@@ -47,6 +49,11 @@ const ALL: readonly Requests[] = [
  */
 export const BUILT_IN_REQUESTS: ReadonlyMap<string, Requests> = new Map(ALL.map((each) => [each.name, each]));
 
+/** The declarations of the state machines that have a `comparison`, by its target. */
+export const COMPARING: ReadonlyMap<string, Requests> = new Map(
+  ALL.flatMap((each) => (each.comparison === undefined ? [] : [[each.comparison.target, each] as const])),
+);
+
 const SPACES: ReadonlySet<string> = new Set(ALL.flatMap(({ name, spaces = [] }) => [name, ...spaces]));
 
 /** Whether a state machine or record space is built in (present on every node in every release) rather than custom. */
@@ -54,14 +61,21 @@ export function isBuiltIn(machine: string): boolean {
   return SPACES.has(machine);
 }
 
+type Request = Pick<Command, 'machine' | 'body'>;
+
+/** Whether a command is a batch. */
+export function isBatch(machine: string, body: unknown): body is Batch {
+  if ((body as Partial<Batch> | null | undefined)?.kind !== 'batch') return false;
+  return BUILT_IN_REQUESTS.get(machine)?.isBatchWrite !== undefined;
+}
+
+/** Returns how many commands a parsed command counts as in limits and metrics. */
+export function commandCount({ machine, body }: Request): number {
+  return isBatch(machine, body) ? body.count : 1;
+}
+
 /** Returns whether a request counts towards its user's quotas. */
-export function countsTowardsQuota({
-  machine,
-  body,
-}: {
-  readonly machine: string;
-  readonly body: unknown;
-}): boolean {
+export function countsTowardsQuota({ machine, body }: Request): boolean {
   const requests = BUILT_IN_REQUESTS.get(machine);
   if (requests === undefined) return true;
   return requests.isFree !== true && findDeclaration(requests, body ?? {})?.isFree !== true;

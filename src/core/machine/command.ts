@@ -66,3 +66,9 @@ export interface StoreEvent {
   readonly key: string;
   readonly value: unknown;
 }
+
+/**
+ * Machine name of clock commands: log entries that the leader proposes without a session, and that clients cannot send.
+ * Each advances log time, so that deadlines pass even without traffic. Its body is an `InternalCommand`.
+ */
+export const CLOCK = 'clock';

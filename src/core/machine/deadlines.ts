@@ -3,12 +3,14 @@
 import { SINCE } from '../../lib/base/version.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { AppliedAt } from './applied-at.ts';
+import type { BuiltInMachines } from './built-in-machine.ts';
 import { isBuiltIn } from './built-in-requests.ts';
 import type { LoggedCommand } from './command.ts';
-import { erasureDueMs } from './erasure/erasure.ts';
+import { readPendingErasure } from './erasure/erasure-records.ts';
 import { type EventHistoryLimits, hasOutdated, MVCC_LIMITS } from './history/history.ts';
 import type { AnyMachine, At } from './machine.ts';
 import { nextAgeMs } from './mvcc/epochs.ts';
+import { MVCC } from './mvcc/mvcc-requests.ts';
 import { readEnabledMachines, readRootState, readVersion, type RootState } from './root-records.ts';
 import { deadlineOf, hasPassed, isDue, runExpire } from './run-machine.ts';
 import { type EntryProgress, isExpirySuspended } from './time-limit/entry-progress.ts';
@@ -17,6 +19,7 @@ import { activeMachine } from './versions/active-machine.ts';
 /** Configuration that is identical on all nodes of a cluster. */
 export interface Rules {
   readonly machines: ReadonlyMap<string, AnyMachine>;
+  readonly builtIn: BuiltInMachines;
   /** State machines with deadlines, which are checked before every command. */
   readonly expiring: readonly AnyMachine[];
   readonly history: EventHistoryLimits;
@@ -62,7 +65,7 @@ export function firstDeadlineMs(
   const state = readRootState(tree);
   if (state.epoch !== undefined && hasOutdated(tree, state)) return state.timeMs;
   let first = nextAgeMs(tree, history.past ?? MVCC_LIMITS, history.revisionsMax);
-  const erasureMs = erasureDueMs(tree);
+  const erasureMs = readPendingErasure(tree.space(MVCC))?.dueMs;
   if (erasureMs !== undefined) first = Math.min(first ?? Infinity, erasureMs);
   for (const machine of machines.values()) {
     if (!mayExpire(machine, tree)) continue;

@@ -5,6 +5,7 @@ import type { Revision } from '../../lib/base/flavor.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { SpacesView } from '../records/spaces-view.ts';
 import type { ReadSpaces } from '../records/spaces.ts';
+import type { AnyBuiltInMachine } from './built-in-machine.ts';
 import { isBuiltIn } from './built-in-requests.ts';
 import { checkQueryResult } from './custom-value-limits.ts';
 import type { AnyMachine } from './machine.ts';
@@ -114,7 +115,7 @@ export class OpenQuery {
   }
 }
 
-function queryMachine(machine: AnyMachine, spaces: ReadSpaces, body: unknown, codec?: Codec): unknown {
+function queryMachine(machine: AnyBuiltInMachine, spaces: ReadSpaces, body: unknown, codec?: Codec): unknown {
   const records = spaces.space(machine.name);
   if (!isBuiltIn(machine.name)) return activeMachine(machine, spaces).query(records, body);
   if (codec === undefined || machine.queryToSend === undefined) return machine.query(records, body, spaces);

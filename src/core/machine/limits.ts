@@ -84,3 +84,6 @@ export const STORE_RESERVE_SHARE = 0.1;
  * revisions than the records show. At 10,000 changes a second, this is about a day's worth.
  */
 export const REVISIONS_SKIPPED = 1_000_000_000;
+
+/** Maximum size in bytes of a key or value in a batch. A larger write gains little, and is sent alone. */
+export const BATCH_FIELD_BYTES_MAX = 4096;

@@ -1,4 +1,3 @@
-import type { Codec } from '../../lib/base/codec.ts';
 import type { Index, Revision, Term } from '../../lib/base/flavor.ts';
 import type { ReadRecords, Records } from '../records/records.ts';
 import type { ReadSpaces } from '../records/spaces.ts';
@@ -126,13 +125,6 @@ export interface Machine<Command, Result, Query, Answer> {
    * @param spaces - the spaces named by `spacesFor`, in the same snapshot. Passed only to built-in machines.
    */
   query(records: ReadRecords, query: Query, spaces?: ReadSpaces): Answer;
-  /**
-   * Like `query`, for a result that is only forwarded to a client. Long lists in the result may be pre-encoded with
-   * `codec` as an `EncodedValue`.
-   *
-   * @internal Only built-in machines implement it.
-   */
-  queryToSend?(records: ReadRecords, query: Query, spaces: ReadSpaces, codec: Codec): Answer;
   /**
    * Returns the names of all record spaces that a query reads; by default only the machine's own. Ignored for custom
    * machines, which are isolated from each other.

@@ -3,10 +3,9 @@
  * first the watch history, then the sessions of clients that are gone.
  */
 
-import { isObject } from '../../lib/base/is-object.ts';
 import type { RecordTree } from '../records/record-tree.ts';
-import type { LoggedCommand } from './command.ts';
 import { trimHistory } from './history/history.ts';
+import type { ReclaimSpace } from './internal-command.ts';
 import type { RootState } from './root-records.ts';
 import {
   bytesOfReplies,
@@ -16,33 +15,14 @@ import {
   sessionsAfter,
 } from './sessions/session-records.ts';
 
-/** The body of a clock command (a leader-generated log entry; see `CLOCK`) that reclaims space. */
-export interface ReclaimSpace {
-  /** Size in bytes to which this command trims the history. The history may grow beyond it again afterwards. */
-  readonly historyBytesMax: number;
-  /** Ids of abandoned sessions to close. A session stays open if its client has become active again in the meantime. */
-  readonly endSessions: readonly number[];
-}
-
-/** Returns whether the body of a clock command is a request to reclaim space. */
-export function isReclaimSpace(body: unknown): body is ReclaimSpace {
-  return isObject(body) && 'endSessions' in body;
-}
-
-/** Trims the history and closes abandoned sessions if a clock command's body is a `ReclaimSpace`; else does nothing. */
-export function reclaimSpace(
-  tree: RecordTree,
-  state: RootState,
-  { body, timeMs }: Pick<LoggedCommand, 'body' | 'timeMs'>,
-): RootState {
-  if (!isReclaimSpace(body)) return state;
-  const { historyBytesMax, endSessions } = body;
+/** Trims the history, and closes the sessions that are still abandoned. */
+export function reclaimSpace(tree: RecordTree, state: RootState, command: ReclaimSpace): RootState {
   const records = tree.space(SESSIONS);
-  for (const id of endSessions) {
+  for (const id of command.endSessions) {
     const session = getSession(records, id);
-    if (session !== undefined && isAbandoned(session, timeMs)) removeSession(records, session);
+    if (session !== undefined && isAbandoned(session, state.timeMs)) removeSession(records, session);
   }
-  return trimHistory(tree, state, historyBytesMax);
+  return trimHistory(tree, state, command.historyBytesMax);
 }
 
 /** A batch of abandoned sessions that may be closed to reclaim space, and the id after which to continue the scan. */

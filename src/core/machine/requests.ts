@@ -6,8 +6,30 @@
 
 import type { KeySelection } from '../../lib/base/key-selection.ts';
 import { FIRST_VERSION } from '../../lib/base/version.ts';
-import type { Permission, Verb } from './auth/auth-types.ts';
-import type { Field } from './field.ts';
+import type { Field, FieldMap } from './field.ts';
+
+/** Access level of a permission. An owner may read and write the keys, and may grant others permissions on them. */
+export type Verb = 'read' | 'write' | 'own';
+
+/**
+ * An RBAC permission on the keys of a state machine from `from` (inclusive) to `to` (exclusive; unbounded if omitted).
+ * Each machine's `…-requests.ts` defines what its keys are. The machine name `cluster` stands for administration,
+ * and `*` for everything.
+ */
+export interface Permission {
+  readonly machine: string;
+  readonly may: Verb;
+  readonly from: string;
+  readonly to?: string;
+}
+
+/** The user who makes a request, and the connection's address. For the cluster's own nodes, `user` starts with `*`. */
+export interface Principal {
+  readonly user: string;
+  readonly address: string;
+  /** User of the server that acts on behalf of `user`, if any. A request then needs the permissions of both. */
+  readonly via?: string;
+}
 
 export interface WithKind {
   readonly kind: string;
@@ -83,6 +105,19 @@ export interface Requests<
   about?(command: Command): string | undefined;
   /** Whether a transaction may contain several such commands for one resource, from cluster version 13. */
   mayRepeat?(command: Command): boolean;
+  /**
+   * Whether a parsed command may be part of a batch; omitted if the machine has no batches. A command that may return a
+   * value may not, since the outcomes of a batch are stored together for retries.
+   */
+  isBatchWrite?(command: Command): boolean;
+  /** A comparison that transactions may make on the machine's records. `BuiltInMachine.compare` evaluates it. */
+  readonly comparison?: {
+    readonly target: string;
+    readonly fields: FieldMap;
+    needs(comparison: never, asked: PermissionCheck): void;
+  };
+  /** Set if a node refuses queries too while a member is older than `since`, as that member would. */
+  readonly gatesQueries?: true;
   /** Declares the permissions that a watch requires. By default it requires read permission on the keys that it selects. */
   watch?(keys: KeySelection, asked: PermissionCheck): void;
   /** Type-level marker only; this property does not exist at runtime. */
@@ -100,7 +135,7 @@ export interface PermissionCheck {
   /** Requires permission for an area of cluster administration, such as `members`. */
   part(may: Verb, part: string): void;
   /** Requires permission to grant these permissions to others: the user must own all of them, or administer permissions. */
-  delegation(rights: readonly Permission[]): void;
+  delegation(permissions: readonly Permission[]): void;
   /** Requires a permission on each key attached to a lease. */
   keysOfLease(may: Verb, lease: string): void;
   /** Requires permission to have leases, and permission for each lock of this lease. */
@@ -109,6 +144,8 @@ export interface PermissionCheck {
   command(machine: string, body: unknown): void;
   /** Requires the permissions of a parsed query. */
   query(machine: string, body: unknown): void;
+  /** Requires the permissions of a comparison that a state machine declares. */
+  comparison(comparison: { readonly target: string }): void;
   /** Returns the permissions of the given roles, including inherited permissions. */
   permissionsOf(roles: readonly string[]): readonly Permission[];
   hasPassword(user: string): boolean;

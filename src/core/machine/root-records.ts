@@ -1,12 +1,11 @@
 /** The records that the root state machine stores in its own space: its state, the cluster version, and the members. */
 
 import type { Index, NodeId, Revision } from '../../lib/base/flavor.ts';
-import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
+import { FIRST_VERSION } from '../../lib/base/version.ts';
 import type { Draft } from '../records/draft.ts';
 import { RecordSpace } from '../records/record-space.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ReadSpaces } from '../records/spaces.ts';
-import { isBuiltIn } from './built-in-requests.ts';
 
 /** The store's position in the log and in its history. It changes with every command. */
 export interface RootState {
@@ -70,22 +69,6 @@ class RootDraft implements Draft {
   }
 }
 
-/** The body of a clock command (a leader-generated log entry; see `CLOCK`) that raises the cluster version. */
-export interface RaiseVersion {
-  readonly raiseTo: number;
-  /** Random cluster number, used if the cluster has none yet. */
-  readonly number?: number;
-}
-
-/**
- * The body of the clock command that starts a cluster from another cluster's records. It also raises the cluster
- * version, so that an older node, which would ignore `skip`, cannot apply the command.
- */
-export interface StartFromRecords extends RaiseVersion {
-  /** Number of revisions to skip. */
-  readonly skip: number;
-}
-
 /**
  * Returns the active cluster version. The version is stored as a record, so it is persisted, compared between nodes
  * and included in snapshots. This runs for every entry, so it avoids flushing the buffered root state.
@@ -94,16 +77,12 @@ export function readVersion(tree: RecordTree): number {
   return tree.space(SPACE).settled.get<number>(VERSION) ?? FIRST_VERSION;
 }
 
-/** Raises the cluster version if the body of a clock command requests it. The version never decreases. */
-export function raiseVersion(tree: RecordTree, body: unknown): void {
-  if (typeof body !== 'object' || body === null || !('raiseTo' in body)) return;
-  const { raiseTo } = body;
-  const version = readVersion(tree);
-  if (typeof raiseTo !== 'number' || raiseTo <= version) return;
-  tree.space(SPACE).put(VERSION, raiseTo);
-  if (version < SINCE.machineRollout && raiseTo >= SINCE.machineRollout)
-    enableMachines(tree, machinesInUse(tree));
-  if ('number' in body && raiseTo >= SINCE.clusterNumber) tree.space(SPACE).put(NUMBER, body.number);
+export function writeVersion(tree: RecordTree, version: number): void {
+  tree.space(SPACE).put(VERSION, version);
+}
+
+export function writeClusterNumber(tree: RecordTree, number: number): void {
+  tree.space(SPACE).put(NUMBER, number);
 }
 
 /** Returns the number (1 to 2^32 - 1) that distinguishes clusters of the same name. Undefined before cluster version 12. */
@@ -111,20 +90,9 @@ export function readClusterNumber(spaces: ReadSpaces): number | undefined {
   return spaces.space(SPACE).get<number>(NUMBER);
 }
 
-/** The body of a clock command that enables custom state machines. It is sent once every member runs these machines. */
-export interface EnableMachines {
-  readonly enable: readonly string[];
-}
-
 /** Returns the sorted names of the enabled custom state machines. Once enabled, a machine stays enabled. */
 export function readEnabledMachines(tree: RecordTree): readonly string[] {
   return tree.space(SPACE).settled.get<readonly string[]>(MACHINES) ?? [];
-}
-
-/** Returns the names of the state machines that a clock command enables. */
-export function machinesToEnable(body: unknown): readonly string[] {
-  if (typeof body !== 'object' || body === null || !('enable' in body)) return [];
-  return (body as EnableMachines).enable;
 }
 
 /** Adds these state machines to the enabled set. */
@@ -144,31 +112,13 @@ export interface StateLimitRecord {
   readonly member: NodeId;
 }
 
-/** The body of a clock command that sets the state size limit. */
-export interface SetStateLimit {
-  readonly stateLimit: StateLimitRecord;
-}
-
 /** Returns the state size limit; undefined if the log has not set one yet. */
 export function readStateLimit(tree: RecordTree): StateLimitRecord | undefined {
   return tree.space(SPACE).settled.get(STATE_LIMIT);
 }
 
-/** Sets the state size limit if the body of a clock command requests it. */
-export function setStateLimit(tree: RecordTree, body: unknown): void {
-  if (typeof body !== 'object' || body === null || !('stateLimit' in body)) return;
-  tree.space(SPACE).put(STATE_LIMIT, body.stateLimit);
-}
-
-/** Returns the custom state machines that have records. Before machines had to be enabled, they could be used directly. */
-function machinesInUse(tree: RecordTree): readonly string[] {
-  return tree.names.filter((name) => name !== SPACE && name !== 'history' && !isBuiltIn(name));
-}
-
-/** Returns the number of revisions that a clock command skips. */
-export function revisionsToSkip(body: unknown): number {
-  if (typeof body !== 'object' || body === null || !('skip' in body)) return 0;
-  return typeof body.skip === 'number' ? body.skip : 0;
+export function writeStateLimit(tree: RecordTree, limit: StateLimitRecord): void {
+  tree.space(SPACE).put(STATE_LIMIT, limit);
 }
 
 /**

@@ -6,59 +6,30 @@ import type { RecordTree } from '../records/record-tree.ts';
 import type { ReadSpaces } from '../records/spaces.ts';
 import { AppliedAt } from './applied-at.ts';
 import type { ChangeObserver } from './applied-change.ts';
+import { applyInternal } from './apply-internal.ts';
 import { parseBatch } from './batch/admit-batch.ts';
-import { isBatch } from './batch/batch-requests.ts';
-import { isBuiltIn } from './built-in-requests.ts';
-import { COLLECTIONS } from './collection/collection-requests.ts';
-import { stopBackfills } from './collection/collection-tasks.ts';
-import type { Command, CommandOutcome, LoggedCommand } from './command.ts';
+import type { BuiltInMachines } from './built-in-machine.ts';
+import { isBatch, isBuiltIn } from './built-in-requests.ts';
+import { CLOCK, type Command, type CommandOutcome, type LoggedCommand } from './command.ts';
 import { checkedCommand } from './custom-value-limits.ts';
 import { expireDue, firstDeadlineMs, type Rules } from './deadlines.ts';
-import { continueErasure } from './erasure/erasure.ts';
 import { executeQuery, executeShortQuery, OpenQuery, type QueryOutcome } from './execute-query.ts';
-import {
-  ageHistory,
-  appendHistory,
-  DEFAULT_HISTORY_LIMITS,
-  type EventHistoryLimits,
-  skipRevisions,
-} from './history/history.ts';
-import { newRevision } from './history/revision-record.ts';
+import { DEFAULT_HISTORY_LIMITS, type EventHistoryLimits } from './history/history.ts';
+import { decodeInternal } from './internal-command.ts';
 import { isolateMachine } from './isolation/isolate-machine.ts';
 import { type MachineMonitor, NO_MONITOR } from './isolation/machine-monitor.ts';
-import { recordPreferredTransfer } from './leader/leader-preference.ts';
 import type { AnyMachine, At, Parsed, Tracker } from './machine.ts';
 import { machinesByName } from './machines-by-name.ts';
-import { beginFirstEpoch } from './mvcc/epochs.ts';
 import { reclaimSpace } from './reclaim-space.ts';
-import {
-  enableMachines,
-  machinesToEnable,
-  type RootState,
-  raiseVersion,
-  readRootState,
-  readVersion,
-  revisionsToSkip,
-  setStateLimit,
-  writeRootState,
-} from './root-records.ts';
+import { readRootState, type RootState, writeRootState } from './root-records.ts';
 import { pastRevisionMax, runInSession } from './run-in-session.ts';
 import { deadlineOf, refused, runCommand, timerFailure, type MachineStep } from './run-machine.ts';
 import { sessions } from './sessions/sessions.ts';
-import { recordSpareObservation } from './spare/apply-observation.ts';
 import { COMMAND_STEP, type EntryProgress } from './time-limit/entry-progress.ts';
-import { stageChunk } from './txn/txn-chunks.ts';
 import { createTxn } from './txn/txn.ts';
 import { activeMachine, withVersions } from './versions/active-machine.ts';
 import { chainOf } from './versions/definitions.ts';
 import { createMachines } from './versions/machines.ts';
-import {
-  activate,
-  activationsIn,
-  isMigrateRecords,
-  migrateRecords,
-  stopMigration,
-} from './versions/migration.ts';
 
 /** The position of a command in the log. */
 export interface EntryPosition {
@@ -92,6 +63,8 @@ export interface Root {
   readonly ownMachines: readonly string[];
   /** Returns the state machine of that name; undefined if it does not run here. */
   machine(name: string): AnyMachine | undefined;
+  /** The built-in state machines, whose optional members the replica asks. */
+  readonly builtIn: BuiltInMachines;
   /** The custom state machines. */
   readonly customMachines: readonly AnyMachine[];
   /** Validates and parses a command. Call this before the command enters the log. */
@@ -141,22 +114,6 @@ export interface Root {
   timerFailures(tree: RecordTree): readonly string[];
 }
 
-/**
- * Machine name of clock commands: log entries that advance log time, so that deadlines pass even without traffic. The
- * leader proposes them, without a session. Clients cannot send them.
- *
- * The body of a clock command is null, or requests one of the following:
- * - compare the states of all nodes
- * - raise the cluster version, or enable state machines
- * - activate a version of a state machine, or migrate its records
- * - skip revisions
- * - stage a chunk of a large transaction
- * - reclaim space or stop backfills in a full store, or set the store's size limit
- * - record unresponsive voters, which spares then replace
- * - announce a transfer to a preferred leader
- */
-export const CLOCK = 'clock';
-
 type Machines = ReadonlyMap<string, AnyMachine>;
 
 const NO_TRACKER: Tracker = {
@@ -193,17 +150,17 @@ export function createRoot(
   const expiring = [...named.values()].filter((each) =>
     chainOf(each).some(({ expire }) => expire !== undefined),
   );
-  const rules = { machines: named, expiring, history };
+  const builtIn = new Map([...named].filter(([name]) => isBuiltIn(name)));
+  const rules = { machines: named, builtIn, expiring, history };
   return {
     machines: [...named.keys()],
+    builtIn,
     ownMachines,
     customMachines: isolated.filter(({ name }) => !isBuiltIn(name)),
     machine: (name) => named.get(name),
     parseCommand: (name, body) =>
       parseFor(named, name, (machine) =>
-        isBatch(name, body)
-          ? parseBatch(body, (write) => machine.parseCommand(write))
-          : checkedCommand(machine, machine.parseCommand(body)),
+        isBatch(name, body) ? parseBatch(body, machine) : checkedCommand(machine, machine.parseCommand(body)),
       ),
     parseQuery: (name, body) => parseFor(named, name, (machine) => machine.parseQuery(body)),
     lookAhead: (tree, commands) => lookAhead(named, tree, commands),
@@ -278,17 +235,24 @@ function applyLogged(
   assert(logged.timeMs >= before.timeMs, 'log time never goes back');
   const { timeMs } = logged;
   const moved = movedTo(before, place.index, timeMs);
-  const reclaimed =
-    logged.machine === CLOCK && (progress?.isFirstAttempt(logged) ?? true)
-      ? reclaimSpace(tree, moved, logged)
-      : moved;
+  const internal = decodeInternal(logged);
+  const reclaims = internal?.kind === 'reclaim-space' && (progress?.beginsReclaiming() ?? true);
+  const reclaimed = reclaims ? reclaimSpace(tree, moved, internal) : moved;
   const expired = expireDue(rules, tree, reclaimed, logged, place, timeMs > before.timeMs, progress);
-  const { state, outcome } =
-    progress?.begins(COMMAND_STEP, expired) === false
-      ? pastRevisionMax(expired)
-      : applyOne(rules, tree, expired, logged, place, observer, progress);
-  writeRootState(tree, state);
-  return outcome;
+  let step: MachineStep;
+  if (progress?.begins(COMMAND_STEP, expired) === false) step = pastRevisionMax(expired);
+  else if (internal === undefined) step = applyOne(rules, tree, expired, logged, place, observer, progress);
+  else
+    step = applyInternal(
+      rules,
+      tree,
+      expired,
+      internal,
+      new AppliedAt(tree, expired, logged, place),
+      progress,
+    );
+  writeRootState(tree, step.state);
+  return step.outcome;
 }
 
 /** Returns the state with a new index and log time. Avoids spreading, which is slower, as it runs for every command. */
@@ -300,7 +264,7 @@ function movedTo(before: RootState, index: Index, timeMs: number): RootState {
 }
 
 function applyOne(
-  { machines, history }: Rules,
+  rules: Rules,
   tree: RecordTree,
   state: RootState,
   logged: LoggedCommand,
@@ -308,43 +272,7 @@ function applyOne(
   observer: ChangeObserver | undefined,
   progress: EntryProgress | undefined,
 ): MachineStep {
-  if (logged.machine === CLOCK) {
-    const before = readVersion(tree);
-    raiseVersion(tree, logged.body);
-    if (readVersion(tree) !== before) {
-      const at = new AppliedAt(tree, state, logged, place);
-      for (const machine of machines.values())
-        activeMachine(machine, tree).upgrade?.(tree.space(machine.name), before, at);
-    }
-    enableMachines(tree, machinesToEnable(logged.body));
-    for (const activation of activationsIn(logged.body)) activate(tree, activation);
-    if (isMigrateRecords(logged.body)) {
-      if (progress?.skipped.includes(COMMAND_STEP) === true) stopMigration(tree, logged.body);
-      else
-        migrateRecords(
-          machines,
-          tree,
-          state,
-          logged.body,
-          new AppliedAt(tree, state, logged, place),
-          history,
-        );
-    }
-    setStateLimit(tree, logged.body);
-    stageChunk(tree, logged.body);
-    stopBackfills(tree.space(COLLECTIONS), logged.body, logged);
-    recordSpareObservation(tree, logged, place.index);
-    recordPreferredTransfer(tree, logged);
-    const skip = revisionsToSkip(logged.body);
-    const aged = continueErasure(tree, withEpochs(tree, state, history), logged.wallMs, history);
-    const reached = skip === 0 ? aged : skipRevisions(tree, aged, skip);
-    return {
-      state: reached,
-      outcome: { kind: 'applied', result: null, revision: reached.revision, index: place.index },
-      added: undefined,
-    };
-  }
-  const machine = machines.get(logged.machine);
+  const machine = rules.machines.get(logged.machine);
   // Stops the node if it lacks the machine: rejecting a command that other nodes apply would make its state diverge.
   assert(machine !== undefined, `the machine ${logged.machine}, which the log names, runs on this node`);
   const isSkipped = progress?.skipped.includes(COMMAND_STEP) === true;
@@ -353,27 +281,13 @@ function applyOne(
       machine: activeMachine(machine, tree),
       logged,
       place,
-      history,
+      rules,
       observer,
       isSkipped,
       revisionMax: progress?.revisionMax,
     });
-  return applyToSessions(tree, state, logged, new AppliedAt(tree, state, logged, place), history);
+  return applyToSessions(tree, state, logged, new AppliedAt(tree, state, logged, place), rules.history);
 }
-
-/**
- * Compacts expired history. At cluster version 11, begins the first history epoch (see `mvcc/epochs.ts`), and gives
- * an empty store revision 1.
- */
-function withEpochs(tree: RecordTree, state: RootState, history: EventHistoryLimits): RootState {
-  if (state.epoch !== undefined) return ageHistory(tree, state, history);
-  if (readVersion(tree) < SINCE.historyEpochs) return state;
-  const first = beginFirstEpoch(tree, state);
-  return first.revision > 0 ? first : appendHistory(tree, first, INITIAL_REVISION, history);
-}
-
-/** The first event of a new store. Clients cannot watch the root. */
-const INITIAL_REVISION = newRevision('root', [{ kind: 'begin', key: '', value: null }]);
 
 /** Applies a `sessions` command. A `refused` result from this machine becomes a store-level refusal. */
 function applyToSessions(

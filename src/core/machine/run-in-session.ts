@@ -5,14 +5,16 @@ import { notifyChange, type ChangeObserver } from './applied-change.ts';
 import { AUTH } from './auth/auth-requests.ts';
 import { authMode, describeDenial, missingPermission } from './auth/authorize.ts';
 import { applyBatch } from './batch/apply-batch.ts';
-import { isBatch } from './batch/batch-requests.ts';
+import { isBatch } from './built-in-requests.ts';
 import type { LoggedCommand } from './command.ts';
-import type { EventHistoryLimits } from './history/history.ts';
+import type { Rules } from './deadlines.ts';
+import { requestPurge } from './erasure/erasure-records.ts';
+import { advanceHistory, compactHistory } from './history/history.ts';
 import type { KvPut } from './kv/kv-types.ts';
 import type { PlainPuts } from './kv/plain-put.ts';
 import type { AnyMachine, At } from './machine.ts';
-import { MVCC } from './mvcc/mvcc-requests.ts';
-import { withHistoryChange } from './mvcc/mvcc.ts';
+import { readFloor } from './mvcc/epochs.ts';
+import { MVCC, type MvccCommand, type MvccResult } from './mvcc/mvcc-requests.ts';
 import type { RootState } from './root-records.ts';
 import { type MachineStep, refused, runCommand } from './run-machine.ts';
 import { admit, storeOutcome } from './sessions/exactly-once.ts';
@@ -24,7 +26,7 @@ interface SessionEntry {
   readonly machine: AnyMachine;
   readonly logged: LoggedCommand;
   readonly place: Pick<At, 'index' | 'term'>;
-  readonly history: EventHistoryLimits;
+  readonly rules: Rules;
   readonly observer: ChangeObserver | undefined;
   /** Whether the cluster has decided to skip the command, because it exceeds the time limit. */
   readonly isSkipped: boolean;
@@ -34,7 +36,8 @@ interface SessionEntry {
 
 /** Applies a command or a batch as the user who owns its session, and stores the outcome. A retry gets that outcome. */
 export function runInSession(tree: RecordTree, before: RootState, entry: SessionEntry): MachineStep {
-  const { machine, logged, place, history, observer } = entry;
+  const { machine, logged, place, rules, observer } = entry;
+  const { history } = rules;
   if (logged.session === undefined) {
     return refused(before, 'SESSION_EXPIRED', `a command of ${machine.name} needs a session`);
   }
@@ -51,10 +54,10 @@ export function runInSession(tree: RecordTree, before: RootState, entry: Session
     const ran =
       plain?.apply(state, put.key, put.value) ??
       runCommand(machine, tree, state, body, new AppliedAt(tree, state, logged, place), history);
-    const step = machine.name === MVCC ? withHistoryChange(tree, ran, history) : ran;
+    const step = machine.name === MVCC ? withHistoryChange(rules, tree, body as MvccCommand, ran) : ran;
     // Turning authorization on or off is reported as a change too.
     if (observer !== undefined && (mode !== 'off' || machine.name === AUTH))
-      notifyChange(observer, admission.by, { machine: machine.name, body, wallMs: logged.wallMs }, step);
+      notifyChange(observer, admission.by, machine, body, logged.wallMs, step);
     return step;
   };
   const { body } = logged;
@@ -63,6 +66,31 @@ export function runInSession(tree: RecordTree, before: RootState, entry: Session
     : run(before, body);
   storeOutcome(records, logged.session, step.outcome, step.resultBytes);
   return step;
+}
+
+/** Completes a command of `kvorum-past` with its changes to the history, which only the root state machine can make. */
+function withHistoryChange(
+  { builtIn, history }: Rules,
+  tree: RecordTree,
+  command: MvccCommand,
+  step: MachineStep,
+): MachineStep {
+  if (step.outcome.kind !== 'applied') return step;
+  const result = step.outcome.result as MvccResult;
+  if (result.kind === 'imported') {
+    const state = advanceHistory(tree, step.state, result.revision, history);
+    return { ...step, state, outcome: { ...step.outcome, revision: state.revision } };
+  }
+  if (command.kind !== 'compact' || result.kind !== 'compacted') return step;
+  const records = tree.space(MVCC);
+  const after = Math.max(step.state.compactedRevision, readFloor(records));
+  // An operator who discards the history of a deleted user expects the data to leave the disks too. With `keepEvents`,
+  // the floor has already reached the command's revision, so nothing is purged.
+  for (const [name, machine] of builtIn) {
+    const deleted = machine.lastPersonalDeletion?.(tree.space(name)) ?? 0;
+    if (deleted > after && deleted <= command.revision) requestPurge(records, step.outcome.index);
+  }
+  return { ...step, state: compactHistory(tree, step.state, result.compactedRevision) };
 }
 
 /** Returns the step of a write that a point-in-time restore omits. Its outcome reaches no client. */

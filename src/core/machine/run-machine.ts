@@ -15,8 +15,7 @@ import {
   extendExpireBackoff,
   readExpireBackoff,
 } from './isolation/expire-backoff.ts';
-import { KV } from './kv/kv-requests.ts';
-import type { KvCommand } from './kv/kv-types.ts';
+import { KV, type KvCommand } from './kv/kv-types.ts';
 import { applyPlainPut, isPlainPut } from './kv/plain-put.ts';
 import { FAILURE_MESSAGE_MAX } from './limits.ts';
 import type { AnyMachine, At, MachineEvent } from './machine.ts';

@@ -1,15 +1,10 @@
-/** Metrics of the whole state, independent of which state machines a node runs. */
+/** Metrics of the whole state. */
 
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ReadSpaces } from '../records/spaces.ts';
-import { countLeases } from './lease/lease-records.ts';
-import { LEASES } from './lease/lease-requests.ts';
-import { countLocks } from './lock/lock-records.ts';
-import { LOCKS } from './lock/lock-requests.ts';
+import type { BuiltInMachines } from './built-in-machine.ts';
 import { retainedSinceMs } from './mvcc/epochs.ts';
 import { tombstoneBytes } from './mvcc/tombstones.ts';
-import { countMessages } from './queue/queue-records.ts';
-import { QUEUES } from './queue/queue-requests.ts';
 import { readClusterNumber, readRootState } from './root-records.ts';
 import { countSessions } from './sessions/session-records.ts';
 import { sessions } from './sessions/sessions.ts';
@@ -24,15 +19,27 @@ export function openSessions(spaces: ReadSpaces): number {
 }
 
 /** Returns item counts (leases, locks, messages) for the node status, and the age in ms of the oldest retained change. */
-export function stateCounts(spaces: ReadSpaces): Readonly<Record<string, number>> {
+export function stateCounts(builtIn: BuiltInMachines, spaces: ReadSpaces): Readonly<Record<string, number>> {
   const { timeMs } = readRootState(spaces);
   const clusterNumber = readClusterNumber(spaces);
+  const counts = [...builtIn].flatMap(([name, machine]) =>
+    Object.entries(machine.counts?.(spaces.space(name)) ?? {}),
+  );
   return {
     ...(clusterNumber !== undefined && { clusterNumber }),
-    leases: countLeases(spaces.space(LEASES)),
-    locks: countLocks(spaces.space(LOCKS)),
-    messages: countMessages(spaces.space(QUEUES), 'm'),
-    failedMessages: countMessages(spaces.space(QUEUES), 'f'),
+    ...Object.fromEntries(counts),
     keptMs: Math.ceil(timeMs - (retainedSinceMs(spaces) ?? timeMs)),
   };
+}
+
+/** Returns the used fraction of each state machine's own budget, if it has one. */
+export function budgetShares(
+  builtIn: BuiltInMachines,
+  tree: RecordTree,
+  stateBytesMax: number,
+): ReadonlyMap<string, number> {
+  const shares = new Map<string, number>();
+  for (const [name, machine] of builtIn)
+    if (machine.budgetShare) shares.set(name, machine.budgetShare(tree.space(name), stateBytesMax));
+  return shares;
 }

@@ -2,9 +2,10 @@ import { assert, present } from '../../lib/base/assert.ts';
 import type { Codec } from '../../lib/base/codec.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { ChangeObserver } from '../machine/applied-change.ts';
-import type { LoggedCommand } from '../machine/command.ts';
+import { CLOCK, type LoggedCommand } from '../machine/command.ts';
+import { decodeInternal } from '../machine/internal-command.ts';
 import { readMembers, readRootState, writeMembers } from '../machine/root-records.ts';
-import { CLOCK, type Root } from '../machine/root.ts';
+import type { Root } from '../machine/root.ts';
 import type { EntryProgress } from '../machine/time-limit/entry-progress.ts';
 import { decodeToApply } from '../machine/txn/txn-chunks.ts';
 import { decodeConfiguration } from '../raft/configuration-codec.ts';
@@ -153,11 +154,13 @@ export class AppliedState {
     if (!isCommand) return;
     const outcome = root.apply(this.#tree, logged, place, witness, progress);
     this.#applied = place;
-    if (logged.machine === CLOCK) leadership.isClockProposed = false;
-    maintenance.audits.applied(logged, entry.index, this.#tree, codec);
     const reply = proposals.applied(entry, outcome);
     if (reply !== undefined) replies.push(reply);
-    if (logged.machine === CLOCK) maintenance.follow(this.#tree);
+    const internal = decodeInternal(logged);
+    if (internal === undefined) return;
+    leadership.isClockProposed = false;
+    maintenance.audits.applied(internal, entry.index, this.#tree, codec);
+    maintenance.follow(this.#tree);
   }
 
   #applyConfiguration(entry: Entry, replies: ReplicaReply[]): void {

@@ -1,7 +1,5 @@
 import type { StageClock } from '../../lib/metrics/stages.ts';
-import { STEP_PAUSE_MS } from '../machine/collection/collection-limits.ts';
-import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
-import { collections } from '../machine/collection/collection.ts';
+import type { AnyBuiltInMachine } from '../machine/built-in-machine.ts';
 import { readRootState } from '../machine/root-records.ts';
 import { deadlineOf } from '../machine/run-machine.ts';
 import type { Ready } from '../raft/ready.ts';
@@ -13,7 +11,7 @@ import type { TimedApply } from './overruns/timed-apply.ts';
 
 interface ApplyThrottleDependencies extends Pick<
   AppliedStateDependencies,
-  'raft' | 'reads' | 'watches' | 'proposals'
+  'root' | 'raft' | 'reads' | 'watches' | 'proposals'
 > {
   readonly config: ReplicaConfig;
   readonly state: AppliedState;
@@ -22,7 +20,7 @@ interface ApplyThrottleDependencies extends Pick<
   readonly timed: TimedApply | undefined;
 }
 
-/** Number of entries that a store with collections applies before it checks their work. */
+/** Number of entries that a store with slow commands applies before it checks their work. */
 const SLICE_ENTRIES = 8;
 /** Work (see `AppliedAt.addWork`) after which a turn applies no further slice. */
 const TURN_WORK_MAX = 4_096;
@@ -31,16 +29,19 @@ const TURN_WORK_MAX = 4_096;
  * Decides when a node applies committed entries. A follower or learner with no reads or watches waits for more entries,
  * because applying them in batches is cheaper.
  *
- * The size of the entries usually bounds the time of a turn. But a small command can change a large document, so a store
- * with collections applies entries in slices, until the turn has done enough work.
+ * The size of the entries usually bounds the time of a turn. But a small command can change a large document, so while
+ * a state machine with `stepPauseMs` has records, entries are applied in slices, until the turn has done enough work.
  */
 export class ApplyThrottle {
   readonly #parts: ApplyThrottleDependencies;
+  /** The state machines whose commands or background steps may take long. */
+  readonly #slow: readonly AnyBuiltInMachine[];
   /** Ticks since `#canWait` last returned false. */
   #ticks = 0;
 
   constructor(parts: ApplyThrottleDependencies) {
     this.#parts = parts;
+    this.#slow = [...parts.root.builtIn.values()].filter(({ stepPauseMs }) => stepPauseMs !== undefined);
   }
 
   tick(): void {
@@ -52,7 +53,7 @@ export class ApplyThrottle {
     const { config, raft, state, stages, timed, proposals } = this.#parts;
     const isWaiting = (): boolean => timed?.isWaiting === true;
     const sinceMs = stages.nowMs();
-    const entriesMax = state.tree.space(COLLECTIONS).settledBytes === 0 ? Infinity : SLICE_ENTRIES;
+    const entriesMax = this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
     const ready = raft.ready({ holdsCommitted: isWaiting() || this.#canWait(), entriesMax });
     if (ready.committed.length === 0 && !isWaiting()) return ready;
     stages.ended('commit', sinceMs);
@@ -80,20 +81,23 @@ export class ApplyThrottle {
       this.#committedBytes < config.raft.committedBytesMax &&
       !reads.hasWaitingQueries &&
       watches.size === 0 &&
-      !this.#isStepNext;
+      !this.#slow.some(this.#isStepNext);
     if (!canWait) this.#ticks = 0;
     return canWait;
   }
 
+  readonly #hasRecords = ({ name }: AnyBuiltInMachine): boolean =>
+    this.#parts.state.tree.space(name).settledBytes > 0;
+
   /**
-   * Whether a step of a backfill, or other background work of collections, is about to run. A follower that applied
+   * Whether a step of a machine's background work, such as a backfill, is about to run. A follower that applied
    * several steps at once would acknowledge no entries meanwhile, and so delay the writes of all clients.
    */
-  get #isStepNext(): boolean {
+  readonly #isStepNext = (machine: AnyBuiltInMachine): boolean => {
     const { tree } = this.#parts.state;
-    const { ms } = deadlineOf(collections, tree);
-    return ms !== undefined && ms <= readRootState(tree).timeMs + STEP_PAUSE_MS;
-  }
+    const { ms } = deadlineOf(machine, tree);
+    return ms !== undefined && ms <= readRootState(tree).timeMs + (machine.stepPauseMs ?? 0);
+  };
 
   /** Estimated size of the committed entries that wait. It limits the delay for batches, which are few but large. */
   get #committedBytes(): number {

@@ -2,19 +2,15 @@ import { binaryText } from '../../lib/base/binary-string.ts';
 import type { Codec } from '../../lib/base/codec.ts';
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
-import type { LoggedCommand } from '../machine/command.ts';
+import { AUDIT, type InternalCommand, type SearchKey } from '../machine/internal-command.ts';
 import { readVersion } from '../machine/root-records.ts';
-import { CLOCK } from '../machine/root.ts';
 import type { Message, StateHashMessage } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { decodePayload, encodePayload } from './audit-payload.ts';
 import type { ReplicaConfig } from './config.ts';
-import { KeySearch, type PeerHashes, type SearchKey, spaceToSearch } from './key-search.ts';
+import { KeySearch, type PeerHashes } from './key-search.ts';
 import { type Divergence, StateAudit, type StateHash } from './state-audit.ts';
-
-/** Body of a clock command that also asks every node for the hash of its state. */
-const AUDIT = 'audit';
 
 /**
  * The minimum interval between audits (state hash comparisons) is `INTERVAL_FACTOR` × the last audit's duration, so
@@ -88,15 +84,14 @@ export class Audits {
     return [...messages, ...this.#others.map((to) => this.#message(to, hash))];
   }
 
-  applied({ machine, body }: LoggedCommand, index: Index, tree: RecordTree, codec: Codec): void {
-    if (machine !== CLOCK) return;
-    const space = spaceToSearch(body);
-    if (space !== undefined) {
+  applied(command: InternalCommand, index: Index, tree: RecordTree, codec: Codec): void {
+    if (command.kind === 'search-key') {
+      const space = command.searchKeyIn;
       this.#endSearch();
       this.#search = new KeySearch(index, space, tree.space(space).view(), codec);
       this.#isSearching = true;
     }
-    if (body !== AUDIT) return;
+    if (command.kind !== 'audit') return;
     this.#ticks = 0;
     this.#lastIndex = index;
     if (this.#audit.isUnderWay) return;

@@ -1,8 +1,6 @@
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
-import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
-import { backfillsToStop } from '../machine/collection/collection-tasks.ts';
-import type { AnyMachine } from '../machine/machine.ts';
+import type { Root } from '../machine/root.ts';
 import type { MaintenanceMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
@@ -44,14 +42,14 @@ export class ClusterMaintenance {
   readonly audits: Audits;
   readonly #id: NodeId;
   readonly #raft: Raft;
+  readonly #root: Root;
   readonly #spareWatch: SpareMonitor;
   readonly #preferredLeaders: PreferredLeaders;
 
-  /** @param own - the custom state machines that this node runs */
-  constructor(config: ReplicaConfig, raft: Raft, own: readonly AnyMachine[], tree: RecordTree) {
+  constructor(config: ReplicaConfig, raft: Raft, root: Root, tree: RecordTree) {
     const versions = new Versions(config.raft.id, config.protocol, raft, tree);
     this.versions = versions;
-    const modules = new LocalModules(own, tree);
+    const modules = new LocalModules(root.customMachines, tree);
     const migrations = new Migrations(config, raft, modules);
     this.modules = modules;
     this.migrations = migrations;
@@ -62,6 +60,7 @@ export class ClusterMaintenance {
     this.clock = new ClusterClock(config, raft, versions);
     this.#id = config.raft.id;
     this.#raft = raft;
+    this.#root = root;
     this.audits = new Audits(config, raft);
     this.#spareWatch = new SpareMonitor({ config, raft, versions, rollout: this.rollout });
     this.#preferredLeaders = new PreferredLeaders(config, raft);
@@ -138,14 +137,15 @@ export class ClusterMaintenance {
     // A migration may grow the records, so it pauses while there is no space. Reads still see the new shape.
     const step = this.migrations.due(tree, applied);
     const migrate = lacksSpace ? undefined : step;
-    const stop = lacksSpace ? backfillsToStop(tree.space(COLLECTIONS), timeMs) : undefined;
+    const asked = lacksSpace ? [...this.#root.builtIn] : [];
+    const stops = asked.map(([name, machine]) => machine.dueWithoutSpace?.(tree.space(name), timeMs));
     const reclaim = this.spaceReclaimer.due(tree, applied, timeMs, diskSpace);
     const limit = this.stateLimit.due(() => this.spaceReclaimer.usedBytes(tree));
     const spares = this.#spareWatch.poll(tree, applied, now);
     const transfer = this.#preferredLeaders.poll(tree, applied, now);
     const audit = this.audits.due(applied);
     return {
-      bodies: [enable, migrate, stop, reclaim, limit, spares, transfer, audit].filter(
+      bodies: [enable, migrate, ...stops, reclaim, limit, spares, transfer, audit].filter(
         (body) => body !== undefined,
       ),
       proposed: (index) => {

@@ -1,11 +1,12 @@
 /** The leader's checks of a command before it enters the log. Each returns the command, or why it is refused. */
 
 import type { ErrorCode } from '../../lib/base/errors.ts';
-import type { Principal } from '../machine/auth/auth-types.ts';
 import { authMode } from '../machine/auth/authorize.ts';
 import { refuseWrites, wholeRefusal } from '../machine/batch/admit-batch.ts';
-import { isBatch, type RequestRefusal, type WriteRefusal } from '../machine/batch/batch-requests.ts';
+import type { RequestRefusal, WriteRefusal } from '../machine/batch/batch-requests.ts';
+import { isBatch } from '../machine/built-in-requests.ts';
 import type { Command } from '../machine/command.ts';
+import type { Principal } from '../machine/requests.ts';
 import { isSessionOwner } from '../machine/sessions/exactly-once.ts';
 import { sessions, type SessionsCommand } from '../machine/sessions/sessions.ts';
 import type { RecordTree } from '../records/record-tree.ts';

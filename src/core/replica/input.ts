@@ -1,9 +1,9 @@
 import type { Codec } from '../../lib/base/codec.ts';
 import type { NodeId, Index, Revision } from '../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
-import type { Principal } from '../machine/auth/auth-types.ts';
 import type { Command } from '../machine/command.ts';
 import type { KeyQuota } from '../machine/quota/quota-requests.ts';
+import type { Principal } from '../machine/requests.ts';
 import type { FailedMigration, MachineStatus } from '../machine/versions/machines-requests.ts';
 import type { ConfigurationChange } from '../raft/configuration.ts';
 import type { RaftMemberStatus } from '../raft/member-status.ts';
@@ -282,8 +282,8 @@ export interface ReplicaStatus {
    * rejected.
    */
   readonly stateShare: number;
-  /** Fraction in use of the budget that all queues share. Above 1, only small queues accept messages. */
-  readonly messagesShare: number;
+  /** For each state machine that has a budget of its own, the fraction that is in use. */
+  readonly budgetShares: ReadonlyMap<string, number>;
   /**
    * Size limit of the store in bytes. `member` is the node whose memory determines the limit; undefined if the limit
    * comes from this node's configuration.

@@ -5,12 +5,6 @@ import type { RecordEntry } from '../records/records.ts';
 import type { SpaceView } from '../records/space-view.ts';
 import type { AuditPayload } from './audit-payload.ts';
 
-/** The body of the clock command that starts a `KeySearch` on every node. */
-export interface SearchKey {
-  /** Name of the record space. */
-  readonly searchKeyIn: string;
-}
-
 /** What one peer has sent for a search. */
 export interface PeerHashes {
   blocks?: Extract<AuditPayload, { kind: 'blocks' }>;
@@ -113,11 +107,6 @@ export class KeySearch {
   #hash(key: string, encoded: Uint8Array): number {
     return hashOf(key, this.#codec.checksum(encoded) | 0);
   }
-}
-
-/** Returns the record space in which a clock command starts a search, if it starts one. */
-export function spaceToSearch(body: unknown): string | undefined {
-  return (body as Partial<SearchKey> | null | undefined)?.searchKeyIn;
 }
 
 function firstDifference(one: readonly number[], other: readonly number[]): number | undefined {

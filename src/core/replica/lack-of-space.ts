@@ -1,8 +1,8 @@
 import type { Command } from '../machine/command.ts';
 import type { Root } from '../machine/root.ts';
+import { freesSpace, whyOverBudget } from '../machine/txn/txn-budget.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ClusterMaintenance } from './cluster-maintenance.ts';
-import { freesSpace, refuseMessage } from './message-budget.ts';
 
 /**
  * Returns why the store or the leader's disk has no space for a command; undefined if they have.
@@ -16,7 +16,7 @@ export function lackOfSpace(
   root: Root,
   { spaceReclaimer, stateLimit, diskReclaimer }: ClusterMaintenance,
 ): string | undefined {
-  if (spaceReclaimer.isFull(tree) && root.mayGrow(command) && !freesSpace(command, tree, 'records')) {
+  if (spaceReclaimer.isFull(tree) && root.mayGrow(command) && !freesSpace(command, root.builtIn, tree)) {
     const message = `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
     if (!root.usesReserve(command)) return message;
     if (spaceReclaimer.isReserveUsed(tree)) return `${message}, and the reserve for existing work is used up`;
@@ -26,8 +26,8 @@ export function lackOfSpace(
   if (
     diskSpace === 'low' &&
     root.mayGrow(command) &&
-    (diskReclaimer.isReserveUsed || !(root.usesReserve(command) || freesSpace(command, tree, 'records')))
+    (diskReclaimer.isReserveUsed || !(root.usesReserve(command) || freesSpace(command, root.builtIn, tree)))
   )
     return "the leader's disk is below its reserve";
-  return refuseMessage(command, tree, stateLimit.bytes);
+  return whyOverBudget(command, root.builtIn, tree, stateLimit.bytes);
 }

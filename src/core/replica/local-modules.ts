@@ -1,11 +1,10 @@
 import type { LoggedCommand } from '../machine/command.ts';
+import { decodeInternal } from '../machine/internal-command.ts';
 import type { AnyMachine } from '../machine/machine.ts';
 import { readEnabledMachines } from '../machine/root-records.ts';
-import { CLOCK } from '../machine/root.ts';
 import { commandsIn } from '../machine/txn/txn.ts';
 import { definitionAt, hasCodeFor, migrationTo } from '../machine/versions/definitions.ts';
 import { MACHINES, type MachineStatus } from '../machine/versions/machines-requests.ts';
-import { isMigrateRecords } from '../machine/versions/migration.ts';
 import { firstUnknown, isWithin, NO_SHAPE, type RequestShape } from '../machine/versions/request-shape.ts';
 import { type ActiveVersion, readActive, readKnown } from '../machine/versions/version-records.ts';
 import type { RecordTree } from '../records/record-tree.ts';
@@ -75,8 +74,11 @@ export class LocalModules {
   /** Whether this node has the code for a committed command. If not, it is `outdated` from now on. */
   canApply(logged: LoggedCommand, index: number): boolean {
     if (this.#incomplete.size === 0) return true;
-    const isStep = logged.machine === CLOCK && isMigrateRecords(logged.body);
-    const parts = isStep ? [{ machine: logged.body.migrate, body: null }] : [logged, ...commandsIn(logged)];
+    const internal = decodeInternal(logged);
+    const parts =
+      internal?.kind === 'migrate'
+        ? [{ machine: internal.migrate, body: null }]
+        : [logged, ...commandsIn(logged)];
     for (const { machine, body } of parts) {
       if (!this.#incomplete.has(machine)) continue;
       const shape = this.#incomplete.get(machine);

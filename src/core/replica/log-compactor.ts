@@ -1,5 +1,5 @@
 import type { Index } from '../../lib/base/flavor.ts';
-import { shippedIndex } from '../machine/backup/log-ranges.ts';
+import type { AnyBuiltInMachine, BuiltInMachines } from '../machine/built-in-machine.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import {
@@ -39,12 +39,20 @@ export class LogCompactor {
   readonly #raft: Raft;
   readonly #snapshots: Snapshots;
   readonly #tree: () => RecordTree;
+  readonly #retaining: readonly AnyBuiltInMachine[];
   #syncing = false;
   /** The log is compacted at least up to this index. */
   #compactedMin: Index = 0;
 
   /** @param tree - returns the current state */
-  constructor(config: ReplicaConfig, raft: Raft, snapshots: Snapshots, tree: () => RecordTree) {
+  constructor(
+    config: ReplicaConfig,
+    raft: Raft,
+    snapshots: Snapshots,
+    tree: () => RecordTree,
+    builtIn: BuiltInMachines,
+  ) {
+    this.#retaining = [...builtIn.values()].filter((machine) => machine.retainsLogAfter !== undefined);
     this.#ample = config;
     this.#config = config;
     this.#raft = raft;
@@ -75,7 +83,7 @@ export class LogCompactor {
    */
   get reachedByFollowers(): Index {
     const reached = this.#raft.reachedByFollowers(this.#config.logEntriesKept);
-    return Math.min(this.#snapshots.holdBack, reached, shippedIndex(this.#tree()));
+    return Math.min(this.#snapshots.holdBack, reached, this.retainedAfter);
   }
 
   /** The free space of this node's disk has changed. */
@@ -120,6 +128,14 @@ export class LogCompactor {
   get isHalfFull(): boolean {
     const size = this.#size;
     return 2 * size.entries > entriesHeldMax(size, this.#tree().settledBytes, this.#config);
+  }
+
+  /** The index after which a state machine still needs the entries, for example for continuous backup. */
+  get retainedAfter(): Index {
+    let index = Infinity;
+    for (const each of this.#retaining)
+      index = Math.min(index, each.retainsLogAfter?.(this.#tree()) ?? index);
+    return index;
   }
 
   #isShortSyncDue(applied: Index): boolean {

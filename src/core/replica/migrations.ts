@@ -1,11 +1,7 @@
 import type { Index, Term } from '../../lib/base/flavor.ts';
+import type { Activation, MigrateRecords } from '../machine/internal-command.ts';
 import { type FailedMigration, MACHINES } from '../machine/versions/machines-requests.ts';
-import {
-  type Activation,
-  type DryRun,
-  dryRunRecords,
-  type MigrateRecords,
-} from '../machine/versions/migration.ts';
+import { type DryRun, dryRunRecords } from '../machine/versions/migration.ts';
 import { type MigrationFailure, readActive } from '../machine/versions/version-records.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';

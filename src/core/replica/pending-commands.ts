@@ -1,6 +1,7 @@
 import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
 import { RisingMap } from '../../lib/base/rising-map.ts';
-import { commandCount, fitsLimit } from '../machine/batch/batch-requests.ts';
+import { fitsLimit } from '../machine/batch/batch-requests.ts';
+import { commandCount } from '../machine/built-in-requests.ts';
 import type { CommandOutcome, LoggedCommand } from '../machine/command.ts';
 import type { Entry, Position } from '../raft/entry.ts';
 import type { CallerId, CommandInput } from './input.ts';

@@ -1,10 +1,10 @@
-import type { Principal, Permission } from '../machine/auth/auth-types.ts';
 import {
   type AccessRequest,
   authMode,
   missingPermission,
   describeDenial,
 } from '../machine/auth/authorize.ts';
+import type { Permission, Principal } from '../machine/requests.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 
 /** A request that would have been denied, recorded while permissions are only observed and not enforced. */

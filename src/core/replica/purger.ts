@@ -1,5 +1,4 @@
 import type { Index } from '../../lib/base/flavor.ts';
-import { shippedIndex } from '../machine/backup/log-ranges.ts';
 import { readPurgeIndex } from '../machine/erasure/erasure-records.ts';
 import { MVCC } from '../machine/mvcc/mvcc-requests.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -112,7 +111,7 @@ export class Purger {
     this.#delayTicks = 0;
     this.#awaitedIndex = Infinity;
     if (pending?.step === 'log') {
-      if (!isDone) return this.#compact(compactTo, tree);
+      if (!isDone) return this.#compact(compactTo);
       this.#pending = { ...pending, step: 'state' };
       this.#checkSpace(tree);
     } else if (pending !== undefined && isDone) {
@@ -131,14 +130,14 @@ export class Purger {
     return this.#missingBytes === 0 && raft.damagedTo === undefined && !raft.isStateLost && !isReceiving();
   }
 
-  #compact(to: Index, tree: RecordTree): void {
+  #compact(to: Index): void {
     const { config, raft, logCompactor } = this.#parts;
     this.#delayTicks = 1;
     if (raft.firstIndex <= to) this.#awaitedIndex = to;
     if (to > raft.inspect().appliedIndex) return;
     const timeouts = this.#ticks / config.raft.electionTicksMax;
     if (timeouts < FOLLOWER_TIMEOUTS && logCompactor.reachedByFollowers < to) return;
-    if (timeouts < SHIPPING_TIMEOUTS && shippedIndex(tree) < to) return;
+    if (timeouts < SHIPPING_TIMEOUTS && logCompactor.retainedAfter < to) return;
     logCompactor.compactAtLeast(to);
   }
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../lib/base/flavor.ts';
 import { NO_STAGES } from '../../lib/metrics/stages.ts';
 import { keyQuotas } from '../machine/quota/quota-records.ts';
 import { readRootState } from '../machine/root-records.ts';
-import { openSessions, stateCounts } from '../machine/state-metrics.ts';
+import { budgetShares, openSessions, stateCounts } from '../machine/state-metrics.ts';
 import type { TimedRoot } from '../machine/time-limit/timed-root.ts';
 import { type Configuration } from '../raft/configuration.ts';
 import type { Position } from '../raft/entry.ts';
@@ -19,7 +19,6 @@ import { ClusterMaintenance } from './cluster-maintenance.ts';
 import { historySource } from './history-source.ts';
 import type { Input, MemberStatus, Now, ReplicaStatus } from './input.ts';
 import { Leadership } from './leadership.ts';
-import { messagesShare } from './message-budget.ts';
 import type { Contradicted, Output, ReplicaReply, StateWrite } from './output.ts';
 import { nothingToSkip, Overruns } from './overruns/overruns.ts';
 import type { Stall } from './overruns/timed-apply.ts';
@@ -87,7 +86,7 @@ export class Replica {
     this.#raft = raft;
     const leadership = new Leadership(raft, config.raft.electionTicksMin);
     this.#leadership = leadership;
-    const maintenance = new ClusterMaintenance(config, raft, root.customMachines, restored.tree);
+    const maintenance = new ClusterMaintenance(config, raft, root, restored.tree);
     this.#maintenance = maintenance;
     this.#changes = new PendingChanges(raft, config.raft.electionTicksMax);
     this.#proposals = new Proposals({
@@ -102,7 +101,7 @@ export class Replica {
       stages,
     });
     this.#reads = new Reads(config, raft, this.permissions, queryTimer);
-    this.#watches = new WatchHub(config);
+    this.#watches = new WatchHub(config, root.builtIn);
     this.#snapshots = new Snapshots(config, codec, digest);
     const packing = { codec, openRecordsMax: config.stateOpenRecordsMax };
     this.#receiver = new SnapshotReceiver({ packing, digest, bytesMax: receivedBytesMax(config) });
@@ -116,7 +115,7 @@ export class Replica {
         this.#overruns?.stateReplaced();
       },
     };
-    const storing = { config, raft, snapshots: this.#snapshots, receiver: this.#receiver };
+    const storing = { config, raft, root, snapshots: this.#snapshots, receiver: this.#receiver };
     const tree = (): RecordTree => this.#state.tree;
     this.#disk = new Persistence({ ...storing, diskReclaimer: maintenance.diskReclaimer, tree }, restored);
     const parts: AppliedStateDependencies = {
@@ -223,13 +222,13 @@ export class Replica {
       revision: readRootState(this.#state.tree).revision,
       compactedRevision: readRootState(this.#state.tree).compactedRevision,
       sessions: openSessions(this.#state.tree),
-      counts: { ...stateCounts(this.#state.tree), ...this.#disk.purger.counts },
+      counts: { ...stateCounts(this.#root.builtIn, this.#state.tree), ...this.#disk.purger.counts },
       quotas: keyQuotas(this.#state.tree),
       ...this.#maintenance.machinesStatus(this.#state.tree),
       watches: this.#watches.size,
       stateBytes: this.#state.tree.bytes,
       stateShare: this.stateShare,
-      messagesShare: messagesShare(this.#state.tree, this.#maintenance.stateLimit.bytes),
+      budgetShares: budgetShares(this.#root.builtIn, this.#state.tree, this.#maintenance.stateLimit.bytes),
       stateLimit: { bytes: this.#maintenance.stateLimit.bytes, member: this.#maintenance.stateLimit.member },
       serving: this.#leadership.isServing,
       receiving: this.#receiver.progress,

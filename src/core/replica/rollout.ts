@@ -2,9 +2,9 @@ import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { isBuiltIn } from '../machine/built-in-requests.ts';
 import type { Command } from '../machine/command.ts';
-import { type EnableMachines, readEnabledMachines } from '../machine/root-records.ts';
+import type { Activation, Upgrade } from '../machine/internal-command.ts';
+import { readEnabledMachines } from '../machine/root-records.ts';
 import { hasCodeFor, migrationsBetween } from '../machine/versions/definitions.ts';
-import type { ActivateMachines, Activation } from '../machine/versions/migration.ts';
 import { firstUnknown, isWithin, NO_SHAPE, type RequestShape } from '../machine/versions/request-shape.ts';
 import type { MachinesMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -130,7 +130,7 @@ export class Rollout {
   }
 
   /** Returns the state machines that this leader should propose to enable now, and the versions to activate. */
-  due(tree: RecordTree, applied: Index): (EnableMachines & Partial<ActivateMachines>) | undefined {
+  due(tree: RecordTree, applied: Index): Upgrade | undefined {
     const waiting = this.#waiting;
     if (waiting.length === 0 || !this.#canEnable) return undefined;
     if (this.#proposed.term === this.#raft.term && this.#proposed.index > applied) return undefined;

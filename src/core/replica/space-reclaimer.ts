@@ -1,7 +1,8 @@
 import type { Index, Term } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
+import type { ReclaimSpace } from '../machine/internal-command.ts';
 import { SESSIONS_MAX, STORE_RESERVE_SHARE } from '../machine/limits.ts';
-import { findAbandonedSessions, type ReclaimSpace } from '../machine/reclaim-space.ts';
+import { findAbandonedSessions } from '../machine/reclaim-space.ts';
 import { readRootState } from '../machine/root-records.ts';
 import { historyBytes } from '../machine/state-metrics.ts';
 import { TXN } from '../machine/txn/txn-requests.ts';

@@ -1,6 +1,6 @@
 import type { NodeId, Term } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
-import { readStateLimit, type SetStateLimit, type StateLimitRecord } from '../machine/root-records.ts';
+import { readStateLimit, type StateLimitRecord } from '../machine/root-records.ts';
 import type { MemoryMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
@@ -115,7 +115,7 @@ export class StateLimit {
    *
    * @param usedBytes - returns the size of the records, excluding the event history
    */
-  due(usedBytes: () => number): SetStateLimit | undefined {
+  due(usedBytes: () => number): { readonly stateLimit: StateLimitRecord } | undefined {
     if (!this.#decides) return undefined;
     const memories = this.#memories;
     const fitting = memories && storeCapacity(memories);
@@ -126,7 +126,7 @@ export class StateLimit {
   }
 
   /** Records that the proposal is in this leader's log. */
-  onProposed({ stateLimit: { fits, member } }: SetStateLimit): void {
+  onProposed({ stateLimit: { fits, member } }: { readonly stateLimit: StateLimitRecord }): void {
     this.#proposed = { term: this.#raft.term, fits, member };
   }
 

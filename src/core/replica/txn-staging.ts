@@ -1,9 +1,9 @@
 import { present } from '../../lib/base/assert.ts';
 import type { Index } from '../../lib/base/flavor.ts';
 import { Queue } from '../../lib/base/queue.ts';
-import { commandCount } from '../machine/batch/batch-requests.ts';
+import { commandCount } from '../machine/built-in-requests.ts';
+import type { TxnChunk } from '../machine/internal-command.ts';
 import { sessions, type SessionsCommand } from '../machine/sessions/sessions.ts';
-import type { TxnChunk } from '../machine/txn/txn-chunks.ts';
 import { TXN } from '../machine/txn/txn-requests.ts';
 import type { CommandInput } from './input.ts';
 

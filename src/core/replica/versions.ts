@@ -1,7 +1,7 @@
 import type { NodeId, Term } from '../../lib/base/flavor.ts';
-import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
-import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
-import { type RaiseVersion, readVersion } from '../machine/root-records.ts';
+import { FIRST_VERSION, PROTOCOL_VERSION } from '../../lib/base/version.ts';
+import { BUILT_IN_REQUESTS } from '../machine/built-in-requests.ts';
+import { readVersion } from '../machine/root-records.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { CallerId, QueryInput } from './input.ts';
@@ -60,7 +60,7 @@ export class Versions {
   }
 
   /** Returns the version increase that this leader should propose now, if one is due. */
-  due(): RaiseVersion | undefined {
+  due(): { readonly raiseTo: number } | undefined {
     if (this.cluster >= this.#local) return undefined;
     const { term } = this.#raft;
     const raiseTo = this.common;
@@ -69,7 +69,7 @@ export class Versions {
   }
 
   /** Records that the version increase is in this leader's log. */
-  onProposed({ raiseTo }: RaiseVersion): void {
+  onProposed({ raiseTo }: { readonly raiseTo: number }): void {
     this.#proposed = { term: this.#raft.term, version: raiseTo };
   }
 
@@ -82,7 +82,7 @@ export class Versions {
     if (needed <= cluster) return undefined;
     const { leader } = this.#raft;
     if (needed <= this.common) {
-      const message = `the cluster is just going over from version ${cluster} to ${this.common}`;
+      const message = `the cluster is being upgraded from version ${cluster} to ${this.common}`;
       return { kind: 'error', caller, code: 'TOO_BUSY', message, leader };
     }
     const message =
@@ -91,11 +91,13 @@ export class Versions {
     return { kind: 'error', caller, code: 'VERSION_UNSUPPORTED', message, leader };
   }
 
-  /** Rejects a query of collections during an upgrade, as the members that are not upgraded yet would. */
+  /** Rejects a query during an upgrade, as the members that are not upgraded yet would: see `Requests.gatesQueries`. */
   refuseQuery({ caller, machine }: QueryInput): ReplicaReply | undefined {
-    if (machine !== COLLECTIONS || this.#cluster >= SINCE.collections || !this.hasOlder(SINCE.collections))
-      return undefined;
-    return this.refuse(caller, `this query of ${machine}`, SINCE.collections);
+    if (this.#cluster >= PROTOCOL_VERSION) return undefined;
+    const { gatesQueries, since = FIRST_VERSION } = BUILT_IN_REQUESTS.get(machine) ?? {};
+    return gatesQueries && this.hasOlder(since)
+      ? this.refuse(caller, `this query of ${machine}`, since)
+      : undefined;
   }
 
   /** The latest version that all members are known to support. */

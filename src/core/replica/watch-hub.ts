@@ -1,14 +1,12 @@
 import type { Revision } from '../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { selectsKey } from '../../lib/base/key-selection.ts';
-import type { Principal } from '../machine/auth/auth-types.ts';
-import { COLLECTIONS } from '../machine/collection/collection-requests.ts';
-import { LiveQueryEvents } from '../machine/collection/live-query-events.ts';
-import { LiveQueryFilter } from '../machine/collection/live-query-filter.ts';
+import type { BuiltInMachines, EventIndex, WatchFilter } from '../machine/built-in-machine.ts';
 import type { StoreEvent } from '../machine/command.ts';
 import type { EventsRead } from '../machine/history/read-events.ts';
 import type { WantsKey } from '../machine/history/recent-changes.ts';
 import { HISTORY_REVISIONS_RETAINED } from '../machine/limits.ts';
+import type { Principal } from '../machine/requests.ts';
 import type { WatchId, WatchInput } from './input.ts';
 import type { WatchEvents, WatchOutput } from './output.ts';
 
@@ -56,8 +54,8 @@ interface Subscription {
 /** A group of watches with the same selection (state machine, keys and options). Events are filtered once per group. */
 interface Audience {
   readonly selection: WatchTarget;
-  /** Selects the events of a live query, which their keys do not. */
-  readonly filter: LiveQueryFilter | undefined;
+  /** Set if the watch selects events by more than their keys, as a live query does. */
+  readonly filter: WatchFilter | undefined;
   size: number;
 }
 
@@ -73,11 +71,11 @@ interface Compacted {
 /** Events read from one start revision during one `deliver` call, shared by all watches that are at that revision. */
 interface HistoryRead extends EventsRead, Compacted {
   /** For each group of watches with the same selection (`Audience`), the output that its watches at this revision share. */
-  readonly told: Map<Audience, SharedEvents>;
+  readonly outputs: Map<Audience, SharedEvents>;
   /** Last progress notification (an output without events). Shared by all watches, whatever their selection. */
   notice?: SharedEvents;
-  /** The events as live queries search them; created for the first of these. */
-  live?: LiveQueryEvents;
+  /** The events as filters search them, by state machine. Each index is created for the first filter. */
+  indexes?: Record<string, EventIndex | undefined>;
 }
 
 interface SharedEvents extends WatchEvents {
@@ -85,7 +83,7 @@ interface SharedEvents extends WatchEvents {
 }
 
 /**
- * Progress notification (bookmark) interval, in revisions. A watch without events is told the current revision this
+ * Progress notification (bookmark) interval, in revisions. A watch without events is sent the current revision this
  * often, so that it can resume from there. The interval is not shorter, since each notification wakes an idle client.
  */
 const BOOKMARK_REVISIONS: number = HISTORY_REVISIONS_RETAINED / 5;
@@ -106,6 +104,7 @@ const COMPARED_MAX = 16;
  */
 export class WatchHub {
   readonly #limits: WatchLimits;
+  readonly #builtIn: BuiltInMachines;
   readonly #watches = new Map<WatchId, Subscription>();
   readonly #audiences = new Map<string, Audience>();
   /** Cache of the keys that any watch selects; reset to undefined when a selection (`Audience`) is added or removed. */
@@ -115,7 +114,8 @@ export class WatchHub {
   /** Permissions against which the watches were last authorized. */
   #permissionState: object | undefined;
 
-  constructor(limits: WatchLimits) {
+  constructor(limits: WatchLimits, builtIn: BuiltInMachines = new Map()) {
+    this.#builtIn = builtIn;
     this.#limits = limits;
   }
 
@@ -144,13 +144,12 @@ export class WatchHub {
     }
     const nextRevision = Math.max(1, input.fromRevision ?? history.revision + 1);
     const audience = this.#audienceOf(selection);
-    const notifiedRevision = nextRevision - 1;
-    const watch: Subscription = {
+    const watch = {
       id,
       audience,
       by: input.by,
       nextRevision,
-      notifiedRevision: notifiedRevision,
+      notifiedRevision: nextRevision - 1,
       paused: false,
     };
     audience.size++;
@@ -203,7 +202,7 @@ export class WatchHub {
       if (read === undefined) {
         const { watchBytesPerTurnMax } = this.#limits;
         const found = history.read(watch.nextRevision, watchBytesPerTurnMax, this.#wants);
-        read = { ...found, ...compacted, told: new Map() };
+        read = { ...found, ...compacted, outputs: new Map() };
         reads.set(watch.nextRevision, read);
       }
       this.#advance(watch, read, history);
@@ -215,25 +214,21 @@ export class WatchHub {
   readonly #wants: WantsKey = (machine, key) => {
     this.#watched ??= new WatchedKeys(
       Array.from(this.#audiences.values(), ({ selection, filter }) =>
-        filter === undefined ? selection : { machine: COLLECTIONS, ...filter.keys },
+        filter === undefined ? selection : { machine: selection.machine, ...filter.keys },
       ),
     );
     return this.#watched.has(machine, key);
   };
 
   #advance(watch: Subscription, read: HistoryRead, history: HistorySource): void {
-    const { reached, told: reported } = read;
+    const { reached, outputs } = read;
     const { id, audience, notifiedRevision: after } = watch;
     // Cache the output for sharing only if other watches have the same selection.
-    const shared = audience.size > 1 ? reported : undefined;
+    const shared = audience.size > 1 ? outputs : undefined;
     let output = shared?.get(audience);
     if (output?.after !== after) {
-      const { selection, filter } = audience;
-      const events =
-        filter === undefined
-          ? read.events
-          : (read.live ??= new LiveQueryEvents(read.events)).candidates(filter);
-      const selected = events.filter((event) => selects(audience, event));
+      const { selection } = audience;
+      const selected = this.#candidates(audience, read).filter((event) => selects(audience, event));
       const reported = selection.previous === true ? history.withPrevious(selected) : selected;
       output = { kind: 'events', watches: [], after, revision: reached, events: reported };
       shared?.set(audience, output);
@@ -251,6 +246,12 @@ export class WatchHub {
     if (output.watches.length === 0) this.#outputs.push(output);
     output.watches.push(id);
     watch.notifiedRevision = reached;
+  }
+
+  #candidates({ selection: { machine }, filter }: Audience, read: HistoryRead): readonly StoreEvent[] {
+    if (filter === undefined) return read.events;
+    const index = ((read.indexes ??= {})[machine] ??= this.#builtIn.get(machine)?.indexEvents?.(read.events));
+    return index?.candidates(filter) ?? read.events;
   }
 
   /** Cancels the watches whose users have lost the permission for them, before they get another event. */
@@ -275,7 +276,7 @@ export class WatchHub {
     const name = nameOf(selection);
     const known = this.#audiences.get(name);
     if (known !== undefined) return known;
-    const filter = selection.machine === COLLECTIONS ? LiveQueryFilter.of(selection) : undefined;
+    const filter = this.#builtIn.get(selection.machine)?.watchFilter?.(selection);
     const audience = { selection, filter, size: 0 };
     this.#audiences.set(name, audience);
     this.#watched = undefined;

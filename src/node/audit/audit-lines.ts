@@ -1,6 +1,6 @@
 import type { AppliedChange } from '../../core/machine/applied-change.ts';
-import type { Principal } from '../../core/machine/auth/auth-types.ts';
 import type { EventRecord } from '../../core/machine/history/revision-record.ts';
+import type { Principal } from '../../core/machine/requests.ts';
 import { auditLine, KEY_LENGTH_MAX } from './audit-line.ts';
 
 /** Size of the buffer for unwritten lines, in bytes. The longest line needs a third of it. */

@@ -1,7 +1,7 @@
 import { BACKUPS } from '../../core/machine/backup/backup-requests.ts';
+import { CLOCK } from '../../core/machine/command.ts';
 import { LEASES } from '../../core/machine/lease/lease-requests.ts';
 import { decodeLogged } from '../../core/machine/logged-command.ts';
-import { CLOCK } from '../../core/machine/root.ts';
 import { isSkipEntry } from '../../core/replica/overruns/skip-entries.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { LogChunk } from './log-chunk.ts';

@@ -1,5 +1,5 @@
 import { builtInMachines } from '../../core/machine/built-in-machines.ts';
-import type { LoggedCommand } from '../../core/machine/command.ts';
+import { CLOCK, type LoggedCommand } from '../../core/machine/command.ts';
 import type { AnyMachine } from '../../core/machine/machine.ts';
 import {
   readEnabledMachines,
@@ -7,7 +7,7 @@ import {
   readVersion,
   writeMembers,
 } from '../../core/machine/root-records.ts';
-import { CLOCK, createRoot, type Root } from '../../core/machine/root.ts';
+import { createRoot, type Root } from '../../core/machine/root.ts';
 import { EntryProgress } from '../../core/machine/time-limit/entry-progress.ts';
 import { decodeToApply } from '../../core/machine/txn/txn-chunks.ts';
 import type { Entry, Position } from '../../core/raft/entry.ts';

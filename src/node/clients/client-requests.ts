@@ -5,9 +5,9 @@ import {
   BATCH_WRITES_MAX,
   type BatchResult,
   fitsLimit,
-  isBatch,
   type RequestRefusal,
 } from '../../core/machine/batch/batch-requests.ts';
+import { isBatch } from '../../core/machine/built-in-requests.ts';
 import type { Parsed } from '../../core/machine/machine.ts';
 import type { UnknownMachine } from '../../core/machine/root.ts';
 import type { TimedRoot } from '../../core/machine/time-limit/timed-root.ts';

@@ -1,7 +1,8 @@
+import { CLOCK } from '../../core/machine/command.ts';
+import type { Upgrade } from '../../core/machine/internal-command.ts';
 import { REVISIONS_SKIPPED } from '../../core/machine/limits.ts';
 import { decodeLogged, encodeLogged } from '../../core/machine/logged-command.ts';
-import { type StartFromRecords, readRootState } from '../../core/machine/root-records.ts';
-import { CLOCK } from '../../core/machine/root.ts';
+import { readRootState } from '../../core/machine/root-records.ts';
 import { encodeConfiguration } from '../../core/raft/configuration-codec.ts';
 import { bootstrapConfiguration, type Configuration } from '../../core/raft/configuration.ts';
 import { Configurations } from '../../core/raft/configurations.ts';
@@ -84,7 +85,7 @@ function newClusterCommand({ entries, tree }: Restored, { clusterId }: Identity)
   const timeMs = Math.max(readRootState(tree).timeMs, logged?.timeMs ?? 0);
   // The cluster number is taken from the random suffix of the new cluster's id.
   const number = numberInId(clusterId);
-  const body: StartFromRecords = {
+  const body: Upgrade = {
     raiseTo: PROTOCOL_VERSION,
     skip: REVISIONS_SKIPPED,
     ...(number !== undefined && { number }),

@@ -1,4 +1,4 @@
-import type { Permission } from '../../core/machine/auth/auth-types.ts';
+import type { Permission } from '../../core/machine/requests.ts';
 import type { ReadRecords } from '../../core/records/records.ts';
 import type { Input, WatchId } from '../../core/replica/input.ts';
 import type { WatchOutput } from '../../core/replica/output.ts';

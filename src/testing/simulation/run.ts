@@ -1,12 +1,11 @@
 import { builtInMachines } from '../../core/machine/built-in-machines.ts';
 import { isBuiltIn } from '../../core/machine/built-in-requests.ts';
 import { DEFAULT_HISTORY_LIMITS } from '../../core/machine/history/history.ts';
+import { decodeInternal } from '../../core/machine/internal-command.ts';
 import { MVCC_BYTES_MAX } from '../../core/machine/limits.ts';
 import type { AnyMachine } from '../../core/machine/machine.ts';
 import { MVCC } from '../../core/machine/mvcc/mvcc-requests.ts';
-import { isReclaimSpace } from '../../core/machine/reclaim-space.ts';
-import { CLOCK, createRoot } from '../../core/machine/root.ts';
-import { isChunk } from '../../core/machine/txn/txn-chunks.ts';
+import { createRoot } from '../../core/machine/root.ts';
 import type { BatchTxnDone, TxnResult } from '../../core/machine/txn/txn-requests.ts';
 import { errorMessage } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
@@ -362,10 +361,10 @@ function markHistory({ marks, safety: { reference } }: World): void {
       if (kind === 'puts') marks.count('atomic batch done');
     }
     if (outcome.kind === 'refused' && outcome.code === 'DENIED') marks.count('command denied in the log');
-    if (logged.machine === CLOCK && isChunk(logged.body) && logged.body.chunk.length > 0)
-      marks.count('chunk of a transaction staged');
-    if (logged.machine !== CLOCK || !isReclaimSpace(logged.body)) continue;
-    const { length } = logged.body.endSessions;
+    const internal = decodeInternal(logged);
+    if (internal?.kind === 'chunk' && internal.chunk.length > 0) marks.count('chunk of a transaction staged');
+    if (internal?.kind !== 'reclaim-space') continue;
+    const { length } = internal.endSessions;
     marks.count(length === 0 ? 'history made room' : 'session made room', Math.max(1, length));
   }
 }

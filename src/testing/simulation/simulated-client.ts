@@ -1,6 +1,6 @@
-import type { Principal } from '../../core/machine/auth/auth-types.ts';
 import type { Command, SessionStamp } from '../../core/machine/command.ts';
 import { SESSION_WINDOW } from '../../core/machine/limits.ts';
+import type { Principal } from '../../core/machine/requests.ts';
 import type { Input } from '../../core/replica/input.ts';
 import type { ReplicaReply } from '../../core/replica/output.ts';
 import { ERROR_FACTS, type ErrorCode } from '../../lib/base/errors.ts';

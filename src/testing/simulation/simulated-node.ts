@@ -1,10 +1,11 @@
 import { STORE_RESERVE_SHARE } from '../../core/machine/limits.ts';
+import { messagesShare } from '../../core/machine/queue/message-budget.ts';
+import { QUEUES } from '../../core/machine/queue/queue-requests.ts';
 import type { Root } from '../../core/machine/root.ts';
 import type { Configuration } from '../../core/raft/configuration.ts';
 import type { LogWrite } from '../../core/raft/log-writer.ts';
 import type { ReplicaConfig } from '../../core/replica/config.ts';
 import type { DiskCapacity, Input } from '../../core/replica/input.ts';
-import { messagesShare } from '../../core/replica/message-budget.ts';
 import type { Output, StageStep } from '../../core/replica/output.ts';
 import { Replica } from '../../core/replica/replica.ts';
 import type { Restored } from '../../core/replica/restored.ts';
@@ -345,7 +346,7 @@ export class SimulatedNode {
   #spaceFor({ records }: Replica, inputs: readonly Input[]): SpaceInfo | undefined {
     if (inputs.length === 0 || !inputs.every(({ kind }) => kind === 'command')) return undefined;
     const { stateBytesMax } = this.#release(this.#starts).config;
-    const isFullOfMessages = messagesShare(records, stateBytesMax) > 1;
+    const isFullOfMessages = messagesShare(records.space(QUEUES), stateBytesMax) > 1;
     const isReserveUsed = isStoreFull(records, stateBytesMax, STORE_RESERVE_SHARE);
     return {
       isFull: isStoreFull(records, stateBytesMax),

@@ -1,5 +1,5 @@
-import type { Principal } from '../../core/machine/auth/auth-types.ts';
 import type { StoreEvent } from '../../core/machine/command.ts';
+import type { Principal } from '../../core/machine/requests.ts';
 import type { Input, WatchId } from '../../core/replica/input.ts';
 import type { WatchOutput } from '../../core/replica/output.ts';
 import type { NodeId, Revision } from '../../lib/base/flavor.ts';

@@ -27,7 +27,7 @@ export const NOTE_REQUESTS: Requests<NoteCommand, { readonly kind: 'written' }, 
 `;
 
 const MACHINE = `
-import { defineBuiltInMachine, withoutEvents } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, withoutEvents } from '../built-in-machine.ts';
 import { NOTE_REQUESTS } from './note-requests.ts';
 
 export const note = defineBuiltInMachine(NOTE_REQUESTS, {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { ReclaimSpace } from '../../../src/core/machine/internal-command.ts';
 import { createKv } from '../../../src/core/machine/kv/kv.ts';
-import type { ReclaimSpace } from '../../../src/core/machine/reclaim-space.ts';
 import { readRootState } from '../../../src/core/machine/root-records.ts';
 import { openSessions } from '../../../src/core/machine/state-metrics.ts';
 import { Store } from './store.ts';

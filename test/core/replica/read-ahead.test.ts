@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
-import type { LoggedCommand } from '../../../src/core/machine/command.ts';
+import { CLOCK, type LoggedCommand } from '../../../src/core/machine/command.ts';
 import { encodeLogged } from '../../../src/core/machine/logged-command.ts';
-import { CLOCK } from '../../../src/core/machine/root.ts';
 import type { Entry } from '../../../src/core/raft/entry.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { readAhead } from '../../../src/core/replica/applied-state.ts';

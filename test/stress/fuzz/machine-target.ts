@@ -1,7 +1,8 @@
 import { bodyForLog } from '../../../src/core/machine/body-for-log.ts';
 import { builtInMachines } from '../../../src/core/machine/built-in-machines.ts';
+import { CLOCK } from '../../../src/core/machine/command.ts';
 import { encodeLogged } from '../../../src/core/machine/logged-command.ts';
-import { CLOCK, createRoot } from '../../../src/core/machine/root.ts';
+import { createRoot } from '../../../src/core/machine/root.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';

@@ -1,7 +1,7 @@
-import type { Permission, Verb } from '../../../src/core/machine/auth/auth-types.ts';
 import { builtInMachines } from '../../../src/core/machine/built-in-machines.ts';
 import { command, defineMachine, query } from '../../../src/core/machine/define-machine.ts';
 import type { AnyMachine } from '../../../src/core/machine/machine.ts';
+import type { Permission, Verb } from '../../../src/core/machine/requests.ts';
 import type { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { Store } from '../../core/machine/store.ts';
 import { type Content, VALUE } from './draw.ts';

@@ -1,8 +1,8 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
-import { defineBuiltInMachine, withoutEvents } from '../define-built-in-machine.ts';
-import type { At, Machine } from '../machine.ts';
+import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../built-in-machine.ts';
+import type { At } from '../machine.ts';
 import {
   addEvent,
   conditionKey,
@@ -22,9 +22,7 @@ import {
   type AlertList,
   type AlertReport,
   type AlertsCommand,
-  type AlertsQuery,
   type AlertsResult,
-  type EventList,
   type PendingAlert,
   type SilenceRequest,
   SILENCES_MAX,
@@ -35,25 +33,22 @@ import { nextAlertMs, evaluateAlerts } from './evaluate-alerts.ts';
  * The state machine `kvorum-alerts` stores current problems, when they started, whether notifications were sent, and
  * what processes did about them. It emits no watch events, so alerts do not change the revision.
  */
-export const alerts: Machine<AlertsCommand, AlertsResult, AlertsQuery, AlertList | EventList> =
-  defineBuiltInMachine(ALERT_REQUESTS, {
-    apply: (records, command, at) => withoutEvents(applyAlerts(records, command, at)),
-    query: (records, query) =>
-      query.kind === 'list'
-        ? listAlerts(records)
-        : { events: eventsAfter(records, query.after, query.limit) },
-    expire: (records, at) => {
-      evaluateAlerts(records, at);
-      return [];
-    },
-    nextDeadlineMs: nextAlertMs,
-    upgrade: (records, before, { clusterVersion }) => {
-      if (before < SINCE.shortAlertIds && clusterVersion >= SINCE.shortAlertIds)
-        changeAlerts(records, () => true, { hasShortId: true });
-    },
-    // A full store still accepts alerts, since operators need them most then, and these records have their own limits.
-    mayGrow: () => false,
-  });
+export const alerts: MachineOf<typeof ALERT_REQUESTS> = defineBuiltInMachine(ALERT_REQUESTS, {
+  apply: (records, command, at) => withoutEvents(applyAlerts(records, command, at)),
+  query: (records, query) =>
+    query.kind === 'list' ? listAlerts(records) : { events: eventsAfter(records, query.after, query.limit) },
+  expire: (records, at) => {
+    evaluateAlerts(records, at);
+    return [];
+  },
+  nextDeadlineMs: nextAlertMs,
+  upgrade: (records, before, { clusterVersion }) => {
+    if (before < SINCE.shortAlertIds && clusterVersion >= SINCE.shortAlertIds)
+      changeAlerts(records, () => true, { hasShortId: true });
+  },
+  // A full store still accepts alerts, since operators need them most then, and these records have their own limits.
+  mayGrow: () => false,
+});
 
 function applyAlerts(records: Records, command: AlertsCommand, at: At): AlertsResult {
   switch (command.kind) {

@@ -26,9 +26,16 @@ import type { PasswordHash } from '../../../lib/base/password-hash.ts';
 import { SECOND_MS } from '../../../lib/base/time-units.ts';
 import { RecordSpace } from '../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
+import type { Permission } from '../requests.ts';
 import { ADMIN } from './auth-requests.ts';
-import { type AuthMode, type AuthToken, EVERYTHING, type Permission, type AuthUser } from './auth-types.ts';
-import type { CertificateClaims, CertificateStatus } from './auth-types.ts';
+import {
+  type AuthMode,
+  type AuthToken,
+  type AuthUser,
+  type CertificateClaims,
+  type CertificateStatus,
+  EVERYTHING,
+} from './auth-types.ts';
 import { PermissionSet } from './permission-set.ts';
 
 export interface UserRecord extends Pick<AuthUser, 'roles' | 'active' | 'createdWallMs'> {

@@ -3,11 +3,23 @@ import { SINCE } from '../../../lib/base/version.ts';
 import { withDefault, type Field, field, pageLimit, deduplicated } from '../field.ts';
 import { KEY_BYTES_MAX } from '../kv/kv-limits.ts';
 import { malformed } from '../parse.ts';
-import { part, type PermissionCheck, type VersionedTextFormat, type Requests } from '../requests.ts';
-import { passwordHash } from '../shop/shop-fields.ts';
+import {
+  part,
+  type Permission,
+  type PermissionCheck,
+  type Requests,
+  type VersionedTextFormat,
+} from '../requests.ts';
 import * as limits from './auth-limits.ts';
-import { ANONYMOUS, EVERYTHING } from './auth-types.ts';
-import type { AuthQueryResult, AuthCommand, AuthQuery, AuthResult, Permission } from './auth-types.ts';
+import {
+  ANONYMOUS,
+  type AuthCommand,
+  type AuthQuery,
+  type AuthQueryResult,
+  type AuthResult,
+  EVERYTHING,
+} from './auth-types.ts';
+import { passwordHash } from './password-hash-field.ts';
 
 export { ANONYMOUS };
 

@@ -1,21 +1,7 @@
 /** Commands, queries, results and records of the state machine `kvorum-auth`: users, roles and tokens. */
 
 import type { PasswordHash } from '../../../lib/base/password-hash.ts';
-
-/** Access level of a permission. An owner may read and write the keys, and may grant others permissions on them. */
-export type Verb = 'read' | 'write' | 'own';
-
-/**
- * An RBAC permission on the keys of a state machine from `from` (inclusive) to `to` (exclusive; unbounded if omitted).
- * Each machine's `…-requests.ts` defines what its keys are. The machine name `cluster` stands for administration,
- * and `*` for everything.
- */
-export interface Permission {
-  readonly machine: string;
-  readonly may: Verb;
-  readonly from: string;
-  readonly to?: string;
-}
+import type { Permission } from '../requests.ts';
 
 /**
  * Whether permissions are enforced:
@@ -24,14 +10,6 @@ export interface Permission {
  * - `on`: users may do only what their roles allow.
  */
 export type AuthMode = 'off' | 'observe' | 'on';
-
-/** The user who makes a request, and the connection's address. For the cluster's own nodes, `user` starts with `*`. */
-export interface Principal {
-  readonly user: string;
-  readonly address: string;
-  /** User of the server that acts on behalf of `user`, if any. A request then needs the permissions of both. */
-  readonly via?: string;
-}
 
 /** What a client certificate says about its holder. */
 export interface CertificateClaims {

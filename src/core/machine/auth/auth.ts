@@ -3,16 +3,15 @@ import { binaryText, textKey } from '../../../lib/base/binary-string.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
 import { expireRecordsMax } from '../limits.ts';
-import type { Applied, At, Machine, MachineEvent } from '../machine.ts';
+import type { Applied, At, MachineEvent } from '../machine.ts';
 import * as limits from './auth-limits.ts';
 import { queryAuth } from './auth-query.ts';
 import * as table from './auth-records.ts';
 import type { TokenRecord, UserRecord } from './auth-records.ts';
 import { AUTH, AUTH_REQUESTS } from './auth-requests.ts';
 import { ANONYMOUS, type AuthCommand, type AuthRefusal, type AuthResult } from './auth-types.ts';
-import type { AuthQueryResult, AuthQuery } from './auth-types.ts';
 import { CLUSTER } from './user-permission-check.ts';
 
 type CommandOf<Kind extends AuthCommand['kind']> = Extract<AuthCommand, { readonly kind: Kind }>;
@@ -21,22 +20,19 @@ type CommandOf<Kind extends AuthCommand['kind']> = Extract<AuthCommand, { readon
  * The state machine `kvorum-auth` stores the RBAC data: who may do what. Nodes and the other machines authorize
  * requests against its records (see `authorize.ts`). It stores only hashes of passwords and tokens.
  */
-export const auth: Machine<AuthCommand, AuthResult, AuthQuery, AuthQueryResult> = defineBuiltInMachine(
-  AUTH_REQUESTS,
-  {
-    apply: (records, command, at) => {
-      const applied = applyAuth(records, command, at);
-      return applied.refused !== true && isLockedOut(records) ? NOBODY_LEFT : applied;
-    },
-    query: queryAuth,
-    expire,
-    nextDeadlineMs: table.firstTokenExpiryMs,
-    mayGrow: () => false,
-    upgrade: (records, _, { clusterVersion }) => {
-      if (clusterVersion >= SINCE.extendedRoles) records.put('version', clusterVersion);
-    },
+export const auth: MachineOf<typeof AUTH_REQUESTS> = defineBuiltInMachine(AUTH_REQUESTS, {
+  apply: (records, command, at) => {
+    const applied = applyAuth(records, command, at);
+    return applied.refused !== true && isLockedOut(records) ? NOBODY_LEFT : applied;
   },
-);
+  query: queryAuth,
+  expire,
+  nextDeadlineMs: table.firstTokenExpiryMs,
+  mayGrow: () => false,
+  upgrade: (records, _, { clusterVersion }) => {
+    if (clusterVersion >= SINCE.extendedRoles) records.put('version', clusterVersion);
+  },
+});
 
 const NOBODY_LEFT = refuse(
   'nobody-left',

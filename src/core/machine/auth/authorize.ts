@@ -3,9 +3,10 @@
 import { binaryBytes } from '../../../lib/base/binary-string.ts';
 import type { KeySelection } from '../../../lib/base/key-selection.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
+import type { Permission } from '../requests.ts';
 import { getUser, readAuth } from './auth-records.ts';
 import { AUTH } from './auth-requests.ts';
-import { ANONYMOUS, type AuthMode, type Permission } from './auth-types.ts';
+import { ANONYMOUS, type AuthMode } from './auth-types.ts';
 import { UserPermissionCheck, CLUSTER } from './user-permission-check.ts';
 
 /** A request to authorize. Commands and queries are already parsed. */

@@ -1,6 +1,7 @@
 import { byteOrder } from '../../../lib/base/binary-string.ts';
 import { LEASES } from '../lease/lease-requests.ts';
-import { EVERYTHING, type Permission, type Verb } from './auth-types.ts';
+import type { Permission, Verb } from '../requests.ts';
+import { EVERYTHING } from './auth-types.ts';
 
 type Table = Readonly<Record<Verb, ReadonlyMap<string, Spans>>>;
 
@@ -14,11 +15,11 @@ export interface Span {
 export class PermissionSet {
   readonly #table: Table;
 
-  constructor(rights: readonly Permission[]) {
+  constructor(permissions: readonly Permission[]) {
     this.#table = {
-      read: spansOf(rights.filter(({ may }) => may !== 'write')),
-      write: spansOf(withLeases(rights.filter(({ may }) => may !== 'read'))),
-      own: spansOf(rights.filter(({ may }) => may === 'own')),
+      read: spansOf(permissions.filter(({ may }) => may !== 'write')),
+      write: spansOf(withLeases(permissions.filter(({ may }) => may !== 'read'))),
+      own: spansOf(permissions.filter(({ may }) => may === 'own')),
     };
   }
 
@@ -40,14 +41,16 @@ export class PermissionSet {
 }
 
 /** Adds the permission to use leases, which every writer needs. */
-function withLeases(rights: readonly Permission[]): readonly Permission[] {
-  return rights.length === 0 ? rights : [...rights, { machine: LEASES, may: 'write', from: '' }];
+function withLeases(permissions: readonly Permission[]): readonly Permission[] {
+  return permissions.length === 0
+    ? permissions
+    : [...permissions, { machine: LEASES, may: 'write', from: '' }];
 }
 
-function spansOf(rights: readonly Permission[]): ReadonlyMap<string, Spans> {
-  const names = new Set(rights.map(({ machine }) => machine));
+function spansOf(permissions: readonly Permission[]): ReadonlyMap<string, Spans> {
+  const names = new Set(permissions.map(({ machine }) => machine));
   return new Map(
-    Array.from(names, (name) => [name, new Spans(rights.filter(({ machine }) => machine === name))]),
+    Array.from(names, (name) => [name, new Spans(permissions.filter(({ machine }) => machine === name))]),
   );
 }
 

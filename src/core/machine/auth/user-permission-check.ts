@@ -1,15 +1,16 @@
+import { present } from '../../../lib/base/assert.ts';
 import type { KeySelection } from '../../../lib/base/key-selection.ts';
 import { prefixEnd } from '../../records/records.ts';
 import type { ReadSpaces } from '../../records/spaces.ts';
-import { BUILT_IN_REQUESTS, isBuiltIn } from '../built-in-requests.ts';
+import { BUILT_IN_REQUESTS, COMPARING, isBuiltIn } from '../built-in-requests.ts';
 import { getLease, keysOf } from '../lease/lease-records.ts';
 import { LEASES } from '../lease/lease-requests.ts';
 import { attachedTo } from '../lock/lock-records.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
-import type { PermissionCheck, RequestDeclaration, WithKind } from '../requests.ts';
+import type { Permission, PermissionCheck, RequestDeclaration, Verb, WithKind } from '../requests.ts';
 import { type AuthState, getUser, permissionsOfRoles } from './auth-records.ts';
 import { AUTH } from './auth-requests.ts';
-import { EVERYTHING, type Permission, type Verb } from './auth-types.ts';
+import { EVERYTHING } from './auth-types.ts';
 import type { PermissionSet } from './permission-set.ts';
 
 /** The machine name in permissions for cluster administration. Its keys are administration areas, such as `members`. */
@@ -51,10 +52,10 @@ export class UserPermissionCheck implements PermissionCheck {
     this.key(CLUSTER, may, part);
   }
 
-  delegation(rights: readonly Permission[]): void {
+  delegation(permissions: readonly Permission[]): void {
     if (this.#permissions.hasKey(CLUSTER, 'write', AUTH)) return;
-    if (rights.length === 0) this.part('write', AUTH);
-    for (const { machine, from, to } of rights) this.range(machine, 'own', from, to);
+    if (permissions.length === 0) this.part('write', AUTH);
+    for (const { machine, from, to } of permissions) this.range(machine, 'own', from, to);
   }
 
   keysOfLease(may: Verb, lease: string): void {
@@ -82,6 +83,11 @@ export class UserPermissionCheck implements PermissionCheck {
 
   query(machine: string, body: unknown): void {
     this.#request(BUILT_IN_REQUESTS.get(machine)?.queries, 'read', machine, body);
+  }
+
+  comparison(comparison: { readonly target: string }): void {
+    const declared = present(COMPARING.get(comparison.target)?.comparison, 'a parsed comparison is declared');
+    declared.needs(comparison as never, this);
   }
 
   /** Requires the permissions that a request declares. An undeclared kind of a built-in machine requires all permissions. */

@@ -1,32 +1,29 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
-import { defineBuiltInMachine, withoutEvents } from '../define-built-in-machine.ts';
-import type { At, Machine } from '../machine.ts';
+import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../built-in-machine.ts';
+import type { At } from '../machine.ts';
 import { addRun, deletePlan, getPlan, goodRunsIn, plansIn, putPlan, runsIn } from './backup-records.ts';
 import {
   BACKUP_PLANS_MAX,
   BACKUP_REQUESTS,
   type BackupCommand,
   type BackupList,
-  type BackupQuery,
   type BackupResult,
   type BackupSchedule,
 } from './backup-requests.ts';
-import { beginLog, endLog, extendLog, logRangesIn, pruneLog } from './log-ranges.ts';
+import { beginLog, endLog, extendLog, logRangesIn, pruneLog, shippedIndex } from './log-ranges.ts';
 
 /**
  * The state machine `kvorum-backup` stores the backup schedules and the outcomes of recent runs. The backups themselves
  * are stored elsewhere. It emits no events, so a backup does not change the revision.
  */
-export const backup: Machine<BackupCommand, BackupResult, BackupQuery, BackupList> = defineBuiltInMachine(
-  BACKUP_REQUESTS,
-  {
-    apply: (records, command, at) => withoutEvents(applyBackup(records, command, at)),
-    query: listBackups,
-    // A full store still accepts these commands: operators need them most then, and the records have their own limits.
-    mayGrow: () => false,
-  },
-);
+export const backup: MachineOf<typeof BACKUP_REQUESTS> = defineBuiltInMachine(BACKUP_REQUESTS, {
+  apply: (records, command, at) => withoutEvents(applyBackup(records, command, at)),
+  query: listBackups,
+  // A full store still accepts these commands: operators need them most then, and the records have their own limits.
+  mayGrow: () => false,
+  retainsLogAfter: shippedIndex,
+});
 
 function applyBackup(records: Records, command: BackupCommand, at: At): BackupResult {
   switch (command.kind) {

@@ -3,40 +3,37 @@
  * refusal. The other writes therefore keep their order, and every retry gets the same outcomes.
  */
 
-import type { Parsed } from '../machine.ts';
+import { BUILT_IN_REQUESTS } from '../built-in-requests.ts';
+import { BATCH_FIELD_BYTES_MAX } from '../limits.ts';
+import type { AnyMachine, Parsed } from '../machine.ts';
 import {
   type Batch,
-  BATCH_FIELD_BYTES_MAX,
   BATCH_WRITES_MAX,
   type BatchItem,
   BatchReader,
   type BatchWrite,
-  isBatchWrite,
   packBatch,
   type RequestRefusal,
   unpackBatch,
   type WriteRefusal,
 } from './batch-requests.ts';
 
-/** Parses a command that is sent alone. */
-type ParseWrite = (value: unknown) => Parsed<unknown>;
-
 /** Validates a batch from a client. Of its packed puts, only the one with the largest value needs the `kv` parser. */
-export function parseBatch(value: object, parseWrite: ParseWrite): Parsed<Batch> {
+export function parseBatch(value: object, machine: AnyMachine): Parsed<Batch> {
   const { count, bytes, others } = value as Readonly<Record<string, unknown>>;
   const hasFields = typeof count === 'number' && bytes instanceof Uint8Array && Array.isArray(others);
   if (!hasFields || Object.keys(value).length !== 4) return malformed('has count, bytes and others');
   if (!(count >= 1 && count <= BATCH_WRITES_MAX)) return malformed(`has 1 to ${BATCH_WRITES_MAX} writes`);
   const valueBytesMax = largestValueIn({ kind: 'batch', count, bytes, others });
   if (valueBytesMax === undefined) return malformed('has lengths that match its content');
-  const parsed = others.map((other) => itemOf(parseWrite(other)));
+  const parsed = others.map((other) => itemOf(machine, machine.parseCommand(other)));
   if (!parsed.every((item) => item !== undefined))
     return malformed('has only small writes that return no value');
   const batch: Batch = { kind: 'batch', count, bytes, others: parsed };
   if (parsed.length === count) return { kind: 'parsed', value: batch };
-  const largest = parseWrite({ kind: 'put', key: 'k', value: bytes.subarray(0, valueBytesMax) });
+  const largest = machine.parseCommand({ kind: 'put', key: 'k', value: bytes.subarray(0, valueBytesMax) });
   if (largest.kind === 'parsed') return { kind: 'parsed', value: batch };
-  return { kind: 'parsed', value: refuseWrites(batch, (write) => refusalOf(parseWrite(write))) };
+  return { kind: 'parsed', value: refuseWrites(batch, (write) => refusalOf(machine.parseCommand(write))) };
 }
 
 /** Returns the batch with refusals in place of the writes for which `refuse` returns one. Calls it once per write, in order. */
@@ -72,10 +69,10 @@ export function largestValueIn(batch: Batch): number | undefined {
 }
 
 /** Returns undefined for a valid command that may not be part of a batch. */
-function itemOf(parsed: Parsed<unknown>): BatchItem | undefined {
+function itemOf({ name }: AnyMachine, parsed: Parsed<unknown>): BatchItem | undefined {
   if (parsed.kind !== 'parsed') return refusalOf(parsed);
-  const command = parsed.value as { readonly kind: string };
-  return isBatchWrite(command) ? command : undefined;
+  const command = parsed.value as BatchWrite;
+  return BUILT_IN_REQUESTS.get(name)?.isBatchWrite?.(command) === true ? command : undefined;
 }
 
 /** Maximum number of characters of a parser's message, which may quote the client's input. */

@@ -11,15 +11,10 @@ import { binaryText } from '../../../lib/base/binary-string.ts';
 import type { ErrorCode } from '../../../lib/base/errors.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import { hashOfBytes } from '../../../lib/base/hash.ts';
-import { COLLECTIONS } from '../collection/collection-requests.ts';
-import type { WriteDocument } from '../collection/collection-types.ts';
-import { KV } from '../kv/kv-requests.ts';
 import type { KvDelete, KvPut } from '../kv/kv-types.ts';
 
 /** Maximum number of writes in a batch. Followers replicate one batch while the client builds the next. */
 export const BATCH_WRITES_MAX = 128;
-/** Maximum size in bytes of a key or value in a batch. A larger write gains little, and is sent alone. */
-export const BATCH_FIELD_BYTES_MAX = 4096;
 /** Size in bytes of the two lengths that begin each write in `Batch.bytes`. */
 export const WRITE_HEADER_BYTES = 4;
 
@@ -36,7 +31,8 @@ export interface Batch {
   readonly others: readonly BatchItem[];
 }
 
-export type BatchWrite = KvPut | KvDelete | WriteDocument;
+/** A write of keys, or of another state machine that declares `isBatchWrite`. */
+export type BatchWrite = KvPut | KvDelete | { readonly kind: 'write' };
 
 /** A write, or the refusal with which the leader has replaced it. */
 export type BatchItem = BatchWrite | WriteRefusal;
@@ -66,50 +62,12 @@ export type WriteOutcome =
  */
 export type BatchResult = readonly (number | WriteOutcome)[];
 
-/** Whether a command is a batch. */
-export function isBatch(machine: string, body: unknown): body is Batch {
-  const hasBatches = machine === KV || machine === COLLECTIONS;
-  return hasBatches && (body as Partial<Batch> | null | undefined)?.kind === 'batch';
-}
-
-/** Returns how many commands a parsed command counts as in limits and metrics. */
-export function commandCount({
-  machine,
-  body,
-}: {
-  readonly machine: string;
-  readonly body: unknown;
-}): number {
-  return isBatch(machine, body) ? body.count : 1;
-}
-
 /**
  * Whether `count` more commands fit into a limit. A batch that is larger than the limit fits if nothing else is
  * pending, because its retries cannot be smaller.
  */
 export function fitsLimit(pending: number, count: number, max: number): boolean {
   return pending + Math.min(count, max) <= max && max > 0;
-}
-
-/**
- * Whether a parsed command may be part of a batch. A command that may return a value may not, since the outcomes
- * of a batch are stored together for retries.
- */
-export function isBatchWrite(command: { readonly kind: string }): command is BatchWrite {
-  if ('collection' in command) return isSmallInsert(command as WriteDocument);
-  const { kind, key, expect, previous } = command as KvPut | KvDelete;
-  if ((kind !== 'put' && kind !== 'delete') || expect !== undefined || previous === true) return false;
-  return key.length <= BATCH_FIELD_BYTES_MAX && (kind === 'delete' || fitsBatch(command as KvPut));
-}
-
-/** Any other command may have to parse a large stored document, and a node cannot pause within a batch. */
-function isSmallInsert({ mode, document, definition, unset }: WriteDocument): boolean {
-  if (mode !== 'insert' || definition !== undefined || unset !== undefined) return false;
-  return document.length <= BATCH_FIELD_BYTES_MAX;
-}
-
-function fitsBatch({ value }: KvPut): boolean {
-  return value instanceof Uint8Array && value.length <= BATCH_FIELD_BYTES_MAX;
 }
 
 /** Packs writes into a batch. It copies the keys and values of puts without options. */

@@ -1,6 +1,7 @@
 import { SINCE } from '../../../lib/base/version.ts';
 import { field, withDefault } from '../field.ts';
 import { TTL_MAX_MS } from '../kv/kv-limits.ts';
+import { BATCH_FIELD_BYTES_MAX } from '../limits.ts';
 import { part, type PermissionCheck, type Requests } from '../requests.ts';
 import {
   collectionDefinition,
@@ -17,6 +18,7 @@ import type {
   CollectionQuery,
   CollectionQueryResult,
   CollectionResult,
+  WriteDocument,
 } from './collection-types.ts';
 
 export const COLLECTIONS = 'kvorum-collection';
@@ -91,6 +93,13 @@ export const COLLECTION_REQUESTS: Requests<
     quotas: { needs: part('read', 'quota'), isFree: true },
   },
   mayRepeat: () => true,
+  isBatchWrite: isSmallInsert,
+  comparison: {
+    target: 'documents',
+    fields: { ...indexSpan, count: field.integer({ min: 0 }), revision: count },
+    needs: needs('read'),
+  },
+  gatesQueries: true,
   watch(selection, asked) {
     const name = watchedCollection(selection);
     if (name === undefined) asked.all(COLLECTIONS, 'read');
@@ -111,4 +120,11 @@ export function watchedCollection(selection: {
   if (name === undefined) return undefined;
   const end = name + (separator === '/' ? '0' : '$');
   return to === undefined || (to !== '' && to <= end) ? name : undefined;
+}
+
+/** Any other command may have to parse a large stored document, and a node cannot pause within a batch. */
+export function isSmallInsert(command: object): boolean {
+  const { mode, document, definition, unset } = command as WriteDocument;
+  if (mode !== 'insert' || definition !== undefined || unset !== undefined) return false;
+  return document.length <= BATCH_FIELD_BYTES_MAX;
 }

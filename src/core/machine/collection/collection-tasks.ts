@@ -1,7 +1,7 @@
 /** The background work of collections: expiry of documents, backfills, and removal of dropped records. */
 
 import { present } from '../../../lib/base/assert.ts';
-import { isObject } from '../../../lib/base/is-object.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
 import { prefixEnd, type ReadRecords, type Records } from '../../records/records.ts';
 import { expireRecordsMax } from '../limits.ts';
 import type { At, MachineEvent } from '../machine.ts';
@@ -18,12 +18,13 @@ import {
   tasksDueBy,
   writeCollection,
 } from './collection-records.ts';
+import { COLLECTIONS } from './collection-requests.ts';
 import { removeDocument } from './documents.ts';
 import { decodeKey } from './index-keys.ts';
 import { backfillStep, isBuilding, scheduleBackfill, scheduleRemoval } from './indexes.ts';
 
 /** The body of a clock command by which the leader fails the backfills of these collections for lack of space. */
-export interface StopBackfills {
+interface StopBackfills {
   readonly stopBackfills: readonly string[];
 }
 
@@ -59,13 +60,10 @@ export function backfillsToStop(records: ReadRecords, timeMs: number): StopBackf
   return names.length === 0 ? undefined : { stopBackfills: names };
 }
 
-/**
- * Applies a clock command's body if it is a `StopBackfills`. The indexes fail and free their space, since a paused
- * backfill would keep the store full for all writers.
- */
-export function stopBackfills(records: Records, body: unknown, at: Pick<At, 'timeMs'>): void {
-  if (!isObject(body) || !('stopBackfills' in body)) return;
-  for (const name of body['stopBackfills'] as readonly string[]) {
+/** Fails the indexes and frees their space, since a paused backfill would keep the store full for all writers. */
+export function stopBackfills(tree: RecordTree, body: StopBackfills, at: At): void {
+  const records = tree.space(COLLECTIONS);
+  for (const name of body.stopBackfills) {
     const collection = readCollection(records, name);
     if (collection === undefined) continue;
     const indexes = collection.indexes.map((index): IndexRecord => {

@@ -7,10 +7,10 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import { type CountedRecords, prefixEnd, type Records } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
-import type { Applied, At, Machine, MachineEvent } from '../machine.ts';
-import { COLLECTIONS_MAX, TXN_COLLECTION_WORK_MAX } from './collection-limits.ts';
-import { keyedCollection, queryCollection } from './collection-query.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
+import type { Applied, At, MachineEvent } from '../machine.ts';
+import { COLLECTIONS_MAX, STEP_PAUSE_MS, TXN_COLLECTION_WORK_MAX } from './collection-limits.ts';
+import { areDocumentsUnchanged, keyedCollection, queryCollection } from './collection-query.ts';
 import {
   COLLECTION_PREFIX,
   documentPrefix,
@@ -24,12 +24,10 @@ import {
   writeCollection,
 } from './collection-records.ts';
 import { COLLECTION_REQUESTS } from './collection-requests.ts';
-import { runDueTasks } from './collection-tasks.ts';
+import { backfillsToStop, isRemoving, runDueTasks, stopBackfills } from './collection-tasks.ts';
 import type {
   CollectionCommand,
   CollectionLimits,
-  CollectionQuery,
-  CollectionQueryResult,
   CollectionRefused,
   CollectionResult,
   WriteDocument,
@@ -43,16 +41,13 @@ import {
   isBuilding,
   scheduleRemoval,
 } from './indexes.ts';
+import { LiveQueryEvents } from './live-query-events.ts';
+import { LiveQueryFilter } from './live-query-filter.ts';
 
 /** The records that a built-in state machine gets. */
 type Space = Records & CountedRecords;
 
-export const collections: Machine<
-  CollectionCommand,
-  CollectionResult,
-  CollectionQuery,
-  CollectionQueryResult
-> = defineBuiltInMachine(COLLECTION_REQUESTS, {
+export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInMachine(COLLECTION_REQUESTS, {
   apply(records, command, at) {
     try {
       return applyCommand(records as Space, command, at);
@@ -70,6 +65,13 @@ export const collections: Machine<
   expire: runDueTasks,
   nextDeadlineMs: (records) => firstTask(records)?.dueMs,
   mayGrow: ({ kind }) => kind === 'write' || kind === 'define',
+  compare: areDocumentsUnchanged,
+  stepPauseMs: STEP_PAUSE_MS,
+  internalCommands: { stopBackfills },
+  dueWithoutSpace: backfillsToStop,
+  pendingRemoval: (records, timeMs) => (isRemoving(records, timeMs) ? 'collections' : undefined),
+  watchFilter: (selection) => LiveQueryFilter.of(selection),
+  indexEvents: (events) => new LiveQueryEvents(events),
 });
 
 function applyCommand(records: Space, command: CollectionCommand, at: At): Applied<CollectionResult> {

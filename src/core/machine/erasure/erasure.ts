@@ -1,8 +1,8 @@
 /**
  * Erasure removes the remains of deleted data from the replicated records. Clock commands run its steps, so it completes
  * even if its requester is gone:
- * 1. `orders`, `collections`: waits until the shop has removed the addresses of deleted users from their orders, and
- *    until the records of dropped collections and indexes are gone.
+ * 1. `orders`, `collections`: waits until no state machine has a `pendingRemoval`, such as that of a deleted user's
+ *    address from orders, or of the records of a dropped collection.
  * 2. `history`: removes all revisions up to the end of step 1.
  * 3. `results`: removes the results that sessions stored up to the end of step 2.
  *
@@ -11,16 +11,13 @@
 
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import { COLLECTIONS } from '../collection/collection-requests.ts';
-import { isRemoving } from '../collection/collection-tasks.ts';
+import type { Rules } from '../deadlines.ts';
 import { appendHistory, eraseHistory, type EventHistoryLimits } from '../history/history.ts';
 import { newRevision } from '../history/revision-record.ts';
 import { ERASURE_GRACE_MS, MVCC } from '../mvcc/mvcc-requests.ts';
 import type { RootState } from '../root-records.ts';
 import { eraseReplies } from '../sessions/session-records.ts';
 import { SESSION_REQUESTS } from '../sessions/sessions-requests.ts';
-import { earliestMs } from '../shop/deadlines.ts';
-import { SHOP_REQUESTS } from '../shop/shop-requests.ts';
 import {
   completeErasure,
   type PendingErasure,
@@ -32,17 +29,12 @@ import {
 /** Distinguishes the backups before an erasure from those after it, even in an idle store. Clients cannot watch the root. */
 const ERASURE_REVISION = newRevision('root', [{ kind: 'erasure', key: '', value: null }]);
 
-/** Returns the log time at which `continueErasure` has work to do; undefined if no erasure is in progress. */
-export function erasureDueMs(tree: RecordTree): number | undefined {
-  return readPendingErasure(tree.space(MVCC))?.dueMs;
-}
-
 /** Runs the next step of the erasure in progress, if one is due. */
 export function continueErasure(
+  { builtIn, history }: Rules,
   tree: RecordTree,
   state: RootState,
   wallMs: number,
-  history: EventHistoryLimits,
 ): RootState {
   const records = tree.space(MVCC);
   const pending = readPendingErasure(records);
@@ -52,10 +44,15 @@ export function continueErasure(
   switch (pending.step) {
     case 'orders':
     case 'collections': {
-      if ((earliestMs(tree.space(SHOP_REQUESTS.name)) ?? Infinity) <= timeMs) return state;
-      const next = isRemoving(tree.space(COLLECTIONS), timeMs)
-        ? ({ step: 'collections' } as const)
-        : ({ step: 'history', dueMs, requestIndex: pending.latestIndex, upTo: revision } as const);
+      const steps = [...builtIn].flatMap(
+        ([name, each]) => each.pendingRemoval?.(tree.space(name), timeMs) ?? [],
+      );
+      // An erasure begins in this step, and never returns to it.
+      if (steps.includes('orders')) return state;
+      const next =
+        steps[0] !== undefined
+          ? { step: steps[0] }
+          : ({ step: 'history', dueMs, requestIndex: pending.latestIndex, upTo: revision } as const);
       putPendingErasure(records, { ...pending, ...next });
       return state;
     }

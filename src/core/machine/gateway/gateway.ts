@@ -1,7 +1,7 @@
 import { orderedKey } from '../../../lib/base/binary-string.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
-import type { Applied, At, Machine } from '../machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
+import type { Applied, At } from '../machine.ts';
 import {
   DOCUMENTS_MAX,
   GATEWAY_REQUESTS,
@@ -21,12 +21,11 @@ import {
  * - `r/<revision>`: who applied the revision, and when
  * - `d/<revision>`: the revision's document
  */
-export const gateway: Machine<GatewayCommand, GatewayResult, GatewayQuery, GatewayQueryResult> =
-  defineBuiltInMachine(GATEWAY_REQUESTS, {
-    apply: applyGateway,
-    query: queryGateway,
-    usesReserve: () => true,
-  });
+export const gateway: MachineOf<typeof GATEWAY_REQUESTS> = defineBuiltInMachine(GATEWAY_REQUESTS, {
+  apply: applyGateway,
+  query: queryGateway,
+  usesReserve: () => true,
+});
 
 const EVENT_KEY = 'settings';
 

@@ -18,8 +18,7 @@ import { EVENTS_BYTES_MAX } from '../limits.ts';
 import type { At } from '../machine.ts';
 import { forgetImportSource, hasImportSource } from '../mvcc/import-keys.ts';
 import type { RootState } from '../root-records.ts';
-import { KV } from './kv-requests.ts';
-import type { KvPut } from './kv-types.ts';
+import { KV, type KvPut } from './kv-types.ts';
 import {
   beginEvent,
   beginRevision,

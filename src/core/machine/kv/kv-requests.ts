@@ -1,10 +1,18 @@
 import { SINCE } from '../../../lib/base/version.ts';
+import { BATCH_FIELD_BYTES_MAX } from '../limits.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
 import type { PermissionCheck, Requests } from '../requests.ts';
 import type { Steps } from '../steps.ts';
-import type { KvQueryResult, KvCommand, KvFenced, KvQuery, KvResult } from './kv-types.ts';
-
-export const KV = 'kv';
+import {
+  KV,
+  type KvCommand,
+  type KvDelete,
+  type KvFenced,
+  type KvPut,
+  type KvQuery,
+  type KvQueryResult,
+  type KvResult,
+} from './kv-types.ts';
 
 const write = ({ key }: { readonly key: string }, asked: PermissionCheck): void =>
   asked.key(KV, 'write', key);
@@ -21,6 +29,7 @@ function requireFencePermission({ fence }: KvFenced, asked: PermissionCheck): vo
  */
 export const KV_REQUESTS: Requests<KvCommand, KvResult, KvQuery, KvQueryResult | Steps<KvQueryResult>> = {
   name: KV,
+  isBatchWrite,
   commands: {
     put: {
       needs: (command, asked) => {
@@ -79,3 +88,14 @@ export const KV_REQUESTS: Requests<KvCommand, KvResult, KvQuery, KvQueryResult |
   },
   leftOut: { keepTtl: false },
 };
+
+/** Whether a parsed command is a small put or delete that returns no value. */
+export function isBatchWrite(command: { readonly kind: string }): command is KvPut | KvDelete {
+  const { kind, key, expect, previous } = command as KvPut | KvDelete;
+  if ((kind !== 'put' && kind !== 'delete') || expect !== undefined || previous === true) return false;
+  return key.length <= BATCH_FIELD_BYTES_MAX && (kind === 'delete' || fitsBatch(command as KvPut));
+}
+
+function fitsBatch({ value }: KvPut): boolean {
+  return value instanceof Uint8Array && value.length <= BATCH_FIELD_BYTES_MAX;
+}

@@ -1,7 +1,5 @@
 /** Commands, queries, results and events of the `kv` state machine. Keys are binary strings, one character per byte. */
 
-import type { Fence } from '../lock/lock-requests.ts';
-
 /** The value and revision metadata of a key. */
 export interface KvRecord {
   readonly value: Uint8Array;
@@ -288,3 +286,13 @@ export interface KvDeleteEvent {
   /** Whether the key expired. */
   readonly expired?: true;
 }
+
+/** Condition that a lock is still held with the given fencing token. */
+export interface Fence {
+  /** Name of the lock. */
+  readonly lock: string;
+  readonly token: number;
+}
+
+/** Name of the state machine, and of its record space. */
+export const KV = 'kv';

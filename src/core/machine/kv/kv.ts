@@ -3,19 +3,18 @@ import { binaryBytes, binaryText } from '../../../lib/base/binary-string.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import { prefixEnd, type Records } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
 import { getLease } from '../lease/lease-records.ts';
 import { LEASES } from '../lease/lease-requests.ts';
 import { deleteRangeMax } from '../limits.ts';
 import { isHeld } from '../lock/lock-records.ts';
-import { type Fence, LOCKS } from '../lock/lock-requests.ts';
-import type { Applied, At, Machine } from '../machine.ts';
+import { LOCKS } from '../lock/lock-requests.ts';
+import type { Applied, At } from '../machine.ts';
 import { forgetImportSource } from '../mvcc/import-keys.ts';
 import { clearTombstone } from '../mvcc/tombstones.ts';
 import { parseUnion } from '../parse.ts';
 import { trackJobResult } from '../queue/job-results.ts';
 import { trackKeySize } from '../quota/key-growth.ts';
-import type { Steps } from '../steps.ts';
 import { changeExpiry, expiryAfterPut, expiryRefusal } from './key-expiry.ts';
 import { putEvent } from './kv-events.ts';
 import { VALUE_BYTES_MAX } from './kv-limits.ts';
@@ -24,14 +23,13 @@ import { queryKv, spacesForKv } from './kv-query.ts';
 import { fromKvRow, getKv, getKvNumbers, type KvRow, numbersIn, putKv, rangeKv } from './kv-records.ts';
 import { KV_REQUESTS } from './kv-requests.ts';
 import type {
+  Fence,
   KvAdd,
-  KvQueryResult,
   KvCommand,
   KvCompareAndSet,
   KvDelete,
   KvExpectation,
   KvPut,
-  KvQuery,
   KvRecord,
   KvResult,
   KvTouch,
@@ -50,12 +48,7 @@ export interface KvOptions {
  * Each changed key emits one event: `put` (value: KvPutEvent) or `delete` (value: KvDeleteEvent). A command that
  * changes nothing creates no event and no revision.
  */
-export function createKv({ valueBytesMax = VALUE_BYTES_MAX }: KvOptions = {}): Machine<
-  KvCommand,
-  KvResult,
-  KvQuery,
-  KvQueryResult | Steps<KvQueryResult>
-> {
+export function createKv({ valueBytesMax = VALUE_BYTES_MAX }: KvOptions = {}): MachineOf<typeof KV_REQUESTS> {
   const readers = kvCommandReaders(valueBytesMax);
   return defineBuiltInMachine(KV_REQUESTS, {
     parseCommand: (value) => parsePut(value, valueBytesMax) ?? parseUnion('kv command', value, readers),

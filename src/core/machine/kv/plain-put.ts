@@ -25,8 +25,7 @@ import { addGrowth, quotaViolation, trackKeySize } from '../quota/key-growth.ts'
 import { readQuotas } from '../quota/quota-records.ts';
 import { QUOTAS } from '../quota/quota-requests.ts';
 import type { RootState } from '../root-records.ts';
-import { KV } from './kv-requests.ts';
-import type { KvPut, KvResult } from './kv-types.ts';
+import { KV, type KvPut, type KvResult } from './kv-types.ts';
 
 export type PutResult = Extract<KvResult, { kind: 'put' }>;
 

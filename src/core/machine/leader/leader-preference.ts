@@ -1,18 +1,9 @@
-import { isObject } from '../../../lib/base/is-object.ts';
 import { HOUR_MS } from '../../../lib/base/time-units.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReadRecords } from '../../records/records.ts';
-import type { LoggedCommand } from '../command.ts';
-import { defineBuiltInMachine, withoutEvents } from '../define-built-in-machine.ts';
-import type { Machine } from '../machine.ts';
-import {
-  LEADER,
-  LEADER_REQUESTS,
-  type LeaderCommand,
-  type LeaderPreferenceState,
-  type LeaderQuery,
-  type LeaderResult,
-} from './leader-requests.ts';
+import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../built-in-machine.ts';
+import type { At } from '../machine.ts';
+import { LEADER, LEADER_REQUESTS, type LeaderPreferenceState } from './leader-requests.ts';
 
 const STATE = 'state';
 const NO_TRANSFERS = { transfers: 0, transferWallMs: 0 };
@@ -26,17 +17,17 @@ const BACKOFF_RESET_MS = 2 * BACKOFF_MAX_MS;
 export const PREFERRED_TRANSFER: { readonly preferredTransfer: true } = { preferredTransfer: true };
 
 /** The state machine `kvorum-leader` stores the preferred leaders. It emits no events. */
-export const leaderPreference: Machine<LeaderCommand, LeaderResult, LeaderQuery, LeaderPreferenceState> =
-  defineBuiltInMachine(LEADER_REQUESTS, {
-    apply: (records, { members, afterMs }) => {
-      if (members.length === 0) records.delete(STATE);
-      else records.put(STATE, { members: [...new Set(members)], afterMs, ...NO_TRANSFERS });
-      return withoutEvents({ kind: 'preferred' });
-    },
-    query: (records) => readLeaderPreference(records),
-    // A full store accepts the command, since there is only one small record.
-    mayGrow: () => false,
-  });
+export const leaderPreference: MachineOf<typeof LEADER_REQUESTS> = defineBuiltInMachine(LEADER_REQUESTS, {
+  apply: (records, { members, afterMs }) => {
+    if (members.length === 0) records.delete(STATE);
+    else records.put(STATE, { members: [...new Set(members)], afterMs, ...NO_TRANSFERS });
+    return withoutEvents({ kind: 'preferred' });
+  },
+  query: (records) => readLeaderPreference(records),
+  // A full store accepts the command, since there is only one small record.
+  mayGrow: () => false,
+  internalCommands: { preferredTransfer: recordPreferredTransfer },
+});
 
 export function readLeaderPreference(records: ReadRecords): LeaderPreferenceState {
   return records.get<LeaderPreferenceState>(STATE) ?? NO_PREFERENCE;
@@ -51,12 +42,8 @@ export function takeoverDelayMs(state: LeaderPreferenceState, wallMs: number): n
   return Math.max(state.afterMs, backoffMs);
 }
 
-/** Counts an automatic transfer, if the clock command announces one. The count is replicated, so it survives the transfer. */
-export function recordPreferredTransfer(
-  tree: RecordTree,
-  { body, wallMs }: Pick<LoggedCommand, 'body' | 'wallMs'>,
-): void {
-  if (!isObject(body) || !('preferredTransfer' in body)) return;
+/** Counts an automatic transfer. The count is replicated, so it survives the transfer. */
+function recordPreferredTransfer(tree: RecordTree, _: unknown, { wallMs }: At): void {
   const records = tree.space(LEADER);
   const state = readLeaderPreference(records);
   if (state.members.length === 0) return;

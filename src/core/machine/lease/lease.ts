@@ -2,13 +2,13 @@ import { present, unreachable } from '../../../lib/base/assert.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
 import type { CrossMachineEvent } from '../history/revision-record.ts';
 import { getKv } from '../kv/kv-records.ts';
 import { removeKey } from '../kv/remove-key.ts';
 import { expireRecordsMax } from '../limits.ts';
 import { releaseLeaseLocks } from '../lock/lock-wait-queue.ts';
-import type { Applied, At, Machine } from '../machine.ts';
+import type { Applied, At } from '../machine.ts';
 import { trackJobResult } from '../queue/job-results.ts';
 import {
   addLease,
@@ -43,17 +43,15 @@ export type { LeaseCommand } from './lease-requests.ts';
  * All deadlines are in log time. Log time stands still while there is no leader, so a lease may last longer than its
  * TTL, but never expires early.
  */
-export const lease: Machine<LeaseCommand, LeaseResult, LeaseQuery, LeaseQueryResult> = defineBuiltInMachine(
-  LEASE_REQUESTS,
-  {
-    apply: applyLease,
-    query: queryLease,
-    expire,
-    nextDeadlineMs: firstDueMs,
-    mayGrow: ({ kind }) => kind === 'grant',
-    usesReserve: () => true,
-  },
-);
+export const lease: MachineOf<typeof LEASE_REQUESTS> = defineBuiltInMachine(LEASE_REQUESTS, {
+  apply: applyLease,
+  query: queryLease,
+  expire,
+  nextDeadlineMs: firstDueMs,
+  mayGrow: ({ kind }) => kind === 'grant',
+  usesReserve: () => true,
+  counts: (records) => ({ leases: countLeases(records) }),
+});
 
 /**
  * Adds a random id to a grant command that has none; returns other commands unchanged. The leader does this before the

@@ -10,9 +10,10 @@
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../lib/base/binary-string.ts';
 import type { CountedRecords, ReadRecords, Records } from '../../records/records.ts';
+import type { Fence } from '../kv/kv-types.ts';
 import { LEASE_ID_LENGTH } from '../lease/lease-requests.ts';
 import { lengthPrefixed } from '../length-prefixed.ts';
-import { type Fence, HOLDERS_MAX, type LockHolder } from './lock-requests.ts';
+import { HOLDERS_MAX, type LockHolder } from './lock-requests.ts';
 
 export interface LockState {
   readonly holders: number;

@@ -107,13 +107,6 @@ export interface LockEvent extends Omit<LockHolder, 'sinceWallMs'> {
   readonly name: string;
 }
 
-/** Condition that a lock is still held with the given fencing token. */
-export interface Fence {
-  /** Name of the lock. */
-  readonly lock: string;
-  readonly token: number;
-}
-
 export const LOCKS = 'kvorum-lock';
 
 const name = field.key({ max: LOCK_NAME_BYTES_MAX });

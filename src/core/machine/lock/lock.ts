@@ -1,17 +1,18 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { CountedRecords, ReadRecords, Records } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
 import { getLease } from '../lease/lease-records.ts';
 import { LEASES } from '../lease/lease-requests.ts';
-import type { Applied, At, Machine } from '../machine.ts';
+import type { Applied, At } from '../machine.ts';
 import {
   attachedTo,
   countAttached,
+  countLocks,
   getLock,
   isHeld,
-  locksAfter,
   type LockRequest,
+  locksAfter,
   type LockState,
   requestsOf,
   tokenOf,
@@ -44,16 +45,14 @@ import { grantOrEnqueue, hasHolderCapacity, releaseRequest } from './lock-wait-q
  * request changes without that client's action (it is granted after waiting, or broken), a second event with the key
  * `l<lease id>` notifies the client.
  */
-export const lock: Machine<LockCommand, LockResult, LockQuery, LockQueryResult> = defineBuiltInMachine(
-  LOCK_REQUESTS,
-  {
-    apply: applyLock,
-    query: queryLock,
-    keyOf: ({ name }) => `n${name}`,
-    mayGrow: ({ kind }) => kind === 'acquire',
-    usesReserve: () => true,
-  },
-);
+export const lock: MachineOf<typeof LOCK_REQUESTS> = defineBuiltInMachine(LOCK_REQUESTS, {
+  apply: applyLock,
+  query: queryLock,
+  keyOf: ({ name }) => `n${name}`,
+  mayGrow: ({ kind }) => kind === 'acquire',
+  usesReserve: () => true,
+  counts: (records) => ({ locks: countLocks(records) }),
+});
 
 function applyLock(records: Records, command: LockCommand, at: At): Applied<LockResult> {
   switch (command.kind) {

@@ -1,5 +1,6 @@
+import type { Fence } from '../kv/kv-types.ts';
 import type { Fields } from '../parse.ts';
-import { type Fence, LOCK_NAME_BYTES_MAX } from './lock-requests.ts';
+import { LOCK_NAME_BYTES_MAX } from './lock-requests.ts';
 
 /** Parses the optional fencing condition of a write. */
 export function readFence(fields: Fields): { readonly fence?: Fence } {

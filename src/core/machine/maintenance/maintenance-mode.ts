@@ -1,14 +1,12 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { Records } from '../../records/records.ts';
-import { defineBuiltInMachine, withoutEvents } from '../define-built-in-machine.ts';
-import type { At, Machine } from '../machine.ts';
+import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../built-in-machine.ts';
+import type { At } from '../machine.ts';
 import { deleteMaintenanceMode, maintenanceModesIn, putMaintenanceMode } from './maintenance-records.ts';
 import {
   MAINTENANCE_MODE_REQUESTS,
   MAINTENANCE_MODES_MAX,
   type MaintenanceModeCommand,
-  type MaintenanceModeList,
-  type MaintenanceModeQuery,
   type MaintenanceModeRequest,
   type MaintenanceModeResult,
 } from './maintenance-requests.ts';
@@ -17,25 +15,23 @@ import {
  * The state machine `kvorum-hold` stores which members are in maintenance mode. It emits no events, so its commands
  * do not change the store revision.
  */
-export const maintenanceMode: Machine<
-  MaintenanceModeCommand,
-  MaintenanceModeResult,
-  MaintenanceModeQuery,
-  MaintenanceModeList
-> = defineBuiltInMachine(MAINTENANCE_MODE_REQUESTS, {
-  apply: (records, command, at) => withoutEvents(applyMaintenanceMode(records, command, at)),
-  query: (records) => ({ holds: maintenanceModesIn(records) }),
-  expire: (records, at) => {
-    deleteExpired(records, at);
-    return [];
+export const maintenanceMode: MachineOf<typeof MAINTENANCE_MODE_REQUESTS> = defineBuiltInMachine(
+  MAINTENANCE_MODE_REQUESTS,
+  {
+    apply: (records, command, at) => withoutEvents(applyMaintenanceMode(records, command, at)),
+    query: (records) => ({ holds: maintenanceModesIn(records) }),
+    expire: (records, at) => {
+      deleteExpired(records, at);
+      return [];
+    },
+    nextDeadlineMs: (records) => {
+      const ends = maintenanceModesIn(records).map(({ untilMs }) => untilMs);
+      return ends.length === 0 ? undefined : Math.min(...ends);
+    },
+    // A full store still accepts these commands: operators need them most then, and the records have their own limits.
+    mayGrow: () => false,
   },
-  nextDeadlineMs: (records) => {
-    const ends = maintenanceModesIn(records).map(({ untilMs }) => untilMs);
-    return ends.length === 0 ? undefined : Math.min(...ends);
-  },
-  // A full store still accepts these commands: operators need them most then, and the records have their own limits.
-  mayGrow: () => false,
-});
+);
 
 function applyMaintenanceMode(
   records: Records,

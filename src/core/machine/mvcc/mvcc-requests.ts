@@ -2,8 +2,7 @@ import type { Index, Revision } from '../../../lib/base/flavor.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { field } from '../field.ts';
 import { KEY_BYTES_MAX } from '../kv/kv-limits.ts';
-import { KV } from '../kv/kv-requests.ts';
-import type { KvRefusal, KvRevisionRefused } from '../kv/kv-types.ts';
+import { KV, type KvRefusal, type KvRevisionRefused } from '../kv/kv-types.ts';
 import { leaseId } from '../lease/lease-requests.ts';
 import { part, type PermissionCheck, type Requests } from '../requests.ts';
 

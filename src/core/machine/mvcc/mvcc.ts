@@ -1,22 +1,12 @@
 import { unreachable } from '../../../lib/base/assert.ts';
-import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
-import {
-  readErasures,
-  readPendingErasure,
-  requestErasure,
-  requestPurge,
-} from '../erasure/erasure-records.ts';
-import { advanceHistory, compactHistory, type EventHistoryLimits } from '../history/history.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
+import { readErasures, readPendingErasure, requestErasure } from '../erasure/erasure-records.ts';
 import { VALUE_BYTES_MAX } from '../kv/kv-limits.ts';
 import type { KvOptions } from '../kv/kv.ts';
 import { MVCC_AGE_MS, MVCC_BYTES_MAX } from '../limits.ts';
-import type { At, Machine, Parsed } from '../machine.ts';
-import type { MachineStep } from '../run-machine.ts';
-import { SHOP_REQUESTS } from '../shop/shop-requests.ts';
-import { readLastUserDeletion } from '../shop/user-records.ts';
+import type { At, Parsed } from '../machine.ts';
 import { readRetention, readFloor } from './epochs.ts';
 import { beginImport, importKeys } from './import-keys.ts';
 import {
@@ -34,11 +24,8 @@ const DEFAULTS: HistoryLimits = { ageMs: MVCC_AGE_MS, bytesMax: MVCC_BYTES_MAX }
  * The state machine `kvorum-past` controls retention and compaction of the MVCC history, which is stored in the
  * record spaces `history` and `kvorum-old`. It also imports keys with their revisions, and starts erasures.
  */
-export function createMvcc({ valueBytesMax = VALUE_BYTES_MAX }: KvOptions = {}): Machine<
-  MvccCommand,
-  MvccResult,
-  MvccQuery,
-  MvccQueryResult
+export function createMvcc({ valueBytesMax = VALUE_BYTES_MAX }: KvOptions = {}): MachineOf<
+  typeof MVCC_REQUESTS
 > {
   const machine = defineBuiltInMachine(MVCC_REQUESTS, {
     apply: (records, command, at) => {
@@ -57,21 +44,6 @@ export function createMvcc({ valueBytesMax = VALUE_BYTES_MAX }: KvOptions = {}):
     return { kind: 'malformed', code: 'VALUE_TOO_LARGE', message };
   };
   return { ...machine, parseCommand };
-}
-
-/** Completes a command of `kvorum-past` with its changes to the history, which only the root state machine can make. */
-export function withHistoryChange(
-  tree: RecordTree,
-  step: MachineStep,
-  limits: EventHistoryLimits,
-): MachineStep {
-  if (step.outcome.kind !== 'applied') return step;
-  const result = step.outcome.result as MvccResult;
-  if (result.kind === 'compacted')
-    return { ...step, state: compactHistory(tree, step.state, result.compactedRevision) };
-  if (result.kind !== 'imported') return step;
-  const state = advanceHistory(tree, step.state, result.revision, limits);
-  return { ...step, state, outcome: { ...step.outcome, revision: state.revision } };
 }
 
 function queryMvcc(records: ReadRecords, { kind }: MvccQuery): MvccQueryResult {
@@ -113,12 +85,7 @@ function compact(
   if (wanted <= compactedRevision)
     return { kind: 'refused', reason: 'compacted', compactedRevision, revision };
   if (wanted > revision) return { kind: 'refused', reason: 'future', compactedRevision, revision };
-  if (keepEvents !== true) {
-    // An operator who discards the history of a deleted user expects the data to leave the disks too.
-    const deleted = readLastUserDeletion(AppliedAt.space(at, SHOP_REQUESTS.name));
-    if (deleted > compactedRevision && deleted <= wanted) requestPurge(records, at.index);
-    return { kind: 'compacted', compactedRevision: wanted };
-  }
+  if (keepEvents !== true) return { kind: 'compacted', compactedRevision: wanted };
   records.put('floor', wanted);
   return { kind: 'compacted', compactedRevision: wanted - 1 };
 }

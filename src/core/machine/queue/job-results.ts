@@ -8,13 +8,13 @@
 import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords } from '../../records/records.ts';
 import { AppliedAt } from '../applied-at.ts';
+import { KEY_OVERHEAD_BYTES } from '../kv/kv-limits.ts';
 import type { KvRecord } from '../kv/kv-types.ts';
 import type { At } from '../machine.ts';
-import { KEY_OVERHEAD_BYTES } from './queue-limits.ts';
-import { QUEUES } from './queue-requests.ts';
 
 type ResultsRow = readonly [bytes: number, fromRevision: number];
 
+const QUEUES = 'kvorum-queue';
 const RESULT_KEY = /^kvorum\/jobs\/(.+)\/\d+$/s;
 
 /** Updates the size of a queue's results if the key is one. A record is undefined if the key does not exist. */

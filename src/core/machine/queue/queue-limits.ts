@@ -47,8 +47,6 @@ export const RETENTION_SCANS = 10;
 export const RETENTION_INTERVAL_MIN_MS = 1_000;
 /** Approximate stored size in bytes of a message, apart from its body, names and notes. */
 export const MESSAGE_OVERHEAD_BYTES = 200;
-/** Approximate stored size in bytes of a key with a TTL, apart from the key and its value. */
-export const KEY_OVERHEAD_BYTES = 100;
 /** Maximum number of steps and signals of one job. */
 export const STEPS_MAX = 1_000;
 /** Maximum total size in bytes of the step results and signals of one job. */

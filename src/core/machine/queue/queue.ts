@@ -1,14 +1,14 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
 import { expireRecordsMax } from '../limits.ts';
-import type { Applied, At, Machine, MachineEvent } from '../machine.ts';
-import type { Steps } from '../steps.ts';
+import type { Applied, At, MachineEvent } from '../machine.ts';
 import { claimReport, setRetentionScan } from './dead-letter-records.ts';
 import { expireDeadLetters, purgeDeadLetters, requeueDeadLetters } from './dead-letters.ts';
 import { deliverMessages } from './deliver-messages.ts';
 import { applyStepCommand, isOfWorkflow } from './job-steps.ts';
 import { refreshKeyRate } from './limit-keys.ts';
+import { growth, messagesShare, overBudget } from './message-budget.ts';
 import { finish, makeReady, nack, reclaimFromLostConsumer, undoConsumerLoss } from './message-states.ts';
 import { queryQueue } from './query-queue.ts';
 import {
@@ -21,6 +21,7 @@ import {
 } from './queue-metadata.ts';
 import {
   changeMessage,
+  countMessages,
   dueMessages,
   firstDueMs,
   getCounts,
@@ -29,15 +30,7 @@ import {
 } from './queue-records.ts';
 import { QUEUE_REQUESTS } from './queue-requests.ts';
 import { dueTimers, firstTimerMs } from './queue-timers.ts';
-import type {
-  QueueQueryResult,
-  QueueCommand,
-  QueueConfigure,
-  QueueQuery,
-  QueueReceipt,
-  QueueReceive,
-  QueueResult,
-} from './queue-types.ts';
+import type { QueueCommand, QueueConfigure, QueueReceipt, QueueReceive, QueueResult } from './queue-types.ts';
 import {
   addWaiter,
   firstRecheckMs,
@@ -62,12 +55,7 @@ import { recheckQueue, wakeConsumers } from './wake-consumers.ts';
  * otherwise. An `r` event wakes waiting consumers. The event kinds are `send`, `ready` and `fail`. Consumers registered as
  * waiters are woken individually, see queue-waiters.ts. A queue with a dead-letter hook also emits `fail` with the letter `f`.
  */
-export const queue: Machine<
-  QueueCommand,
-  QueueResult,
-  QueueQuery,
-  QueueQueryResult | Steps<QueueQueryResult>
-> = defineBuiltInMachine(QUEUE_REQUESTS, {
+export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEUE_REQUESTS, {
   apply: applyQueue,
   query: queryQueue,
   expire,
@@ -78,6 +66,13 @@ export const queue: Machine<
   // At most one run of a scheduled job waits, and it may be the job that frees space.
   usesReserve: (command) =>
     command.kind === 'send' ? command.schedule !== undefined : isOfWorkflow(command.kind),
+  overBudget,
+  budgetShare: messagesShare,
+  growth,
+  counts: (records) => ({
+    messages: countMessages(records, 'm'),
+    failedMessages: countMessages(records, 'f'),
+  }),
 });
 
 const GONE: Applied<QueueResult> = {

@@ -5,9 +5,9 @@
  */
 
 import { displayText } from '../../../lib/base/binary-string.ts';
-import { AppliedAt } from '../applied-at.ts';
+import { AppliedAt, type Growth } from '../applied-at.ts';
 import type { At } from '../machine.ts';
-import { type Growth, readLimits, readQuotas, readUse, type UseRecord } from './quota-records.ts';
+import { readLimits, readQuotas, readUse, type UseRecord } from './quota-records.ts';
 import { QUOTAS, QUOTA_USAGE } from './quota-requests.ts';
 
 /**

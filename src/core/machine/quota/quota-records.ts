@@ -37,12 +37,6 @@ export interface LimitedPrefix extends LimitRecord {
   readonly parent: LimitedPrefix | undefined;
 }
 
-/** Change in the usage of a prefix caused by one command. */
-export interface Growth {
-  keys: number;
-  bytes: number;
-}
-
 /** Cache of all quotas, built from the quota records. Valid until one of those records changes. */
 export class QuotaState {
   /** Log time of the next deadline. `deadlineMs` in `run-machine.ts` uses this same object as its deadline cache. */

@@ -6,8 +6,8 @@ import { AppliedAt } from '../applied-at.ts';
 import { getRole, getUser } from '../auth/auth-records.ts';
 import { AUTH } from '../auth/auth-requests.ts';
 import { ANONYMOUS } from '../auth/auth-types.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
-import type { Applied, At, Machine, MachineEvent } from '../machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
+import type { Applied, At, MachineEvent } from '../machine.ts';
 import { keyQuotas, readLimits, readQuotas, readUse } from './quota-records.ts';
 import {
   COUNTED_KEY_BYTES_MAX,
@@ -16,7 +16,6 @@ import {
   QUOTA_REQUESTS,
   QUOTA_USAGE,
   type QuotaCommand,
-  type QuotaQuery,
   type QuotaQueryResult,
   type QuotaRefusal,
   type QuotaResult,
@@ -31,18 +30,15 @@ import {
  *
  * Each change emits a `limited` or `freed` event, whose key is the key of the record.
  */
-export const quota: Machine<QuotaCommand, QuotaResult, QuotaQuery, QuotaQueryResult> = defineBuiltInMachine(
-  QUOTA_REQUESTS,
-  {
-    apply: applyQuota,
-    query: (records, _, spaces) => list(records, spaces),
-    spacesFor: () => [QUOTAS, QUOTA_USAGE],
-    expire,
-    nextDeadlineMs: (records) => readQuotas(records).ms,
-    // A full store must accept quota commands, since quotas help to keep the store from filling up again.
-    mayGrow: () => false,
-  },
-);
+export const quota: MachineOf<typeof QUOTA_REQUESTS> = defineBuiltInMachine(QUOTA_REQUESTS, {
+  apply: applyQuota,
+  query: (records, _, spaces) => list(records, spaces),
+  spacesFor: () => [QUOTAS, QUOTA_USAGE],
+  expire,
+  nextDeadlineMs: (records) => readQuotas(records).ms,
+  // A full store must accept quota commands, since quotas help to keep the store from filling up again.
+  mayGrow: () => false,
+});
 
 function applyQuota(records: Records, command: QuotaCommand, at: At): Applied<QuotaResult> {
   switch (command.kind) {

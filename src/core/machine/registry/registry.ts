@@ -1,10 +1,9 @@
 import { present, unreachable } from '../../../lib/base/assert.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { Records } from '../../records/records.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
 import { expireRecordsMax, REGISTRY_INSTANCES_MAX } from '../limits.ts';
-import type { Applied, At, Machine, MachineEvent } from '../machine.ts';
-import type { Steps } from '../steps.ts';
+import type { Applied, At, MachineEvent } from '../machine.ts';
 import {
   countInstances,
   firstDeadlineMs,
@@ -21,10 +20,8 @@ import type {
   DeregisterEvent,
   HeartbeatCommand,
   RegisterCommand,
-  RegistryQueryResult,
   RegistryCommand,
   RegistryEventKind,
-  RegistryQuery,
   RegistryResult,
   ServiceInstance,
 } from './registry-types.ts';
@@ -40,12 +37,7 @@ import type {
  * If two processes register the same id, the last registration wins. The earlier process sends its own registration
  * number with its heartbeats and its deregistration, so it neither renews nor removes the newer registration.
  */
-export const registry: Machine<
-  RegistryCommand,
-  RegistryResult,
-  RegistryQuery,
-  Steps<RegistryQueryResult>
-> = defineBuiltInMachine(REGISTRY_REQUESTS, {
+export const registry: MachineOf<typeof REGISTRY_REQUESTS> = defineBuiltInMachine(REGISTRY_REQUESTS, {
   apply: applyRegistry,
   query: queryRegistry,
   expire,

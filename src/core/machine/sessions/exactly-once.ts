@@ -6,11 +6,12 @@
 
 import { present } from '../../../lib/base/assert.ts';
 import type { RecordSpace } from '../../records/record-space.ts';
-import type { AuthMode, Principal } from '../auth/auth-types.ts';
+import type { AuthMode } from '../auth/auth-types.ts';
 import type { CommandOutcome, CommandRefusal, SessionStamp } from '../command.ts';
 import { SESSION_WINDOW } from '../limits.ts';
 import type { Parsed } from '../machine.ts';
 import { Fields, parse } from '../parse.ts';
+import type { Principal } from '../requests.ts';
 import { sessionDraft } from './session-draft.ts';
 import type { ActiveSession } from './session-draft.ts';
 

@@ -1,8 +1,9 @@
 import type { Draft } from '../../records/draft.ts';
 import type { RecordSpace } from '../../records/record-space.ts';
-import { ANONYMOUS, type Principal } from '../auth/auth-types.ts';
+import { ANONYMOUS } from '../auth/auth-types.ts';
 import type { CommandOutcome } from '../command.ts';
 import { SESSION_WINDOW } from '../limits.ts';
+import type { Principal } from '../requests.ts';
 import {
   deleteReplies,
   fromReply,

@@ -14,8 +14,8 @@ import { opened } from '../../records/record-packer.ts';
 import type { RecordSpace } from '../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { sizeOfRecord } from '../../records/size-of.ts';
-import type { Principal } from '../auth/auth-types.ts';
 import type { CommandOutcome, CommandRefusal } from '../command.ts';
+import type { Principal } from '../requests.ts';
 
 /** One client's session. */
 export interface SessionRecord {

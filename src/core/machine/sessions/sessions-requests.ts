@@ -1,8 +1,7 @@
-import type { Principal } from '../auth/auth-types.ts';
 import type { CommandRefusal } from '../command.ts';
 import { withDefault, field, pageLimit } from '../field.ts';
 import { SESSION_TTL_MAX_MS, SESSION_TTL_MIN_MS } from '../limits.ts';
-import { part, type Requests } from '../requests.ts';
+import { part, type Principal, type Requests } from '../requests.ts';
 import type { SessionRecord } from './session-records.ts';
 
 // Commands, queries and results of the state machine `sessions`.

@@ -2,10 +2,10 @@ import { present } from '../../../lib/base/assert.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
-import type { Principal } from '../auth/auth-types.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
 import { expireRecordsMax, SESSIONS_MAX } from '../limits.ts';
-import type { At, Machine, MachineEvent } from '../machine.ts';
+import type { At, MachineEvent } from '../machine.ts';
+import type { Principal } from '../requests.ts';
 import * as table from './session-records.ts';
 import {
   SESSION_REQUESTS,
@@ -24,16 +24,15 @@ export type * from './sessions-requests.ts';
  * A session expires when its client sends nothing for the session's TTL, in log time. A session may expire up to
  * TTL / 8 early, because activity extends the deadline in steps. Clients should send a keep-alive after TTL / 3.
  */
-export const sessions: Machine<SessionsCommand, SessionsResult, SessionsQuery, SessionsQueryResult> =
-  defineBuiltInMachine(SESSION_REQUESTS, {
-    apply: (records, command, at) => ({ result: applySessions(records, command, at), events: [] }),
-    query: querySessions,
-    expire,
-    nextDeadlineMs: table.firstDeadlineMs,
-    // A full store still opens sessions, because clients need one even to delete data. A session is small, and there
-    // are at most SESSIONS_MAX.
-    mayGrow: () => false,
-  });
+export const sessions: MachineOf<typeof SESSION_REQUESTS> = defineBuiltInMachine(SESSION_REQUESTS, {
+  apply: (records, command, at) => ({ result: applySessions(records, command, at), events: [] }),
+  query: querySessions,
+  expire,
+  nextDeadlineMs: table.firstDeadlineMs,
+  // A full store still opens sessions, because clients need one even to delete data. A session is small, and there
+  // are at most SESSIONS_MAX.
+  mayGrow: () => false,
+});
 
 /** Lowest random session id, above every log index. Ids stay below 2^48, the limit for integers in a frame. */
 const RANDOM_ID_MIN: number = 2 ** 47;

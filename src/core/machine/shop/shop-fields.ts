@@ -1,11 +1,10 @@
 /** Fields and permission checks shared by several requests of the shop. */
 
-import type { PasswordHash } from '../../../lib/base/password-hash.ts';
 import { withDefault, type Field, field, pageLimit, readFields } from '../field.ts';
-import { malformed, readText } from '../parse.ts';
+import { readText } from '../parse.ts';
 import type { PermissionCheck } from '../requests.ts';
+import type { WantedLine } from './order-types.ts';
 import * as limits from './shop-limits.ts';
-import type { WantedLine } from './shop-types.ts';
 
 export const id: Field<number> = field.integer({ min: 1 });
 /** Non-negative integer of any size, such as a revision or a timestamp. */
@@ -76,26 +75,6 @@ export function line(quantityMin: number): Field<WantedLine> {
       ),
   };
 }
-
-const hashFields = field.object({
-  algorithm: field.oneOf('scrypt'),
-  cost: field.integer({ min: limits.SCRYPT_COST_MIN, max: limits.SCRYPT_MEMORY_BLOCKS_MAX }),
-  blockSize: field.integer({ min: 1, max: limits.SCRYPT_BLOCK_SIZE_MAX }),
-  parallelization: field.integer({ min: 1, max: limits.SCRYPT_PARALLELIZATION_MAX }),
-  salt: field.bytes({ min: limits.SALT_BYTES_MIN, max: limits.PASSWORD_BYTES_MAX }),
-  hash: field.bytes({ min: limits.HASH_BYTES_MIN, max: limits.PASSWORD_BYTES_MAX }),
-});
-
-export const passwordHash: Field<PasswordHash> = {
-  read: (fields, name) => {
-    const hash = hashFields.read(fields, name);
-    const { cost, blockSize } = hash;
-    if (!Number.isInteger(Math.log2(cost))) malformed(`${name}.cost must be a power of two`);
-    if (cost * blockSize > limits.SCRYPT_MEMORY_BLOCKS_MAX)
-      malformed(`${name}.cost times blockSize must not be above ${limits.SCRYPT_MEMORY_BLOCKS_MAX}`);
-    return hash;
-  },
-};
 
 export const SHOP = 'shop';
 

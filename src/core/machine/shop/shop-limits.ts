@@ -16,15 +16,6 @@ export const QUANTITY_MAX = 999;
 /** Maximum number of items in one query result. */
 export const PAGE_LIMIT_MAX = 1_000;
 
-export const PASSWORD_BYTES_MAX = 64;
-export const SALT_BYTES_MIN = 16;
-export const HASH_BYTES_MIN = 32;
-export const SCRYPT_COST_MIN = 1024;
-/** Maximum of the scrypt parameters N × r (`cost` × `blockSize`). At this value, a password check needs 128 MiB. */
-export const SCRYPT_MEMORY_BLOCKS_MAX: number = 2 ** 20;
-export const SCRYPT_BLOCK_SIZE_MAX = 32;
-export const SCRYPT_PARALLELIZATION_MAX = 16;
-
 /** Size of a token hash (SHA-256), in bytes. */
 export const TOKEN_HASH_BYTES = 32;
 export const SESSION_LABEL_LENGTH_MAX = 200;

@@ -1,10 +1,10 @@
 import { SINCE } from '../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
-import type { Applied, At, Machine } from '../machine.ts';
-import type { Steps } from '../steps.ts';
+import { defineBuiltInMachine, type MachineOf } from '../built-in-machine.ts';
+import type { Applied, At } from '../machine.ts';
 import { archiveOrders } from './archive/archive-orders.ts';
 import { appendToChangeLog } from './change-log.ts';
+import { earliestMs } from './deadlines.ts';
 import { cacheResult, replayResult } from './idempotency.ts';
 import { readOrder } from './order-records.ts';
 import { applyOrderCommand } from './orders.ts';
@@ -14,24 +14,27 @@ import { applySettingsCommand } from './settings.ts';
 import { expireShop, nextShopDeadlineMs, upgradeShop } from './shop-maintenance.ts';
 import { queryShop } from './shop-query.ts';
 import { SHOP_REQUESTS } from './shop-requests.ts';
-import type { ShopQueryResult, ShopCommand, ShopQuery, ShopResult } from './shop-types.ts';
-import { getUser } from './user-records.ts';
+import type { ShopCommand, ShopResult } from './shop-types.ts';
+import { getUser, readLastUserDeletion } from './user-records.ts';
 import { applyUserCommand } from './users.ts';
 
 /**
  * The state machine `shop`: the users, products and orders of a shop, each implemented in its own file. A command that
  * is not possible returns a `refused` result with a reason. The state machine does no authorization.
  */
-export const shop: Machine<ShopCommand, ShopResult, ShopQuery, ShopQueryResult | Steps<ShopQueryResult>> =
-  defineBuiltInMachine(SHOP_REQUESTS, {
-    apply: applyShop,
-    query: queryShop,
-    expire: expireShop,
-    nextDeadlineMs: nextShopDeadlineMs,
-    upgrade: upgradeShop,
-    mayGrow: ({ kind }) => !NON_GROWING_COMMANDS.includes(kind),
-    usesReserve: ({ kind }) => RESERVE_COMMANDS.includes(kind),
-  });
+export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_REQUESTS, {
+  apply: applyShop,
+  query: queryShop,
+  expire: expireShop,
+  nextDeadlineMs: nextShopDeadlineMs,
+  upgrade: upgradeShop,
+  mayGrow: ({ kind }) => !NON_GROWING_COMMANDS.includes(kind),
+  usesReserve: ({ kind }) => RESERVE_COMMANDS.includes(kind),
+  actorOf: (command) => ('actor' in command ? command.actor : undefined),
+  // Among the due tasks may be the removal of a deleted user's address from orders.
+  pendingRemoval: (records, timeMs) => ((earliestMs(records) ?? Infinity) <= timeMs ? 'orders' : undefined),
+  lastPersonalDeletion: readLastUserDeletion,
+});
 
 /** Commands that let existing users log in, and finish existing orders. */
 const RESERVE_COMMANDS: readonly ShopCommand['kind'][] = [

@@ -1,7 +1,8 @@
 import { SINCE } from '../../../lib/base/version.ts';
+import { passwordHash } from '../auth/password-hash-field.ts';
 import { field } from '../field.ts';
 import type { RequestDeclarations } from '../requests.ts';
-import { email, id, number, passwordHash, tokenHash, writes } from './shop-fields.ts';
+import { email, id, number, tokenHash, writes } from './shop-fields.ts';
 import * as limits from './shop-limits.ts';
 import type { SessionCommand, UserCommand } from './shop-types.ts';
 

@@ -2,7 +2,7 @@ import type { Index } from '../../../lib/base/flavor.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import { addEvent } from '../alerts/alerts-records.ts';
 import { ALERTS, type RecordedAction } from '../alerts/alerts-requests.ts';
-import type { LoggedCommand } from '../command.ts';
+import type { At } from '../machine.ts';
 import { membersInMaintenance } from '../maintenance/maintenance-records.ts';
 import { readSpares, writeSpares } from './spare-records.ts';
 import {
@@ -30,17 +30,16 @@ export interface ObservationResult {
   readonly act?: RecordedAction;
 }
 
-/** Applies the leader's report of unresponsive voters (`SpareObservation`), if the clock command's body contains one. */
+/** Applies the leader's report of unresponsive voters. */
 export function recordSpareObservation(
   tree: RecordTree,
-  { body, timeMs, wallMs }: Pick<LoggedCommand, 'body' | 'timeMs' | 'wallMs'>,
-  index: Index,
+  body: SpareObservationBody,
+  { index, timeMs, wallMs }: At,
 ): void {
-  if (typeof body !== 'object' || body === null || !('spares' in body)) return;
   const records = tree.space(SPARES);
   const isHeld = membersInMaintenance(tree, wallMs).size > 0;
   const at = { index, timeMs, isHeld };
-  const { state, act } = applyObservation(readSpares(records), (body as SpareObservationBody).spares, at);
+  const { state, act } = applyObservation(readSpares(records), body.spares, at);
   writeSpares(records, state);
   if (act !== undefined) addEvent(tree.space(ALERTS), act, wallMs);
 }

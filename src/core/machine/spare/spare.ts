@@ -1,31 +1,22 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { Records } from '../../records/records.ts';
-import { defineBuiltInMachine, withoutEvents } from '../define-built-in-machine.ts';
-import type { Machine } from '../machine.ts';
+import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../built-in-machine.ts';
+import { recordSpareObservation } from './apply-observation.ts';
 import { readSpares, writeSpares } from './spare-records.ts';
-import {
-  SPARE_REQUESTS,
-  type SpareCommand,
-  type SpareQuery,
-  type SpareResult,
-  SPARES_MAX,
-  type SpareState,
-} from './spare-requests.ts';
+import { SPARE_REQUESTS, type SpareCommand, type SpareResult, SPARES_MAX } from './spare-requests.ts';
 
 /**
  * The state machine `kvorum-spare` stores which learners are spares, and which voters are unresponsive. Leaders report
  * those voters in clock commands (see apply-observation.ts). This state machine emits no events, so spares never
  * change the store revision.
  */
-export const spare: Machine<SpareCommand, SpareResult, SpareQuery, SpareState> = defineBuiltInMachine(
-  SPARE_REQUESTS,
-  {
-    apply: (records, command) => withoutEvents(applySpare(records, command)),
-    query: (records) => readSpares(records),
-    // A full store accepts these commands: SPARES_MAX bounds the records, and operators need spares most at that time.
-    mayGrow: () => false,
-  },
-);
+export const spare: MachineOf<typeof SPARE_REQUESTS> = defineBuiltInMachine(SPARE_REQUESTS, {
+  apply: (records, command) => withoutEvents(applySpare(records, command)),
+  query: (records) => readSpares(records),
+  // A full store accepts these commands: SPARES_MAX bounds the records, and operators need spares most at that time.
+  mayGrow: () => false,
+  internalCommands: { spares: recordSpareObservation },
+});
 
 function applySpare(records: Records, command: SpareCommand): SpareResult {
   const state = readSpares(records);

@@ -5,8 +5,6 @@
 
 import type { Revision } from '../../../lib/base/flavor.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import type { LoggedCommand } from '../command.ts';
-import { isReclaimSpace } from '../reclaim-space.ts';
 import { readRootState, type RootState, writeRootState } from '../root-records.ts';
 import { MACHINES } from '../versions/machines-requests.ts';
 import { readActive } from '../versions/version-records.ts';
@@ -33,9 +31,9 @@ export class EntryProgress {
   revisionMax: Revision = Infinity;
   #state: RootState | undefined;
 
-  /** Returns whether the work before the first step of a clock command is still to be done. */
-  isFirstAttempt({ body }: LoggedCommand): boolean {
-    this.hasChanged ||= isReclaimSpace(body);
+  /** Records that the entry reclaims space before its first step. Returns false if an earlier attempt has done so. */
+  beginsReclaiming(): boolean {
+    this.hasChanged = true;
     return this.step === '';
   }
 

@@ -5,7 +5,8 @@
 
 import { isBinary } from '../../../lib/base/binary-string.ts';
 import { encodedNumberLength, MsgpackCursor } from '../../../lib/base/msgpack-cursor.ts';
-import { isBatchWrite, packBatch, unpackBatch } from '../batch/batch-requests.ts';
+import { packBatch, unpackBatch } from '../batch/batch-requests.ts';
+import { isBatchWrite } from '../kv/kv-requests.ts';
 import type { KvPut, KvResult } from '../kv/kv-types.ts';
 import {
   type BatchTxnDone,

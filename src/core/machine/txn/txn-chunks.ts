@@ -11,22 +11,14 @@ import { orderedKey } from '../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { LoggedCommand } from '../command.ts';
+import type { TxnChunk } from '../internal-command.ts';
 import { decodeLogged } from '../logged-command.ts';
 import { TXN } from './txn-requests.ts';
-
-/** Part of an encoded command. It is the body of a clock command, or, for the last chunk, of the transaction's entry. */
-export interface TxnChunk {
-  readonly chunk: Uint8Array;
-  /** Number of bytes in the earlier chunks. At 0, the chunks of any other transaction are discarded. */
-  readonly offset: number;
-}
 
 /** The body of a clock command that only discards the staged chunks. */
 export const DISCARD_CHUNKS: TxnChunk = { chunk: new Uint8Array(), offset: 0 };
 
-/** Stores a chunk, if the body of a clock command is one. */
-export function stageChunk(tree: RecordTree, body: unknown): void {
-  if (!isChunk(body)) return;
+export function stageChunk(tree: RecordTree, body: TxnChunk): void {
   const records = tree.space(TXN);
   if (body.offset === 0) for (const [key] of Array.from(records.range('', undefined))) records.delete(key);
   if (body.chunk.length > 0) records.put(orderedKey(body.offset), body.chunk);
@@ -57,7 +49,6 @@ export function decodeToApply(codec: Codec, bytes: Uint8Array, tree: RecordTree)
   return { ...logged, body: decodeLogged(codec, whole).body };
 }
 
-/** Whether the body of a log entry is a chunk. */
-export function isChunk(body: unknown): body is TxnChunk {
+function isChunk(body: unknown): body is TxnChunk {
   return typeof body === 'object' && body !== null && 'chunk' in body;
 }

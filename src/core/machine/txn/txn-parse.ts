@@ -1,9 +1,10 @@
 import { prefixEnd } from '../../records/records.ts';
 import { largestValueIn } from '../batch/admit-batch.ts';
 import type { Batch } from '../batch/batch-requests.ts';
-import { indexSpan } from '../collection/collection-fields.ts';
+import type { AnyBuiltInMachine } from '../built-in-machine.ts';
+import { COMPARING } from '../built-in-requests.ts';
 import { checkedCommand } from '../custom-value-limits.ts';
-import { field, readFields } from '../field.ts';
+import { readFields } from '../field.ts';
 import { KEY_BYTES_MAX } from '../kv/kv-limits.ts';
 import type { KvCommand, KvRead } from '../kv/kv-types.ts';
 import { leaseId } from '../lease/lease-requests.ts';
@@ -25,7 +26,7 @@ import {
 } from './txn-requests.ts';
 
 /** State machines by name. */
-export type Machines = Pick<ReadonlyMap<string, AnyMachine>, 'get'>;
+export type Machines = Pick<ReadonlyMap<string, AnyBuiltInMachine>, 'get'>;
 
 /**
  * Parses a transaction with all its comparisons and operations.
@@ -58,23 +59,9 @@ const EXCLUDED_MACHINES: Readonly<Record<string, string>> = {
   sessions: 'session commands are not allowed in a transaction',
 };
 
-const DOCUMENTS = {
-  ...indexSpan,
-  count: field.integer({ min: 0 }),
-  revision: field.optional(field.integer({ min: 0 })),
-};
-
 const COMPARATORS = ['=', '!=', '<', '>'] as const;
-const TARGETS = [
-  'value',
-  'version',
-  'createRevision',
-  'modRevision',
-  'lease',
-  'count',
-  'fence',
-  'documents',
-] as const;
+const KEY_TARGETS = ['value', 'version', 'createRevision', 'modRevision', 'lease', 'count'] as const;
+const TARGETS = [...KEY_TARGETS, 'fence', ...COMPARING.keys()];
 
 /** Parses one transaction, and rejects it if it has more than TXN_PARTS_MAX comparisons and operations in total. */
 class TxnReader {
@@ -178,11 +165,12 @@ function readComparison(path: string, item: unknown): TxnComparison {
   const fields = new Fields(path, item);
   const target = fields.oneOf('target', TARGETS);
   if (target === 'fence') return fields.finish({ target, ...readLock(fields) });
-  if (target === 'documents') return fields.finish({ target, ...readFields(fields, DOCUMENTS) });
+  const declared = COMPARING.get(target)?.comparison;
+  if (declared) return fields.finish({ target, ...readFields(fields, declared.fields) }) as TxnComparison;
   const is = fields.oneOf('is', COMPARATORS);
   const keys = readKeys(fields);
   if (target === 'count' && 'key' in keys) malformed(`${path} can only count the keys of a range`);
-  return fields.finish({ ...keys, ...readCompared(fields, target), is });
+  return fields.finish({ ...keys, ...readCompared(fields, target as Compared['target']), is });
 }
 
 function readKeys(fields: Fields): ComparedKeys {

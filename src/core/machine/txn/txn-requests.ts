@@ -1,10 +1,7 @@
 import { SINCE } from '../../../lib/base/version.ts';
 import { type Batch, BatchReader } from '../batch/batch-requests.ts';
-import { COLLECTIONS } from '../collection/collection-requests.ts';
-import type { DocumentsComparison } from '../collection/collection-types.ts';
-import { KV } from '../kv/kv-requests.ts';
-import type { KvCommand, KvQueryRequest, KvRead } from '../kv/kv-types.ts';
-import { type Fence, LOCKS } from '../lock/lock-requests.ts';
+import { type Fence, KV, type KvCommand, type KvQueryRequest, type KvRead } from '../kv/kv-types.ts';
+import { LOCKS } from '../lock/lock-requests.ts';
 import type { PermissionCheck, Requests } from '../requests.ts';
 
 // Limits of the state machine `kvorum-txn`. They affect command results, so they must be equal on all nodes.
@@ -51,7 +48,8 @@ export type KeyComparison = ComparedKeys & Compared & { readonly is: Comparator 
 
 export type TxnComparison =
   | KeyComparison
-  | DocumentsComparison
+  /** A comparison that another state machine declares: see `Requests.comparison`. */
+  | { readonly target: 'documents' }
   /** Checks a fencing token: true while the lock is held with that token. */
   | ({ readonly target: 'fence' } & Fence);
 
@@ -149,7 +147,7 @@ export const TXN_REQUESTS: Requests<Txn, TxnResult, Txn, TxnResult> = {
 
 function requireForComparison(comparison: TxnComparison, asked: PermissionCheck): void {
   if (comparison.target === 'fence') asked.key(LOCKS, 'write', comparison.lock);
-  else if (comparison.target === 'documents') asked.key(COLLECTIONS, 'read', comparison.collection);
+  else if (!('is' in comparison)) asked.comparison(comparison);
   else if ('key' in comparison) asked.key(KV, 'read', comparison.key);
   else asked.range(KV, 'read', comparison.from, comparison.to);
 }

@@ -4,9 +4,8 @@ import { prefixEnd } from '../../records/records.ts';
 import { sizeOf } from '../../records/size-of.ts';
 import type { ReadSpaces } from '../../records/spaces.ts';
 import { AppliedAt } from '../applied-at.ts';
-import { isBuiltIn } from '../built-in-requests.ts';
-import { areDocumentsUnchanged } from '../collection/collection-query.ts';
-import { COLLECTIONS } from '../collection/collection-requests.ts';
+import type { AnyBuiltInMachine } from '../built-in-machine.ts';
+import { COMPARING, isBuiltIn } from '../built-in-requests.ts';
 import { checkEvents, checkResult, recordLimits } from '../custom-value-limits.ts';
 import { type CrossMachineEvent, newRevision } from '../history/revision-record.ts';
 import type { KvCommand, KvRead, KvResult } from '../kv/kv-types.ts';
@@ -120,11 +119,10 @@ class TxnRun {
     const visit = (keys = 1): void => this.#countRangeKeys('compared', keys);
     const succeeded = compare.every((comparison, at) => {
       this.#item = at;
-      if (comparison.target === 'documents')
-        return areDocumentsUnchanged(this.#spaces.space(COLLECTIONS), comparison, visit);
-      return comparison.target === 'fence'
-        ? isHeld(this.#spaces.space(LOCKS), comparison)
-        : evaluateComparison(comparison, records, visit);
+      if ('is' in comparison) return evaluateComparison(comparison, records, visit);
+      if (comparison.target === 'fence') return isHeld(this.#spaces.space(LOCKS), comparison);
+      const { name } = present(COMPARING.get(comparison.target), 'a parsed comparison is declared');
+      return this.#machine(name).compare?.(this.#spaces.space(name), comparison, visit) === true;
     });
     const list = `${path}${succeeded ? 'success' : 'failure'}`;
     const results = (succeeded ? success : failure).map((operation, at) => {
@@ -252,7 +250,7 @@ class TxnRun {
     throw new TxnAbort(result === undefined ? refused : { ...refused, result });
   }
 
-  #machine(name: string): AnyMachine {
+  #machine(name: string): AnyBuiltInMachine {
     return present(this.#machines.get(name), 'a machine that the log names runs on this node');
   }
 }

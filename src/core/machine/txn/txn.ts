@@ -1,6 +1,6 @@
 import { present } from '../../../lib/base/assert.ts';
 import { SINCE } from '../../../lib/base/version.ts';
-import { COLLECTIONS } from '../collection/collection-requests.ts';
+import { COMPARING } from '../built-in-requests.ts';
 import type { Command } from '../command.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
 import type { AnyMachine, Machine, Parsed } from '../machine.ts';
@@ -38,6 +38,7 @@ export function createTxn(machines: Machines): Machine<Txn, TxnResult | BatchTxn
       .filter(({ kind }) => kind !== 'get' && kind !== 'range')
       .map(partOf)
       .filter(([machine, body]) => machine?.mayGrow?.(body) ?? true);
+  const spaces = [...MVCC_SPACES, LOCKS, ...Array.from(COMPARING.values(), ({ name }) => name)];
   return {
     name: TXN,
     parseCommand: (value) => parseTxn(value, machines),
@@ -48,32 +49,34 @@ export function createTxn(machines: Machines): Machine<Txn, TxnResult | BatchTxn
         ? applied
         : { ...applied, result: packTxnResult(applied.result, at.revision) };
     },
-    query: (_, txn, spaces) => readTxn(txn, machines, present(spaces, 'this machine reads the keys of kv')),
-    spacesFor: () => [...MVCC_SPACES, LOCKS, COLLECTIONS],
+    query: (_, txn, read) => readTxn(txn, machines, present(read, 'this machine reads the keys of kv')),
+    spacesFor: () => spaces,
     mayGrow: (txn) => growingParts(unpackTxn(txn)).length > 0,
     usesReserve: (txn) =>
       growingParts(unpackTxn(txn)).every(([machine, body]) => machine?.usesReserve?.(body) === true),
     since: (txn) =>
-      operationsIn(txn).reduce((needed, operation) => {
-        const [machine, body] = partOf(operation);
-        return Math.max(needed, machine?.since?.(body) ?? 1);
-      }, ownVersionNeeded(txn)),
+      operationsIn(txn).reduce(
+        (needed, operation) => {
+          const [machine, body] = partOf(operation);
+          return Math.max(needed, machine?.since?.(body) ?? 1);
+        },
+        Math.max(ownVersionNeeded(txn), versionToCompare(txn)),
+      ),
   };
 }
 
-/** Returns the cluster version that a transaction needs, apart from what each of its operations needs. */
+/** Returns the cluster version that a transaction needs, apart from what its comparisons and operations need. */
 function ownVersionNeeded(txn: Txn): number {
-  if (txn.puts !== undefined || comparesDocuments(txn)) return SINCE.largeTransactions;
+  if (txn.puts !== undefined) return SINCE.largeTransactions;
   if (!hasTwo(txn, ({ machine }) => machine)) return SINCE.transactions;
   return hasTwo(txn, aboutOf) ? SINCE.largeTransactions : SINCE.crossMachineTransactions;
 }
 
-function comparesDocuments({ compare, success, failure }: Txn): boolean {
-  const isNested = (operation: TxnOperation): boolean =>
-    operation.kind === 'txn' && comparesDocuments(operation);
-  return (
-    compare.some(({ target }) => target === 'documents') || success.some(isNested) || failure.some(isNested)
-  );
+function versionToCompare({ compare, success, failure }: Txn): number {
+  const nested = (needed: number, operation: TxnOperation): number =>
+    operation.kind === 'txn' ? Math.max(needed, versionToCompare(operation)) : needed;
+  const own = compare.reduce((needed, { target }) => Math.max(needed, COMPARING.get(target)?.since ?? 1), 1);
+  return failure.reduce(nested, success.reduce(nested, own));
 }
 
 /** Parses a transaction that is sent as a query, and must therefore be read-only. */

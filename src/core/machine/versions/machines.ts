@@ -1,7 +1,7 @@
 import { assert, present } from '../../../lib/base/assert.ts';
 import { prefixEnd } from '../../records/records.ts';
 import type { ReadSpaces } from '../../records/spaces.ts';
-import { defineBuiltInMachine } from '../define-built-in-machine.ts';
+import { defineBuiltInMachine } from '../built-in-machine.ts';
 import type { AnyMachine } from '../machine.ts';
 import { page } from '../page.ts';
 import {

@@ -5,12 +5,12 @@
  */
 
 import { present } from '../../../lib/base/assert.ts';
-import { isObject } from '../../../lib/base/is-object.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { sizeOf } from '../../records/size-of.ts';
 import { executeQuery } from '../execute-query.ts';
 import type { EventHistoryLimits } from '../history/history.ts';
+import type { Activation, MigrateRecords } from '../internal-command.ts';
 import { clearExpireBackoff } from '../isolation/expire-backoff.ts';
 import type { AnyMachine, At } from '../machine.ts';
 import type { RootState } from '../root-records.ts';
@@ -29,35 +29,6 @@ import {
 
 /** A step ends once it has read this many bytes of values. */
 const STEP_BYTES_MAX = 1024 * 1024;
-
-/** What every member runs of a state machine. */
-export interface Activation {
-  readonly name: string;
-  readonly version: number;
-  /** Versions whose migrations the records need. */
-  readonly migrations: readonly number[];
-  /** Commands and fields that every member knows; see `request-shape.ts`. */
-  readonly known: readonly string[];
-}
-
-/** The body of a clock command that activates versions, commands and fields. */
-export interface ActivateMachines {
-  readonly activate: readonly Activation[];
-}
-
-/** The body of a clock command that migrates at most `records` further records of a state machine. */
-export interface MigrateRecords {
-  readonly migrate: string;
-  readonly records: number;
-}
-
-export function activationsIn(body: unknown): readonly Activation[] {
-  return isObject(body) && 'activate' in body ? (body['activate'] as readonly Activation[]) : [];
-}
-
-export function isMigrateRecords(body: unknown): body is MigrateRecords {
-  return isObject(body) && 'migrate' in body;
-}
 
 /** Applies an activation. It runs none of the machine's code, so a node with an older module can apply it too. */
 export function activate(tree: RecordTree, { name, version, migrations, known }: Activation): void {

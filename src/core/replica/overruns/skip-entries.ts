@@ -1,8 +1,7 @@
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
-import type { LoggedCommand } from '../../machine/command.ts';
+import { CLOCK, type LoggedCommand } from '../../machine/command.ts';
 import { decodeLogged, encodeLogged } from '../../machine/logged-command.ts';
-import { CLOCK } from '../../machine/root.ts';
 import type { MachineCall } from '../../machine/time-limit/time-limit.ts';
 import type { Entry, Position } from '../../raft/entry.ts';
 import type { RaftInspection } from '../../raft/inspection.ts';

@@ -1,5 +1,5 @@
-import { isBatch, unpackBatch, unpackOutcomes } from '../../../core/machine/batch/batch-requests.ts';
-import type { BatchResult } from '../../../core/machine/batch/batch-requests.ts';
+import { type BatchResult, unpackBatch, unpackOutcomes } from '../../../core/machine/batch/batch-requests.ts';
+import { isBatch } from '../../../core/machine/built-in-requests.ts';
 import type { CommandOutcome, CommandRefusal } from '../../../core/machine/command.ts';
 import type { ReferenceEntry } from '../reference.ts';
 import { claim } from '../violation.ts';

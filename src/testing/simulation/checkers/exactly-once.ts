@@ -1,4 +1,5 @@
-import { isBatch, unpackBatch } from '../../../core/machine/batch/batch-requests.ts';
+import { unpackBatch } from '../../../core/machine/batch/batch-requests.ts';
+import { isBatch } from '../../../core/machine/built-in-requests.ts';
 import type { Command } from '../../../core/machine/command.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import type { CallRecord } from '../calls.ts';

@@ -1,8 +1,7 @@
 import type { StoreEvent } from '../../../core/machine/command.ts';
-import type { KvResult } from '../../../core/machine/kv/kv-types.ts';
+import type { Fence, KvResult } from '../../../core/machine/kv/kv-types.ts';
 import type { LeaseCommand, LeaseResult } from '../../../core/machine/lease/lease-requests.ts';
 import type {
-  Fence,
   LockAcquire,
   LockCommand,
   LockEvent,

@@ -1,10 +1,7 @@
-import type { AuthCommand, AuthResult, Permission } from '../../../core/machine/auth/auth-types.ts';
-import {
-  type BatchResult,
-  isBatch,
-  unpackBatch,
-  unpackOutcomes,
-} from '../../../core/machine/batch/batch-requests.ts';
+import type { AuthCommand, AuthResult } from '../../../core/machine/auth/auth-types.ts';
+import { type BatchResult, unpackBatch, unpackOutcomes } from '../../../core/machine/batch/batch-requests.ts';
+import { isBatch } from '../../../core/machine/built-in-requests.ts';
+import type { Permission } from '../../../core/machine/requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { CallRecord } from '../calls.ts';
 import type { CommittedHistory, ReferenceEntry } from '../reference.ts';

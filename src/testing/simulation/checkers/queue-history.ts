@@ -1,6 +1,6 @@
+import { CLOCK } from '../../../core/machine/command.ts';
+import type { Upgrade } from '../../../core/machine/internal-command.ts';
 import type { QueueCommand, QueueResult } from '../../../core/machine/queue/queue-types.ts';
-import type { RaiseVersion } from '../../../core/machine/root-records.ts';
-import { CLOCK } from '../../../core/machine/root.ts';
 import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
@@ -36,8 +36,7 @@ export function checkQueueHistory({
     if (entry.logged.timeMs > timeMs) for (const queue of queues.values()) queue.pass(entry.logged);
     ({ timeMs } = entry.logged);
     const { machine, body } = entry.logged;
-    isProtocol13 ||=
-      machine === CLOCK && ((body as Partial<RaiseVersion> | null)?.raiseTo ?? 0) >= SINCE.serialSchedules;
+    isProtocol13 ||= machine === CLOCK && ((body as Upgrade | null)?.raiseTo ?? 0) >= SINCE.serialSchedules;
     for (const { command, result } of commandsIn(entry)) {
       let queue = queues.get(command.queue);
       if (queue === undefined) queues.set(command.queue, (queue = new QueueModel()));

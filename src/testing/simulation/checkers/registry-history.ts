@@ -1,4 +1,4 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
+import { CLOCK, type StoreEvent } from '../../../core/machine/command.ts';
 import type {
   InstanceStatus,
   RegistryQueryResult,
@@ -6,7 +6,6 @@ import type {
   RegistryQuery,
   RegistryResult,
 } from '../../../core/machine/registry/registry-types.ts';
-import { CLOCK } from '../../../core/machine/root.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import type { CallRecord } from '../calls.ts';
 import { versionIn } from '../cluster-version.ts';

@@ -1,6 +1,7 @@
 import { bodyForLog } from '../../../core/machine/body-for-log.ts';
+import { CLOCK } from '../../../core/machine/command.ts';
 import { readVersion } from '../../../core/machine/root-records.ts';
-import { CLOCK, type Root } from '../../../core/machine/root.ts';
+import type { Root } from '../../../core/machine/root.ts';
 import { sessions } from '../../../core/machine/sessions/sessions.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { Random } from '../../../lib/base/random.ts';

@@ -1,6 +1,7 @@
 import { isBuiltIn } from '../../../core/machine/built-in-requests.ts';
-import { machinesToEnable, readEnabledMachines } from '../../../core/machine/root-records.ts';
-import { CLOCK } from '../../../core/machine/root.ts';
+import { CLOCK } from '../../../core/machine/command.ts';
+import type { Upgrade } from '../../../core/machine/internal-command.ts';
+import { readEnabledMachines } from '../../../core/machine/root-records.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';
 import type { CommittedHistory } from '../reference.ts';
@@ -34,7 +35,7 @@ export function checkRolloutHistory(history: Pick<CommittedHistory, 'entries' | 
     const wasGated = isGated();
     version = Math.max(version, versionIn(logged.body));
     if (!wasGated && isGated()) for (const [machine, count] of records) if (count > 0) enabled.add(machine);
-    for (const machine of machinesToEnable(logged.body)) {
+    for (const machine of (logged.body as Upgrade | null)?.enable ?? []) {
       claim(!enabled.has(machine), NAME, () => `entry ${index} enables ${machine} again`);
       enabled.add(machine);
     }

@@ -1,6 +1,5 @@
-import type { CommandOutcome, LoggedCommand } from '../../../core/machine/command.ts';
+import { CLOCK, type CommandOutcome, type LoggedCommand } from '../../../core/machine/command.ts';
 import { EVENT_KIND_LENGTH_MAX } from '../../../core/machine/limits.ts';
-import { CLOCK } from '../../../core/machine/root.ts';
 import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';

@@ -1,5 +1,6 @@
-import type { AuthCommand, Permission } from '../../../core/machine/auth/auth-types.ts';
+import type { AuthCommand } from '../../../core/machine/auth/auth-types.ts';
 import { packBatch } from '../../../core/machine/batch/batch-requests.ts';
+import type { Permission } from '../../../core/machine/requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkPermissionsHistory, SECRETS } from '../checkers/permissions-history.ts';
 import { userOf } from '../simulated-client.ts';

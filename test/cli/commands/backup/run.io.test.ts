@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Permission } from '../../../../src/core/machine/auth/auth-types.ts';
+import type { Permission } from '../../../../src/core/machine/requests.ts';
 import { GuardedCluster } from '../../../node/guarded-cluster.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';

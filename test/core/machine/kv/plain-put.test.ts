@@ -4,7 +4,6 @@ import { AppliedAt } from '../../../../src/core/machine/applied-at.ts';
 import type { AppliedChange } from '../../../../src/core/machine/applied-change.ts';
 import {
   type BatchWrite,
-  isBatchWrite,
   packBatch,
   unpackOutcomes,
 } from '../../../../src/core/machine/batch/batch-requests.ts';
@@ -15,6 +14,7 @@ import {
   type EventHistoryLimits,
 } from '../../../../src/core/machine/history/history.ts';
 import { readEvents } from '../../../../src/core/machine/history/read-events.ts';
+import { isBatchWrite } from '../../../../src/core/machine/kv/kv-requests.ts';
 import { applyPlainPut } from '../../../../src/core/machine/kv/plain-put.ts';
 import { readRootState } from '../../../../src/core/machine/root-records.ts';
 import { packTxn, unpackTxnResult } from '../../../../src/core/machine/txn/txn-batch-requests.ts';

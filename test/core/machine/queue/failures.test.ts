@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { REQUEUE_MAX, WAKE_MS } from '../../../../src/core/machine/queue/queue-limits.ts';
 import { SCHEDULE_GROUP } from '../../../../src/core/machine/queue/queue-requests.ts';
 import type { QueueResult } from '../../../../src/core/machine/queue/queue-types.ts';
-import { freesSpace } from '../../../../src/core/replica/message-budget.ts';
+import { freesSpace } from '../../../../src/core/machine/txn/txn-budget.ts';
 import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13 } from '../../../../src/lib/base/version.ts';
 import { body, Jobs, QUEUE, receiptOf } from './jobs-driver.ts';
 
@@ -217,7 +217,9 @@ test("a workflow's steps count towards its queue's size, and do not pass as free
     body: { kind: 'signal', queue: 'q', id, name: 'c', value },
   };
   const txn = { kind: 'txn', compare: [], success: [signal], failure: [] };
-  expect(freesSpace({ machine: 'kvorum-txn', body: txn }, jobs.store.tree, 'records')).toBe(false);
+  expect(freesSpace({ machine: 'kvorum-txn', body: txn }, jobs.store.root.builtIn, jobs.store.tree)).toBe(
+    false,
+  );
   jobs.run('remove', { id });
   expect(bytes()).toBe(before);
 });

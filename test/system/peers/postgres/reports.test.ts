@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { expectKind } from '../../../../src/client/machine-client.ts';
 import type { ShopChanges } from '../../../../src/client/shop/shop-changes.ts';
-import type { Permission } from '../../../../src/core/machine/auth/auth-types.ts';
+import type { Permission } from '../../../../src/core/machine/requests.ts';
 import { EVENTS_RETENTION_MS } from '../../../../src/core/machine/shop/shop-limits.ts';
 import type { Order } from '../../../../src/core/machine/shop/shop-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';

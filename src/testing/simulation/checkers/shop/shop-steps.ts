@@ -1,4 +1,4 @@
-import { CLOCK } from '../../../../core/machine/root.ts';
+import { CLOCK } from '../../../../core/machine/command.ts';
 import type {
   Order,
   Product,
