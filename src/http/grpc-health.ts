@@ -21,3 +21,6 @@ export function encodeHealthRequest(service: string): Buffer {
 export function decodeHealthStatus(answer: Uint8Array): number {
   return answer[5] === 0x08 ? (answer[6] ?? 0) : 0;
 }
+
+/** The problem that an HTTP/2 health check reports if the server does not respond. */
+export const NO_RESPONSE = 'no response';

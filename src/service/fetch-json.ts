@@ -1,4 +1,4 @@
-import { boundedText } from '../client/access/bounded-text.ts';
+import { boundedText, ResponseError } from '../client/access/bounded-text.ts';
 import { isRecord } from '../lib/base/is-object.ts';
 import type { FetchDispatcher } from './calls/instance-connections.ts';
 
@@ -19,7 +19,7 @@ export interface FetchJsonOptions {
  * Fetches a JSON object from another server. Redirects are not followed, because the configuration should name the
  * final URL.
  *
- * @throws Error that describes what is wrong with the response
+ * @throws ResponseError, or SyntaxError if the response is not JSON
  */
 export async function fetchJson(
   url: URL,
@@ -33,10 +33,10 @@ export async function fetchJson(
   });
   if (response.status !== 200) {
     await response.body?.cancel();
-    throw new Error(`${url.href} responded with status ${response.status}`);
+    throw new ResponseError(url.href, `responded with status ${response.status}`);
   }
   const text = await boundedText((response.body ?? []) as AsyncIterable<Uint8Array>, bytesMax, url.href);
   const value: unknown = JSON.parse(text);
-  if (!isRecord(value)) throw new Error(`${url.href} holds no JSON object`);
+  if (!isRecord(value)) throw new ResponseError(url.href, 'holds no JSON object');
   return value;
 }

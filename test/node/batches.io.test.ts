@@ -54,7 +54,7 @@ test('permissions, limits, quotas, the audit log and metrics apply to each put o
   const { index, revision } = results[0] as PutResult;
   expect(results).toMatchObject([
     { index, revision },
-    refused('DENIED', 'may not write kv "bob/a"'),
+    refused('DENIED', 'may not write kv "bob/a": ask an administrator'),
     { index, revision: revision + 1 },
     refused('NO_SPACE', 'ann/few/'),
     refused('VALUE_TOO_LARGE', '100'),

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 import { isOpen } from '../../../cluster/ports.ts';
-import { HEALTH_PATH } from '../../../src/http/grpc-health.ts';
+import { HEALTH_PATH, NO_RESPONSE } from '../../../src/http/grpc-health.ts';
 import { formatHostPort } from '../../../src/lib/text/format-host-port.ts';
 
 const LOCAL = '127.0.0.1';
@@ -71,7 +71,7 @@ export class ProgramHealth {
       const fault = await http2Fault(host, port, absolute, 'grpc');
       if (fault === undefined || (await http2Fault(host, port, absolute, 'h2')) === undefined)
         return undefined;
-      return fault.endsWith('no response') ? silence : fault;
+      return fault.endsWith(NO_RESPONSE) ? silence : fault;
     }
   }
 }

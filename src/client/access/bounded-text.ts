@@ -1,8 +1,19 @@
+/** A response that cannot be used, such as one with an error status or one that is too long. */
+export class ResponseError extends Error {
+  /** What is wrong, without the source, which may be an internal address: `holds no JSON object`. */
+  readonly problem: string;
+
+  constructor(source: string, problem: string) {
+    super(`${source} ${problem}`);
+    this.problem = problem;
+  }
+}
+
 /**
  * Reads a response body as text, up to a size limit.
  *
  * @param name - what is being read, for the error message
- * @throws Error if the body exceeds the limit
+ * @throws ResponseError if the body exceeds the limit
  */
 export async function boundedText(
   chunks: AsyncIterable<Uint8Array>,
@@ -13,7 +24,7 @@ export async function boundedText(
   let length = 0;
   for await (const chunk of chunks) {
     length += chunk.length;
-    if (length > bytesMax) throw new Error(`${name} has more than ${bytesMax} bytes`);
+    if (length > bytesMax) throw new ResponseError(name, `has more than ${bytesMax} bytes`);
     read.push(chunk);
   }
   return Buffer.concat(read).toString('utf8');

@@ -4,6 +4,7 @@ import type { NodeId } from '../../lib/base/flavor.ts';
 import { FIRST_VERSION } from '../../lib/base/version.ts';
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
 import type { Backoff } from '../../lib/process/retry.ts';
+import { rewordStored } from '../../lib/text/reword-stored.ts';
 import type { ErrorFrame } from '../../wire/client-frames.ts';
 import { downgradeFrame } from '../../wire/downgrade-frame.ts';
 import { nextStepAfterFailure, withFinalOutcome } from './call-outcome.ts';
@@ -40,7 +41,8 @@ export class Retries {
   onError(call: Call, frame: ErrorFrame): void {
     if (frame.code === 'VERSION_UNSUPPORTED' && this.#retryDowngraded(call)) return;
     if (frame.outcome === 'unknown' && frame.code !== 'SESSION_EXPIRED') call.unsure = true;
-    const { code, message, outcome, retryAfterMs } = frame;
+    const { code, outcome, retryAfterMs } = frame;
+    const message = code === 'DENIED' ? rewordStored(frame.message) : frame.message;
     const options = retryAfterMs === undefined ? { outcome } : { outcome, retryAfterMs };
     this.#onFailure(call, new StoreError(code, message, options), frame);
   }

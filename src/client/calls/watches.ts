@@ -5,6 +5,7 @@ import type { NodeId, Revision } from '../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
+import { rewordStored } from '../../lib/text/reword-stored.ts';
 import type { RequestId, WatchEventsFrame, WatchStartedFrame } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
 import type { ClientSettings } from '../options.ts';
@@ -159,7 +160,7 @@ export class Watches {
     this.#subscribed.delete(request);
     watch.request = undefined;
     if (!TRANSIENT_CODES.has(code)) {
-      watch.end(new StoreError(code, message, { compactedRevision }));
+      watch.end(new StoreError(code, rewordStored(message), { compactedRevision }));
       return;
     }
     if (code !== 'TOO_BUSY') this.#connection.markUnavailable(leader);

@@ -33,6 +33,9 @@ export function parse<T>(read: () => T): Parsed<T> {
   }
 }
 
+/** Start of the error message for an unknown `kind`. Callers match it to tell this case from an invalid field. */
+export const UNKNOWN_KIND = 'the kind of';
+
 /** A reader for each `kind` of a union. */
 export type Readers<T> = Readonly<Record<string, (fields: Fields) => T>>;
 
@@ -46,7 +49,7 @@ export function parseUnion<T>(what: string, value: unknown, readers: Readers<T>)
     const kind = isPlainObject(value) ? value['kind'] : undefined;
     const read = typeof kind === 'string' && Object.hasOwn(readers, kind) ? readers[kind] : undefined;
     if (typeof kind !== 'string' || read === undefined) {
-      return malformed(`the kind of a ${what} must be one of ${Object.keys(readers).join(', ')}`);
+      return malformed(`${UNKNOWN_KIND} a ${what} must be one of ${Object.keys(readers).join(', ')}`);
     }
     const fields = new Fields(kind, value);
     fields.skip('kind');

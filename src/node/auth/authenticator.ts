@@ -9,6 +9,7 @@ import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { Permissions } from '../../core/replica/permissions.ts';
 import { binaryText } from '../../lib/base/binary-string.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
+import { rewordStored } from '../../lib/text/reword-stored.ts';
 import type { Identity } from '../../lib/tls/identity.ts';
 import type { PresentedCertificate } from '../../lib/tls/presented-certificate.ts';
 import { parseDelegatedToken } from '../../wire/delegated-token.ts';
@@ -147,7 +148,7 @@ export class Authenticator {
     if (!readAuth(records).permissionsOfUser(user).isEmpty) {
       if (via === undefined) return undefined;
       const lack = missingDelegation(tree, via, user);
-      return lack && `${via} ${NO_DELEGATION} ${user}, because ${describeDenial(via, lack)}`;
+      return lack && `${via} ${NO_DELEGATION} ${user}, because ${rewordStored(describeDenial(via, lack))}`;
     }
     return user === ANONYMOUS
       ? 'this cluster requires authentication: log in with `npx kvorum login`, or set KVORUM_TOKEN_FILE'

@@ -6,6 +6,7 @@ import type {
   ResultOf,
 } from '../../core/machine/define-machine.ts';
 import type { AnyMachine } from '../../core/machine/machine.ts';
+import { UNKNOWN_KIND } from '../../core/machine/parse.ts';
 import type { SimulatedAnswer, SimulatedCall } from './calls.ts';
 import { Violation } from './violation.ts';
 import type { Submit, Workload } from './workloads/workload.ts';
@@ -69,6 +70,6 @@ export function validationError(
   const kind = (call.body as { readonly kind?: unknown } | null)?.kind;
   const parsed = call.kind === 'command' ? machine.parseCommand(call.body) : machine.parseQuery(call.body);
   const isChecked = typeof kind !== 'string' || machine.plainKinds.has(kind);
-  const isKnown = parsed.kind === 'parsed' || !parsed.message.startsWith('the kind of ');
+  const isKnown = parsed.kind === 'parsed' || !parsed.message.startsWith(UNKNOWN_KIND);
   return parsed.kind === 'malformed' && (isChecked || !isKnown) ? parsed.message : undefined;
 }

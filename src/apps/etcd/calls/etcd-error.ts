@@ -36,3 +36,10 @@ export class EtcdError extends Error {
     this.code = code;
   }
 }
+
+/** A request that exceeds a limit of the store, and may succeed if it is split. */
+export class TooLargeError extends EtcdError {
+  constructor(detail?: string, options?: ErrorOptions) {
+    super('invalid-argument', `request is too large${detail === undefined ? '' : `: ${detail}`}`, options);
+  }
+}

@@ -1,6 +1,6 @@
-import { ANONYMOUS, NO_DELEGATION, NO_ROLE } from '../../../core/machine/auth/auth-requests.ts';
+import { ANONYMOUS, MAY_NOT, NO_DELEGATION, NO_ROLE } from '../../../core/machine/auth/auth-requests.ts';
 import { ERROR_FACTS, type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
-import { type EtcdCode, EtcdError } from './etcd-error.ts';
+import { type EtcdCode, EtcdError, TooLargeError } from './etcd-error.ts';
 
 const TIMED_OUT = 'request timed out';
 
@@ -26,8 +26,6 @@ const ETCD_ERRORS: Readonly<Partial<Record<ErrorCode, readonly [EtcdCode, string
   WATCH_LIMIT: ['resource-exhausted', 'too many requests'],
   NO_SPACE: ['resource-exhausted', 'mvcc: database space exceeded'],
   DISK_FULL: ['resource-exhausted', 'mvcc: database space exceeded'],
-  VALUE_TOO_LARGE: ['invalid-argument', 'request is too large'],
-  FRAME_TOO_LARGE: ['invalid-argument', 'request is too large'],
   REVISION_COMPACTED: ['out-of-range', 'mvcc: required revision has been compacted'],
   REVISION_FUTURE: ['out-of-range', 'mvcc: required revision is a future revision'],
   LEASE_GONE: ['not-found', 'requested lease not found'],
@@ -63,7 +61,7 @@ export function etcdErrorOf(error: unknown, hasToken: boolean): EtcdError | unde
   if (code === 'DENIED' && message.includes(NO_DELEGATION))
     return new EtcdError('permission-denied', `permission denied: ${message}`, { cause: error });
   // Anonymous callers may have some permissions, but clients log in only after this error.
-  if (code === 'DENIED' && !hasToken && message.includes(`${ANONYMOUS} may not `))
+  if (code === 'DENIED' && !hasToken && message.includes(`${ANONYMOUS} ${MAY_NOT} `))
     return new EtcdError('invalid-argument', 'user name is empty', { cause: error });
   // A node rejected the connection's credentials: return the errors that make etcd clients log in again.
   // A user without a role is excluded, because another login would not help.
@@ -71,6 +69,8 @@ export function etcdErrorOf(error: unknown, hasToken: boolean): EtcdError | unde
     return hasToken
       ? new EtcdError('unauthenticated', 'invalid auth token', { cause: error })
       : new EtcdError('invalid-argument', 'user name is empty', { cause: error });
+  if (code === 'VALUE_TOO_LARGE' || code === 'FRAME_TOO_LARGE')
+    return new TooLargeError(undefined, { cause: error });
   const meaning: readonly [EtcdCode, string] = ETCD_ERRORS[code] ?? [
     INVALID_REQUEST_CODES.includes(code) ? 'invalid-argument' : 'unknown',
     message,

@@ -1,7 +1,7 @@
 import { revisionRefused } from '../../../client/revision-refused.ts';
 import { MVCC_REQUESTS } from '../../../core/machine/mvcc/mvcc-requests.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
-import { EtcdError } from '../calls/etcd-error.ts';
+import { EtcdError, TooLargeError } from '../calls/etcd-error.ts';
 import type { Draft, Message } from '../messages/messages.ts';
 import { checkPut, preservesCurrent } from './current-values.ts';
 import { keyValueMessage } from './key-value-message.ts';
@@ -37,8 +37,7 @@ export async function deleteRange(request: Deletion, context: CallContext): Prom
   try {
     return await deleteAtomically(request, context);
   } catch (error) {
-    const isTooLarge = error instanceof EtcdError && error.message.includes('request is too large');
-    if (!isTooLarge || rangeOf(request) === undefined) throw error;
+    if (!(error instanceof TooLargeError) || rangeOf(request) === undefined) throw error;
     return deleteInParts(request, context);
   }
 }

@@ -1,6 +1,7 @@
 import type { TxnRefused } from '../../../client/txn/txn.ts';
+import { CHANGED_TWICE } from '../../../core/machine/txn/txn-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { EtcdError } from '../calls/etcd-error.ts';
+import { EtcdError, TooLargeError } from '../calls/etcd-error.ts';
 
 interface Refused {
   readonly kind?: unknown;
@@ -12,7 +13,7 @@ const DUPLICATE_KEY_MESSAGE = 'duplicate key given in txn request';
 /** Translates the cluster's duplicate-key error to etcd's. All other validation happens earlier, in `checkTxn`. */
 export function translateDuplicateKeyError(error: unknown): unknown {
   const isTwice =
-    error instanceof StoreError && error.code === 'BAD_REQUEST' && error.message.includes('only once');
+    error instanceof StoreError && error.code === 'BAD_REQUEST' && error.message.includes(CHANGED_TWICE);
   return isTwice ? new EtcdError('invalid-argument', DUPLICATE_KEY_MESSAGE, { cause: error }) : error;
 }
 
@@ -21,10 +22,7 @@ export function refusalOf({ reason, message, result }: TxnRefused): EtcdError {
   const { kind, reason: why } = (result ?? {}) as Refused;
   if (reason === 'written-twice') return new EtcdError('invalid-argument', DUPLICATE_KEY_MESSAGE);
   if (reason !== 'part-refused')
-    return new EtcdError(
-      'invalid-argument',
-      `request is too large: ${message}: split the transaction, or narrow its ranges`,
-    );
+    return new TooLargeError(`${message}: split the transaction, or narrow its ranges`);
   // Only `ignore_value` and `ignore_lease` puts have a condition, so a failed one means that the key is missing.
   if (kind === 'condition-failed') return new EtcdError('invalid-argument', 'key not found');
   switch (why) {

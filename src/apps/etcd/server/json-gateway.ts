@@ -5,7 +5,7 @@ import type { HttpResponse } from '../../shared/http-exchange.ts';
 import { Problem } from '../../shared/problem.ts';
 import { readBytes } from '../../shared/read-body.ts';
 import type { EtcdCall, StreamCall, UnaryCall } from '../calls/etcd-call.ts';
-import { GRPC_CODES, type EtcdCode, EtcdError } from '../calls/etcd-error.ts';
+import { type EtcdCode, EtcdError, GRPC_CODES, TooLargeError } from '../calls/etcd-error.ts';
 import { MalformedMessage } from '../messages/message-reader.ts';
 import { MESSAGES, type MessageName } from '../messages/messages.ts';
 import type { DispatchDependencies } from './dispatch-dependencies.ts';
@@ -131,7 +131,7 @@ export class JsonGateway {
   #explain(error: unknown, running: RunningCall | undefined): EtcdError {
     if (error instanceof MalformedMessage)
       return new EtcdError('invalid-argument', error.message, { prefix: '' });
-    if (error instanceof Problem) return new EtcdError('invalid-argument', 'request is too large');
+    if (error instanceof Problem) return new TooLargeError();
     return this.#parts.running.explain(error, running);
   }
 }

@@ -1,5 +1,5 @@
 import { gunzipSync } from 'node:zlib';
-import { EtcdError } from '../calls/etcd-error.ts';
+import { EtcdError, TooLargeError } from '../calls/etcd-error.ts';
 import type { MessageWriter } from '../messages/message-writer.ts';
 import type { EtcdLimits } from './etcd-limits.ts';
 
@@ -80,7 +80,7 @@ export class MessageFrames {
     const message = all.subarray(PREFIX_BYTES, end);
     const whole = all[0] === 0 ? message : this.#decompress(message);
     if (whole.length <= this.#limits.requestBytesMax) return whole;
-    throw new EtcdError('invalid-argument', 'request is too large');
+    throw new TooLargeError();
   }
 
   #measure(): void {

@@ -1,3 +1,4 @@
+import { ResponseError } from '../../../client/access/bounded-text.ts';
 import type { Client } from '../../../client/client.ts';
 import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
@@ -52,7 +53,8 @@ export class ServiceDocuments {
     for (const instance of described.slice(0, ATTEMPTS_MAX)) {
       try {
         const document = await fetchJson(addressOf(instance));
-        if (!String(document['openapi']).startsWith('3.')) throw new Error('is not in OpenAPI 3 format');
+        if (!String(document['openapi']).startsWith('3.'))
+          throw new ResponseError(service, 'is not in OpenAPI 3 format');
         this.#known.set(service, { service, document });
         this.#problems.delete(service);
         return;
@@ -79,14 +81,13 @@ export class ServiceDocuments {
 /** Returns a sanitized reason: the page is public, so it must not reveal addresses behind the gateway. */
 function reasonOf(error: unknown): string {
   if (error instanceof SyntaxError) return 'is not JSON';
-  const reason = error instanceof Error ? error.message.replace(/^\S+:\/\/\S+ /, '') : '';
-  return /^(answered|has|holds|is) /.test(reason) ? reason : 'cannot be fetched';
+  return error instanceof ResponseError ? error.problem : 'cannot be fetched';
 }
 
-/** @throws Error if the instance points to a document on another server */
+/** @throws ResponseError if the instance points to a document on another server */
 function addressOf({ address, port, meta }: ServiceInstance): URL {
   const base = new URL(`http://${formatHostPort(address, port)}`);
   const url = new URL(meta['openapi'] ?? '', base);
-  if (url.origin !== base.origin) throw new Error(`${url.href} is not on the server of the instance`);
+  if (url.origin !== base.origin) throw new ResponseError(url.href, 'is not on the server of the instance');
   return url;
 }

@@ -1,4 +1,10 @@
-import { HEALTH_PATH, encodeHealthRequest, SERVING, decodeHealthStatus } from '../../../http/grpc-health.ts';
+import {
+  decodeHealthStatus,
+  encodeHealthRequest,
+  HEALTH_PATH,
+  NO_RESPONSE,
+  SERVING,
+} from '../../../http/grpc-health.ts';
 import type { ResponseHandler, Fields, RequestHead } from '../../../http/message.ts';
 import {
   InstanceLink,
@@ -33,7 +39,7 @@ export function checkHttp2Health(
       connection.close();
       resolve(fault);
     };
-    const timer = new RunningTimer(HEALTH_CHECK_TIMEOUT_MS, () => end('no response'));
+    const timer = new RunningTimer(HEALTH_CHECK_TIMEOUT_MS, () => end(NO_RESPONSE));
     const connection = new InstanceLink(place, limits, () => undefined);
     const exchange = connection.sendRequest(
       { ...healthRequestHead(place, path, isGrpc), ...(host !== undefined && { authority: host }) },
@@ -97,6 +103,6 @@ class HealthResponseHandler implements ResponseHandler {
   onWritable(): void {}
 
   onReset(): void {
-    this.#onFault('no response');
+    this.#onFault(NO_RESPONSE);
   }
 }

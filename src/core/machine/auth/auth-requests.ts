@@ -31,6 +31,8 @@ export const ADMIN = 'admin';
  * from an invalid token.
  */
 export const NO_ROLE = 'has no role that allows anything';
+/** Follows the user's name in the error message for a missing permission. Callers match it to learn who was denied. */
+export const MAY_NOT = 'may not';
 /** Part of the error message for a server that may not act on behalf of a user. Callers match it to pass the reason on. */
 export const NO_DELEGATION = 'cannot act on behalf of';
 

@@ -5,7 +5,7 @@ import type { KeySelection } from '../../../lib/base/key-selection.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { Permission } from '../requests.ts';
 import { getUser, readAuth } from './auth-records.ts';
-import { AUTH } from './auth-requests.ts';
+import { AUTH, MAY_NOT } from './auth-requests.ts';
 import { ANONYMOUS, type AuthMode } from './auth-types.ts';
 import { UserPermissionCheck, CLUSTER } from './user-permission-check.ts';
 
@@ -59,7 +59,7 @@ export function missingDelegation(tree: RecordTree, server: string, user: string
 export function describeDenial(user: string, { machine, may, from, to }: Permission): string {
   const next =
     user === ANONYMOUS ? 'log in, or show a token' : 'somebody who administers rights can give a role for it';
-  return `${user} may not ${may} ${describeKeys(machine, from, to)}: ${next}`;
+  return `${user} ${MAY_NOT} ${may} ${describeKeys(machine, from, to)}: ${next}`;
 }
 
 function describeKeys(machine: string, from: string, to: string | undefined): string {

@@ -6,7 +6,7 @@ import { prefixEnd } from '../../records/records.ts';
 import { BUILT_IN_REQUESTS } from '../built-in-requests.ts';
 import { malformed } from '../parse.ts';
 import type { WithKind } from '../requests.ts';
-import type { Txn, TxnCommand, TxnOperation } from './txn-requests.ts';
+import { CHANGED_TWICE, type Txn, type TxnCommand, type TxnOperation } from './txn-requests.ts';
 
 /** Keys that one operation may change: a single key, or a range that it deletes. */
 interface Write {
@@ -54,8 +54,7 @@ function checkBranch(operations: readonly TxnOperation[]): Writes {
     }
   });
   const twice = operations.length < 2 || areDistinct(keys) ? undefined : findDuplicateKey(keys);
-  if (twice !== undefined)
-    malformed(`a transaction changes a key only once, but two operations change ${JSON.stringify(twice)}`);
+  if (twice !== undefined) malformed(`${CHANGED_TWICE}, but two operations change ${JSON.stringify(twice)}`);
   return { keys, commands };
 }
 

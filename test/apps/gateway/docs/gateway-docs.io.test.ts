@@ -225,6 +225,16 @@ test('the page omits a service whose document is invalid, and gives the reason',
   expect((await fetch(`${url}/docs`)).status).toBe(200);
 });
 
+test('the page gives the status with which a service refuses its document', async () => {
+  const { client } = await setUp(1);
+  await startService({ service: 'reports', store: client, openapi: '/api.json' }, (_, response) => {
+    response.writeHead(404).end();
+  });
+  const routes = [{ path: '/*', to: 'reports' }];
+  const { info } = await readApi(await startDocs(client, { routes, shop: false }));
+  expect(info.description).toContain('reports (its document responded with status 404)');
+});
+
 test('while the store is unavailable, the last known documents are shown', async () => {
   const { client, cluster } = await setUp(1);
   await describeService(client, 'reports', JSON.stringify(REPORTS));
