@@ -1,5 +1,36 @@
 const DONE = { done: true, value: undefined } as const;
 
+/** Reads the page that follows the item `last`, or the first page. The response has its items in the field `Field`. */
+type ReadPage<Field extends string, Item> = (
+  last: Item | undefined,
+) => Promise<Readonly<Record<Field, readonly Item[]>> & { readonly more: boolean }>;
+
+/** Yields the items of a listing, and reads each page when it is needed. */
+export function eachItem<Field extends string, Item>(
+  field: Field,
+  read: ReadPage<Field, Item>,
+): PagedItems<Item> {
+  let last: Item | undefined;
+  let hasMore = true;
+  return new PagedItems(async () => {
+    if (!hasMore) return undefined;
+    const page = await read(last);
+    last = page[field].at(-1);
+    hasMore = page.more && last !== undefined;
+    return page[field];
+  });
+}
+
+/** Reads all items of a listing. */
+export async function allItems<Field extends string, Item>(
+  field: Field,
+  read: ReadPage<Field, Item>,
+): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of eachItem(field, read)) all.push(item);
+  return all;
+}
+
 /**
  * Yields the items of successive pages one by one. It is a class because an async generator would take twice as
  * long, and would keep each page in memory until the next page arrives.

@@ -22,6 +22,7 @@ import type { ClusterChannel } from './cluster-channel.ts';
 import { copyRequest } from './copy-request.ts';
 import { expectKind } from './machine-client.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
+import { allItems } from './paged-items.ts';
 import { Registration } from './registration.ts';
 import type { Watch } from './watch.ts';
 
@@ -133,31 +134,23 @@ export class RegistryClient {
 
   /** Lists every service that has an instance. Services are sorted by `name/`, so `a-b` comes before `a`. */
   async services(options: ReadOptions = {}): Promise<readonly ServiceSummary[]> {
-    const found: ServiceSummary[] = [];
-    for (let more = true; more;) {
-      const last = found.at(-1);
-      const after = last === undefined ? {} : { after: last.service };
-      const answer = expectKind(await this.#query({ kind: 'services', ...after }, options), 'services');
-      // Defaults `draining` to 0, since nodes of early releases have no draining state and omit the count.
-      found.push(...answer.services.map((service) => ({ ...service, draining: service.draining ?? 0 })));
-      more = answer.more && answer.services.length > 0;
-    }
-    return found;
+    const found = await allItems('services', async (last?: ServiceSummary) =>
+      expectKind(
+        await this.#query({ kind: 'services', ...(last && { after: last.service }) }, options),
+        'services',
+      ),
+    );
+    // Defaults `draining` to 0, since nodes of early releases have no draining state and omit the count.
+    return found.map((service) => ({ ...service, draining: service.draining ?? 0 }));
   }
 
   /** Lists the instances of a service, sorted by id. */
   async lookup(service: string, options: LookupOptions = {}): Promise<readonly ServiceInstance[]> {
     const { tags = [], meta = {}, passingOnly = false } = options;
-    const found: ServiceInstance[] = [];
-    for (let more = true; more;) {
-      const last = found.at(-1);
-      const after = last === undefined ? {} : { after: last.id };
-      const query = { kind: 'lookup', service, tags, meta, passingOnly, ...after } as const;
-      const answer = expectKind(await this.#query(query, options), 'lookup');
-      found.push(...answer.instances);
-      more = answer.more && answer.instances.length > 0;
-    }
-    return found;
+    const query = { kind: 'lookup', service, tags, meta, passingOnly } as const;
+    return allItems('instances', async (last?: ServiceInstance) =>
+      expectKind(await this.#query({ ...query, ...(last && { after: last.id }) }, options), 'lookup'),
+    );
   }
 
   /** Watches the instances of one service, or of all services. */

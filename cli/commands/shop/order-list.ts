@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { Client } from '../../../src/client/client.ts';
 import type { ReadOptions } from '../../../src/client/options.ts';
+import { eachItem } from '../../../src/client/paged-items.ts';
 import type {
   Order,
   OrderFilter,
@@ -63,16 +64,12 @@ async function* ordersOf(
   { state, fromWallMs = 0, untilWallMs = Infinity }: OrderFilter,
   call: ReadOptions,
 ): AsyncGenerator<Order> {
-  let after = 0;
-  for (let more = true; more;) {
-    const page = await client.shop.orders.page(userId, { ...call, after, carts: state === 'cart' });
-    for (const order of page.orders) {
-      const { createdWallMs } = order;
-      const isInTime = createdWallMs >= fromWallMs && createdWallMs < untilWallMs;
-      if (isInTime && (state === undefined || order.state === state)) yield order;
-    }
-    after = page.orders.at(-1)?.orderId ?? after;
-    more = page.more;
+  const orders = eachItem('orders', (last?: Order) =>
+    client.shop.orders.page(userId, { ...call, after: last?.orderId ?? 0, carts: state === 'cart' }),
+  );
+  for await (const order of orders) {
+    const isInTime = order.createdWallMs >= fromWallMs && order.createdWallMs < untilWallMs;
+    if (isInTime && (state === undefined || order.state === state)) yield order;
   }
 }
 

@@ -21,6 +21,7 @@ import { checkOptionNames } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
+import { allItems } from '../paged-items.ts';
 import { formatPermission, parsePermissionText } from './permission-text.ts';
 
 /** Result of a command. A rejected command has changed nothing. */
@@ -99,10 +100,9 @@ export class AuthClient {
 
   /** Lists all users, sorted by name. */
   users(options: ReadOptions = {}): Promise<readonly AuthUser[]> {
-    return allPages('', async (after) => {
-      const { result } = await this.#machine.query({ kind: 'users', after, limit: PAGE_MAX }, options);
-      const { users, more } = expectKind(result, 'users');
-      return { items: users, after: more ? users.at(-1)?.name : undefined };
+    return allItems('users', async (last?: AuthUser) => {
+      const query = { kind: 'users', after: last?.name ?? '', limit: PAGE_MAX } as const;
+      return expectKind((await this.#machine.query(query, options)).result, 'users');
     });
   }
 
@@ -137,10 +137,9 @@ export class AuthClient {
 
   /** Lists all roles, built-in roles first. */
   async roles(options: ReadOptions = {}): Promise<readonly ListedRole[]> {
-    const roles = await allPages('', async (after) => {
-      const { result } = await this.#machine.query({ kind: 'roles', after, limit: PAGE_MAX }, options);
-      const { roles, more } = expectKind(result, 'roles');
-      return { items: roles, after: more ? roles.at(-1)?.name : undefined };
+    const roles = await allItems('roles', async (last?: AuthRole) => {
+      const query = { kind: 'roles', after: last?.name ?? '', limit: PAGE_MAX } as const;
+      return expectKind((await this.#machine.query(query, options)).result, 'roles');
     });
     return roles.map(toRole);
   }
@@ -169,11 +168,10 @@ export class AuthClient {
 
   /** Lists the tokens of one user, or of all users. */
   tokens({ user, ...options }: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
-    return allPages(0, async (after) => {
-      const of = user === undefined ? {} : { user };
-      const query = { kind: 'tokens', after, limit: PAGE_MAX, ...of } as const;
-      const { tokens, more } = expectKind((await this.#machine.query(query, options)).result, 'tokens');
-      return { items: tokens, after: more ? tokens.at(-1)?.id : undefined };
+    const of = user === undefined ? {} : { user };
+    return allItems('tokens', async (last?: AuthToken) => {
+      const query = { kind: 'tokens', after: last?.id ?? 0, limit: PAGE_MAX, ...of } as const;
+      return expectKind((await this.#machine.query(query, options)).result, 'tokens');
     });
   }
 
@@ -290,20 +288,6 @@ export class AuthClient {
     const { result } = await this.#machine.command(command, options);
     return expectKind<AuthResult, Kind | 'refused'>(result, kind, 'refused') as AuthReply<Kind>;
   }
-}
-
-/** Reads all pages. Each page returns the cursor for the next page; the last page returns none. */
-async function allPages<Item, Cursor>(
-  first: Cursor,
-  read: (after: Cursor) => Promise<{ readonly items: readonly Item[]; readonly after: Cursor | undefined }>,
-): Promise<readonly Item[]> {
-  const all: Item[] = [];
-  for (let cursor: Cursor | undefined = first; cursor !== undefined;) {
-    const { items, after } = await read(cursor);
-    all.push(...items);
-    cursor = after;
-  }
-  return all;
 }
 
 function toCommand(

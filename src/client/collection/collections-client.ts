@@ -6,6 +6,7 @@ import type {
 } from '../../core/machine/collection/collection-types.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
+import { allItems } from '../paged-items.ts';
 import { sendCommand, sendQuery } from './collection-channel.ts';
 import { collectionError } from './collection-errors.ts';
 import { Collection } from './collection.ts';
@@ -32,16 +33,9 @@ export class CollectionsClient {
   async list({ prefix = '', ...options }: ReadOptions & { readonly prefix?: string } = {}): Promise<
     readonly CollectionStatus[]
   > {
-    const all: CollectionStatus[] = [];
-    for (;;) {
-      const page = await sendQuery(
-        this.#channel,
-        { kind: 'list', prefix, after: all.at(-1)?.name ?? '' },
-        options,
-      );
-      all.push(...page.collections);
-      if (!page.more) return all;
-    }
+    return allItems('collections', (last?: CollectionStatus) =>
+      sendQuery(this.#channel, { kind: 'list', prefix, after: last?.name ?? '' }, options),
+    );
   }
 
   /** Returns a collection's size, quota and indexes; undefined if it does not exist. */

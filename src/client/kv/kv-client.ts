@@ -1,9 +1,9 @@
-import type { KvCommand, KvFilter, KvQueryRequest } from '../../core/machine/kv/kv-types.ts';
+import type { KvCommand, KvEntry, KvFilter, KvQueryRequest } from '../../core/machine/kv/kv-types.ts';
 import { type Bytes, toBinary, toKey } from '../bytes.ts';
 import type { LazyBody, Reply } from '../calls/call.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
-import { PagedItems } from '../paged-items.ts';
+import { eachItem, PagedItems } from '../paged-items.ts';
 import { KeyLevel } from './key-level.ts';
 import {
   countQuery,
@@ -197,20 +197,17 @@ export class KvClient {
    */
   async *list(prefix: Bytes, options: ListOptions = {}): AsyncGenerator<KeyLevel, void, undefined> {
     let { revision } = options;
-    let after: string | undefined;
-    for (let more = true; more;) {
-      const query = listQuery(prefix, options, revision, after);
+    const items = eachItem('items', async (last?: KvEntry | string) => {
+      const query = listQuery(prefix, options, revision, typeof last === 'string' ? last : last?.key);
       const page = await this.#query(
         options,
         () => query,
         (reply) => ({ ...asQueryResult(reply, 'list'), revision: reply.revision }),
       );
-      for (const item of page.items) yield new KeyLevel(item);
-      const last = page.items.at(-1);
-      after = typeof last === 'string' ? last : last?.key;
       if (options.snapshot === true) revision ??= page.revision;
-      ({ more } = page);
-    }
+      return page;
+    });
+    for await (const item of items) yield new KeyLevel(item);
   }
 
   /** Counts the keys of the range, up to a million. */

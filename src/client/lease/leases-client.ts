@@ -14,6 +14,7 @@ import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
+import { allItems } from '../paged-items.ts';
 import { fromLeaseId, type LeaseId, toLeaseId } from './lease-id.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import { Lease, type LeaseTime } from './lease.ts';
@@ -129,13 +130,10 @@ export class LeasesClient {
 
   /** Lists all leases in the cluster, sorted by id, with negative ids last. */
   async list(options: ReadOptions = {}): Promise<readonly ListedLease[]> {
-    const found: LeaseSummary[] = [];
-    for (let more = true; more;) {
-      const query = { kind: 'list', after: found.at(-1)?.id ?? '', limit: LIST_MAX } as const;
-      const answer = expectKind((await this.#machine.query(query, options)).result, 'list');
-      found.push(...answer.leases);
-      more = answer.more;
-    }
+    const found = await allItems('leases', async (last?: LeaseSummary) => {
+      const query = { kind: 'list', after: last?.id ?? '', limit: LIST_MAX } as const;
+      return expectKind((await this.#machine.query(query, options)).result, 'list');
+    });
     return found.map(({ id, ...rest }) => ({ id: fromLeaseId(id), ...rest }));
   }
 

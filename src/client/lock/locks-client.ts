@@ -4,6 +4,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
+import { allItems } from '../paged-items.ts';
 import { Barrier } from './barrier.ts';
 import { Counter } from './counter.ts';
 import { Election, type Leader } from './election.ts';
@@ -87,16 +88,11 @@ export class LocksClient {
     return lock && toListed(lock);
   }
 
-  async #all(options: ReadOptions): Promise<readonly LockSummary[]> {
-    const found: LockSummary[] = [];
-    for (let more = true; more;) {
-      const after = found.at(-1)?.name ?? '';
-      const { result } = await this.#machine.query({ kind: 'list', after, limit: LOCK_LIST_MAX }, options);
-      const answer = expectKind(result, 'list');
-      found.push(...answer.locks);
-      more = answer.more;
-    }
-    return found;
+  #all(options: ReadOptions): Promise<readonly LockSummary[]> {
+    return allItems('locks', async (last?: LockSummary) => {
+      const query = { kind: 'list', after: last?.name ?? '', limit: LOCK_LIST_MAX } as const;
+      return expectKind((await this.#machine.query(query, options)).result, 'list');
+    });
   }
 
   /** Forcibly releases a lock from all of its holders, whose signals are then aborted. Resolves to the number of holders. */

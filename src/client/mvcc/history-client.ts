@@ -7,7 +7,10 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { KvEvent } from '../kv/key-value.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
+import { eachItem } from '../paged-items.ts';
 import { revisionRefused } from '../revision-refused.ts';
+
+type Changes = KvQueryResult & { readonly kind: 'changes' };
 
 export interface HistoryOptions extends ReadOptions {
   /** Only changes before this revision. */
@@ -32,26 +35,24 @@ export class HistoryClient {
    */
   async *history(key: Bytes, options: HistoryOptions = {}): AsyncGenerator<KvEvent, void, undefined> {
     const name = toKey(key);
-    let { before } = options;
-    for (let more = true; more;) {
+    const changes = eachItem('changes', (last?: Changes['changes'][number]) => {
+      const before = last?.modRevision ?? options.before;
       const query: KvQueryRequest = {
         kind: 'changes',
         key: name,
         ...(before !== undefined && { before }),
         ...(options.limit !== undefined && { limit: options.limit }),
       };
-      const answer = await this.#channel.query(
+      return this.#channel.query(
         'kv',
         () => query,
         options,
-        ({ result }) => result as KvQueryResult & { readonly kind: 'changes' },
+        ({ result }) => result as Changes,
       );
-      for (const value of answer.changes) {
-        before = value.modRevision;
-        const kind = 'value' in value ? 'put' : 'delete';
-        yield new KvEvent({ revision: before, machine: 'kv', kind, key: name, value });
-      }
-      ({ more } = answer);
+    });
+    for await (const value of changes) {
+      const kind = 'value' in value ? 'put' : 'delete';
+      yield new KvEvent({ revision: value.modRevision, machine: 'kv', kind, key: name, value });
     }
   }
 

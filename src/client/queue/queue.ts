@@ -17,6 +17,7 @@ import { checkOptionNames } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
+import { allItems, eachItem } from '../paged-items.ts';
 import type { QueueMessage } from './queue-message.ts';
 import { receiveMessages } from './receive-messages.ts';
 
@@ -159,15 +160,14 @@ export class Queue {
     const { state, limit = Infinity, ...read } = options;
     const chosen = state === undefined ? {} : { state };
     let left = limit;
-    for (let after: number | undefined = 0; after !== undefined && left > 0;) {
-      const count = Math.min(left, QUEUE_LIST_MAX);
-      const query = { kind: 'messages', queue: this.#key, ...chosen, after, limit: count } as const;
-      const { result } = await this.#machine.query(query, read);
-      const { messages, more } = expectKind(result, 'messages');
-      yield* messages;
-      left -= messages.length;
-      after = more ? messages.at(-1)?.id : undefined;
-    }
+    if (left > 0)
+      yield* eachItem('messages', async (last?: ListedMessage) => {
+        const page = { after: last?.id ?? 0, limit: Math.min(left, QUEUE_LIST_MAX) };
+        const query = { kind: 'messages', queue: this.#key, ...chosen, ...page } as const;
+        const { messages, more } = expectKind((await this.#machine.query(query, read)).result, 'messages');
+        left -= messages.length;
+        return { messages, more: more && left > 0 };
+      });
   }
 
   /** Reads a message without receiving it; undefined if there is none with this id. */
@@ -295,13 +295,10 @@ export async function listQueues(
   channel: ClusterChannel,
   options: ReadOptions,
 ): Promise<readonly QueueSummary[]> {
-  const found: QueueSummary[] = [];
-  for (let more = true; more;) {
-    const query = { kind: 'queues', after: found.at(-1)?.queue ?? '', limit: QUEUE_LIST_MAX } as const;
-    const { result } = await builtInMachineClient(channel, QUEUE_REQUESTS).query(query, options);
-    const answer = expectKind(result, 'queues');
-    found.push(...answer.queues);
-    more = answer.more;
-  }
+  const machine = builtInMachineClient(channel, QUEUE_REQUESTS);
+  const found = await allItems('queues', async (last?: QueueSummary) => {
+    const query = { kind: 'queues', after: last?.queue ?? '', limit: QUEUE_LIST_MAX } as const;
+    return expectKind((await machine.query(query, options)).result, 'queues');
+  });
   return found.map((summary) => ({ ...summary, queue: binaryText(summary.queue) }));
 }

@@ -17,6 +17,7 @@ import type {
 } from '../../core/machine/shop/shop-types.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
+import { eachItem } from '../paged-items.ts';
 import { type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
 import type { PageOptions } from './shop-products.ts';
 
@@ -202,14 +203,8 @@ export class ShopOrders {
   }
 
   /** Yields all orders of a user, sorted by id, page by page. */
-  async *list(userId: number, options: ReadOptions = {}): AsyncGenerator<Order, void, undefined> {
-    let after = 0;
-    for (let more = true; more;) {
-      const page = await this.page(userId, { ...options, after });
-      yield* page.orders;
-      after = page.orders.at(-1)?.orderId ?? after;
-      more = page.more;
-    }
+  list(userId: number, options: ReadOptions = {}): AsyncGenerator<Order, void, undefined> {
+    return eachItem('orders', (last?: Order) => this.page(userId, { ...options, after: last?.orderId ?? 0 }));
   }
 
   /** Returns one page of the orders that match a filter; by default those of all users, oldest first. */

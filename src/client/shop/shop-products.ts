@@ -6,6 +6,7 @@ import type {
 } from '../../core/machine/shop/shop-types.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
+import { eachItem } from '../paged-items.ts';
 import { type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
 
 /** Filters products. An omitted field matches all products. */
@@ -69,13 +70,7 @@ export class ShopProducts {
   }
 
   /** Yields the matching products, sorted by id, page by page. */
-  async *list(options: ProductListOptions = {}): AsyncGenerator<Product, void, undefined> {
-    let after = 0;
-    for (let more = true; more;) {
-      const page = await this.page({ ...options, after });
-      yield* page.products;
-      after = page.products.at(-1)?.productId ?? after;
-      more = page.more;
-    }
+  list(options: ProductListOptions = {}): AsyncGenerator<Product, void, undefined> {
+    return eachItem('products', (last?: Product) => this.page({ ...options, after: last?.productId ?? 0 }));
   }
 }

@@ -3,6 +3,7 @@ import type { Role, ShopSession, User } from '../../core/machine/shop/shop-types
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
+import { eachItem } from '../paged-items.ts';
 import { type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
 
 export interface NewUser {
@@ -155,14 +156,10 @@ export class ShopUsers {
   }
 
   /** Lists all users, in the order of their registration. */
-  async *list(options: ReadOptions = {}): AsyncGenerator<User, void, undefined> {
-    let after = 0;
-    for (let more = true; more;) {
-      const page = await this.#shop.query('users', { kind: 'list-users', after }, options);
-      yield* page.users;
-      after = page.users.at(-1)?.userId ?? after;
-      more = page.more;
-    }
+  list(options: ReadOptions = {}): AsyncGenerator<User, void, undefined> {
+    return eachItem('users', (last?: User) =>
+      this.#shop.query('users', { kind: 'list-users', after: last?.userId ?? 0 }, options),
+    );
   }
 
   async #check(

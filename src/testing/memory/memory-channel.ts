@@ -7,6 +7,7 @@ import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep
 import { Watches, type WatchOptions } from '../../client/calls/watches.ts';
 import type { ClusterChannel, ScheduleClock } from '../../client/cluster-channel.ts';
 import type { StatusProbe } from '../../client/connections/status-probe.ts';
+import { exactBackoffMs } from '../../client/jobs/job-failure.ts';
 import {
   type CallOptions,
   clientSettings,
@@ -36,6 +37,11 @@ export class MemoryChannel implements ClusterChannel {
   readonly replaced: Promise<StoreError> = new Promise(() => undefined);
   readonly cluster: MemoryCluster;
   readonly clock: ScheduleClock;
+  /** No prefetching and no jitter, so that tests are repeatable. Jobs that fail on purpose then cause no warning. */
+  readonly workDefaults: NonNullable<ClusterChannel['workDefaults']> = {
+    prefetch: 0,
+    retryMs: exactBackoffMs,
+  };
   readonly #watches: Watches;
   readonly #onClose = new Set<() => void>();
   readonly #holds = new ProcessKeepAlive();

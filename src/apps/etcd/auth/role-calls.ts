@@ -1,5 +1,6 @@
 import { fromBinary, toBinary } from '../../../client/bytes.ts';
 import { expectKind } from '../../../client/machine-client.ts';
+import { eachItem } from '../../../client/paged-items.ts';
 import { PAGE_MAX } from '../../../core/machine/auth/auth-limits.ts';
 import { ADMIN, AUTH_REQUESTS } from '../../../core/machine/auth/auth-requests.ts';
 import type { AuthRole } from '../../../core/machine/auth/auth-types.ts';
@@ -105,15 +106,11 @@ async function deleteRole(
 
 async function findRole(name: string, { client, timeoutMs }: CallContext): Promise<AuthRole> {
   const machine = client.machine(AUTH_REQUESTS);
-  let after = '';
-  for (let more = true; more;) {
-    const { result } = await machine.query({ kind: 'roles', after, limit: PAGE_MAX }, { timeoutMs });
-    const page = expectKind(result, 'roles');
-    const found = page.roles.find((role) => role.name === name);
-    if (found !== undefined) return found;
-    after = page.roles.at(-1)?.name ?? '';
-    ({ more } = page);
-  }
+  const roles = eachItem('roles', async (last?: AuthRole) => {
+    const query = { kind: 'roles', after: last?.name ?? '', limit: PAGE_MAX } as const;
+    return expectKind((await machine.query(query, { timeoutMs })).result, 'roles');
+  });
+  for await (const role of roles) if (role.name === name) return role;
   throw new EtcdError('failed-precondition', 'role name not found');
 }
 
