@@ -14,7 +14,7 @@ export type InternalCommand =
   | ({ readonly kind: 'upgrade' } & Upgrade)
   | ({ readonly kind: 'migrate' } & MigrateRecords)
   | ({ readonly kind: 'reclaim-space' } & ReclaimSpace)
-  | { readonly kind: 'state-limit'; readonly stateLimit: StateLimitRecord }
+  | ({ readonly kind: 'state-limit' } & SetStateLimit)
   | ({ readonly kind: 'chunk' } & TxnChunk)
   /** For the built-in state machine that has this name among its `internalCommands`. */
   | { readonly kind: 'feature'; readonly name: string; readonly body: unknown };
@@ -66,6 +66,10 @@ export interface ReclaimSpace {
   readonly historyBytesMax: number;
   /** Ids of abandoned sessions to close. A session stays open if its client has become active again in the meantime. */
   readonly endSessions: readonly number[];
+}
+
+export interface SetStateLimit {
+  readonly stateLimit: StateLimitRecord;
 }
 
 /** Part of an encoded command. It is the body of a clock command, or, for the last chunk, of the transaction's entry. */

@@ -158,7 +158,7 @@ export class AppliedState {
     if (reply !== undefined) replies.push(reply);
     const internal = decodeInternal(logged);
     if (internal === undefined) return;
-    leadership.isClockProposed = false;
+    proposals.tasks.internalApplied();
     maintenance.audits.applied(internal, entry.index, this.#tree, codec);
     maintenance.follow(this.#tree);
   }

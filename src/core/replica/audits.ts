@@ -68,7 +68,7 @@ export class Audits {
     return applied > this.#lastIndex ? AUDIT : undefined;
   }
 
-  onProposed(body: typeof AUDIT | SearchKey): void {
+  onProposed(body: unknown): void {
     if (body === AUDIT) this.#ticks = 0;
     else this.#searchProposed = this.#unsearched?.index ?? 0;
   }

@@ -1,6 +1,6 @@
-import type { Index, NodeId } from '../../lib/base/flavor.ts';
+import type { NodeId } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
-import type { Root } from '../machine/root.ts';
+import type { AnyMachine } from '../machine/machine.ts';
 import type { MaintenanceMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
@@ -8,7 +8,7 @@ import { Audits } from './audits.ts';
 import { ClusterClock } from './cluster-clock.ts';
 import type { ReplicaConfig } from './config.ts';
 import { DiskReclaimer } from './disk-reclaimer.ts';
-import { type DiskCapacity, isDiskSpaceLow, type Now, type ReplicaStatus } from './input.ts';
+import type { Now, ReplicaStatus } from './input.ts';
 import { LocalModules } from './local-modules.ts';
 import { Migrations } from './migrations.ts';
 import { PreferredLeaders } from './preferred-leaders.ts';
@@ -18,17 +18,9 @@ import { SpareMonitor } from './spare-monitor.ts';
 import { StateLimit } from './state-limit.ts';
 import { Versions } from './versions.ts';
 
-/** Bodies of the maintenance commands (clock commands) that the leader should propose now. */
-export interface DueMaintenance {
-  readonly bodies: readonly unknown[];
-  /** Callback to report that these commands are now in the leader's log, at or before `index`. */
-  readonly proposed: (index: Index) => void;
-}
-
 /**
- * Automatic cluster maintenance, without client requests. The leader raises the cluster version, enables state
- * machines and their versions, migrates records, sets the store's size limit, frees space, replaces unresponsive members, hands over to a preferred leader
- * and compares the nodes' states. It does each through a clock command in the log.
+ * The components that maintain the cluster without client requests, and what the members report to each other for them.
+ * The leader acts on their findings through `LeaderTasks`.
  */
 export class ClusterMaintenance {
   readonly versions: Versions;
@@ -40,16 +32,16 @@ export class ClusterMaintenance {
   readonly diskReclaimer: DiskReclaimer;
   readonly clock: ClusterClock;
   readonly audits: Audits;
+  readonly spares: SpareMonitor;
+  readonly preferredLeaders: PreferredLeaders;
   readonly #id: NodeId;
   readonly #raft: Raft;
-  readonly #root: Root;
-  readonly #spareWatch: SpareMonitor;
-  readonly #preferredLeaders: PreferredLeaders;
 
-  constructor(config: ReplicaConfig, raft: Raft, root: Root, tree: RecordTree) {
+  /** @param own - the custom state machines that this node runs */
+  constructor(config: ReplicaConfig, raft: Raft, own: readonly AnyMachine[], tree: RecordTree) {
     const versions = new Versions(config.raft.id, config.protocol, raft, tree);
     this.versions = versions;
-    const modules = new LocalModules(root.customMachines, tree);
+    const modules = new LocalModules(own, tree);
     const migrations = new Migrations(config, raft, modules);
     this.modules = modules;
     this.migrations = migrations;
@@ -60,10 +52,9 @@ export class ClusterMaintenance {
     this.clock = new ClusterClock(config, raft, versions);
     this.#id = config.raft.id;
     this.#raft = raft;
-    this.#root = root;
     this.audits = new Audits(config, raft);
-    this.#spareWatch = new SpareMonitor({ config, raft, versions, rollout: this.rollout });
-    this.#preferredLeaders = new PreferredLeaders(config, raft);
+    this.spares = new SpareMonitor({ config, raft, versions, rollout: this.rollout });
+    this.preferredLeaders = new PreferredLeaders(config, raft);
   }
 
   /** Refreshes the cached maintenance state from the records. Call after applying a clock command or a snapshot. */
@@ -106,7 +97,7 @@ export class ClusterMaintenance {
   }
 
   tick(tree: RecordTree): readonly Message[] {
-    this.#preferredLeaders.tick();
+    this.preferredLeaders.tick();
     return [
       ...this.audits.tick(),
       ...this.rollout.tick(),
@@ -124,39 +115,5 @@ export class ClusterMaintenance {
     else if ([this.#id, leader].every((id) => this.versions.supports(id, SINCE.spaceRequests)))
       return [{ kind: 'space-request', from: this.#id, to: leader, term, historyBytesMax }];
     return [];
-  }
-
-  /**
-   * Returns what this leader should propose now. Call this after each tick, while the leader is serving.
-   *
-   * @param diskSpace - free space on the leader's disk
-   */
-  due(tree: RecordTree, applied: Index, timeMs: number, now: Now, diskSpace: DiskCapacity): DueMaintenance {
-    const enable = this.rollout.due(tree, applied);
-    const lacksSpace = isDiskSpaceLow(diskSpace) || this.spaceReclaimer.isFull(tree);
-    // A migration may grow the records, so it pauses while there is no space. Reads still see the new shape.
-    const step = this.migrations.due(tree, applied);
-    const migrate = lacksSpace ? undefined : step;
-    const asked = lacksSpace ? [...this.#root.builtIn] : [];
-    const stops = asked.map(([name, machine]) => machine.dueWithoutSpace?.(tree.space(name), timeMs));
-    const reclaim = this.spaceReclaimer.due(tree, applied, timeMs, diskSpace);
-    const limit = this.stateLimit.due(() => this.spaceReclaimer.usedBytes(tree));
-    const spares = this.#spareWatch.poll(tree, applied, now);
-    const transfer = this.#preferredLeaders.poll(tree, applied, now);
-    const audit = this.audits.due(applied);
-    return {
-      bodies: [enable, migrate, ...stops, reclaim, limit, spares, transfer, audit].filter(
-        (body) => body !== undefined,
-      ),
-      proposed: (index) => {
-        if (enable !== undefined) this.rollout.onProposed(index);
-        if (migrate !== undefined) this.migrations.onProposed(index);
-        if (reclaim !== undefined) this.spaceReclaimer.onProposed(index);
-        if (limit !== undefined) this.stateLimit.onProposed(limit);
-        if (spares !== undefined) this.#spareWatch.onProposed(index);
-        if (transfer !== undefined) this.#preferredLeaders.onProposed(index);
-        if (audit !== undefined) this.audits.onProposed(audit);
-      },
-    };
   }
 }

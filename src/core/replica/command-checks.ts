@@ -1,46 +1,147 @@
-/** The leader's checks of a command before it enters the log. Each returns the command, or why it is refused. */
+/** The leader's checks of a command before it enters the log. */
 
 import type { ErrorCode } from '../../lib/base/errors.ts';
+import { PROTOCOL_VERSION } from '../../lib/base/version.ts';
 import { authMode } from '../machine/auth/authorize.ts';
 import { refuseWrites, wholeRefusal } from '../machine/batch/admit-batch.ts';
 import type { RequestRefusal, WriteRefusal } from '../machine/batch/batch-requests.ts';
 import { isBatch } from '../machine/built-in-requests.ts';
 import type { Command } from '../machine/command.ts';
-import type { Principal } from '../machine/requests.ts';
+import type { Root } from '../machine/root.ts';
 import { isSessionOwner } from '../machine/sessions/exactly-once.ts';
 import { sessions, type SessionsCommand } from '../machine/sessions/sessions.ts';
+import { freesSpace, whyOverBudget } from '../machine/txn/txn-budget.ts';
+import { commandsIn } from '../machine/txn/txn.ts';
 import type { RecordTree } from '../records/record-tree.ts';
+import type { ClusterMaintenance } from './cluster-maintenance.ts';
 import type { CommandInput } from './input.ts';
 import type { Permissions } from './permissions.ts';
+
+interface Parts {
+  readonly root: Root;
+  readonly maintenance: ClusterMaintenance;
+  readonly permissions: Permissions;
+}
+
+/** The turn in which commands are appended to the log. */
+interface AppendTurn {
+  readonly tree: RecordTree;
+  readonly monotonicMs: number;
+  /** The transactions that have returned from `TxnStaging`, and are checked for the second time. */
+  readonly staged: Pick<ReadonlySet<CommandInput>, 'has'>;
+}
+
+/** The command that may enter the log, in which refusals replace some writes of a batch; or why nothing may. */
+type Checked = Command | RequestRefusal;
+type Checks<State> = readonly ((
+  command: Command,
+  parts: Parts,
+  state: State,
+  input: CommandInput,
+) => Checked)[];
+
+/**
+ * All checks of a single command, in order. A command that has waited for a large transaction passes both stages again.
+ * What remains are the commands of a turn together: the limit on pending ones, and their `DryRuns`.
+ */
+export const CHECKS: { readonly arrival: Checks<RecordTree>; readonly append: Checks<AppendTurn> } = {
+  /** Before the command is queued. */
+  arrival: [hasSpace, isSupported, isRolledOut],
+  /** When the command leaves the queue, which may be much later. */
+  append: [isBeforeDeadline, isAuthorized],
+};
 
 const SESSIONS = sessions.name;
 const TOO_LATE = 'the command waited until its deadline';
 
-/** Returns the command, without the writes whose deadlines have passed; or its refusal if its own deadline has passed. */
-export function beforeDeadline(
-  { command, deadlineMs = Infinity, writeDeadlinesMs }: CommandInput,
-  nowMs: number,
-): Command | RequestRefusal {
-  if (deadlineMs <= nowMs) return { code: 'TOO_BUSY', message: TOO_LATE };
-  if (writeDeadlinesMs?.some((ms) => ms <= nowMs) !== true) return command;
+/** Runs the checks of a stage, up to the first that refuses the command. */
+export function checkCommand<State>(
+  checks: Checks<State>,
+  input: CommandInput,
+  parts: Parts,
+  state: State,
+): Checked {
+  let checked: Checked = input.command;
+  for (const check of checks) {
+    checked = check(checked, parts, state, input);
+    if ('code' in checked) break;
+  }
+  return checked;
+}
+
+function hasSpace(command: Command, parts: Parts, tree: RecordTree): Checked {
+  if (lackOfSpace(command, parts, tree) === undefined) return command;
+  return admitted(command, 'NO_SPACE', (each) => lackOfSpace(each, parts, tree));
+}
+
+/**
+ * Returns why the store or the leader's disk has no space for a command; undefined if they have.
+ *
+ * A full store and a disk below its reserve reject new data. They accept commands that free space or keep a session
+ * alive, and keep a reserve for those that finish or maintain existing work.
+ */
+function lackOfSpace(command: Command, { root, maintenance }: Parts, tree: RecordTree): string | undefined {
+  const { spaceReclaimer, stateLimit, diskReclaimer } = maintenance;
+  if (spaceReclaimer.isFull(tree) && root.mayGrow(command) && !freesSpace(command, root.builtIn, tree)) {
+    const message = `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
+    if (!root.usesReserve(command)) return message;
+    if (spaceReclaimer.isReserveUsed(tree)) return `${message}, and the reserve for existing work is used up`;
+  }
+  const { diskSpace } = diskReclaimer;
+  if (diskSpace === 'full') return "the leader's disk is full";
+  if (
+    diskSpace === 'low' &&
+    root.mayGrow(command) &&
+    (diskReclaimer.isReserveUsed || !(root.usesReserve(command) || freesSpace(command, root.builtIn, tree)))
+  )
+    return "the leader's disk is below its reserve";
+  return whyOverBudget(command, root.builtIn, tree, stateLimit.bytes);
+}
+
+/** Refuses a command that needs a later cluster version. At this release's version, every command is supported. */
+function isSupported(command: Command, { root, maintenance: { versions } }: Parts): Checked {
+  if (versions.cluster >= PROTOCOL_VERSION) return command;
+  return versions.refuse(`this command of ${command.machine}`, root.versionNeeded(command)) ?? command;
+}
+
+/** Refuses a custom command that not every member can apply, or a transaction that contains one. */
+function isRolledOut(command: Command, { maintenance: { rollout } }: Parts, tree: RecordTree): Checked {
+  let refusal = rollout.refuse(command, tree);
+  for (const part of commandsIn(command)) refusal ??= rollout.refuse(part, tree);
+  return refusal ?? command;
+}
+
+function isBeforeDeadline(
+  command: Command,
+  _parts: Parts,
+  { monotonicMs }: AppendTurn,
+  input: CommandInput,
+): Checked {
+  const { deadlineMs = Infinity, writeDeadlinesMs } = input;
+  if (deadlineMs <= monotonicMs) return { code: 'TOO_BUSY', message: TOO_LATE };
+  if (writeDeadlinesMs?.some((ms) => ms <= monotonicMs) !== true) return command;
   return admitted(command, 'TOO_BUSY', (_, at) =>
-    (writeDeadlinesMs[at] ?? Infinity) <= nowMs ? TOO_LATE : undefined,
+    (writeDeadlinesMs[at] ?? Infinity) <= monotonicMs ? TOO_LATE : undefined,
   );
 }
 
 /**
- * Rejects a command that uses another user's session, or for which its user lacks permission. The check is up to date,
+ * Refuses a command that uses another user's session, or for which its user lacks permission. The check is up to date,
  * because a serving leader's state includes every acknowledged permission change.
  */
-export function authorized(
-  tree: RecordTree,
+function isAuthorized(
   command: Command,
-  by: Principal,
-  permissions: Permissions,
-): Command | RequestRefusal {
+  { permissions }: Parts,
+  { tree, staged }: AppendTurn,
+  input: CommandInput,
+): Checked {
+  const { by } = input;
+  if (by === undefined) return command;
+  const mode = authMode(tree);
+  // An observed denial counts once.
+  if (mode !== 'on' && staged.has(input)) return command;
   const { machine, session, body } = command;
   const id = session?.id ?? (machine === SESSIONS ? sessionIn(body as SessionsCommand) : undefined);
-  const mode = authMode(tree);
   if (id !== undefined && !isSessionOwner(tree.space(SESSIONS), id, by.user, mode))
     return { code: 'SESSION_EXPIRED', message: `session ${id} does not belong to ${by.user}` };
   if (mode === 'off') return command;
@@ -55,11 +156,11 @@ export function authorized(
  *
  * @param check - returns why a command, or the write at a position of a batch, is refused; undefined if it passes
  */
-export function admitted(
+function admitted(
   command: Command,
   code: ErrorCode,
   check: (command: Command, at: number) => string | undefined,
-): Command | RequestRefusal {
+): Checked {
   const { machine, session, body } = command;
   const refuse = (each: Command, at: number): WriteRefusal | undefined => {
     const message = check(each, at);

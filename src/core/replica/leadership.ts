@@ -8,8 +8,6 @@ interface LeaderTerm {
   readonly term: Term;
   /** Clock for command timestamps. Undefined until an entry of this term is applied, when the leader starts serving. */
   clock: LogClock | undefined;
-  /** Whether a clock command is in the log and not applied yet. */
-  clockProposed: boolean;
   /** Whether this leader has asked another node to take over. */
   handedOver: boolean;
 }
@@ -65,12 +63,7 @@ export class Leadership {
     if (leader !== undefined) this.#handoverTicks = 0;
     if (role === 'leader' && this.#leading === undefined) {
       this.#raft.recordConfiguration();
-      this.#leading = {
-        term,
-        clock: undefined,
-        clockProposed: false,
-        handedOver: false,
-      };
+      this.#leading = { term, clock: undefined, handedOver: false };
     }
     return { hasEnded: isOver };
   }
@@ -94,14 +87,6 @@ export class Leadership {
   holdClock(now: Now): void {
     if (this.#leading?.clock !== undefined)
       this.#leading.clock = new LogClock(this.#leading.clock.lastMs, now);
-  }
-
-  get isClockProposed(): boolean {
-    return this.#leading?.clockProposed === true;
-  }
-
-  set isClockProposed(isProposed: boolean) {
-    if (this.#leading !== undefined) this.#leading.clockProposed = isProposed;
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Index, Term } from '../../lib/base/flavor.ts';
+import type { Term } from '../../lib/base/flavor.ts';
 import type { Activation, MigrateRecords } from '../machine/internal-command.ts';
 import { type FailedMigration, MACHINES } from '../machine/versions/machines-requests.ts';
 import { type DryRun, dryRunRecords } from '../machine/versions/migration.ts';
@@ -29,7 +29,6 @@ export class Migrations {
   readonly #stepRecords: number;
   /** The latest dry run for each state machine. */
   readonly #dryRuns = new Map<string, LeaderDryRun>();
-  #proposed: { readonly term: Term; readonly index: Index } = { term: 0, index: 0 };
 
   constructor({ queryWorkPerTurn }: ReplicaConfig, raft: Raft, modules: LocalModules) {
     this.#raft = raft;
@@ -60,17 +59,12 @@ export class Migrations {
   }
 
   /** Returns the step that this leader should propose now. */
-  due(tree: RecordTree, applied: Index): MigrateRecords | undefined {
-    if (this.#proposed.term === this.#raft.term && this.#proposed.index > applied) return undefined;
+  due(tree: RecordTree): MigrateRecords | undefined {
     for (const { machine, active } of this.#modules.all) {
       if (active.migration !== undefined && failureOf(tree, machine.name) === undefined)
         return { migrate: machine.name, records: this.#stepRecords };
     }
     return undefined;
-  }
-
-  onProposed(index: Index): void {
-    this.#proposed = { term: this.#raft.term, index };
   }
 
   /** Returns the failed migrations. Only the leader reports them. */

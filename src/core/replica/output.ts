@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { NodeId, Index, Revision } from '../../lib/base/flavor.ts';
-import type { WriteRefusal } from '../machine/batch/batch-requests.ts';
+import type { RequestRefusal, WriteRefusal } from '../machine/batch/batch-requests.ts';
 import type { StoreEvent } from '../machine/command.ts';
 import type { Configuration } from '../raft/configuration.ts';
 import type { Contradiction } from '../raft/contradiction.ts';
@@ -132,4 +132,13 @@ export interface Output {
   readonly outdated: boolean;
   /** Whether the removal of this node is committed, and it no longer leads. The node must be stopped permanently. */
   readonly removed: boolean;
+}
+
+/** Returns the reply to a request that is refused. */
+export function errorReply(
+  caller: CallerId,
+  { code, message, writes }: RequestRefusal,
+  leader: NodeId | undefined,
+): ReplicaReply {
+  return { kind: 'error', caller, code, message, leader, ...(writes && { writes }) };
 }

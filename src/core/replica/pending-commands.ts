@@ -5,22 +5,27 @@ import { commandCount } from '../machine/built-in-requests.ts';
 import type { CommandOutcome, LoggedCommand } from '../machine/command.ts';
 import type { Entry, Position } from '../raft/entry.ts';
 import type { CallerId, CommandInput } from './input.ts';
-import type { ReplicaReply } from './output.ts';
+import { errorReply, type ReplicaReply } from './output.ts';
 
-interface PendingCommand {
+/** A command that has passed the checks, from its encoding until it is applied. */
+export interface Proposal {
   readonly caller: CallerId;
   readonly term: Term;
   /** See `commandCount`. */
   readonly count: number;
-  /** The decoded entry, if it is known. */
+  /** The log entry. */
+  readonly payload: Uint8Array;
+  /** The decoded entry, if it is cached. */
   readonly logged: LoggedCommand | undefined;
+  /** The whole encoded command, if it needs a dry run. The log gets only the last chunk of a staged transaction. */
+  readonly dryRun: Uint8Array | undefined;
 }
 
 /** Commands that a leader has accepted and not yet replied to, whether or not they are in its log. */
 export class PendingCommands {
   readonly #max: number;
   #queue: CommandInput[] = [];
-  readonly #waiting = new RisingMap<PendingCommand>();
+  readonly #waiting = new RisingMap<Proposal>();
   /** Number of commands in `#queue`, including each write of a batch. */
   #queuedCount = 0;
   /** Number of commands in `#waiting`, including each write of a batch. */
@@ -55,15 +60,9 @@ export class PendingCommands {
   }
 
   /** Records that the command is at `index` in this leader's log. */
-  proposed(
-    { caller, command }: CommandInput,
-    index: Index,
-    term: Term,
-    logged: LoggedCommand | undefined,
-  ): void {
-    const count = commandCount(command);
-    this.#waiting.set(index, { caller, term, count, logged });
-    this.#waitingCount += count;
+  proposed(proposal: Proposal, index: Index): void {
+    this.#waiting.set(index, proposal);
+    this.#waitingCount += proposal.count;
   }
 
   /** Returns the decoded entry, if this leader proposed it and still has it cached. */
@@ -79,10 +78,7 @@ export class PendingCommands {
     this.#waiting.delete(entry.index);
     this.#waitingCount -= waiting.count;
     if (waiting.term !== entry.term) return leadershipLost(waiting.caller, leader);
-    if (outcome.kind === 'refused') {
-      const { code, message } = outcome;
-      return { kind: 'error', caller: waiting.caller, code, message, leader };
-    }
+    if (outcome.kind === 'refused') return errorReply(waiting.caller, outcome, leader);
     const { result, revision, index } = outcome;
     return { kind: 'result', caller: waiting.caller, result, revision, index };
   }

@@ -62,7 +62,7 @@ export class PreferredLeaders {
   }
 
   /** Records that the announcement is in this leader's log, at or before this index. */
-  onProposed(index: Index): void {
+  announced(index: Index): void {
     this.#announcedIndex = index;
   }
 
@@ -75,6 +75,11 @@ export class PreferredLeaders {
     if (!this.#isTransferDue) return;
     if (this.#term === this.#raft.term) this.#raft.transferLeadership(this.#target);
     this.#reset();
+  }
+
+  /** Whether this node is one of the preferred leaders. */
+  isPreferred(tree: RecordTree): boolean {
+    return readLeaderPreference(tree.space(LEADER)).members.includes(this.#config.raft.id);
   }
 
   #awaitTarget(healthy: readonly RaftMemberStatus[], applied: Index): undefined {

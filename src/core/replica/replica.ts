@@ -86,9 +86,10 @@ export class Replica {
     this.#raft = raft;
     const leadership = new Leadership(raft, config.raft.electionTicksMin);
     this.#leadership = leadership;
-    const maintenance = new ClusterMaintenance(config, raft, root, restored.tree);
+    const maintenance = new ClusterMaintenance(config, raft, root.customMachines, restored.tree);
     this.#maintenance = maintenance;
     this.#changes = new PendingChanges(raft, config.raft.electionTicksMax);
+    const { permissions } = this;
     this.#proposals = new Proposals({
       config,
       root,
@@ -97,7 +98,7 @@ export class Replica {
       raft,
       leadership,
       maintenance,
-      permissions: this.permissions,
+      permissions,
       stages,
     });
     this.#reads = new Reads(config, raft, this.permissions, queryTimer);

@@ -1,5 +1,6 @@
-import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
+import type { NodeId } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
+import type { RequestRefusal } from '../machine/batch/batch-requests.ts';
 import { isBuiltIn } from '../machine/built-in-requests.ts';
 import type { Command } from '../machine/command.ts';
 import type { Activation, Upgrade } from '../machine/internal-command.ts';
@@ -10,10 +11,8 @@ import type { MachinesMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ReplicaConfig } from './config.ts';
-import type { CallerId } from './input.ts';
 import type { LocalModule, LocalModules } from './local-modules.ts';
 import type { Migrations } from './migrations.ts';
-import type { ReplicaReply } from './output.ts';
 import type { Versions } from './versions.ts';
 
 export interface RolloutOptions {
@@ -60,8 +59,6 @@ export class Rollout {
   #ticks = 0;
   /** The leader that this node last notified of an incomplete module, and the ticks since then. */
   #notified: { readonly leader: NodeId; ticks: number } | undefined;
-  /** Position of this leader's last proposal. */
-  #proposed: { readonly term: Term; readonly index: Index } = { term: 0, index: 0 };
 
   constructor({ config, raft, versions, modules, migrations, tree }: RolloutOptions) {
     this.#config = config;
@@ -130,10 +127,9 @@ export class Rollout {
   }
 
   /** Returns the state machines that this leader should propose to enable now, and the versions to activate. */
-  due(tree: RecordTree, applied: Index): Upgrade | undefined {
+  due(tree: RecordTree): Upgrade | undefined {
     const waiting = this.#waiting;
     if (waiting.length === 0 || !this.#canEnable) return undefined;
-    if (this.#proposed.term === this.#raft.term && this.#proposed.index > applied) return undefined;
     const ready = waiting.filter(({ machine }) => this.#missing(machine.name).length === 0);
     const enable = ready.map(({ machine }) => machine.name).filter((name) => !this.#enabled.includes(name));
     const activate = this.#canActivate
@@ -167,54 +163,43 @@ export class Rollout {
     return { name, version, migrations, known: added };
   }
 
-  /** Records that the proposal is in this leader's log, at or before `index`. */
-  onProposed(index: Index): void {
-    this.#proposed = { term: this.#raft.term, index };
-  }
-
   /** Rejects a command that not every member is known to be able to apply. */
-  refuse(
-    caller: CallerId,
-    { machine, body }: Pick<Command, 'machine' | 'body'>,
-    tree: RecordTree,
-  ): ReplicaReply | undefined {
+  refuse({ machine, body }: Pick<Command, 'machine' | 'body'>, tree: RecordTree): RequestRefusal | undefined {
     if (isBuiltIn(machine)) return undefined;
-    if (this.#enabled.includes(machine)) return this.#refuseUnknown(caller, machine, body, tree);
-    return this.#refuseDisabled(caller, machine, tree);
+    if (this.#enabled.includes(machine)) return this.#refuseUnknown(machine, body, tree);
+    return this.#refuseDisabled(machine, tree);
   }
 
   /**
    * Rejects a command of a state machine that is not enabled: with TOO_BUSY if it is about to be enabled, UNKNOWN_MACHINE if
    * a member does not run it, and VERSION_UNSUPPORTED if a new cluster has members that were never started.
    */
-  #refuseDisabled(caller: CallerId, machine: string, tree: RecordTree): ReplicaReply | undefined {
+  #refuseDisabled(machine: string, tree: RecordTree): RequestRefusal | undefined {
     // Nodes of the first release cannot report their state machines, so a cluster with such nodes uses state machines
     // without enabling them.
     const isOld = tree.space(machine).size > 0 || this.#versions.hasOlder(SINCE.machineReports);
     if (!this.#canEnable && isOld) return undefined;
-    const { leader } = this.#raft;
     const missing = this.#missing(machine);
     const isKnown = missing.some((id) => this.#hasResponded(id));
     if (!isKnown && (missing.length === 0 || this.#ticks <= this.#config.raft.electionTicksMax)) {
       const message = `the machine ${machine} is just being enabled`;
-      return { kind: 'error', caller, code: 'TOO_BUSY', message, leader };
+      return { code: 'TOO_BUSY', message };
     }
-    if (!this.#canEnable)
-      return this.#versions.refuse(caller, `the state machine ${machine}`, SINCE.machineReports);
+    if (!this.#canEnable) return this.#versions.refuse(`the state machine ${machine}`, SINCE.machineReports);
     const reasons = missing.map((id) =>
       this.#hasResponded(id) ? `node ${id} does not run it` : `node ${id} does not respond`,
     );
     const message =
       `the state machine ${machine} accepts commands once every member runs it: ${reasons.join(', ')}. Start ` +
       'these nodes with the state machine, or remove them';
-    return { kind: 'error', caller, code: 'UNKNOWN_MACHINE', message, leader };
+    return { code: 'UNKNOWN_MACHINE', message };
   }
 
   /**
    * Rejects a command whose kind, or one of whose fields, not every member knows: with TOO_BUSY if that is about to
    * change, and otherwise with VERSION_UNSUPPORTED.
    */
-  #refuseUnknown(caller: CallerId, name: string, body: unknown, tree: RecordTree): ReplicaReply | undefined {
+  #refuseUnknown(name: string, body: unknown, tree: RecordTree): RequestRefusal | undefined {
     const module = this.#modules.get(name);
     if (module === undefined || !this.#canActivate) return undefined;
     const { machine, known, isRolledOut } = module;
@@ -229,18 +214,11 @@ export class Rollout {
       lacking.push(id);
     }
     if (path === undefined) return undefined;
-    const { leader } = this.#raft;
     const reasons = this.#whyNotActivated(module, lacking, tree);
     if (reasons.length === 0)
-      return {
-        kind: 'error',
-        caller,
-        code: 'TOO_BUSY',
-        message: `${path} of ${name} is just being enabled`,
-        leader,
-      };
+      return { code: 'TOO_BUSY', message: `${path} of ${name} is just being enabled` };
     const message = `the state machine ${name} accepts ${path} once every member runs a module with it: ${reasons.join(', ')}`;
-    return { kind: 'error', caller, code: 'VERSION_UNSUPPORTED', message, leader };
+    return { code: 'VERSION_UNSUPPORTED', message };
   }
 
   /** Returns what prevents a module's activation; nothing if it only takes time. */

@@ -1,4 +1,4 @@
-import type { Index, Term } from '../../lib/base/flavor.ts';
+import type { Term } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import type { ReclaimSpace } from '../machine/internal-command.ts';
 import { SESSIONS_MAX, STORE_RESERVE_SHARE } from '../machine/limits.ts';
@@ -65,8 +65,6 @@ export class SpaceReclaimer {
   readonly #limit: Pick<StateLimit, 'bytes' | 'countedBytes'>;
   readonly #raft: Raft;
   readonly #versions: Versions;
-  /** Entry with which this leader last proposed to free space. */
-  #proposed: { readonly term: Term; readonly index: Index } = { term: 0, index: 0 };
   /** Cursor of the scan for abandoned sessions: the id of the last session that was checked. */
   #checked = 0;
   /** Smallest size of the history that a member has requested from this leader, and the term of that request. */
@@ -113,9 +111,8 @@ export class SpaceReclaimer {
    *
    * @param diskSpace - free space on the leader's disk
    */
-  due(tree: RecordTree, applied: Index, timeMs: number, diskSpace: DiskCapacity): ReclaimSpace | undefined {
+  due(tree: RecordTree, timeMs: number, diskSpace: DiskCapacity): ReclaimSpace | undefined {
     if (this.#versions.cluster < SINCE.spaceReclaiming) return undefined;
-    if (this.#proposed.term === this.#raft.term && this.#proposed.index > applied) return undefined;
     const own = this.#dueForLeader(tree, timeMs, diskSpace);
     if (this.#requested?.term !== this.#raft.term) return own;
     const historyBytesMax = Math.min(this.#requested.historyBytesMax, own?.historyBytesMax ?? Infinity);
@@ -144,9 +141,8 @@ export class SpaceReclaimer {
     return ids.length === 0 ? undefined : { historyBytesMax: eventBytes, endSessions: ids };
   }
 
-  /** Records that the proposal is in this leader's log, at or before this index. */
-  onProposed(index: Index): void {
-    this.#proposed = { term: this.#raft.term, index };
+  /** Forgets the members' requests, because a proposal fulfils them. */
+  forgetRequest(): void {
     this.#requested = undefined;
   }
 }

@@ -1,4 +1,4 @@
-import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
+import type { NodeId, Term } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { membersInMaintenance } from '../machine/maintenance/maintenance-records.ts';
 import { readSpares } from '../machine/spare/spare-records.ts';
@@ -57,8 +57,6 @@ export class SpareMonitor {
   /** Time for which this leader has been monitoring the members. */
   #monitoredMs = 0;
   #polledMs = 0;
-  /** Index of the last log entry in which this leader reported on unresponsive voters (`SpareObservation`). */
-  #proposedIndex: Index = 0;
   /** Time for which each voter has been unresponsive: the `silentMs` of its record, plus the time since then. */
   readonly #silentMs = new Map<NodeId, number>();
   /** Time for which each spare has been continuously responsive. */
@@ -76,10 +74,14 @@ export class SpareMonitor {
   /**
    * Checks the members, and performs a membership change that has been decided. A serving leader calls this after each tick.
    *
-   * @param applied - last entry that the records reflect
+   * @param isPending - whether this leader's last observation is not applied yet
    * @returns the observation to record in the log now
    */
-  poll(tree: RecordTree, applied: Index, now: Now): SpareObservationBody | undefined {
+  poll(
+    tree: RecordTree,
+    now: Now,
+    { isPending }: { readonly isPending: boolean },
+  ): SpareObservationBody | undefined {
     const passedMs = this.#passedMs(now);
     const records = tree.space(SPARES);
     if (records.size === 0 || this.#versions.cluster < SINCE.spares) return undefined;
@@ -92,16 +94,11 @@ export class SpareMonitor {
     const silent = this.#count(state, view, passedMs);
     const ready = this.#readySpares(state, view, passedMs);
     // Wait while a new leader has not had time to hear from all voters, or its last observation is not applied yet.
-    if (this.#monitoredMs < 2 * this.#electionMs || this.#proposedIndex > applied) return undefined;
+    if (this.#monitoredMs < 2 * this.#electionMs || isPending) return undefined;
     if (!this.#raft.areMembersSettled) return undefined;
     const mayChange = this.#mayChange(tree, view, now);
     const note = this.#observe(state, view, silent, mayChange ? ready : []);
     return note && { spares: note };
-  }
-
-  /** Records that the observation is in this leader's log, at or before this index. */
-  onProposed(index: Index): void {
-    this.#proposedIndex = index;
   }
 
   /** Shortest election timeout, in ms. */
@@ -116,7 +113,6 @@ export class SpareMonitor {
       this.#term = this.#raft.term;
       this.#monitoredMs = 0;
       this.#polledMs = monotonicMs;
-      this.#proposedIndex = 0;
       this.#silentMs.clear();
       this.#responsiveMs.clear();
       this.#recovered.clear();
@@ -134,14 +130,14 @@ export class SpareMonitor {
    * recorded its recovery.
    */
   #count({ silent }: SpareState, view: MemberView, passedMs: number): readonly SilentVoter[] {
-    const onProposed = new Map(silent.map(({ member, silentMs }) => [member, silentMs]));
+    const recorded = new Map(silent.map(({ member, silentMs }) => [member, silentMs]));
     const members = silentVoters(view);
-    for (const id of onProposed.keys()) if (!members.includes(id)) this.#recovered.add(id);
-    for (const id of this.#recovered) if (!onProposed.has(id)) this.#recovered.delete(id);
+    for (const id of recorded.keys()) if (!members.includes(id)) this.#recovered.add(id);
+    for (const id of this.#recovered) if (!recorded.has(id)) this.#recovered.delete(id);
     return members
       .filter((member) => !this.#recovered.has(member))
       .map((member) => {
-        const notedMs = onProposed.get(member);
+        const notedMs = recorded.get(member);
         const silentMs = notedMs === undefined ? 0 : (this.#silentMs.get(member) ?? notedMs) + passedMs;
         this.#silentMs.set(member, silentMs);
         return { member, silentMs: Math.floor(silentMs) };

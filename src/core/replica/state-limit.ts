@@ -1,5 +1,6 @@
-import type { NodeId, Term } from '../../lib/base/flavor.ts';
+import type { NodeId } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
+import type { SetStateLimit } from '../machine/internal-command.ts';
 import { readStateLimit, type StateLimitRecord } from '../machine/root-records.ts';
 import type { MemoryMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -52,8 +53,6 @@ export class StateLimit {
   /** Memory limit of each peer, according to its last response. */
   readonly #peers = new Map<NodeId, number>();
   #ticks = 0;
-  /** The store size limit that this leader last proposed, and the term of that proposal. */
-  #proposed: { readonly term: Term; readonly fits: number; readonly member: NodeId } | undefined;
 
   constructor(config: ReplicaConfig, raft: Raft, versions: Versions, tree: RecordTree) {
     this.#config = config;
@@ -114,20 +113,15 @@ export class StateLimit {
    * Returns the store size limit that this leader should propose now; undefined if the limit is unchanged.
    *
    * @param usedBytes - returns the size of the records, excluding the event history
+   * @param proposed - the limit that this leader has last proposed
    */
-  due(usedBytes: () => number): { readonly stateLimit: StateLimitRecord } | undefined {
+  due(usedBytes: () => number, proposed: Fitting | undefined): SetStateLimit | undefined {
     if (!this.#decides) return undefined;
     const memories = this.#memories;
     const fitting = memories && storeCapacity(memories);
-    if (fitting === undefined || isSame(fitting, this.#record)) return undefined;
-    if (this.#proposed?.term === this.#raft.term && isSame(fitting, this.#proposed)) return undefined;
+    if (fitting === undefined || isSame(fitting, this.#record) || isSame(fitting, proposed)) return undefined;
     const withHeadroom = Math.ceil((HEADROOM.times * usedBytes() + HEADROOM.bytes) / MIB) * MIB;
     return { stateLimit: { ...fitting, bytes: Math.max(fitting.fits, withHeadroom) } };
-  }
-
-  /** Records that the proposal is in this leader's log. */
-  onProposed({ stateLimit: { fits, member } }: { readonly stateLimit: StateLimitRecord }): void {
-    this.#proposed = { term: this.#raft.term, fits, member };
   }
 
   /** Whether this node sets the store size limit: it is the leader, knows its memory, and the cluster version allows it. */
@@ -162,11 +156,9 @@ function isSame(fitting: Fitting, known: Fitting | undefined): boolean {
 }
 
 /** Returns how many bytes of records fit into the smallest member's memory, and that member; undefined without members. */
-export function storeCapacity(
-  members: readonly MemberMemory[],
-): { readonly fits: number; readonly member: NodeId } | undefined {
+export function storeCapacity(members: readonly MemberMemory[]): Fitting | undefined {
   const hosts = members.map(({ address }) => hostOf(address));
-  let least: { readonly fits: number; readonly member: NodeId } | undefined;
+  let least: Fitting | undefined;
   members.forEach(({ id, bytes }, at) => {
     const membersOnHost = hosts.filter((host) => host === hosts[at]).length;
     const fits = Math.max(recordsIn(bytes / membersOnHost), Math.min(SHARED_HOST_BYTES, recordsIn(bytes)));

@@ -19,7 +19,7 @@ interface WaitingTxn {
 }
 
 /** A transaction that only needs its last chunk. */
-interface StagedTxn {
+export interface StagedTxn {
   /** The encoded command. */
   readonly payload: Uint8Array;
   readonly last: TxnChunk;

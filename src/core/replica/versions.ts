@@ -1,11 +1,12 @@
-import type { NodeId, Term } from '../../lib/base/flavor.ts';
+import type { NodeId } from '../../lib/base/flavor.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../lib/base/version.ts';
+import type { RequestRefusal } from '../machine/batch/batch-requests.ts';
 import { BUILT_IN_REQUESTS } from '../machine/built-in-requests.ts';
 import { readVersion } from '../machine/root-records.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
-import type { CallerId, QueryInput } from './input.ts';
-import type { ReplicaReply } from './output.ts';
+import type { QueryInput } from './input.ts';
+import { errorReply, type ReplicaReply } from './output.ts';
 
 /**
  * Protocol version negotiation for rolling upgrades, which lets two releases run in one cluster. The cluster runs at the
@@ -21,8 +22,6 @@ export class Versions {
   #cluster: number;
   /** Latest version that each peer supports, as it reported when it last connected. */
   readonly #peers = new Map<NodeId, number>();
-  /** The cluster version that this leader last proposed, and the term of that proposal. */
-  #proposed: { readonly term: Term; readonly version: number } = { term: 0, version: 0 };
 
   /**
    * @param local - the latest version that this node supports
@@ -59,45 +58,33 @@ export class Versions {
     this.#peers.set(peer, version);
   }
 
-  /** Returns the version increase that this leader should propose now, if one is due. */
-  due(): { readonly raiseTo: number } | undefined {
-    if (this.cluster >= this.#local) return undefined;
-    const { term } = this.#raft;
-    const raiseTo = this.common;
-    if (raiseTo <= this.cluster) return undefined;
-    return this.#proposed.term === term && this.#proposed.version >= raiseTo ? undefined : { raiseTo };
-  }
-
-  /** Records that the version increase is in this leader's log. */
-  onProposed({ raiseTo }: { readonly raiseTo: number }): void {
-    this.#proposed = { term: this.#raft.term, version: raiseTo };
+  /** The version to which a leader should raise the cluster; undefined if not all members support a later one. */
+  get due(): number | undefined {
+    return this.#cluster < this.#local && this.common > this.#cluster ? this.common : undefined;
   }
 
   /**
    * Rejects a request that needs a later version than the cluster runs at. The code is TOO_BUSY if the version is about
    * to be raised, and VERSION_UNSUPPORTED if a member does not support it.
    */
-  refuse(caller: CallerId, what: string, needed: number): ReplicaReply | undefined {
+  refuse(what: string, needed: number): RequestRefusal | undefined {
     const { cluster } = this;
     if (needed <= cluster) return undefined;
-    const { leader } = this.#raft;
-    if (needed <= this.common) {
-      const message = `the cluster is being upgraded from version ${cluster} to ${this.common}`;
-      return { kind: 'error', caller, code: 'TOO_BUSY', message, leader };
-    }
-    const message =
-      `${what} needs version ${needed}, but the cluster version is ${cluster}: ` +
-      this.#behind(needed).join(', ');
-    return { kind: 'error', caller, code: 'VERSION_UNSUPPORTED', message, leader };
+    if (needed <= this.common)
+      return {
+        code: 'TOO_BUSY',
+        message: `the cluster is being upgraded from version ${cluster} to ${this.common}`,
+      };
+    const message = `${what} needs version ${needed}, but the cluster version is ${cluster}: ${this.#behind(needed).join(', ')}`;
+    return { code: 'VERSION_UNSUPPORTED', message };
   }
 
   /** Rejects a query during an upgrade, as the members that are not upgraded yet would: see `Requests.gatesQueries`. */
   refuseQuery({ caller, machine }: QueryInput): ReplicaReply | undefined {
     if (this.#cluster >= PROTOCOL_VERSION) return undefined;
     const { gatesQueries, since = FIRST_VERSION } = BUILT_IN_REQUESTS.get(machine) ?? {};
-    return gatesQueries && this.hasOlder(since)
-      ? this.refuse(caller, `this query of ${machine}`, since)
-      : undefined;
+    const refusal = gatesQueries && this.hasOlder(since) && this.refuse(`this query of ${machine}`, since);
+    return refusal ? errorReply(caller, refusal, this.#raft.leader) : undefined;
   }
 
   /** The latest version that all members are known to support. */

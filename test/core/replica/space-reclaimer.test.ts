@@ -120,7 +120,7 @@ test('no compaction is proposed for a store that has no events left', () => {
       { term: 1 } as Raft,
       { cluster: PROTOCOL_VERSION } as Versions,
     );
-    expect(reclaimer.due(store.tree, store.index, store.timeMs, 'ample')).toBeUndefined();
+    expect(reclaimer.due(store.tree, store.timeMs, 'ample')).toBeUndefined();
   }
 });
 

@@ -1,18 +1,13 @@
 import type { Codec } from '../../../lib/base/codec.ts';
-import type { LoggedCommand } from '../../machine/command.ts';
+import type { RequestRefusal } from '../../machine/batch/batch-requests.ts';
+import type { Command, LoggedCommand } from '../../machine/command.ts';
 import { decodeLogged } from '../../machine/logged-command.ts';
 import type { EntryPosition } from '../../machine/root.ts';
 import { sessionDraft } from '../../machine/sessions/session-draft.ts';
 import { hasCustomCommand, type TimedMachines } from '../../machine/time-limit/timed-root.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../config.ts';
-import type { CallerId, CommandInput } from '../input.ts';
-
-interface Refusal {
-  readonly caller: CallerId;
-  readonly code: 'MACHINE_FAILED' | 'TOO_BUSY';
-  readonly message: string;
-}
+import type { Proposal } from '../pending-commands.ts';
 
 /** A larger batch counts as several dry runs. */
 const COMMANDS_PER_RUN = 4;
@@ -51,25 +46,27 @@ export class DryRuns {
     this.#vigilantMs = VIGILANT_MS;
   }
 
+  /** Whether a command is to get a dry run. */
+  wants(tree: RecordTree, command: Command): boolean {
+    return (this.#tokens >= 1 || this.#vigilantMs > 0) && hasCustomCommand(command) && isNew(tree, command);
+  }
+
   /**
-   * Returns the refusals for a batch, by position in `queue`; undefined if there are none.
+   * Returns the proposals of a batch that are refused; undefined if there are none.
    *
-   * @param payloads - the log entry of each command
-   * @param first - log position that the first command would get
+   * @param first - log position that the first proposal would get
    * @throws StateInterruptedError
    */
   check(
     tree: RecordTree,
-    queue: readonly CommandInput[],
-    payloads: readonly Uint8Array[],
+    proposals: readonly Proposal[],
     first: EntryPosition,
-  ): ReadonlyMap<number, Refusal> | undefined {
-    if (this.#tokens < 1 && this.#vigilantMs <= 0) return undefined;
-    const custom: { readonly at: number; readonly caller: CallerId; readonly logged: LoggedCommand }[] = [];
-    queue.forEach(({ caller, command }, at) => {
-      if (!hasCustomCommand(command) || !isNew(tree, command)) return;
+  ): ReadonlyMap<Proposal, RequestRefusal> | undefined {
+    const custom: { readonly at: number; readonly proposal: Proposal; readonly logged: LoggedCommand }[] = [];
+    proposals.forEach((proposal, at) => {
       // A copy, because custom code could change the bytes that go into the log.
-      custom.push({ at, caller, logged: decodeLogged(this.#codec, new Uint8Array(payloads[at] ?? [])) });
+      if (proposal.dryRun)
+        custom.push({ at, proposal, logged: decodeLogged(this.#codec, new Uint8Array(proposal.dryRun)) });
     });
     if (custom.length === 0) return undefined;
     this.#tokens = Math.max(-this.#perSecond, this.#tokens - Math.max(1, custom.length / COMMANDS_PER_RUN));
@@ -86,15 +83,13 @@ export class DryRuns {
     // Their clients resend the unchecked commands, and the node serves others in between.
     const unchecked = { code: 'TOO_BUSY', message: 'another command exceeded the time limit' } as const;
     return new Map(
-      custom
-        .slice(failed.at)
-        .map(({ at, caller }, nth) => [at, { caller, ...(nth === 0 ? refusal : unchecked) }]),
+      custom.slice(failed.at).map(({ proposal }, nth) => [proposal, nth === 0 ? refusal : unchecked]),
     );
   }
 }
 
 /** Whether a command would run. A retry of an applied command only gets its stored outcome. */
-function isNew(tree: RecordTree, { session: stamp }: CommandInput['command']): boolean {
+function isNew(tree: RecordTree, { session: stamp }: Command): boolean {
   const session = stamp && sessionDraft(tree.space('sessions')).session(stamp.id);
   return stamp !== undefined && session !== undefined && !session.hasOutcome(stamp.sequence);
 }

@@ -75,8 +75,9 @@ export class SkipVote {
         ? this.#skipped(caller, latest)
         : this.#error(caller, this.#whyNot(index));
     }
-    if (Math.max(versions.cluster, versions.common) < SINCE.skippedEntries)
-      return versions.refuse(caller, 'skipping an entry', SINCE.skippedEntries);
+    const tooOld =
+      versions.common < SINCE.skippedEntries && versions.refuse('skipping an entry', SINCE.skippedEntries);
+    if (tooOld) return this.#error(caller, tooOld);
     const entry: SkipEntry = { action: 'hold', index, step: stepOf(stall.overrun), call: stall.overrun };
     const hold = this.#propose(entry);
     if (hold === undefined)
