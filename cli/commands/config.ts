@@ -3,8 +3,8 @@ import { shellWord } from '../../cluster/dir-flag.ts';
 import { context } from '../context.ts';
 import { reportFailure } from '../output/failure.ts';
 import { note, print, printJson, printTable } from '../output/output.ts';
-import type { LoadedSite } from './up/load-site.ts';
 import type { Setting } from './up/resolve-fields.ts';
+import type { LoadedSite } from './up/resolve-site.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
 
 interface ConfigFlags extends SiteFlags {

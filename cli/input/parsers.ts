@@ -1,6 +1,7 @@
 /** Parsers for the values of flags and arguments. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { errorMessage } from '../../src/lib/base/errors.ts';
 import { type DurationRule, describeDurations, durationWithin } from '../../src/lib/text/duration.ts';
 
 export const PORT_MAX = 65_535;
@@ -65,4 +66,15 @@ export function addLimitFlag(command: Command): Command {
 /** Collects the values of a flag that may be given more than once. */
 export function collect(text: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), text];
+}
+
+/** Adapts a parser that knows nothing of the command line, so that its error names the flag. */
+export function flagParser<Value>(parse: (text: string) => Value): (text: string) => Value {
+  return (text) => {
+    try {
+      return parse(text);
+    } catch (error) {
+      throw new InvalidArgumentError(errorMessage(error));
+    }
+  };
 }

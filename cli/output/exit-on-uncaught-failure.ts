@@ -1,8 +1,9 @@
 import { StoreError } from '../../src/lib/base/errors.ts';
+import { OperationError } from '../../src/lib/base/operation-error.ts';
 import { diskAdvice } from '../../src/lib/files/disk-error.ts';
 import { wantsJson } from '../input/argument-aliases.ts';
 import { EXIT } from './exit-status.ts';
-import { CommandFailure, reportFailure } from './failure.ts';
+import { CommandFailure, describeFailure, reportFailure } from './failure.ts';
 
 /** Maximum depth to which the causes of an error are searched. */
 const CAUSES_MAX = 8;
@@ -26,7 +27,7 @@ export function exitOnUncaughtFailure(): void {
 export function externalFailure(thrown: unknown): CommandFailure | undefined {
   let error = thrown;
   for (let depth = 0; error instanceof Error && depth < CAUSES_MAX; depth++) {
-    if (error instanceof CommandFailure) return error;
+    if (error instanceof OperationError) return describeFailure(error);
     const code = codeOf(error);
     if (code !== undefined) {
       const advice = error instanceof StoreError ? error.advice : diskAdvice(error);

@@ -81,6 +81,13 @@ export const EXIT_STATUS: Readonly<Record<ErrorCode, ExitStatus>> = {
   ABORTED: EXIT.interrupted,
 };
 
+/** Exit status for the codes of an `OperationError` that do not mean bad usage. */
+export const OPERATION_STATUS: Readonly<Record<string, ExitStatus>> = {
+  NOT_FOUND: EXIT.notFoundOrFalse,
+  IDENTITY_MISMATCH: EXIT.denied,
+  CHANGED: EXIT.conflict,
+};
+
 type Meanings = Readonly<Record<number, string>>;
 
 /** Meaning of each exit status of a command. */
@@ -93,22 +100,6 @@ export const EXIT_MEANINGS: Meanings = {
   [EXIT.denied]: 'denied',
   [EXIT.conflict]: 'conflict or compacted revision',
   [EXIT.interrupted]: 'interrupted',
-};
-
-/** Meaning of each exit status of `kvorum node`: see `exitCode` in src/node. */
-export const NODE_EXIT_MEANINGS: Meanings = {
-  0: 'stopped on request',
-  1: 'failure',
-  2: 'bad usage',
-  3: 'configuration invalid',
-  4: 'data directory locked, corrupt, lost or owned by another node',
-  5: 'port in use',
-  6: 'disk full or failed',
-  7: 'removed from the cluster',
-  8: 'could not join the cluster',
-  130: 'forced to exit by a second Ctrl-C',
-  137: 'killed because its disk hung',
-  143: 'forced to exit by a second SIGTERM',
 };
 
 /** Explains exit statuses at the end of a help page. */

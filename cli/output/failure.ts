@@ -1,18 +1,16 @@
 import { StoreError } from '../../src/lib/base/errors.ts';
 import type { Outcome } from '../../src/lib/base/errors.ts';
+import { OperationError } from '../../src/lib/base/operation-error.ts';
 import { diskAdvice } from '../../src/lib/files/disk-error.ts';
 import { rewordStored } from '../../src/lib/text/reword-stored.ts';
-import { EXIT, EXIT_STATUS } from './exit-status.ts';
+import { EXIT, EXIT_STATUS, OPERATION_STATUS } from './exit-status.ts';
 import type { ExitStatus } from './exit-status.ts';
 import { red, printStderr } from './output.ts';
 
-/** An error that makes a command fail. It carries a message, advice on what to do next, and the exit status. */
-export class CommandFailure extends Error {
+/** An error that makes a command fail with a given exit status. */
+export class CommandFailure extends OperationError {
   override readonly name: string = 'CommandFailure';
-  /** Upper-case code such as `NOT_FOUND`. It is stable across releases. */
-  readonly code: string;
   readonly status: ExitStatus;
-  readonly advice: string;
   readonly outcome: Outcome;
 
   constructor(
@@ -22,10 +20,8 @@ export class CommandFailure extends Error {
     advice = '',
     outcome: Outcome = 'not-applied',
   ) {
-    super(message);
-    this.code = code;
+    super(code, message, advice);
     this.status = status;
-    this.advice = advice;
     this.outcome = outcome;
   }
 }
@@ -58,16 +54,16 @@ export function badUsage(message: string): CommandFailure {
 }
 
 export interface ReportOptions {
-  readonly json: boolean;
+  readonly json?: boolean | undefined;
   /** More specific advice that replaces the error's own. */
   readonly advice?: string | undefined;
 }
 
 /** Prints a failure on stderr, as JSON if `json` is set, and returns the exit status. */
-export function reportFailure(error: unknown, options: ReportOptions): ExitStatus {
+export function reportFailure(error: unknown, options: ReportOptions = {}): ExitStatus {
   const { code, message, outcome, status, ...failure } = describeFailure(error);
   const { json, advice = failure.advice } = options;
-  if (json) {
+  if (json === true) {
     printStderr(JSON.stringify({ error: { code, message, outcome, advice } }));
     return status;
   }
@@ -79,8 +75,14 @@ export function reportFailure(error: unknown, options: ReportOptions): ExitStatu
   return status;
 }
 
-function describeFailure(error: unknown): CommandFailure {
+/** Adds the exit status to an error. Rethrows a bug. */
+export function describeFailure(error: unknown): CommandFailure {
   if (error instanceof CommandFailure) return error;
+  if (error instanceof OperationError) {
+    const { code, message, advice } = error;
+    if (code === 'BAD_USAGE') return badUsage(message);
+    return new CommandFailure(code, OPERATION_STATUS[code] ?? EXIT.badUsage, message, advice);
+  }
   if (error instanceof StoreError) {
     const { code, message, advice, outcome } = error;
     return new CommandFailure(code, EXIT_STATUS[code], message, advice, outcome);

@@ -3,6 +3,7 @@ import type { StopSignal } from '../../src/lib/process/stop-signals.ts';
 import { exitStatusOfSignal, UserProgram } from '../commands/run/user-program.ts';
 import { context } from '../context.ts';
 import { toLine } from '../output/bytes-text.ts';
+import { reportFailure } from '../output/failure.ts';
 import { note } from '../output/output.ts';
 
 /**
@@ -33,9 +34,9 @@ export async function runForEvent(
     stoppedBy = signal;
     program.forwardSignal(signal);
   });
-  const program = new UserProgram([name], { environment, input: value });
+  const program = new UserProgram([name], { parent: context(), environment, input: value });
   try {
-    const fault = await program.reportSpawnFailure({});
+    const fault = await program.checkSpawn(reportFailure);
     if (fault !== undefined) return fault;
     const [status, endedBy] = await program.ended;
     if (stoppedBy !== undefined) await program.waitForGroupExit();

@@ -65,3 +65,19 @@ export async function stopInOrder(
   await Promise.all(next.map((program) => program.stop()));
   if (next.length > 0) await stopInOrder(programs.filter((program) => !next.includes(program)));
 }
+
+/** Meaning of each exit status of `kvorum node`: see `exitCode` in src/node. */
+export const NODE_EXIT_MEANINGS: Readonly<Record<number, string>> = {
+  0: 'stopped on request',
+  1: 'failure',
+  2: 'bad usage',
+  3: 'configuration invalid',
+  4: 'data directory locked, corrupt, lost or owned by another node',
+  5: 'port in use',
+  6: 'disk full or failed',
+  7: 'removed from the cluster',
+  8: 'could not join the cluster',
+  130: 'forced to exit by a second Ctrl-C',
+  137: 'killed because its disk hung',
+  143: 'forced to exit by a second SIGTERM',
+};

@@ -237,3 +237,13 @@ function parseEndpoint(text: string): string {
   }
   return address;
 }
+
+/** Throws if endpoints are invalid. The message starts with `name`, the flag or variable that set them. */
+export function checkEndpoints(name: string, endpoints: string): void {
+  try {
+    parseEndpoints(endpoints);
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    throw new StoreError(error.code, `${name}: ${error.message}`, { cause: error });
+  }
+}

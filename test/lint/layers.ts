@@ -14,7 +14,7 @@ export interface Layer {
 
 const PURE_LIB = ['src/lib/base', 'src/lib/text', 'src/lib/metrics'];
 const SERVICES = ['src/lib', 'src/client', 'src/http', 'src/service'];
-const ALL = [...SERVICES, 'src/wire', 'src/node', 'src/testing', 'src/apps'];
+const ALL = [...SERVICES, 'src/wire', 'src/node', 'src/testing', 'src/apps', 'src/operations'];
 
 /** The layers, innermost first. A row for a directory inside a layer replaces the layer's row for that directory. */
 export const LAYERS: readonly Layer[] = [
@@ -50,11 +50,21 @@ export const LAYERS: readonly Layer[] = [
     path: 'src/apps',
     imports: SERVICES,
     declarations: true,
-    packages: ['dns-packet', 'find-my-way', 'jose', 'nodemailer', 'preact', 'typebox', 'yaml'],
+    packages: ['csv-parse', 'dns-packet', 'find-my-way', 'jose', 'nodemailer', 'preact', 'typebox', 'yaml'],
   },
   { path: 'src/apps/play', imports: ['src/lib', 'src/testing', 'src/apps'], packages: ['preact', 'typebox'] },
+  {
+    path: 'src/operations',
+    imports: [...SERVICES, 'src/wire', 'src/node'],
+    declarations: true,
+    packages: ['age-encryption'],
+  },
   { path: 'src/index.ts', imports: ['src/lib', 'src/core', 'src/wire', 'src/node', 'src/client'] },
-  { path: 'cluster', imports: ['src/lib', 'src/wire', 'src/node', 'src/client'] },
+  {
+    path: 'cluster',
+    imports: [...SERVICES, 'src/wire', 'src/node', 'src/apps', 'src/operations'],
+    declarations: true,
+  },
   {
     path: 'cli',
     imports: [...ALL, 'cluster'],

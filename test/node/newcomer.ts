@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { identityOf } from '../../cli/commands/node/join.ts';
-import type { NodeFlags } from '../../cli/commands/node/options.ts';
+import type { LaunchOptions } from '../../cli/commands/node/launch-options.ts';
 import { settingsFrom } from '../../cli/commands/node/settings.ts';
 import type { EventLog } from '../../src/node/event-log.ts';
 import { startNode } from '../../src/node/node.ts';
@@ -50,7 +50,7 @@ export class Newcomer implements AsyncDisposable {
     await this.node?.stop();
   }
 
-  #flags(endpoints?: string, token = ''): NodeFlags {
+  #flags(endpoints?: string, token = ''): LaunchOptions {
     const tokenFile = join(this.#tokens, 'join.token');
     writeFileSync(tokenFile, token);
     return {

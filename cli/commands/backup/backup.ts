@@ -10,7 +10,8 @@ import {
 import { notFound, reportFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { printDone } from '../../output/output.ts';
-import { checkBackup, openBackupInput, printBackupSummary } from './backup-input.ts';
+import { checkBackup } from './backup-input.ts';
+import { openBackupInput, printBackupSummary } from './backup-source.ts';
 import { BackupsClient } from './backups-client.ts';
 import { addDrillCommand } from './drill.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './encryption/key-flags.ts';
@@ -46,14 +47,8 @@ function addVerifyBackupCommand(parent: Command): void {
       const { json = false } = flags;
       try {
         const { TrialNode } = await import('../../../src/node/backup/trial-node.ts');
-        printBackupSummary(
-          'whole',
-          await checkBackup(
-            await openBackupInput(file, { json, identities: await identitiesOf(flags) }),
-            new TrialNode(),
-          ),
-          json,
-        );
+        const input = await openBackupInput(file, flags, await identitiesOf(flags));
+        printBackupSummary('whole', await checkBackup(input, new TrialNode()), json);
       } catch (error) {
         context().setExitStatus(reportFailure(error, { json }));
       }

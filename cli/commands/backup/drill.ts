@@ -8,11 +8,10 @@ import { EXIT } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
 import { formatTime } from '../../output/format-time.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
+import { addPointFlags, backupOpener, hasPoint, type PointFlags } from './backup-source.ts';
 import type { DrillCluster } from './drill/drill-cluster.ts';
 import type { Identities } from './encryption/age-stream.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './encryption/key-flags.ts';
-import { addPointFlags, backupOpener, hasPoint } from './log/point-flags.ts';
-import type { PointFlags } from './log/replay-to-point.ts';
 
 interface DrillFlags extends PointFlags, IdentityFlags {
   readonly to?: string;
@@ -55,26 +54,23 @@ async function findDirectory(flags: DrillFlags, identities: Identities): Promise
   return file === undefined ? undefined : dirname(file);
 }
 
-/** Finds the newest backup. If that fails, reports why and returns undefined. */
+/** Finds the newest backup. If the cluster cannot name one, reports why and returns undefined. */
 async function findBackup(flags: DrillFlags, identities: Identities): Promise<string | undefined> {
-  const { to, json = false } = flags;
+  const { to } = flags;
   const { findNewestInDirectory, findNewestKnownToCluster } = await import('./drill/find-backup.ts');
-  let found: string | undefined;
-  if (to === undefined)
-    await withClient(flags, async (work) => void (found = await findNewestKnownToCluster(work)));
-  else {
-    try {
-      const { file, cluster, clusters } = await findNewestInDirectory(to, identities);
-      if (clusters > 1)
-        note(
-          `${to} has backups of ${clusters} clusters. The newest is from ${cluster}; name a file to test another`,
-        );
-      found = file;
-    } catch (error) {
-      context().setExitStatus(reportFailure(error, { json }));
-    }
+  if (to === undefined) {
+    let found: string | undefined;
+    await withClient(flags, async ({ client, call }) => {
+      found = await findNewestKnownToCluster(client, call);
+    });
+    return found;
   }
-  return found;
+  const { file, cluster, clusters } = await findNewestInDirectory(to, identities);
+  if (clusters > 1)
+    note(
+      `${to} has backups of ${clusters} clusters. The newest is from ${cluster}; name a file to test another`,
+    );
+  return file;
 }
 
 async function drill(file: string, flags: DrillFlags, identities: Identities): Promise<void> {
@@ -86,22 +82,18 @@ async function drill(file: string, flags: DrillFlags, identities: Identities): P
   const stopped = new Promise<void>((resolve) => {
     context().onStopSignal((_, isAgain) => (isAgain ? context().exit(EXIT.interrupted) : resolve()));
   });
-  try {
-    requireNodeJs();
-    const { DrillCluster } = await import('./drill/drill-cluster.ts');
-    const beganMs = performance.now();
-    await using cluster = await DrillCluster.start(await backupOpener(file, flags, identities)(), machine);
-    const keys = await cluster.check();
-    printDrillResult(file, cluster, {
-      keys,
-      tookMs: performance.now() - beganMs,
-      json,
-      stays: check !== true,
-    });
-    if (check !== true) await stopped;
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json }));
-  }
+  requireNodeJs();
+  const { DrillCluster } = await import('./drill/drill-cluster.ts');
+  const beganMs = performance.now();
+  await using cluster = await DrillCluster.start(await backupOpener(file, flags, identities)(), machine);
+  const keys = await cluster.check();
+  printDrillResult(file, cluster, {
+    keys,
+    tookMs: performance.now() - beganMs,
+    json,
+    stays: check !== true,
+  });
+  if (check !== true) await stopped;
 }
 
 interface DrillResult {

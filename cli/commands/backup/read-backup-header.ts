@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 import { StoreError } from '../../../src/lib/base/errors.ts';
+import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { type BackupHeader, readBackup } from '../../../src/node/backup/backup-file.ts';
-import { CommandFailure } from '../../output/failure.ts';
 import { decryptStream, type Identities } from './encryption/age-stream.ts';
 
 /**
@@ -18,7 +18,7 @@ export async function readBackupHeader(
   try {
     return (await readBackup(decryptStream(file, identities, path))).header;
   } catch (error) {
-    if (error instanceof CommandFailure) return 'encrypted';
+    if (error instanceof OperationError) return 'encrypted';
     if (error instanceof StoreError) return undefined;
     throw error;
   } finally {

@@ -10,10 +10,16 @@ import {
 } from '../../input/confirm.ts';
 import { badUsage, reportFailure } from '../../output/failure.ts';
 import { note, printJson } from '../../output/output.ts';
+import { checkBackup } from './backup-input.ts';
+import {
+  addPointFlags,
+  backupOpener,
+  hasPoint,
+  type PointFlags,
+  replayLog,
+  warnOfLaterErasure,
+} from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './encryption/key-flags.ts';
-import { warnOfLaterErasure } from './erasure-warning.ts';
-import { addPointFlags, backupOpener, hasPoint } from './log/point-flags.ts';
-import type { PointFlags } from './log/replay-to-point.ts';
 
 const HELP = `
 With a directory, the command creates the first node of a new cluster there. Start it with
@@ -73,10 +79,7 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
   const { json = false, dryRun = false } = flags;
   process.umask(0o077);
   try {
-    if (dryRun && hasPoint(flags)) {
-      const { replayToPoint } = await import('./log/replay-to-point.ts');
-      await replayToPoint(file, flags, await identitiesOf(flags));
-    }
+    if (dryRun && hasPoint(flags)) await replayLog(file, flags, await identitiesOf(flags));
     // A dry run reports no losses, because a full restore accepts only an empty directory.
     if (dryRun) return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
     const { restoreBackup } = await import('../../../src/node/backup/restore-backup.ts');
@@ -107,7 +110,6 @@ async function restorePrefix(
   const { overwrite = false, dryRun = false, json = false } = flags;
   const { readBackup } = await import('../../../src/node/backup/backup-file.ts');
   const { keysAmong } = await import('../../../src/node/backup/backup-keys.ts');
-  const { checkBackup } = await import('./backup-input.ts');
   if (file === '-') throw badUsage('--prefix needs a file, since the backup is checked first');
   const openBytes = backupOpener(file, flags, await identitiesOf(flags));
   const { BackupCounts } = await import('../../../src/node/backup/backup-counts.ts');

@@ -6,6 +6,7 @@ import { present } from '../../../src/lib/base/assert.ts';
 import { abortOnStop } from '../../connection/abort-on-stop.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
 import { formatTime } from '../../output/format-time.ts';
@@ -59,7 +60,8 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
   const target = await targetOf(flags);
   const { BackupScheduler } = await import('./plan/backup-scheduler.ts');
   const { UserCommand } = await import('./plan/user-command.ts');
-  const after = flags.after === undefined ? undefined : new UserCommand('--after', flags.after);
+  const after =
+    flags.after === undefined ? undefined : new UserCommand('--after', flags.after, context().env);
   const stopping = abortOnStop(client);
   // Ignores the token of a saved login, which would eventually expire while this process runs. The process needs a
   // token of its own.
@@ -135,7 +137,8 @@ async function targetOf(flags: Flags): Promise<BackupTarget> {
   }
   const { PipeTarget } = await import('./plan/pipe-target.ts');
   const { UserCommand } = await import('./plan/user-command.ts');
-  return new PipeTarget(new UserCommand('--pipe', present(pipe, 'the flags name a place')), recipients);
+  const line = present(pipe, 'the flags name a destination');
+  return new PipeTarget(new UserCommand('--pipe', line, context().env), recipients);
 }
 
 /** Prints a scheduler event as JSON on stdout, or as a line on stderr. */

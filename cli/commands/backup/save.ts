@@ -7,7 +7,8 @@ import { context } from '../../context.ts';
 import { badUsage } from '../../output/failure.ts';
 import { note } from '../../output/output.ts';
 import { writeOutputFile } from '../../output/write-output-file.ts';
-import { type CheckedBackup, checkBackup, printBackupSummary } from './backup-input.ts';
+import { type CheckedBackup, checkBackup } from './backup-input.ts';
+import { printBackupSummary } from './backup-source.ts';
 import {
   AGE_SUFFIX,
   decryptStream,

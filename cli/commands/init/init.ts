@@ -1,7 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
+import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { systemCode } from '../../../src/lib/files/disk-error.ts';
 import { splitList } from '../../../src/lib/text/split-list.ts';
 import { context } from '../../context.ts';
@@ -104,7 +105,7 @@ function parse(hosts: string): readonly string[] {
   try {
     return parseHosts(hosts);
   } catch (error) {
-    if (error instanceof InvalidArgumentError) throw badUsage(`--hosts ${hosts}: ${error.message}`);
+    if (error instanceof OperationError) throw badUsage(`--hosts ${hosts}: ${error.message}`);
     throw error;
   }
 }

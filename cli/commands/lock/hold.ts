@@ -6,7 +6,7 @@ import type { DataFlags } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { parsePause, parseTime, timeOption } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
-import { CommandFailure } from '../../output/failure.ts';
+import { CommandFailure, reportFailure } from '../../output/failure.ts';
 import { note } from '../../output/output.ts';
 import { exitStatusOfSignal, UserProgram } from '../run/user-program.ts';
 
@@ -68,8 +68,8 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
       isStopped = true;
       program.forwardSignal(stop, isAgain);
     });
-    const program = new UserProgram(words, { environment });
-    const fault = await program.reportSpawnFailure(flags);
+    const program = new UserProgram(words, { parent: context(), environment });
+    const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
     if (fault !== undefined) {
       context().setExitStatus(fault);
       await held.release();

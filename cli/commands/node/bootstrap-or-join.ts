@@ -3,6 +3,8 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '../../../src/client/client.ts';
+import { checkEndpoints } from '../../../src/client/options.ts';
 import { assert } from '../../../src/lib/base/assert.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
@@ -10,9 +12,9 @@ import { poll } from '../../../src/lib/process/retry.ts';
 import { clusterName } from '../../../src/lib/text/cluster-name.ts';
 import type { EventLog } from '../../../src/node/event-log.ts';
 import type { RunningNode } from '../../../src/node/running-node.ts';
-import { connectNamed } from '../../connection/connect-named.ts';
+import { readIdentity } from '../../../src/node/storage/identity.ts';
 import { hostOf, findLocalHosts, localHostInfo } from './hosts.ts';
-import type { NodeFlags } from './options.ts';
+import type { LaunchOptions } from './launch-options.ts';
 import { addressFrom } from './settings.ts';
 import { accessAsNode } from './tls-flags.ts';
 
@@ -33,46 +35,45 @@ interface FoundCluster {
 }
 
 /**
- * Completes the flags of a node started with `--hosts`. If the data directory already stores a node identity, only the
+ * Completes the options of a node started with `--hosts`. If the data directory already stores a node identity, only the
  * address is resolved. Otherwise the node bootstraps the cluster with the other hosts, or joins the cluster if it
  * exists. A joining node replaces any member that was at this address and has lost its disk.
  *
  * @param joins - true if the other hosts are known to have a cluster, so this node must join rather than bootstrap
  * @throws StoreError CONFIG_INVALID, CERTIFICATE_REFUSED, DENIED
  */
-export async function resolveFlagsFromHosts(
-  flags: NodeFlags,
+export async function resolveHosts(
+  options: LaunchOptions,
   log: EventLog,
   { joins = false }: { readonly joins?: boolean } = {},
-): Promise<NodeFlags> {
-  const { hosts } = flags;
-  if (hosts === undefined || flags.join !== undefined) return flags;
-  const { readIdentity } = await import('../../../src/node/storage/identity.ts');
-  const address = addressFrom(flags) ?? (await findLocalAddress(hosts, log));
-  const { id: _, members: __, ...others } = flags;
-  const listen = flags.listen ?? listenFor(address);
-  const placed: NodeFlags = { ...others, address, ...(listen !== undefined && { listen }) };
-  const identity = await readIdentity(flags.dir);
+): Promise<LaunchOptions> {
+  const { hosts } = options;
+  if (hosts === undefined || options.join !== undefined) return options;
+  const address = addressFrom(options) ?? (await findLocalAddress(hosts, log));
+  const { id: _, members: __, ...others } = options;
+  const listen = options.listen ?? listenFor(address);
+  const placed: LaunchOptions = { ...others, address, ...(listen !== undefined && { listen }) };
+  const identity = await readIdentity(options.dir);
   const members = hosts.map((host, at) => ({ id: at + 1, address: host }));
   if (identity !== undefined) {
     const isFounding = identity.peers === undefined && identity.joined === undefined;
     // A founding member that exited before the cluster was formed still needs the list of the other members.
     return isFounding ? { ...placed, members } : placed;
   }
-  const found = await findCluster(flags, address);
+  const found = await findCluster(options, address);
   if (found !== undefined) return joining(placed, found);
   const id = joins ? undefined : members.find((member) => member.address === address)?.id;
-  if (id !== undefined) return { ...placed, id, members, clusterId: flags.clusterId ?? DEFAULT_CLUSTER_ID };
+  if (id !== undefined) return { ...placed, id, members, clusterId: options.clusterId ?? DEFAULT_CLUSTER_ID };
   log.info('waiting for the cluster', { hosts: hosts.join(',') });
-  return joining(placed, await poll({ delayMs: RETRY_MS }, () => findCluster(flags, address)));
+  return joining(placed, await poll({ delayMs: RETRY_MS }, () => findCluster(options, address)));
 }
 
-function joining(flags: NodeFlags, { replaces }: FoundCluster): NodeFlags {
-  const { hosts = [], address } = flags;
+function joining(options: LaunchOptions, { replaces }: FoundCluster): LaunchOptions {
+  const { hosts = [], address } = options;
   const others = hosts.filter((host) => host !== address).join(',');
   return {
     clusterId: DEFAULT_CLUSTER_ID,
-    ...flags,
+    ...options,
     join: others,
     ...(replaces !== undefined && { replace: replaces }),
   };
@@ -85,11 +86,11 @@ function joining(flags: NodeFlags, { replaces }: FoundCluster): NodeFlags {
  */
 export async function isLeftOut(
   node: RunningNode,
-  flags: NodeFlags,
+  options: LaunchOptions,
   isAsked: () => boolean,
 ): Promise<boolean> {
-  const { hosts, address } = flags;
-  if (hosts === undefined || address === undefined || flags.join !== undefined) return false;
+  const { hosts, address } = options;
+  if (hosts === undefined || address === undefined || options.join !== undefined) return false;
   let code: string | undefined;
   const end = node.stopped.then((reason) => {
     if (reason.kind === 'failed') code = reason.code;
@@ -99,7 +100,7 @@ export async function isLeftOut(
     const isStopped = await Promise.race([end, sleep(POLL_INTERVAL_MS, false)]);
     if (node.status().role !== 'forming' || isAsked()) return false;
     if (!isStopped && performance.now() < pollIntervalMs) continue;
-    const isThere = (await findCluster(flags, address)) !== undefined;
+    const isThere = (await findCluster(options, address)) !== undefined;
     if (isThere && node.status().role === 'forming') return true;
     // AMNESIA means that the other nodes remember this founding member from before it lost its data.
     if (isStopped) return code === 'AMNESIA';
@@ -149,23 +150,24 @@ function listenFor(address: string): string | undefined {
  * Returns the cluster of the other hosts, or undefined if none of them has a working cluster now. Each host is queried
  * separately, because after disaster recovery the recovered node and the new nodes still belong to different clusters.
  */
-async function findCluster(flags: NodeFlags, address: string): Promise<FoundCluster | undefined> {
-  const others = (flags.hosts ?? []).filter((host) => host !== address);
-  const found = await Promise.all(others.map((host) => findClusterAt(host, flags, address)));
+async function findCluster(options: LaunchOptions, address: string): Promise<FoundCluster | undefined> {
+  const others = (options.hosts ?? []).filter((host) => host !== address);
+  const found = await Promise.all(others.map((host) => findClusterAt(host, options, address)));
   return found.find((each) => each !== undefined);
 }
 
 async function findClusterAt(
   host: string,
-  flags: NodeFlags,
+  options: LaunchOptions,
   address: string,
 ): Promise<FoundCluster | undefined> {
-  const { clusterId = DEFAULT_CLUSTER_ID } = flags;
-  const client = await connectNamed('--hosts', host, {
+  const { clusterId = DEFAULT_CLUSTER_ID } = options;
+  checkEndpoints('--hosts', host);
+  const client = connect(host, {
     name: 'kvorum node --hosts',
     operator: true,
     timeoutMs: REQUEST_TIMEOUT_MS,
-    tls: await accessAsNode({ ...flags, clusterId }),
+    tls: await accessAsNode({ ...options, clusterId }),
     onConnection: () => undefined,
   });
   const foreign: string[] = [];
@@ -210,7 +212,6 @@ function isClusterUnavailable({ code }: StoreError): boolean {
  * voted nor acknowledged anything.
  */
 export async function discardBootstrapState(directory: string): Promise<void> {
-  const { readIdentity } = await import('../../../src/node/storage/identity.ts');
   const identity = await readIdentity(directory);
   assert(identity?.peers === undefined && identity?.joined === undefined, 'the node was never formed');
   for (const name of FOUNDER_FILES) await rm(join(directory, name), { recursive: true, force: true });

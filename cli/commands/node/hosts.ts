@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
-import { InvalidArgumentError } from 'commander';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
+import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { formatHostPort } from '../../../src/lib/text/format-host-port.ts';
 import { splitList } from '../../../src/lib/text/split-list.ts';
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
@@ -18,12 +18,12 @@ export interface LocalHostInfo {
   readonly lookup: (name: string) => Promise<readonly string[]>;
 }
 
-/** Parses a list such as `10.0.0.1, kv2.example.org:7402` into `host:port` entries. Throws InvalidArgumentError. */
+/** Parses a list such as `10.0.0.1, kv2.example.org:7402` into `host:port` entries. Throws OperationError. */
 export function parseHosts(text: string): readonly string[] {
   const places = splitList(text).map(parseHost);
-  if (places.length === 0) throw new InvalidArgumentError('It names no host.');
+  if (places.length === 0) throw new OperationError('BAD_USAGE', 'It names no host.');
   const twice = places.find((place, at) => places.indexOf(place) < at);
-  if (twice !== undefined) throw new InvalidArgumentError(`It names ${twice} twice.`);
+  if (twice !== undefined) throw new OperationError('BAD_USAGE', `It names ${twice} twice.`);
   return places;
 }
 
@@ -35,7 +35,7 @@ function parseHost(text: string): string {
       throw new TypeError(`${text}: the port must be a number from 1 to ${PORT_MAX}`);
     return formatHostPort(address.toLowerCase(), port);
   } catch (error) {
-    throw new InvalidArgumentError(errorMessage(error));
+    throw new OperationError('BAD_USAGE', errorMessage(error));
   }
 }
 

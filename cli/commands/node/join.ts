@@ -1,14 +1,14 @@
-import type { Client } from '../../../src/client/client.ts';
+import { type Client, connect } from '../../../src/client/client.ts';
+import { checkEndpoints } from '../../../src/client/options.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import type { EventLog } from '../../../src/node/event-log.ts';
-import type { Identity } from '../../../src/node/storage/identity.ts';
+import { type Identity, readIdentity } from '../../../src/node/storage/identity.ts';
 import {
   type IssuedNodeCertificate,
   storeNodeCertificate,
 } from '../../../src/node/tls/issued-node-certificate.ts';
 import type { MemberSlot } from '../../../src/wire/admin-frames.ts';
-import { connectNamed } from '../../connection/connect-named.ts';
-import type { NodeFlags } from './options.ts';
+import type { LaunchOptions } from './launch-options.ts';
 import { addressFrom } from './settings.ts';
 import { accessAsNode, signNodeCertificate, issuesOwnCertificate, TOKEN_ADVICE } from './tls-flags.ts';
 
@@ -19,21 +19,25 @@ import { accessAsNode, signNodeCertificate, issuesOwnCertificate, TOKEN_ADVICE }
  * @throws StoreError CONFIG_INVALID, DIRECTORY_MISMATCH, DIRECTORY_LOCKED, DISK_FULL, DISK_FAILED; or the code with which
  *   the cluster rejected the request
  */
-export async function identityOf(flags: NodeFlags, log: EventLog): Promise<Identity | undefined> {
-  const { readIdentity } = await import('../../../src/node/storage/identity.ts');
-  const found = await readIdentity(flags.dir);
-  if (found !== undefined || flags.join === undefined) return found;
-  const address = addressFrom(flags);
+export async function identityOf(options: LaunchOptions, log: EventLog): Promise<Identity | undefined> {
+  const found = await readIdentity(options.dir);
+  if (found !== undefined || options.join === undefined) return found;
+  const address = addressFrom(options);
   if (address === undefined) {
     throw new StoreError(
       'CONFIG_INVALID',
       '--join needs --address or --port, so that the other nodes can reach this one',
     );
   }
-  return join(flags, flags.join, address, log);
+  return join(options, options.join, address, log);
 }
 
-async function join(flags: NodeFlags, endpoints: string, address: string, log: EventLog): Promise<Identity> {
+async function join(
+  options: LaunchOptions,
+  endpoints: string,
+  address: string,
+  log: EventLog,
+): Promise<Identity> {
   const { joinDirectory } = await import('../../../src/node/peers/join-directory.ts');
   const {
     clusterId,
@@ -43,19 +47,20 @@ async function join(flags: NodeFlags, endpoints: string, address: string, log: E
     spare = false,
     joinTimeout: timeoutMs,
     tokenFile,
-  } = flags;
+  } = options;
   const { acceptInvitation, firstCertificate } = await import('./invitation.ts');
   const invitation =
     tokenFile === undefined ? undefined : await acceptInvitation(tokenFile, endpoints, timeoutMs);
-  const client = await connectNamed('join', endpoints, {
+  checkEndpoints('join', endpoints);
+  const client = connect(endpoints, {
     name: 'kvorum node --join',
     operator: true,
     timeoutMs,
-    ...(invitation ?? { tls: await accessAsNode(flags) }),
+    ...(invitation ?? { tls: await accessAsNode(options) }),
   });
   log.info('joining', { endpoints, address, replaces });
   try {
-    if (clusterId !== undefined && flags.hosts === undefined) await requireCluster(client, clusterId);
+    if (clusterId !== undefined && options.hosts === undefined) await requireCluster(client, clusterId);
     return await joinDirectory({
       directory: dir,
       address,
@@ -67,7 +72,7 @@ async function join(flags: NodeFlags, endpoints: string, address: string, log: E
           .catch(invitation === undefined ? adviseToken : undefined);
         const certificate =
           invitation === undefined
-            ? await selfIssuedCertificate(flags, place, address)
+            ? await selfIssuedCertificate(options, place, address)
             : await firstCertificate(invitation, incarnation, { endpoints, timeoutMs });
         if (certificate !== undefined) await storeNodeCertificate(dir, certificate);
         return place;
@@ -80,12 +85,12 @@ async function join(flags: NodeFlags, endpoints: string, address: string, log: E
 
 /** Issues a new member's certificate locally with the CA key. Returns undefined if the member does not issue its own. */
 async function selfIssuedCertificate(
-  flags: NodeFlags,
+  options: LaunchOptions,
   { id, clusterId }: Pick<MemberSlot, 'id' | 'clusterId'>,
   address: string,
 ): Promise<IssuedNodeCertificate | undefined> {
-  const { tlsCa, caKey } = flags;
-  if (!issuesOwnCertificate(flags) || tlsCa === undefined || caKey === undefined) return undefined;
+  const { tlsCa, caKey } = options;
+  if (!issuesOwnCertificate(options) || tlsCa === undefined || caKey === undefined) return undefined;
   return signNodeCertificate({ tlsCa, caKey, clusterId, address }, id);
 }
 

@@ -1,16 +1,16 @@
 import { splitList } from '../../../src/lib/text/split-list.ts';
-import type { NodeFlags } from './options.ts';
+import type { LaunchOptions } from './launch-options.ts';
 import { addressFrom } from './settings.ts';
 
 const LOOPBACK_ADDRESS = /^(localhost|127\.[\d.]+|\[::1\]):\d+$/i;
 
 /**
- * Returns a warning if this node has a loopback address but its flags list nodes on other hosts, which cannot reach
+ * Returns a warning if this node has a loopback address but its options list nodes on other hosts, which cannot reach
  * that address. This happens when `--port` is given without `--address`.
  */
-export function loopbackWarning(flags: NodeFlags): string | undefined {
-  const { port, members = [], join = '' } = flags;
-  const address = addressFrom(flags);
+export function loopbackWarning(options: LaunchOptions): string | undefined {
+  const { port, members = [], join = '' } = options;
+  const address = addressFrom(options);
   if (address === undefined || !LOOPBACK_ADDRESS.test(address)) return undefined;
   const endpoints = splitList(join).map((endpoint) => endpoint.replace(/^\w+:\/\//, ''));
   const other = [...members.map((member) => member.address), ...endpoints].find(

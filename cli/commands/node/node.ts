@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import type { Command } from 'commander';
+import { NODE_EXIT_MEANINGS } from '../../../cluster/supervisor/program-kinds.ts';
 import { ERROR_FACTS, StoreError } from '../../../src/lib/base/errors.ts';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
 import { hasTerminal, onStopSignal, type StopSignal } from '../../../src/lib/process/stop-signals.ts';
@@ -7,8 +8,9 @@ import type { EventLog } from '../../../src/node/event-log.ts';
 import type { RunningNode } from '../../../src/node/running-node.ts';
 import { dropFalseVariable } from '../../input/drop-false-variable.ts';
 import { externalFailure } from '../../output/exit-on-uncaught-failure.ts';
-import { exitStatusHelp, NODE_EXIT_MEANINGS } from '../../output/exit-status.ts';
+import { exitStatusHelp } from '../../output/exit-status.ts';
 import { addExamples } from '../../output/help-page.ts';
+import type { LaunchControl } from './launch-node.ts';
 import { type NodeFlags, nodeOptions } from './options.ts';
 
 const HELP = `Each flag can also be set by the environment variable shown after it; the flag takes precedence. A data
@@ -79,23 +81,11 @@ async function runNode(flags: NodeFlags, command: Command): Promise<void> {
     log.error('node failed', { code: failure.code, message: failure.message });
     process.exit(1);
   });
-  const signals = new StopSignalHandler(log);
-  const { node, flags: placed } = await startOrRejoin(flags, log, { command, signals });
+  const node = await startOrExit(flags, log, command);
   // SIGHUP reloads the certificates, but only without a terminal: with one, SIGHUP means that the terminal has closed.
   if (!hasTerminal()) process.on('SIGHUP', () => node.reloadCertificates());
   // Import this now, because a deployment may later delete the release that this process runs from.
   const { exitCode } = await import('../../../src/node/stop-reason.ts');
-  if (node.wish !== undefined) {
-    const { seekPromotion } = await import('./promotion.ts');
-    const { tlsFrom } = await import('./tls-flags.ts');
-    void seekPromotion(node, log, { dir: flags.dir, tls: tlsFrom(placed) });
-  }
-  if (placed.spare === true) {
-    const { offerSpare } = await import('./offer-spare.ts');
-    const { tlsFrom } = await import('./tls-flags.ts');
-    const { dir, after: afterMs, dryRun } = placed;
-    void offerSpare(node, log, { dir, tls: tlsFrom(placed), terms: { afterMs, dryRun } });
-  }
   const reason = await node.stopped;
   if (reason.kind === 'asked') process.exit(0);
   const { code, advice = ERROR_FACTS[code].advice, isStuck = false } = reason;
@@ -105,56 +95,12 @@ async function runNode(flags: NodeFlags, command: Command): Promise<void> {
   process.exit(exitCode(code));
 }
 
-/** A running node, and its flags as completed from `--hosts`. */
-interface StartedNode {
-  readonly node: RunningNode;
-  readonly flags: NodeFlags;
-}
-
-/** Starts the node. If the other hosts already have a cluster without this node, restarts the node so that it joins them. */
-async function startOrRejoin(
-  flags: NodeFlags,
-  log: EventLog,
-  {
-    joins = false,
-    ...rest
-  }: { readonly command: Command; readonly signals: StopSignalHandler; readonly joins?: boolean },
-): Promise<StartedNode> {
-  const { command, signals } = rest;
-  const started = await startOrExit(flags, log, { command, joins });
-  const { node } = started;
-  signals.stop(node);
-  if (flags.hosts === undefined || node.status().role !== 'forming') return started;
-  const { discardBootstrapState, isLeftOut } = await import('./bootstrap-or-join.ts');
-  if (!(await isLeftOut(node, started.flags, () => signals.isStopRequested))) return started;
-  log.warn('the cluster exists already', { next: 'this node joins it' });
-  await node.stop();
-  await discardBootstrapState(flags.dir);
-  return startOrRejoin(flags, log, { command, signals, joins: true });
-}
-
-async function startOrExit(
-  given: NodeFlags,
-  log: EventLog,
-  { command, joins }: { readonly command: Command; readonly joins: boolean },
-): Promise<StartedNode> {
+async function startOrExit(flags: NodeFlags, log: EventLog, command: Command): Promise<RunningNode> {
+  const signals = new StopSignalHandler(log);
   try {
     requireNodeJs();
-    const { waitForDisk } = await import('./wait-for-disk.ts');
-    await waitForDisk(given.dir, log);
-    const { resolveFlagsFromHosts } = await import('./bootstrap-or-join.ts');
-    const flags = await resolveFlagsFromHosts(given, log, { joins });
-    const { startNode } = await import('../../../src/node/node.ts');
-    const { identityOf } = await import('./join.ts');
-    const { settingsFrom } = await import('./settings.ts');
-    const { loopbackWarning } = await import('./loopback-warning.ts');
-    const message = loopbackWarning(flags);
-    if (message !== undefined) log.warn('out of reach', { message });
-    const identity = await identityOf(flags, log);
-    const { waitForSpace } = await import('./wait-for-space.ts');
-    const settings = await settingsFrom(flags, identity);
-    const node = await waitForSpace(log, () => startNode(settings, { log, waitsForAddress: true }));
-    return { node, flags };
+    const { launchNode } = await import('./launch-node.ts');
+    return await launchNode(flags, log, signals);
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     const { exitCode } = await import('../../../src/node/stop-reason.ts');
@@ -168,7 +114,7 @@ async function startOrExit(
  * The first signal triggers a graceful shutdown; the second exits immediately. While the node is starting or waiting
  * for its address, the first signal also exits immediately, because nothing needs a graceful shutdown yet.
  */
-class StopSignalHandler {
+class StopSignalHandler implements LaunchControl {
   readonly #log: EventLog;
   #node: RunningNode | undefined;
   /** Whether a stop signal has been received. */
@@ -180,7 +126,7 @@ class StopSignalHandler {
   }
 
   /** Sets the node that a signal stops. */
-  stop(node: RunningNode): void {
+  onStarted(node: RunningNode): void {
     this.#node = node;
   }
 

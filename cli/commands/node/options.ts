@@ -3,49 +3,14 @@ import type { LogFormat } from '../../../src/node/event-log.ts';
 import type { MemberAddress } from '../../../src/wire/client-frames.ts';
 import { parseBytes } from '../../input/byte-size.ts';
 import { parseNodeId } from '../../input/node-name.ts';
-import { collect, parseTime, parseWhole, timeParser } from '../../input/parsers.ts';
+import { collect, flagParser, parseTime, parseWhole, timeParser } from '../../input/parsers.ts';
 import { parseSpareAfter } from '../member/spare.ts';
 import { parseHosts } from './hosts.ts';
+import type { LaunchOptions } from './launch-options.ts';
 
-/** Flags of `kvorum node`. Id, cluster and address may be left out if the directory already stores them. */
-export interface NodeFlags {
-  readonly id?: number;
-  readonly members?: readonly MemberAddress[];
-  /** `host:port` of all nodes. The node decides automatically whether to bootstrap the cluster or to join it. */
-  readonly hosts?: readonly string[];
-  readonly clusterId?: string;
-  readonly dir: string;
-  readonly listen?: string;
-  readonly address?: string;
-  readonly port?: number;
-  /** `host:port` of some nodes of the cluster to join, separated by commas. */
-  readonly join?: string;
-  readonly replace?: number;
-  readonly learner?: boolean;
-  /** Whether the node replaces a member that has been unresponsive for `after` ms. */
-  readonly spare?: boolean;
-  readonly after?: number;
-  readonly dryRun?: boolean;
-  /** How long to keep trying to join, in ms. */
-  readonly joinTimeout: number;
-  readonly tickMs: number;
-  readonly electionMs: number;
-  readonly heartbeatMs: number;
-  readonly clockDriftMax?: number;
-  readonly valueBytesMax?: number;
-  readonly limit?: Readonly<Record<string, number>>;
-  readonly allowOrigin?: readonly string[];
-  readonly machine?: readonly string[];
-  readonly allowFaults?: boolean;
-  readonly rebuild?: boolean;
+/** Flags of `kvorum node`. */
+export interface NodeFlags extends LaunchOptions {
   readonly log?: LogFormat;
-  readonly tlsCa?: string;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly tls?: 'accept' | 'require';
-  readonly caKey?: string;
-  /** File that holds this node's join token. */
-  readonly tokenFile?: string;
 }
 
 const parseMilliseconds = timeParser({ plain: 'ms', min: 0 });
@@ -74,7 +39,7 @@ function identityOptions(): readonly Option[] {
       'hosts of all nodes, the same list on each; a new node bootstraps the cluster with them, or joins it if it exists',
     )
       .env('KVORUM_HOSTS')
-      .argParser(parseHosts),
+      .argParser(flagParser(parseHosts)),
     new Option('--cluster-id <name>', 'name of the cluster, the same on all its nodes').env(
       'KVORUM_CLUSTER_ID',
     ),

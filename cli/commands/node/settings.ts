@@ -1,37 +1,39 @@
 import { resolve } from 'node:path';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { readRelease } from '../../../src/lib/process/release.ts';
-import type { NodeConfig, NodeLimits, NodeSettings } from '../../../src/node/config.ts';
+import { type NodeConfig, nodeConfig, type NodeLimits, type NodeSettings } from '../../../src/node/config.ts';
+import { loadMachines } from '../../../src/node/load-machines.ts';
 import type { Identity } from '../../../src/node/storage/identity.ts';
-import type { NodeFlags } from './options.ts';
+import type { LaunchOptions } from './launch-options.ts';
 import { ensureNodeCertificate, tlsFrom } from './tls-flags.ts';
 
 /**
- * Builds the configuration of a node from its flags. An id, cluster id or address that the flags omit is taken from the
+ * Builds the configuration of a node from its options. An id, cluster id or address that the options omit is taken from the
  * identity in the node's data directory.
  *
  * @throws StoreError CONFIG_INVALID
  */
-export async function settingsFrom(flags: NodeFlags, identity: Identity | undefined): Promise<NodeConfig> {
-  const { nodeConfig } = await import('../../../src/node/config.ts');
-  const { loadMachines } = await import('../../../src/node/load-machines.ts');
-  const { dir, listen, members, tickMs, valueBytesMax } = flags;
-  if (flags.heartbeatMs < tickMs)
+export async function settingsFrom(
+  options: LaunchOptions,
+  identity: Identity | undefined,
+): Promise<NodeConfig> {
+  const { dir, listen, members, tickMs, valueBytesMax } = options;
+  if (options.heartbeatMs < tickMs)
     throw new StoreError('CONFIG_INVALID', 'heartbeatTicks must be at least tickMs');
-  const electionTicksMin = Math.round(flags.electionMs / tickMs);
+  const electionTicksMin = Math.round(options.electionMs / tickMs);
   // The cast is safe because `nodeConfig` rejects unknown limit names.
   const limits = {
-    ...flags.limit,
+    ...options.limit,
     ...(valueBytesMax === undefined ? {} : { valueBytesMax }),
   } as Partial<NodeLimits>;
-  const id = flags.id ?? identity?.nodeId;
+  const id = options.id ?? identity?.nodeId;
   // With --hosts, the stored cluster id overrides --cluster-id, because disaster recovery appends a suffix to the id.
-  const named = flags.hosts === undefined ? flags.clusterId : undefined;
-  const clusterId = named ?? identity?.clusterId ?? flags.clusterId;
+  const named = options.hosts === undefined ? options.clusterId : undefined;
+  const clusterId = named ?? identity?.clusterId ?? options.clusterId;
   if (id === undefined || clusterId === undefined) throw newDirectory(dir);
-  const address = addressFrom(flags) ?? addressAmong(flags, id) ?? (identity?.address || undefined);
-  await ensureNodeCertificate(flags, { id, clusterId, address });
-  const tls = tlsFrom(flags);
+  const address = addressFrom(options) ?? addressAmong(options, id) ?? (identity?.address || undefined);
+  await ensureNodeCertificate(options, { id, clusterId, address });
+  const tls = tlsFrom(options);
   const settings: NodeSettings = {
     id,
     clusterId,
@@ -41,15 +43,15 @@ export async function settingsFrom(flags: NodeFlags, identity: Identity | undefi
     ...(members === undefined ? {} : { members }),
     ...(address === undefined ? {} : { address }),
     ...(listen === undefined ? {} : { listen }),
-    ...(flags.clockDriftMax === undefined ? {} : { clockDriftMax: flags.clockDriftMax }),
+    ...(options.clockDriftMax === undefined ? {} : { clockDriftMax: options.clockDriftMax }),
     tickMs,
-    heartbeatTicks: Math.round(flags.heartbeatMs / tickMs),
+    heartbeatTicks: Math.round(options.heartbeatMs / tickMs),
     electionTicksMin,
     electionTicksMax: 2 * electionTicksMin,
-    allowFaults: flags.allowFaults ?? false,
-    rebuild: flags.rebuild ?? false,
-    originsAllowed: flags.allowOrigin ?? [],
-    machines: await loadMachines(flags.machine ?? []),
+    allowFaults: options.allowFaults ?? false,
+    rebuild: options.rebuild ?? false,
+    originsAllowed: options.allowOrigin ?? [],
+    machines: await loadMachines(options.machine ?? []),
     limits,
     ...(tls === undefined ? {} : { tls }),
   };
@@ -57,11 +59,11 @@ export async function settingsFrom(flags: NodeFlags, identity: Identity | undefi
 }
 
 /** Returns the address at which other nodes reach this node, or undefined if neither `--address` nor `--port` is given. */
-export function addressFrom({ address, port }: NodeFlags): string | undefined {
+export function addressFrom({ address, port }: LaunchOptions): string | undefined {
   return address ?? (port === undefined ? undefined : `127.0.0.1:${port}`);
 }
 
-function addressAmong({ members }: NodeFlags, id: number): string | undefined {
+function addressAmong({ members }: LaunchOptions, id: number): string | undefined {
   return members?.find((member) => member.id === id)?.address;
 }
 

@@ -9,7 +9,7 @@ import {
   storeNodeCertificate,
 } from '../../../src/node/tls/issued-node-certificate.ts';
 import type { TlsSettings } from '../../../src/node/tls/tls-settings.ts';
-import type { NodeFlags } from './options.ts';
+import type { LaunchOptions } from './launch-options.ts';
 
 /** Advice for a node that cannot join the cluster with its current certificates and permissions. */
 export const TOKEN_ADVICE =
@@ -20,14 +20,14 @@ const FILES_ADVICE =
 const PLACEHOLDER_NODE_ID: NodeId = 2_000_000_000;
 
 /**
- * Returns the node's TLS configuration, from the files given in the flags or else from the certificate in its data
+ * Returns the node's TLS configuration, from the files given in the options or else from the certificate in its data
  * directory. Returns undefined if the node does not use TLS.
  *
  * @throws StoreError CONFIG_INVALID if the CA, the certificate or the key is missing
  */
-export function tlsFrom(flags: NodeFlags): TlsSettings | undefined {
-  const { tlsCa, tlsCert, tlsKey, tls, caKey } = flags;
-  const own = storedCertificateFiles(flags);
+export function tlsFrom(options: LaunchOptions): TlsSettings | undefined {
+  const { tlsCa, tlsCert, tlsKey, tls, caKey } = options;
+  const own = storedCertificateFiles(options);
   const files = { ca: tlsCa ?? own?.ca, cert: tlsCert ?? own?.cert, key: tlsKey ?? own?.key };
   const { ca, cert, key } = files;
   if (ca !== undefined && cert !== undefined && key !== undefined) {
@@ -45,7 +45,7 @@ export function tlsFrom(flags: NodeFlags): TlsSettings | undefined {
     file === undefined ? [`--tls-${name}`] : [],
   );
   throw new StoreError('CONFIG_INVALID', `TLS also needs ${missing.join(' and ')}`, {
-    advice: flags.join === undefined ? FILES_ADVICE : TOKEN_ADVICE,
+    advice: options.join === undefined ? FILES_ADVICE : TOKEN_ADVICE,
   });
 }
 
@@ -55,9 +55,9 @@ export function tlsFrom(flags: NodeFlags): TlsSettings | undefined {
  *
  * @throws StoreError CONFIG_INVALID
  */
-export async function accessAsNode(flags: NodeFlags): Promise<TlsOptions | undefined> {
-  const { tlsCa, caKey, clusterId } = flags;
-  if (!issuesOwnCertificate(flags) || tlsCa === undefined || caKey === undefined) return tlsFrom(flags);
+export async function accessAsNode(options: LaunchOptions): Promise<TlsOptions | undefined> {
+  const { tlsCa, caKey, clusterId } = options;
+  if (!issuesOwnCertificate(options) || tlsCa === undefined || caKey === undefined) return tlsFrom(options);
   if (clusterId === undefined)
     throw new StoreError('CONFIG_INVALID', 'a node that joins with the CA key also needs --cluster-id');
   const { ca, certificate, key } = await signNodeCertificate(
@@ -68,7 +68,7 @@ export async function accessAsNode(flags: NodeFlags): Promise<TlsOptions | undef
 }
 
 /** Whether the node issues its own certificate with the CA key. */
-export function issuesOwnCertificate({ tlsCa, caKey, tlsCert, tlsKey }: NodeFlags): boolean {
+export function issuesOwnCertificate({ tlsCa, caKey, tlsCert, tlsKey }: LaunchOptions): boolean {
   return caKey !== undefined && tlsCa !== undefined && (tlsCert ?? tlsKey) === undefined;
 }
 
@@ -78,15 +78,15 @@ export function issuesOwnCertificate({ tlsCa, caKey, tlsCert, tlsKey }: NodeFlag
  * @throws StoreError CONFIG_INVALID, DISK_FULL, DISK_FAILED
  */
 export async function ensureNodeCertificate(
-  flags: NodeFlags,
+  options: LaunchOptions,
   {
     id,
     clusterId,
     address,
   }: { readonly id: NodeId; readonly clusterId: string; readonly address: string | undefined },
 ): Promise<void> {
-  const { caKey, tlsCa, dir } = flags;
-  if (caKey === undefined || tlsCa === undefined || !issuesOwnCertificate(flags)) return;
+  const { caKey, tlsCa, dir } = options;
+  if (caKey === undefined || tlsCa === undefined || !issuesOwnCertificate(options)) return;
   if (storedTlsSettings(resolve(dir)) === undefined)
     await storeNodeCertificate(dir, await signNodeCertificate({ tlsCa, caKey, clusterId, address }, id));
 }
@@ -121,6 +121,10 @@ export async function signNodeCertificate(
 /**
  * Returns the paths of the cluster-signed certificate in the data directory, unless `--tls-cert` or `--tls-key` is given.
  */
-function storedCertificateFiles({ tlsCert, tlsKey, dir }: NodeFlags): ReturnType<typeof storedTlsSettings> {
+function storedCertificateFiles({
+  tlsCert,
+  tlsKey,
+  dir,
+}: LaunchOptions): ReturnType<typeof storedTlsSettings> {
   return (tlsCert ?? tlsKey) === undefined ? storedTlsSettings(resolve(dir)) : undefined;
 }

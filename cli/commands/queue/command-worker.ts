@@ -14,9 +14,10 @@ import {
 } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { timeOption, timeParser } from '../../input/parsers.ts';
+import { reportFailure } from '../../output/failure.ts';
 import { formatTime } from '../../output/format-time.ts';
 import { note, printDone } from '../../output/output.ts';
-import { reportMissing, exitStatusOfSignal } from '../run/user-program.ts';
+import { COMMAND_NOT_FOUND, exitStatusOfSignal, missingProgram } from '../run/user-program.ts';
 import { KILL_GRACE_MS, runForJob } from './run-for-job.ts';
 
 /** Time in ms after SIGKILL at which the worker stops waiting for a command to exit. */
@@ -69,7 +70,8 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
   const [name = ''] = work.command;
   // Check the program now. Otherwise a misspelled name would be noticed only at the first job, possibly days later.
   if (findProgram(name) === undefined) {
-    context().setExitStatus(reportMissing(name, flags));
+    reportFailure(missingProgram(name), { json: flags.json });
+    context().setExitStatus(COMMAND_NOT_FOUND);
     return;
   }
   // Remove the listener limit, because each running command adds listeners to this process and its output streams.

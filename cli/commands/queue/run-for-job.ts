@@ -3,6 +3,8 @@ import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
 import { durationText } from '../../../src/lib/text/duration.ts';
+import { context } from '../../context.ts';
+import { reportFailure } from '../../output/failure.ts';
 import { LastLine } from '../run/last-line.ts';
 import { exitStatusOfSignal, UserProgram } from '../run/user-program.ts';
 
@@ -48,8 +50,9 @@ export async function runForJob(
   const errors = new LastLine();
   const fields = { service: queue, job: run.id };
   // Use a separate process group, so that Ctrl-C does not reach the command and cut its grace period short.
-  const program = new UserProgram(command, { environment, fields, input, errors, isOwnGroup: true });
-  const fault = await program.reportSpawnFailure({});
+  const options = { parent: context(), environment, fields, input, errors, isOwnGroup: true };
+  const program = new UserProgram(command, options);
+  const fault = await program.checkSpawn(reportFailure);
   if (fault !== undefined) throw new Error(`${command[0]} cannot be started`);
   program.stopIfParentKilled(KILL_GRACE_MS);
   const stop = new CommandTerminator(program);

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from 'commander';
+import { OperationError } from '../../../src/lib/base/operation-error.ts';
 
 /** Maximum instances of one application on a host. More would only compete for its CPUs. */
 const INSTANCES_MAX = 64;
@@ -26,7 +26,10 @@ export function parseInstances(text: string): InstanceRange {
   const [, first, last = first] = /^(\d{1,3})(?: ?(?:\.{2,3}|…|-|–|to) ?(\d{1,3}))?$/.exec(text.trim()) ?? [];
   const range = { min: Number(first), max: Number(last) };
   if (range.min >= 1 && range.max >= range.min && range.max <= INSTANCES_MAX) return range;
-  throw new InvalidArgumentError(`It must be a number from 1 to ${INSTANCES_MAX}, or a range such as 2..8.`);
+  throw new OperationError(
+    'BAD_USAGE',
+    `It must be a number from 1 to ${INSTANCES_MAX}, or a range such as 2..8.`,
+  );
 }
 
 /** A new number of instances, and the reason for it. */

@@ -2,12 +2,10 @@ import { findFreeBlock, isFree } from '../../../cluster/ports.ts';
 import { RestartBackoff } from '../../../cluster/supervisor/run-with-restarts.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
-import { reportFailure } from '../../output/failure.ts';
-import { note } from '../../output/output.ts';
 import { type ScalingDecision, Autoscaler, type InstanceRange } from './autoscaler.ts';
 import { InstanceLoads } from './instance-loads.ts';
 import { type NextRun, RestartingProgram } from './restarting-program.ts';
-import type { ProgramFlags, RunEnd } from './run-program.ts';
+import type { RunEnd } from './run-program.ts';
 
 /** Interval in ms between checks for requests that are waiting at an instance. CPU time is read on every fourth check. */
 const POLL_INTERVAL_MS = 250;
@@ -16,9 +14,8 @@ const POLLS_PER_READ = 4;
 const START_TIMEOUT_MS = 30_000;
 
 export interface GroupOptions {
-  readonly command: readonly string[];
-  /** The first instance gets the port in the flags, if it is free. Further instances get the next free ports. */
-  readonly flags: ProgramFlags;
+  /** The first instance gets the program's port, if it is free. Further instances get the next free ports. */
+  readonly program: NextRun;
   readonly range: InstanceRange;
   /** Shuts all instances down gracefully when aborted. */
   readonly stop: AbortSignal;
@@ -103,20 +100,21 @@ export class InstanceGroup {
   }
 
   async #change(client: Client, { count, reason }: ScalingDecision, serving: number): Promise<void> {
-    const { flags, range, isDry } = this.#options;
+    const { program, range, isDry } = this.#options;
+    const { service } = program.instance;
     const all = this.#active.length;
     const more = Math.min(count - serving, range.max - all);
     if (count > serving ? more <= 0 || performance.now() < this.#nextStartMs : all <= range.min) return;
     const act = count > serving ? `starts ${more} more` : 'stops one';
-    const words = `${flags.service} ${act}, alongside ${count > serving ? all : all - 1}: ${reason}`;
+    const words = `${service} ${act}, alongside ${count > serving ? all : all - 1}: ${reason}`;
     if (isDry) {
-      if (this.#reportedCount !== count) note(`would act: ${words}`);
+      if (this.#reportedCount !== count) program.notify(`would act: ${words}`);
       this.#reportedCount = count;
       return;
     }
-    note(words);
+    program.notify(words);
     const name = count > serving ? 'instances-started' : 'instance-ended';
-    client.alerts.note({ name, subject: flags.service, reason: words }).catch(() => undefined);
+    client.alerts.note({ name, subject: service, reason: words }).catch(() => undefined);
     if (count > serving) await this.#add(client, more);
     else this.#stopOne();
   }
@@ -143,10 +141,11 @@ export class InstanceGroup {
   }
 
   async #runSlot(client: Client, slot: Slot): Promise<RunEnd> {
-    const { flags } = this.#options;
+    const { notify, onFailure } = this.#options.program;
     const program = new RestartingProgram({
       next: () => this.#programFor(slot),
       stop: slot.ending.signal,
+      notify,
       onEnd: () => (slot.isServing = false),
     });
     try {
@@ -155,7 +154,7 @@ export class InstanceGroup {
       return end;
     } catch (error) {
       this.#postpone();
-      return { status: reportFailure(error, { json: flags.json === true }), isFinal: true };
+      return { status: onFailure(error), isFinal: true };
     }
   }
 
@@ -165,13 +164,14 @@ export class InstanceGroup {
   }
 
   async #programFor(slot: Slot): Promise<NextRun> {
-    const { command, flags } = this.#options;
+    const { program } = this.#options;
+    const { id } = program.instance;
     // Another process may have taken the port while the instance was down.
     if (!(await isFree(slot.port))) slot.port = await this.#freePort();
     const { port } = slot;
     return {
-      command,
-      flags: { ...flags, port, ...(flags.id !== undefined && { id: `${flags.id}-${port}` }) },
+      ...program,
+      instance: { ...program.instance, port, ...(id !== undefined && { id: `${id}-${port}` }) },
       environment: { PORT: String(port) },
       onStarted: (pid) => (slot.pid = pid),
       onRegistered: () => (slot.isServing = true),
@@ -181,7 +181,7 @@ export class InstanceGroup {
   /** Finds the first free port that no other instance has. */
   async #freePort(): Promise<number> {
     const taken = new Set([...this.#slots.keys()].map(({ port }) => port));
-    for (let port = this.#options.flags.port; ; port++) {
+    for (let port = this.#options.program.instance.port; ; port++) {
       const free = await findFreeBlock(port, 1);
       if (free === undefined) return port;
       if (!taken.has(free)) return free;

@@ -1,13 +1,12 @@
 import { runWithRestarts } from '../../../cluster/supervisor/run-with-restarts.ts';
 import type { Client } from '../../../src/client/client.ts';
-import { note } from '../../output/output.ts';
 import { RestartAlarm } from './restart-alarm.ts';
 import { type RunEnd, type ProgramRun, runProgram } from './run-program.ts';
 
 /** Describes the next run of a program. The restart loop adds `stop` and `isRestarted`, which never change. */
 export type NextRun = Omit<ProgramRun, 'stop' | 'isRestarted'>;
 
-export interface RestartingOptions {
+export interface RestartingOptions extends Pick<ProgramRun, 'notify'> {
   /** Returns what to run. Called at each start. */
   readonly next: () => Promise<NextRun> | NextRun;
   /** Stops the program permanently when aborted. */
@@ -31,7 +30,7 @@ export class RestartingProgram {
    * @throws StoreError if the registry permanently rejects the instance description
    */
   async run(client: Client): Promise<RunEnd> {
-    const { next, stop, onEnd } = this.#options;
+    const { next, stop, notify, onEnd } = this.#options;
     const alarm = new RestartAlarm(client);
     let title = '';
     let last: RunEnd | undefined;
@@ -41,18 +40,18 @@ export class RestartingProgram {
         alarm.restarted(last.status);
       }
       const program = await next();
-      const count = this.#restarts === 0 ? [] : [`restarts=${this.#restarts}`];
-      const flags = { ...program.flags, meta: [...(program.flags.meta ?? []), ...count] };
-      const { service, port } = flags;
+      const { service, port, meta } = program.instance;
+      const counted = this.#restarts > 0 && { meta: { ...meta, restarts: String(this.#restarts) } };
+      const instance = { ...program.instance, ...counted };
       title = program.environment === undefined ? service : `${service} at port ${port}`;
       alarm.started(title);
-      last = await runProgram(client, { ...program, flags, stop, isRestarted: true });
+      last = await runProgram(client, { ...program, instance, stop, isRestarted: true });
       return last;
     };
     const onPause = ({ status }: RunEnd, pauseMs: number): void => {
       onEnd?.();
       alarm.ended(status);
-      note(`${title} exited with status ${status}, and restarts in ${pauseMs / 1_000} s`);
+      notify(`${title} exited with status ${status}, and restarts in ${pauseMs / 1_000} s`);
     };
     try {
       return await runWithRestarts({ run, onPause, stop });

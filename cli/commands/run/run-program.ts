@@ -1,32 +1,38 @@
 import { randomUUID } from 'node:crypto';
 import { hasSupervisor } from '../../../cluster/supervisor/exit-with-supervisor.ts';
+import type { ParentProcess } from '../../../cluster/supervisor/parent-process.ts';
 import type { ProgramEnd } from '../../../cluster/supervisor/run-with-restarts.ts';
 import type { Client } from '../../../src/client/client.ts';
+import type { InstanceDescription } from '../../../src/client/registry-client.ts';
 import { hasTerminal } from '../../../src/lib/process/stop-signals.ts';
 import { formatHostPort } from '../../../src/lib/text/format-host-port.ts';
 import { AdvertisedAddress } from '../../../src/service/registry/advertised-address.ts';
 import { Service } from '../../../src/service/service.ts';
 import type { ServiceDependencies } from '../../../src/service/service.ts';
 import { RESTART_EXIT_CODE } from '../../../src/service/store-replaced.ts';
-import { note } from '../../output/output.ts';
-import { describeInstance, type InstanceFlags } from '../service/instance-flags.ts';
 import { ProgramHealth } from './program-health.ts';
 import { exitStatusOfSignal, UserProgram } from './user-program.ts';
 
-/** Flags that describe one instance of a program. */
-export interface ProgramFlags extends InstanceFlags {
+/** One instance of a program, as a service. */
+export interface ProgramInstance extends Pick<InstanceDescription, 'id' | 'tags' | 'meta'> {
   readonly service: string;
   readonly port: number;
-  readonly address?: string;
-  readonly health?: string;
-  readonly notice: number;
-  readonly json?: boolean;
+  readonly address: string | undefined;
+  /** Path of the health check. */
+  readonly health: string | undefined;
+  /** Delay between announcing the shutdown and sending SIGTERM. */
+  readonly noticeMs: number;
 }
 
 export interface ProgramRun {
   /** Program and its arguments. */
   readonly command: readonly string[];
-  readonly flags: ProgramFlags;
+  readonly instance: ProgramInstance;
+  readonly parent: ParentProcess;
+  /** Receives a sentence on each change of the program's state. */
+  readonly notify: (message: string) => void;
+  /** Receives an error that prevents a start. Returns the exit status for it. */
+  readonly onFailure: (error: unknown) => number;
   /** Shuts the program down gracefully when aborted. */
   readonly stop: AbortSignal;
   /** Whether the program is restarted when it exits. If so, its child processes are stopped too, to free the port. */
@@ -55,23 +61,24 @@ export interface RunEnd extends ProgramEnd {
  * @throws StoreError if the registry permanently rejects the instance description
  */
 export async function runProgram(client: Client, run: ProgramRun): Promise<RunEnd> {
-  const { flags } = run;
-  const { port, service: serviceName } = flags;
-  // Validate before spawning, so that an invalid flag leaves no orphan process.
-  const description = { id: randomUUID(), ...describeInstance(flags) };
-  const address = new AdvertisedAddress({ address: '0.0.0.0', port }, flags.address, () => client.endpoints);
+  const { notify, parent } = run;
+  const { port, service: serviceName, address: host, health: path, noticeMs: _, ...given } = run.instance;
+  const description = { id: randomUUID(), ...given };
+  const address = new AdvertisedAddress({ address: '0.0.0.0', port }, host, () => client.endpoints);
   if ((await address.refresh()) === undefined)
-    note(`${serviceName} is not registered yet, since it is waiting for the network: ${address.problem}`);
+    notify(`${serviceName} is not registered yet, since it is waiting for the network: ${address.problem}`);
   const health = new ProgramHealth({
     address: () => address.place.address,
     port,
-    path: flags.health,
+    path,
     protocol: description.meta?.['protocol'],
-    onFault: (fault) => note(`${serviceName} gets no requests here: ${fault}`),
+    onFault: (fault) => notify(`${serviceName} gets no requests here: ${fault}`),
   });
   // A used port is only a warning: some programs share a port, and some commands stand in for an already running process.
-  if (await health.isOpen()) note(`another process is already using port ${port}, and may get the requests`);
+  if (await health.isOpen())
+    notify(`another process is already using port ${port}, and may get the requests`);
   const program = new UserProgram(run.command, {
+    parent,
     environment: run.environment,
     fields: { service: serviceName, instance: description.id },
     // Without a terminal, as under `nohup`, the program gets its own process group: a closing terminal kills its whole
@@ -79,7 +86,7 @@ export async function runProgram(client: Client, run: ProgramRun): Promise<RunEn
     // process's group, so that it can be found if this process is killed.
     isOwnGroup: !hasTerminal() && !hasSupervisor(),
   });
-  const fault = await program.reportSpawnFailure(flags);
+  const fault = await program.checkSpawn(run.onFailure);
   if (fault !== undefined) return { status: fault, isFinal: true };
   if (!hasSupervisor()) program.stopIfParentKilled();
   run.onStarted?.(program.pid);
@@ -93,9 +100,9 @@ interface ServedProgram extends Pick<ServiceDependencies, 'description' | 'addre
 
 /** Keeps a program registered until it exits. */
 async function serve(client: Client, run: ProgramRun, served: ServedProgram): Promise<RunEnd> {
-  const { flags, command, stop, onRegistered } = run;
+  const { command, stop, notify, onRegistered } = run;
   const { program, description, address, health } = served;
-  const { service: name, notice: noticeMs } = flags;
+  const { service: name, noticeMs } = run.instance;
   let refusal: unknown;
   const service = new Service({
     work: program,
@@ -107,9 +114,9 @@ async function serve(client: Client, run: ProgramRun, served: ServedProgram): Pr
     address,
     isReady: () => health.check(),
     onStoreUnavailable: (reason) =>
-      note(`${name} is not registered yet, since the store is unavailable: ${reason}`),
+      notify(`${name} is not registered yet, since the store is unavailable: ${reason}`),
     onRegistered: () => {
-      note(`${name} is registered at ${formatHostPort(address.place.address, address.place.port)}`);
+      notify(`${name} is registered at ${formatHostPort(address.place.address, address.place.port)}`);
       onRegistered?.();
     },
     onRefused: (error) => {
@@ -124,7 +131,7 @@ async function serve(client: Client, run: ProgramRun, served: ServedProgram): Pr
   void client.replaced.then(({ message }) => {
     if (program.isOver) return;
     isReplaced = true;
-    note(`${message}. Stopping ${name} so that it can be restarted.`);
+    notify(`${message}. Stopping ${name} so that it can be restarted.`);
     stopService();
   });
   const [status, signal] = await program.ended;
@@ -136,6 +143,6 @@ async function serve(client: Client, run: ProgramRun, served: ServedProgram): Pr
     if (program.kill('SIGTERM')) await program.waitForGroupExit();
   if (refusal !== undefined) throw refusal;
   if (isReplaced) return { status: RESTART_EXIT_CODE, isFinal: true, isReplaced };
-  if (signal !== null && !stop.aborted) note(`${command[0]} was terminated by ${signal}`);
+  if (signal !== null && !stop.aborted) notify(`${command[0]} was terminated by ${signal}`);
   return { status: status ?? exitStatusOfSignal(signal, stop.aborted), isFinal: false };
 }

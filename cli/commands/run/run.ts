@@ -1,21 +1,26 @@
-import { type Command, InvalidArgumentError } from 'commander';
-import { errorMessage } from '../../../src/lib/base/errors.ts';
+import type { Command } from 'commander';
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { wantsJson } from '../../input/argument-aliases.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
-import { parsePause, timeOption } from '../../input/parsers.ts';
+import { flagParser, parsePause, timeOption } from '../../input/parsers.ts';
+import { reportFailure } from '../../output/failure.ts';
+import { note } from '../../output/output.ts';
 import { parsePort } from '../cluster/start-options.ts';
-import { addInstanceFlags } from '../service/instance-flags.ts';
+import { addInstanceFlags, describeInstance, type InstanceFlags } from '../service/instance-flags.ts';
 import { type InstanceRange, parseInstances } from './autoscaler.ts';
 import { InstanceGroup } from './instance-group.ts';
 import { RestartingProgram } from './restarting-program.ts';
-import { type ProgramFlags, runProgram } from './run-program.ts';
+import { runProgram } from './run-program.ts';
 
-interface RunFlags extends DataFlags, ProgramFlags {
-  readonly json?: boolean;
+interface RunFlags extends DataFlags, InstanceFlags {
+  readonly service: string;
+  readonly port: number;
+  readonly address?: string;
+  readonly health?: string;
+  readonly notice: number;
   readonly restart?: boolean;
   /** Autoscaling range. If undefined, a single instance runs, without the `PORT` environment variable. */
   readonly instances?: InstanceRange;
@@ -38,7 +43,7 @@ export function addRunCommand(program: Command): void {
     .option(
       '--address <host>',
       'host or host:port at which clients reach it (default: this host)',
-      parseAddress,
+      flagParser(checkAddress),
     )
     .option(
       '--health <path>',
@@ -54,7 +59,7 @@ export function addRunCommand(program: Command): void {
     .option(
       '--instances <range>',
       'autoscale within a range, such as 2..8, or run a fixed number, such as 3; each instance gets its port in PORT',
-      parseInstances,
+      flagParser(parseInstances),
     )
     .option('--dry-run', 'with --instances: run the minimum, and only report what would start or stop')
     .action(async (words: readonly string[], flags: RunFlags) => {
@@ -65,13 +70,9 @@ export function addRunCommand(program: Command): void {
   bindEnvironmentVariables(command, 'KVORUM_RUN_');
 }
 
-function parseAddress(text: string): string {
-  try {
-    parseHostPort(text, 0);
-    return text;
-  } catch (error) {
-    throw new InvalidArgumentError(errorMessage(error));
-  }
+function checkAddress(text: string): string {
+  parseHostPort(text, 0);
+  return text;
 }
 
 function findFlagConflict({ instances, dryRun, address = '' }: RunFlags): string | undefined {
@@ -89,12 +90,15 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
   const stopping = new AbortController();
   context().onStopSignal(() => stopping.abort());
   const stop = stopping.signal;
-  const program = { command, flags };
+  const { service, port, address, health, notice: noticeMs, json } = flags;
+  const instance = { service, port, address, health, noticeMs, ...describeInstance(flags) };
+  const onFailure = (error: unknown): number => reportFailure(error, { json });
+  const program = { command, instance, parent: context(), notify: note, onFailure };
   const supervised =
     range !== undefined
-      ? new InstanceGroup({ command, flags, range, stop, isDry })
+      ? new InstanceGroup({ program, range, stop, isDry })
       : restart
-        ? new RestartingProgram({ next: () => program, stop })
+        ? new RestartingProgram({ next: () => program, stop, notify: note })
         : undefined;
   let isReplaced = true;
   while (isReplaced && !stop.aborted) {

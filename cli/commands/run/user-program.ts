@@ -3,24 +3,24 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { ParentProcess } from '../../../cluster/supervisor/parent-process.ts';
+import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { hasTerminal, type StopSignal } from '../../../src/lib/process/stop-signals.ts';
 import { type Exit, Subprocess } from '../../../src/lib/process/subprocess.ts';
 import type { Workload } from '../../../src/service/service.ts';
-import { context } from '../../context.ts';
-import { EXIT } from '../../output/exit-status.ts';
-import { CommandFailure, reportFailure } from '../../output/failure.ts';
 import { mapLines } from '../logs/line-splitter.ts';
 import { type Fields, jsonLineOf } from '../logs/log-line.ts';
 import type { LastLine } from './last-line.ts';
 
 /** Exit statuses that shells use for a program that does not exist, and for one that cannot be executed. */
-const COMMAND_NOT_FOUND = 127;
+export const COMMAND_NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
 /** Grace period for the child processes of a stopped script to exit, in ms. */
 const GROUP_EXIT_GRACE_MS = 5_000;
 const POLL_INTERVAL_MS = 20;
 
 export interface UserProgramOptions {
+  readonly parent: ParentProcess;
   /** Environment variables that the program gets in addition to those of this process. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /** Fields added to each output line of the program when `KVORUM_LOG=json` converts the lines to JSON. */
@@ -50,24 +50,23 @@ export class UserProgram implements Workload {
   readonly #subprocess: Subprocess;
   readonly #isOwnGroup: boolean;
 
-  /** Starts the program. Call {@link UserProgram.reportSpawnFailure} next. */
+  /** Starts the program. Call {@link UserProgram.checkSpawn} next. */
   constructor(
     command: readonly string[],
-    { environment = {}, fields, input, errors, isOwnGroup = !hasTerminal() }: UserProgramOptions = {},
+    { parent, environment = {}, fields, input, errors, isOwnGroup = !hasTerminal() }: UserProgramOptions,
   ) {
-    const isJson = fields !== undefined && context().env['KVORUM_LOG'] === 'json';
+    const isJson = fields !== undefined && parent.env['KVORUM_LOG'] === 'json';
     const output = isJson ? 'pipe' : 'inherit';
     this.#subprocess = new Subprocess(command, {
       stdio: [input === undefined ? 'inherit' : 'pipe', output, errors === undefined ? output : 'pipe'],
-      env: { ...context().env, ...environment },
+      env: { ...parent.env, ...environment },
       detached: isOwnGroup,
     });
     const { child, exited } = this.#subprocess;
     const asJson = (line: string): string => (line.trim() === '' ? line : jsonLineOf(line, fields ?? {}));
-    child.stdout?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(context().stdout, { end: false });
-    if (isJson)
-      child.stderr?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(context().stderr, { end: false });
-    else child.stderr?.pipe(context().stderr, { end: false });
+    child.stdout?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(parent.stdout, { end: false });
+    if (isJson) child.stderr?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(parent.stderr, { end: false });
+    else child.stderr?.pipe(parent.stderr, { end: false });
     if (child.stderr) errors?.follow(child.stderr);
     child.stdin?.end(input);
     this.#name = command[0] ?? '';
@@ -88,16 +87,19 @@ export class UserProgram implements Workload {
   }
 
   /** If the program failed to start, reports the error and returns the shell exit status 126 or 127; otherwise undefined. */
-  async reportSpawnFailure({ json = false }: { readonly json?: boolean }): Promise<number | undefined> {
+  async checkSpawn(report: (error: OperationError) => unknown): Promise<number | undefined> {
     try {
       await once(this.#subprocess.child, 'spawn');
       return undefined;
     } catch (error) {
       const { code = 'FAILED', message } = error as NodeJS.ErrnoException;
-      if (code === 'ENOENT') return reportMissing(this.#name, { json });
-      const reason = `${this.#name} cannot be run: ${message}`;
-      reportFailure(new CommandFailure(code, EXIT.badUsage, reason), { json });
-      return NOT_EXECUTABLE;
+      const isMissing = code === 'ENOENT';
+      report(
+        isMissing
+          ? missingProgram(this.#name)
+          : new OperationError(code, `${this.#name} cannot be run: ${message}`),
+      );
+      return isMissing ? COMMAND_NOT_FOUND : NOT_EXECUTABLE;
     }
   }
 
@@ -157,11 +159,9 @@ export class UserProgram implements Workload {
   }
 }
 
-/** Reports a program that does not exist, and returns 127, the shell exit status for "command not found". */
-export function reportMissing(name: string, { json = false }: { readonly json?: boolean }): number {
-  const message = `${name} or its interpreter was not found`;
-  reportFailure(new CommandFailure('ENOENT', EXIT.badUsage, message), { json });
-  return COMMAND_NOT_FOUND;
+/** Creates the error for a program that does not exist. */
+export function missingProgram(name: string): OperationError {
+  return new OperationError('ENOENT', `${name} or its interpreter was not found`);
 }
 
 /**

@@ -8,8 +8,8 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { readRelease } from '../../../src/lib/process/release.ts';
 import { hostOf } from '../node/hosts.ts';
 import { programFile } from './host-certificates.ts';
-import type { LoadedSite } from './load-site.ts';
 import { plainName } from './resolve-fields.ts';
+import type { LoadedSite } from './resolve-site.ts';
 import type { SiteFile } from './site-file.ts';
 import { hostsOf } from './site-hosts.ts';
 

@@ -1,13 +1,9 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import type { Option } from 'commander';
 import type { ProgramKind } from '../../../cluster/supervisor/program-kinds.ts';
 import { isRecord } from '../../../src/lib/base/is-object.ts';
-import { nearestWord } from '../../../src/lib/config/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../../src/lib/config/settings-error.ts';
 import { readYesNo } from '../../../src/lib/text/read-yes-no.ts';
-import { CommandFailure } from '../../output/failure.ts';
-import type { RunFlags } from '../backup/plan/run-options.ts';
 import { findProgramConflicts } from './find-conflicts.ts';
 import { type HostCertificates, trustedFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
@@ -17,15 +13,21 @@ import {
   type Environment,
   findPathError,
   flagsOf,
+  helpWithUnknownField,
   plainName,
+  type Program,
   resolveFields,
-  type Setting,
 } from './resolve-fields.ts';
-import { fieldOf, loadProgram } from './section-kinds.ts';
 import type { Fields, SiteFile } from './site-file.ts';
 import { dataFolder, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
 import { advertisedHost, readVariables, variablesOf } from './site-variables.ts';
 import type { PlannedProgram } from './supervised-program.ts';
+
+/** What a plan depends on, besides the configuration file. */
+export interface SiteSources {
+  readonly environment: Environment;
+  readonly loadProgram: (kind: ProgramKind) => Promise<Program>;
+}
 
 export interface SitePlan {
   readonly programs: readonly PlannedProgram[];
@@ -72,13 +74,12 @@ const EXTRA_CA_VARIABLE = 'NODE_EXTRA_CA_CERTS';
 
 const SERVICE_NAME = /^[A-Za-z0-9][\w.-]*$/;
 
-interface Planning {
+interface Planning extends SiteSources {
   readonly site: SiteFile;
   readonly top: TopFields;
   readonly nodes: readonly string[];
   readonly own: LocalPlacement | undefined;
   readonly certificates: HostCertificates | undefined;
-  readonly environment: Environment;
   readonly faults: SettingsIssue[];
 }
 
@@ -93,18 +94,13 @@ const SHELL_SYNTAX = /[|&;<>$`*?~()]/;
 export async function planSite(
   site: SiteFile,
   own: LocalPlacement | undefined,
-  environment: Environment,
+  { environment, loadProgram }: SiteSources,
 ): Promise<SitePlan> {
   const faults: SettingsIssue[] = [];
   const top = topFields(site);
   for (const { name } of top.values()) {
-    if (TOP_LEVEL_FIELDS.includes(plainName(name))) continue;
-    const nearest = nearestWord(plainName(name), TOP_LEVEL_FIELDS);
-    const help =
-      nearest === undefined
-        ? `valid fields are ${TOP_LEVEL_FIELDS.join(', ')}`
-        : `did you mean \`${nearest}\`?`;
-    faults.push({ path: [name], detail: `is not a field of this file; ${help}` });
+    const help = helpWithUnknownField(name, TOP_LEVEL_FIELDS);
+    if (help !== undefined) faults.push({ path: [name], detail: `is not a field of this file; ${help}` });
   }
   const nodes = nodesOf(top.get('hosts')?.value, faults);
   const dir = top.get('dir');
@@ -126,6 +122,7 @@ export async function planSite(
     own,
     certificates,
     environment: { ...shared, ...environment },
+    loadProgram,
     faults,
   };
   const programs = [
@@ -214,7 +211,7 @@ interface Section {
 }
 
 async function planProgram(
-  { site, top, nodes, own, certificates, environment, faults }: Planning,
+  { site, top, nodes, own, certificates, environment, loadProgram, faults }: Planning,
   kind: ProgramKind,
   { name, fields, path, derived }: Section,
 ): Promise<PlannedProgram> {
@@ -249,14 +246,12 @@ async function planProgram(
     faults.push({ path, detail: 'needs a `command`, such as `node server.js`' });
   const isSet = (field: string): boolean =>
     found.settings.some((setting) => setting.field === field && setting.texts.length > 0);
-  for (const { mandatory, long } of program.options) {
-    const field = long?.slice(2) ?? '';
-    if (mandatory && !isSet(field)) faults.push({ path, detail: `needs a \`${field}\`` });
-  }
+  for (const { field, isRequired } of program.fields)
+    if (isRequired && !isSet(field)) faults.push({ path, detail: `needs a \`${field}\`` });
   if (kind === 'backups' && !isSet('to') && !isSet('pipe'))
     faults.push({ path, detail: 'needs a directory as `to`, or a command as `pipe`' });
-  else if (kind === 'backups' && found.faults.length === 0) {
-    const detail = await findBackupConfigError(program.options, found.settings);
+  else if (found.faults.length === 0) {
+    const detail = await program.findConflict?.(found.settings);
     if (detail !== undefined) faults.push({ path, detail });
   }
   return {
@@ -322,27 +317,6 @@ function localAddress({ own }: Planning): Derived | undefined {
 /** Returns a path inside the data directory. */
 function derivedDir({ site }: Planning, name: string): Derived {
   return { value: join(dataFolder(site), name), from: 'dir' };
-}
-
-/** Returns the reason why `kvorum backup run` would reject this combination of settings; undefined if it is valid. */
-async function findBackupConfigError(
-  options: readonly Option[],
-  settings: readonly Setting[],
-): Promise<string | undefined> {
-  const { checkRunFlags } = await import('../backup/plan/run-options.ts');
-  const flags = options.map((option) => {
-    const [text] = settings.find(({ field }) => field === fieldOf(option))?.texts ?? [];
-    const value: unknown =
-      text === undefined ? option.defaultValue : (option.parseArg?.(text, undefined) ?? text);
-    return [option.attributeName(), value];
-  });
-  try {
-    checkRunFlags(Object.fromEntries(flags) as RunFlags);
-    return undefined;
-  } catch (error) {
-    if (error instanceof CommandFailure) return error.message.replaceAll('--', '');
-    throw error;
-  }
 }
 
 /**

@@ -1,14 +1,34 @@
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { InvalidArgumentError, type Option } from 'commander';
+import type { ProgramKind } from '../../../cluster/supervisor/program-kinds.ts';
 import { isRecord } from '../../../src/lib/base/is-object.ts';
 import { nearestWord } from '../../../src/lib/config/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../../src/lib/config/settings-error.ts';
 import { readYesNo } from '../../../src/lib/text/read-yes-no.ts';
-import { fieldOf, type Program } from './section-kinds.ts';
 import type { Fields } from './site-file.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** A field of a section. It corresponds to a flag of the command that runs the process. */
+export interface Field extends Pick<Setting, 'field' | 'usual' | 'isBoolean' | 'isPath'> {
+  readonly isRequired: boolean;
+  /** Environment variable that overrides the field. */
+  readonly variable: string | undefined;
+  /** Parses a value, given the result for the previous value of a list. Throws a TypeError that says why it is invalid. */
+  readonly parse: (text: string, before: unknown) => unknown;
+}
+
+/** One kind of process, and the command that runs it. */
+export interface Program {
+  readonly kind: ProgramKind;
+  /** Arguments after `kvorum`. */
+  readonly words: readonly string[];
+  /** The field that supplies the command's positional arguments rather than a flag. */
+  readonly argument?: string;
+  readonly fields: readonly Field[];
+  /** Returns why the command would reject this combination of settings; undefined if it is valid. */
+  readonly findConflict?: (settings: readonly Setting[]) => Promise<string | undefined>;
+}
 
 /** Where a value comes from. */
 export type Origin =
@@ -65,20 +85,25 @@ const COMMA_SEPARATED_FLAGS: readonly string[] = ['endpoints', 'hosts', 'members
 export function resolveFields(sources: FieldSources): ResolvedFields {
   const { program, fields, path } = sources;
   const known = [
-    ...program.options.map(fieldOf),
+    ...program.fields.map(({ field }) => field),
     ...OTHER_FIELDS,
     ...(program.argument === undefined ? [] : [program.argument]),
   ];
   const faults: SettingsIssue[] = [];
   for (const name of Object.keys(fields)) {
-    if (known.includes(plainName(name))) continue;
-    const nearest = nearestWord(plainName(name), known);
-    const help =
-      nearest === undefined ? `valid fields are ${known.join(', ')}` : `did you mean \`${nearest}\`?`;
-    faults.push({ path: [...path, name], detail: `is not a field of this section; ${help}` });
+    const help = helpWithUnknownField(name, known);
+    if (help !== undefined)
+      faults.push({ path: [...path, name], detail: `is not a field of this section; ${help}` });
   }
-  const settings = program.options.map((option) => resolveSetting(option, sources, faults));
+  const settings = program.fields.map((declared) => resolveSetting(declared, sources, faults));
   return { settings, faults };
+}
+
+/** Suggests what to write instead of a field's name; undefined if the name is known. */
+export function helpWithUnknownField(name: string, known: readonly string[]): string | undefined {
+  if (known.includes(plainName(name))) return undefined;
+  const nearest = nearestWord(plainName(name), known);
+  return nearest === undefined ? `valid fields are ${known.join(', ')}` : `did you mean \`${nearest}\`?`;
 }
 
 /** Normalizes a field name to the kebab-case of its flag. JSON authors may also use camelCase, as in `clusterId`. */
@@ -86,15 +111,13 @@ export function plainName(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`).replaceAll('_', '-');
 }
 
-function resolveSetting(option: Option, sources: FieldSources, faults: SettingsIssue[]): Setting {
+function resolveSetting(declared: Field, sources: FieldSources, faults: SettingsIssue[]): Setting {
   const { fields, path, folder, derived, environment } = sources;
-  const field = fieldOf(option);
-  const isPath = field === 'dir' || /<(file|dir)>$/.test(option.flags);
-  const usual = String(option.defaultValueDescription ?? option.defaultValue ?? '');
-  const common = { field, isPath, usual, isBoolean: option.isBoolean() };
-  const variable = option.envVar === undefined ? undefined : environment[option.envVar];
-  if (option.envVar !== undefined && variable !== undefined && variable !== '')
-    return { ...common, texts: [variable], origin: { kind: 'variable', name: option.envVar } };
+  const { field, isPath, usual, isBoolean, variable } = declared;
+  const common = { field, isPath, usual, isBoolean };
+  const override = variable === undefined ? '' : (environment[variable] ?? '');
+  if (variable !== undefined && override !== '')
+    return { ...common, texts: [override], origin: { kind: 'variable', name: variable } };
   const written = Object.keys(fields).find((name) => plainName(name) === field);
   const given = written === undefined ? derived[field] : undefined;
   if (written === undefined && given === undefined)
@@ -104,7 +127,7 @@ function resolveSetting(option: Option, sources: FieldSources, faults: SettingsI
   const origin: Origin =
     given === undefined ? { kind: 'file', path: place } : { kind: 'derived', from: given.from };
   try {
-    const texts = textsOf(option, written === undefined ? given?.value : fields[written]);
+    const texts = textsOf(declared, written === undefined ? given?.value : fields[written]);
     const fault =
       isPath && (given === undefined || given.from === field)
         ? texts.map(findPathError).find((each) => each !== undefined)
@@ -137,15 +160,14 @@ export function flagsOf(settings: readonly Setting[]): readonly string[] {
 }
 
 /** Converts a value from the configuration file into a flag's arguments. Throws a TypeError that says why it is invalid. */
-function textsOf(option: Option, value: unknown): readonly string[] {
-  const name = fieldOf(option);
+function textsOf({ field, parse }: Field, value: unknown): readonly string[] {
   const items = itemsOf(value);
   if (items.length === 0) throw new TypeError('has no value; write one, or omit the field');
-  const texts = COMMA_SEPARATED_FLAGS.includes(name) ? [items.join(',')] : items;
+  const texts = COMMA_SEPARATED_FLAGS.includes(field) ? [items.join(',')] : items;
   let parsed: unknown;
   for (const [at, text] of texts.entries()) {
-    const alone = parse(option, text, undefined);
-    parsed = at === 0 ? alone : parse(option, text, parsed);
+    const alone = parse(text, undefined);
+    parsed = at === 0 ? alone : parse(text, parsed);
     // A repeatable flag accumulates its values. If the second value just replaced the first, the flag is not repeatable.
     if (at === 1 && isDeepStrictEqual(parsed, alone)) throw new TypeError('takes one value, not a list');
   }
@@ -161,18 +183,4 @@ function itemsOf(value: unknown): readonly string[] {
 function plainText(value: unknown): string {
   if (typeof value !== 'string') throw new TypeError('must be a string, a number, or a list of these');
   return value;
-}
-
-function parse(option: Option, text: string, before: unknown): unknown {
-  if (option.isBoolean()) {
-    if (readYesNo(text) === undefined)
-      throw new TypeError(`must be true or false, not ${JSON.stringify(text)}`);
-    return undefined;
-  }
-  try {
-    return option.parseArg?.(text, before);
-  } catch (error) {
-    if (!(error instanceof InvalidArgumentError)) throw error;
-    throw new TypeError(`is invalid: ${JSON.stringify(text)}. ${error.message}`, { cause: error });
-  }
 }

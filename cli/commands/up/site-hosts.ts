@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
-import { InvalidArgumentError } from 'commander';
 import { isRecord } from '../../../src/lib/base/is-object.ts';
+import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import type { SettingsIssue } from '../../../src/lib/config/settings-error.ts';
 import { splitList } from '../../../src/lib/text/split-list.ts';
 import { parseHosts } from '../node/hosts.ts';
@@ -50,10 +50,10 @@ export function nodesOf(value: unknown, faults: SettingsIssue[]): readonly strin
     try {
       const places = parseHosts(typeof item === 'string' ? item : '');
       const twice = places.find((place) => seen.includes(place));
-      if (twice !== undefined) throw new InvalidArgumentError(`${twice} is listed twice.`);
+      if (twice !== undefined) throw new OperationError('BAD_USAGE', `${twice} is listed twice.`);
       seen.push(...places);
     } catch (error) {
-      if (!(error instanceof InvalidArgumentError)) throw error;
+      if (!(error instanceof OperationError)) throw error;
       faults.push({ path: Array.isArray(value) ? ['hosts', at] : ['hosts'], detail: error.message });
     }
   }

@@ -4,7 +4,6 @@ import { readProcess } from '../../../cluster/local-process.ts';
 import { identify, stateOf } from '../../../cluster/process-identity.ts';
 import { stopInOrder } from '../../../cluster/supervisor/program-kinds.ts';
 import { errorMessage, StoreError } from '../../../src/lib/base/errors.ts';
-import { note } from '../../output/output.ts';
 import {
   type SupervisedProgramOptions,
   SupervisedProgram,
@@ -16,14 +15,14 @@ const SUPERVISOR_PID_FILE = '.keeper.json';
 
 /** Supervises all processes of a host. */
 export class SiteSupervisor {
-  readonly #folders: Pick<SupervisedProgramOptions, 'folder' | 'logs'>;
+  readonly #options: SupervisedProgramOptions;
   readonly #programs = new Map<string, SupervisedProgram>();
   /** Promise of the most recent reconfiguration. The next one waits for it, so that the newest configuration wins. */
   #changed: Promise<void> = Promise.resolve();
   #isStopping = false;
 
-  constructor(folders: Pick<SupervisedProgramOptions, 'folder' | 'logs'>) {
-    this.#folders = folders;
+  constructor(options: SupervisedProgramOptions) {
+    this.#options = options;
   }
 
   /** Starts new processes, stops removed ones, and restarts those whose configuration has changed. */
@@ -42,7 +41,7 @@ export class SiteSupervisor {
     const width = Math.max(...plans.map(({ name }) => name.length));
     for (const plan of plans)
       if (!this.#programs.has(plan.name))
-        this.#programs.set(plan.name, new SupervisedProgram(plan, { ...this.#folders, width }));
+        this.#programs.set(plan.name, new SupervisedProgram(plan, this.#options, width));
   }
 
   /** Resolves to an exit status once no process is running any more. */
@@ -80,7 +79,7 @@ function isSame(one: PlannedProgram, other: PlannedProgram | undefined): boolean
  *
  * @throws StoreError CONFIG_INVALID if another supervisor is already running
  */
-export function claimSite(folder: string): void {
+export function claimSite(folder: string, notify: (line: string) => void): void {
   const path = join(folder, SUPERVISOR_PID_FILE);
   const former = readProcess(path);
   if (former !== undefined && former.pid !== process.pid && stateOf(former) !== 'stopped') {
@@ -92,6 +91,6 @@ export function claimSite(folder: string): void {
     writeJson(path, identify(process.pid));
   } catch (error) {
     // A site must start even if its disk is full.
-    note(`cannot record the id of this process: ${errorMessage(error)}`);
+    notify(`cannot record the id of this process: ${errorMessage(error)}`);
   }
 }

@@ -8,13 +8,15 @@ import { identify, signal, stateOf } from '../../../cluster/process-identity.ts'
 import { ALLOCATOR, HEAP_FLAGS } from '../../../cluster/spawn-node.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { SUPERVISED_VARIABLE } from '../../../cluster/supervisor/exit-with-supervisor.ts';
-import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/program-kinds.ts';
+import type { ParentProcess } from '../../../cluster/supervisor/parent-process.ts';
+import {
+  NODE_EXIT_MEANINGS,
+  PROGRAM_KINDS,
+  type ProgramKind,
+} from '../../../cluster/supervisor/program-kinds.ts';
 import { runWithRestarts, type ProgramEnd } from '../../../cluster/supervisor/run-with-restarts.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { killGroup } from '../../../src/lib/process/subprocess.ts';
-import { context } from '../../context.ts';
-import { NODE_EXIT_MEANINGS } from '../../output/exit-status.ts';
-import { note } from '../../output/output.ts';
 import { mapLines } from '../logs/line-splitter.ts';
 import { ProcessLog } from './process-log.ts';
 import type { Setting } from './resolve-fields.ts';
@@ -40,8 +42,9 @@ export interface SupervisedProgramOptions {
   readonly folder: string;
   /** Directory for the logs of the processes. */
   readonly logs: string;
-  /** Length of the longest process name. */
-  readonly width: number;
+  readonly parent: ParentProcess;
+  /** Receives a line on each event of a process. */
+  readonly notify: (line: string) => void;
 }
 
 interface StatusEnd extends ProgramEnd {
@@ -55,18 +58,20 @@ export class SupervisedProgram {
   readonly ended: Promise<number>;
   readonly #log: ProcessLog;
   readonly #width: number;
+  readonly #options: SupervisedProgramOptions;
   /** Path of the PID file. */
   readonly #path: string;
   readonly #stop = new AbortController();
   #child: ChildProcess | undefined;
 
-  /** Starts the process. */
-  constructor(plan: PlannedProgram, { folder, logs, width }: SupervisedProgramOptions) {
+  /** Starts the process. Its output is labelled with its name, padded to `width`. */
+  constructor(plan: PlannedProgram, options: SupervisedProgramOptions, width: number) {
     const file = encodeURIComponent(plan.name);
     this.plan = plan;
-    this.#log = new ProcessLog(join(logs, `${file}.log`), plan.name);
+    this.#log = new ProcessLog(join(options.logs, `${file}.log`), plan.name);
     this.#width = width;
-    this.#path = join(folder, `${file}.json`);
+    this.#options = options;
+    this.#path = join(options.folder, `${file}.json`);
     this.ended = this.#run();
   }
 
@@ -115,20 +120,21 @@ export class SupervisedProgram {
     const text = `${this.plan.name} ${message}`;
     const fields = { time: new Date().toISOString(), level: 'warn', message: text, service: 'kvorum-up' };
     const line = JSON.stringify(fields);
-    note(context().env['KVORUM_LOG'] === 'json' ? line : text);
+    this.#options.notify(this.#options.parent.env['KVORUM_LOG'] === 'json' ? line : text);
     this.#log.input()(`${line}\n`);
   }
 
   async #runOnce(): Promise<StatusEnd> {
     const { name, kind, words, environment } = this.plan;
+    const { parent } = this.#options;
     const isNode = kind === 'node';
     const heapFlags = isNode ? HEAP_FLAGS : (PROGRAM_KINDS[kind].heapFlags ?? []);
     const child = spawn(process.execPath, [...heapFlags, programPath(), ...words], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: {
         ...(isNode && ALLOCATOR),
-        ...(isNode && context().stderr.isTTY && { KVORUM_LOG: 'text' }),
-        ...context().env,
+        ...(isNode && parent.stderr.isTTY && { KVORUM_LOG: 'text' }),
+        ...parent.env,
         ...environment,
         [SUPERVISED_VARIABLE]: '1',
       },
@@ -137,8 +143,8 @@ export class SupervisedProgram {
     });
     this.#child = child;
     for (const [output, shown] of [
-      [child.stdout, context().stdout],
-      [child.stderr, context().stderr],
+      [child.stdout, parent.stdout],
+      [child.stderr, parent.stderr],
     ] as const) {
       const keep = this.#log.input();
       output
@@ -186,7 +192,7 @@ export class SupervisedProgram {
     try {
       writeJson(this.#path, identity);
     } catch (error) {
-      note(`cannot record the process id of ${this.plan.name}: ${errorMessage(error)}`);
+      this.#options.notify(`cannot record the process id of ${this.plan.name}: ${errorMessage(error)}`);
     }
   }
 }

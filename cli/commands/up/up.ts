@@ -8,7 +8,7 @@ import { context } from '../../context.ts';
 import { reportFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note } from '../../output/output.ts';
-import type { LoadedSite } from './load-site.ts';
+import type { LoadedSite } from './resolve-site.ts';
 import { addSiteFlags, type SiteFlags } from './site-flags.ts';
 
 const RENEW_INTERVAL_MS = 3_600_000;
@@ -38,10 +38,11 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
     };
     let loaded = await load();
     for (const stream of [context().stdout, context().stderr]) stream.setMaxListeners(0);
-    const notes = await runtimeDirectoryOf(loaded);
+    const folder = await runtimeDirectoryOf(loaded);
     const { logsFolder } = await import('./site-hosts.ts');
-    claimSite(notes);
-    const programs = new SiteSupervisor({ folder: notes, logs: logsFolder(loaded.site) });
+    claimSite(folder, note);
+    const logs = logsFolder(loaded.site);
+    const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note });
     let shown: Promise<Client | undefined> | undefined;
     context().onStopSignal((_, isAgain) => {
       if (isAgain) return programs.kill();

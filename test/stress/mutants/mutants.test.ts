@@ -18,7 +18,9 @@ test('there are at least 100 mutants, and each has a description and changes the
     ({ description, replacements }) =>
       !description.endsWith('.') ||
       replacements.length === 0 ||
-      replacements.some(({ file, oldText, newText }) => !/^(src|cli)\//.test(file) || newText === oldText),
+      replacements.some(
+        ({ file, oldText, newText }) => !/^(src|cli|cluster)\//.test(file) || newText === oldText,
+      ),
   );
   expect(invalid.map(({ name }) => name)).toEqual([]);
 });

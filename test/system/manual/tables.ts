@@ -1,4 +1,5 @@
-import { EXIT_MEANINGS, EXIT_STATUS, NODE_EXIT_MEANINGS } from '../../../cli/output/exit-status.ts';
+import { EXIT_MEANINGS, EXIT_STATUS } from '../../../cli/output/exit-status.ts';
+import { NODE_EXIT_MEANINGS } from '../../../cluster/supervisor/program-kinds.ts';
 import { ALERT_RULES } from '../../../src/apps/alerts/conditions/condition-table.ts';
 import { ENDPOINTS } from '../../../src/apps/consul/http/endpoints.ts';
 import { ALL_CALLS } from '../../../src/apps/etcd/calls/all-calls.ts';

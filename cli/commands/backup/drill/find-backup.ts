@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Client } from '../../../../src/client/client.ts';
+import type { CallOptions } from '../../../../src/client/options.ts';
+import { OperationError } from '../../../../src/lib/base/operation-error.ts';
 import { uniqueClusterId } from '../../../../src/lib/text/cluster-name.ts';
-import type { CliContext } from '../../../connection/data-command.ts';
-import { notFound } from '../../../output/failure.ts';
 import { BackupsClient } from '../backups-client.ts';
 import { AGE_SUFFIX, type Identities } from '../encryption/age-stream.ts';
 import { readBackupHeader } from '../read-backup-header.ts';
@@ -21,7 +22,7 @@ export interface NewestBackup {
  * Finds the newest backup in a directory, whichever cluster it belongs to. A backup that the identities do not open
  * counts by its modification time, so that a drill fails on it instead of testing an older one.
  *
- * @throws CommandFailure NOT_FOUND
+ * @throws OperationError NOT_FOUND
  */
 export async function findNewestInDirectory(
   folder: string,
@@ -45,7 +46,7 @@ export async function findNewestInDirectory(
     clusters.add(cluster);
     if (takenMs > (newest?.takenMs ?? -1)) newest = { file, cluster, takenMs };
   }
-  if (newest === undefined) throw notFound(`there is no backup in ${folder}`);
+  if (newest === undefined) throw new OperationError('NOT_FOUND', `there is no backup in ${folder}`);
   const { file, cluster } = newest;
   return { file, cluster, clusters: clusters.size };
 }
@@ -53,12 +54,9 @@ export async function findNewestInDirectory(
 /**
  * Finds the newest good backup that the cluster has recorded and that exists on this host.
  *
- * @throws CommandFailure NOT_FOUND
+ * @throws OperationError NOT_FOUND
  */
-export async function findNewestKnownToCluster({
-  client,
-  call,
-}: Pick<CliContext, 'client' | 'call'>): Promise<string> {
+export async function findNewestKnownToCluster(client: Client, call: CallOptions): Promise<string> {
   const { good, runs } = await new BackupsClient(client).list(call);
   const known = [...good, ...runs.filter(({ fault }) => fault === undefined)].toSorted(
     (one, other) => other.id - one.id,
@@ -67,7 +65,8 @@ export async function findNewestKnownToCluster({
   const found = files.find((file) => existsSync(file));
   if (found !== undefined) return found;
   const [last] = known;
-  throw notFound(
+  throw new OperationError(
+    'NOT_FOUND',
     last === undefined
       ? 'the cluster has recorded no backup: name a file, or a directory with --to'
       : `this host has no backup: the newest one is ${last.file} at ${last.host}, ${last.place}`,

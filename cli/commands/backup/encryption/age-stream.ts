@@ -5,8 +5,7 @@
 
 import type { Identity, Stanza } from 'age-encryption';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
-import { EXIT } from '../../../output/exit-status.ts';
-import { CommandFailure } from '../../../output/failure.ts';
+import { OperationError } from '../../../../src/lib/base/operation-error.ts';
 
 /** Public keys (`age1…`). Without any, nothing is encrypted. */
 export type Recipients = readonly string[];
@@ -60,7 +59,7 @@ export async function encryptStream(
  * yielded, but the contents are complete only if the generator finishes. Errors of the source pass through.
  *
  * @param name - names the stream in errors
- * @throws CommandFailure IDENTITY_MISSING, IDENTITY_MISMATCH
+ * @throws OperationError IDENTITY_MISSING, IDENTITY_MISMATCH
  * @throws StoreError BACKUP_CORRUPT
  */
 export async function* decryptStream(
@@ -85,7 +84,7 @@ export async function* decryptStream(
   if (!isEncrypted(start)) return yield* whole();
   if (identities.length === 0) {
     const advice = 'Add --identity FILE, with the private key of one of its recipients.';
-    throw new CommandFailure('IDENTITY_MISSING', EXIT.badUsage, `${name} is encrypted`, advice);
+    throw new OperationError('IDENTITY_MISSING', `${name} is encrypted`, advice);
   }
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
@@ -95,18 +94,18 @@ export async function* decryptStream(
   try {
     yield* await decrypter.decrypt(toWebStream(whole()));
   } catch (cause) {
-    if (cause === sourceError || cause instanceof CommandFailure) throw cause;
+    if (cause === sourceError || cause instanceof OperationError) throw cause;
     const message = `${name} cannot be decrypted: it is truncated or corrupt`;
     throw new StoreError('BACKUP_CORRUPT', message, { cause });
   }
 }
 
-function mismatch(name: string, stanzas: readonly Stanza[]): CommandFailure {
+function mismatch(name: string, stanzas: readonly Stanza[]): OperationError {
   const isNative = stanzas.some(({ args }) => args[0] === 'X25519' || args[0] === 'mlkem768x25519');
   const advice = isNative
     ? 'Use the private key of one of its recipients. After a key rotation, older backups need the older key.'
     : USE_AGE_ADVICE;
-  return new CommandFailure('IDENTITY_MISMATCH', EXIT.denied, `${name} is encrypted to other keys`, advice);
+  return new OperationError('IDENTITY_MISMATCH', `${name} is encrypted to other keys`, advice);
 }
 
 function startsWith(bytes: Uint8Array, text: string): boolean {

@@ -1,12 +1,11 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { OperationError } from '../../../../src/lib/base/operation-error.ts';
 import { clusterName } from '../../../../src/lib/text/cluster-name.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
 import type { RecoveryTarget } from '../../../../src/node/backup/log-replay.ts';
-import { badUsage, notFound } from '../../../output/failure.ts';
 import { formatTimestamp } from '../../../output/format-timestamp.ts';
-import { note } from '../../../output/output.ts';
-import type { Identities } from '../encryption/age-stream.ts';
+import type { BackupReading } from '../backup-input.ts';
 import { isSameCluster } from '../plan/backup-names.ts';
 import { readBackupHeader } from '../read-backup-header.ts';
 
@@ -18,12 +17,12 @@ interface FullBackup extends BackupHeader {
  * Returns the full backups in a directory from which a replay can reach the target, newest first. They belong to one
  * cluster: a restored cluster shares the directory with its predecessor, and the target decides between them.
  *
- * @throws CommandFailure NOT_FOUND, BAD_USAGE
+ * @throws OperationError NOT_FOUND, BAD_USAGE
  */
 export async function findBases(
   directory: string,
   target: RecoveryTarget,
-  identities: Identities,
+  { identities, notify }: BackupReading,
 ): Promise<readonly string[]> {
   const backups: FullBackup[] = [];
   const encrypted: string[] = [];
@@ -31,13 +30,14 @@ export async function findBases(
     const path = join(directory, name);
     const header = await readBackupHeader(path, identities);
     if (header === 'encrypted') encrypted.push(path);
-    else if (header === undefined) note(`${path} is not readable as a backup, and is skipped`);
+    else if (header === undefined) notify(`${path} is not readable as a backup, and is skipped`);
     else backups.push({ ...header, path });
   }
   backups.sort((one, other) => other.takenMs - one.takenMs);
   const names = [...new Set(backups.map(({ clusterId }) => clusterName(clusterId)))];
   if (names.length > 1)
-    throw badUsage(
+    throw new OperationError(
+      'BAD_USAGE',
       `${directory} has backups of the clusters ${names.join(', ')}: name the backup to start from`,
     );
   const usable = backups.filter((backup) => precedes(backup, target));
@@ -45,9 +45,10 @@ export async function findBases(
   // Opening an encrypted backup reports which key is missing.
   if (newest === undefined && encrypted.length > 0) return encrypted;
   if (newest === undefined) throw tooEarly(directory, backups.at(-1));
-  if (encrypted.length > 0) note(`${encrypted.length} backups are skipped, because no --identity opens them`);
+  if (encrypted.length > 0)
+    notify(`${encrypted.length} backups are skipped, because no --identity opens them`);
   if (backups.some((backup) => !isSameCluster(backup, newest)))
-    note(
+    notify(
       `${directory} has backups of several clusters. This is from ${newest.clusterId}; to select another, name the backup to start from`,
     );
   return usable
@@ -63,9 +64,10 @@ export function precedes({ revision, takenMs }: BackupHeader, target: RecoveryTa
 
 /** Creates the failure for a target before the oldest backup in a directory, or before a named backup. */
 export function tooEarly(source: string, oldest: BackupHeader | undefined): Error {
-  if (oldest === undefined) return notFound(`there is no backup in ${source}`);
+  if (oldest === undefined) return new OperationError('NOT_FOUND', `there is no backup in ${source}`);
   const time = formatTimestamp(Math.ceil(oldest.takenMs / 1_000) * 1_000);
-  return notFound(
+  return new OperationError(
+    'NOT_FOUND',
     `the earliest moment that ${source} can restore is revision ${oldest.revision}, at ${time}`,
     'Choose a later moment, or an older backup.',
   );

@@ -14,23 +14,11 @@ export class PipeLog implements LogTarget {
     this.#recipients = recipients;
   }
 
-  async store(task: SegmentTask): Promise<void> {
-    const { chunks, signal } = task;
-    const running = await this.#command.start(segmentName(task, this.#recipients), 'pipe');
-    const stop = (): void => void running.kill();
-    signal.addEventListener('abort', stop);
-    try {
-      signal.throwIfAborted();
-      const { bytes } = await encryptStream(Readable.from(chunks), this.#recipients);
+  store(task: SegmentTask): Promise<void> {
+    return this.#command.pipe(segmentName(task, this.#recipients), task.signal, async (running) => {
+      const { bytes } = await encryptStream(Readable.from(task.chunks), this.#recipients);
       for await (const piece of bytes) await running.write(piece);
-      await running.finish();
-      signal.throwIfAborted();
-    } catch (error) {
-      await running.kill();
-      throw error;
-    } finally {
-      signal.removeEventListener('abort', stop);
-    }
+    });
   }
 
   holds(): Promise<boolean> {

@@ -3,59 +3,55 @@ import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { OperationError } from '../../../../src/lib/base/operation-error.ts';
 import { type BackupHeader, readBackup } from '../../../../src/node/backup/backup-file.ts';
 import { decodeLogChunks, type LogChunk } from '../../../../src/node/backup/log-chunk.ts';
 import { LogReplay, type RecoveryTarget } from '../../../../src/node/backup/log-replay.ts';
 import { loadMachines } from '../../../../src/node/load-machines.ts';
-import type { DataFlags } from '../../../connection/data-command.ts';
-import { badUsage, CommandFailure, notFound } from '../../../output/failure.ts';
 import { formatTimestamp } from '../../../output/format-timestamp.ts';
-import { note } from '../../../output/output.ts';
-import { openBackupInput } from '../backup-input.ts';
+import { type BackupReading, openBackupFile, PROGRESS_INTERVAL_MS } from '../backup-input.ts';
 import { decryptStream, type Identities } from '../encryption/age-stream.ts';
-import { type KnownErasure, warnIfErasedLater, warnOfLaterErasure } from '../erasure-warning.ts';
+import { type KnownErasure } from '../erasure-notes.ts';
 import { clusterPrefix } from '../plan/backup-names.ts';
 import { findBases, precedes, tooEarly } from './find-bases.ts';
 import { indexInName, listSegments, LOG_DIRECTORY, type SegmentFile } from './segment-names.ts';
 
-/** Flags that select the moment of a point-in-time restore. */
-export interface PointFlags extends DataFlags {
-  /** In ms since the Unix epoch. */
-  readonly time?: number;
-  readonly revision?: number;
-  readonly latest?: boolean;
-  readonly machine?: readonly string[];
+/** The moment to restore. */
+export interface RestorePoint {
+  readonly target: RecoveryTarget;
+  /** Whether the end of the shipped log suffices, if it is before the target. */
+  readonly isLatest: boolean;
+  /** Paths of the modules with custom state machines. */
+  readonly modules: readonly string[];
 }
 
-interface ReadOptions {
-  readonly json: boolean;
-  readonly identities: Identities;
+export interface Replayed {
+  readonly replay: LogReplay;
+  /** Path of the full backup from which the replay started. */
+  readonly base: string;
+  /** The latest erasure that the shipped log knows of. */
+  readonly erasure: KnownErasure | undefined;
 }
 
-/** Interval between progress lines, in ms. */
-const PROGRESS_INTERVAL_MS = 5_000;
 /** Number of newest segments that are searched for a later erasure, in case some are damaged. */
 const NEWEST_SEGMENTS = 3;
 
 /**
- * Point-in-time restore: loads the newest full backup before the moment that the flags select, and replays the log
+ * Point-in-time restore: loads the newest full backup before the moment, and replays the log
  * segments up to that moment. It reaches exactly that moment, or fails and names the latest one that it can reach.
  *
  * @param source - a backup directory, or the full backup to start from; the segments are beside it or in `log`
- * @throws CommandFailure NOT_FOUND if the moment is outside the recoverable range
+ * @throws OperationError NOT_FOUND if the moment is outside the recoverable range
  * @throws StoreError BACKUP_CORRUPT if a segment is damaged or missing; CONFIG_INVALID if a state machine is missing
  */
 export async function replayToPoint(
   source: string,
-  flags: PointFlags,
-  identities: Identities,
-): Promise<LogReplay> {
-  if (source === '-') throw badUsage('--time, --revision and --latest need a backup directory');
-  const target = { revision: flags.revision ?? Infinity, wallMs: flags.time ?? Infinity };
-  const options = { json: flags.json === true, identities };
+  { target, isLatest, modules }: RestorePoint,
+  options: BackupReading,
+): Promise<Replayed> {
   const isDirectory = (await stat(source).catch(() => undefined))?.isDirectory() === true;
-  const bases = isDirectory ? await findBases(source, target, identities) : [source];
-  const { base, replay } = await loadBase(bases, target, flags.machine ?? [], options);
+  const bases = isDirectory ? await findBases(source, target, options) : [source];
+  const { base, replay } = await loadBase(bases, target, modules, options);
   const directory = isDirectory ? source : dirname(source);
   const all = await listSegments(directory, join(directory, LOG_DIRECTORY));
   const { clusterId, clusterNumber } = replay.header;
@@ -65,19 +61,19 @@ export async function replayToPoint(
   );
   await replaySegments(replay, segments, options);
   const { header } = replay;
-  if (!replay.hasReachedTarget && flags.latest !== true)
-    throw notFound(
+  if (!replay.hasReachedTarget && !isLatest)
+    throw new OperationError(
+      'NOT_FOUND',
       `the shipped log ends before that moment. ${describeLatest(header)}`,
       // With the directory, `--latest` could start from a backup that is later than the requested moment.
       `To restore it, give ${base} with --latest.`,
     );
   if (header.revision > target.revision)
-    throw notFound(`the cluster never had revision ${target.revision}: it jumped to ${header.revision}`);
-  if (!options.json)
-    note(`replayed the log to revision ${header.revision}, at ${formatTimestamp(header.takenMs)}`);
-  if (!warnIfErasedLater(header.revision, await latestErasureIn(segments, identities)))
-    await warnOfLaterErasure(header, base, flags);
-  return replay;
+    throw new OperationError(
+      'NOT_FOUND',
+      `the cluster never had revision ${target.revision}: it jumped to ${header.revision}`,
+    );
+  return { replay, base, erasure: await latestErasureIn(segments, options.identities) };
 }
 
 /** Loads the first backup that is intact. */
@@ -85,18 +81,18 @@ async function loadBase(
   bases: readonly string[],
   target: RecoveryTarget,
   modules: readonly string[],
-  options: ReadOptions,
+  options: BackupReading,
 ): Promise<{ readonly base: string; readonly replay: LogReplay }> {
   const machines = await loadMachines(modules);
   for (let at = 0; ; at++) {
     const path = bases[at] ?? '';
     try {
-      const backup = await readBackup(await openBackupInput(path, options));
+      const backup = await readBackup(await openBackupFile(path, options));
       if (!precedes(backup.header, target)) throw tooEarly(path, backup.header);
       return { base: path, replay: await LogReplay.load(backup, machines, target) };
     } catch (error) {
       if (!isDamage(error) || at === bases.length - 1) throw error;
-      note(`${path}: ${error.message}; starting from an older backup`);
+      options.notify(`${path}: ${error.message}; starting from an older backup`);
     }
   }
 }
@@ -105,7 +101,7 @@ async function loadBase(
 async function replaySegments(
   replay: LogReplay,
   segments: readonly SegmentFile[],
-  { json, identities }: ReadOptions,
+  { identities, onProgress }: BackupReading,
 ): Promise<void> {
   const index = (): number => replay.header.position.index;
   let damage: { readonly lastIndex: number; readonly message: string } | undefined;
@@ -127,9 +123,11 @@ async function replaySegments(
       if (!isDamage(error)) throw error;
       damage = { lastIndex, message: `the log segment ${path} is damaged: ${error.message}` };
     }
-    if (json || performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
+    if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
     reportedMs = performance.now();
-    note(`replaying the log: revision ${replay.header.revision}, ${formatTimestamp(replay.header.takenMs)}`);
+    onProgress(
+      `replaying the log: revision ${replay.header.revision}, ${formatTimestamp(replay.header.takenMs)}`,
+    );
   }
   const problem = damage !== undefined && damage.lastIndex > index() ? damage.message : missing;
   if (problem === undefined || replay.hasReachedTarget) return;
@@ -147,7 +145,7 @@ async function latestErasureIn(
     try {
       for (const { header } of await readSegment(path, identities)) erasure = header.erasure ?? erasure;
     } catch (error) {
-      if (!isDamage(error) && !(error instanceof CommandFailure)) throw error;
+      if (!isDamage(error) && !(error instanceof OperationError)) throw error;
     }
   }
   return erasure;

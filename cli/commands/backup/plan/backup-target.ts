@@ -1,6 +1,6 @@
 import type { BackupReport } from '../../../../src/core/machine/backup/backup-requests.ts';
 import type { Recipients } from '../encryption/age-stream.ts';
-import type { KnownErasure } from '../erasure-warning.ts';
+import type { KnownErasure } from '../erasure-notes.ts';
 import type { LogTarget, PrunedLog } from '../log/log-target.ts';
 import type { BackupNames } from './backup-names.ts';
 

@@ -10,7 +10,7 @@ import { recordedRuns } from '../../../../src/node/backup/recorded-runs.ts';
 import { TrialNode } from '../../../../src/node/backup/trial-node.ts';
 import { checkBackup } from '../backup-input.ts';
 import { AGE_SUFFIX, decryptStream, encryptStream, type Recipients } from '../encryption/age-stream.ts';
-import { type KnownErasure, writeErasureNote } from '../erasure-warning.ts';
+import { type KnownErasure, writeErasureNote } from '../erasure-notes.ts';
 import { FolderLog } from '../log/folder-log.ts';
 import type { PrunedLog } from '../log/log-target.ts';
 import { readBackupHeader } from '../read-backup-header.ts';

@@ -23,11 +23,8 @@ export class PipeTarget implements BackupTarget {
    * Pipes a backup to the command, withholding the last chunk until an in-memory test node has started from the backup.
    * If that test fails, the command is killed before its input is closed, so it never stores a bad backup as complete.
    */
-  async store({ backup, names, slotMs, signal }: BackupTask): Promise<StoredBackup> {
-    const running = await this.#command.start(names.nameAt(slotMs), 'pipe');
-    const stop = (): void => void running.kill();
-    signal.addEventListener('abort', stop);
-    try {
+  store({ backup, names, slotMs, signal }: BackupTask): Promise<StoredBackup> {
+    return this.#command.pipe(names.nameAt(slotMs), signal, async (running) => {
       const stored = await encryptStream(backup, this.recipients);
       let bytes = 0;
       let held: Uint8Array = new Uint8Array();
@@ -47,15 +44,8 @@ export class PipeTarget implements BackupTarget {
       );
       signal.throwIfAborted();
       await running.write(held);
-      await running.finish();
-      signal.throwIfAborted();
       return { bytes, revision: header.revision };
-    } catch (error) {
-      await running.kill();
-      throw error;
-    } finally {
-      signal.removeEventListener('abort', stop);
-    }
+    });
   }
 
   prune(): Promise<undefined> {

@@ -2,9 +2,8 @@ import { once } from 'node:events';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage, StoreError } from '../../../../src/lib/base/errors.ts';
+import { OperationError } from '../../../../src/lib/base/operation-error.ts';
 import { Subprocess } from '../../../../src/lib/process/subprocess.ts';
-import { context } from '../../../context.ts';
-import { badUsage } from '../../../output/failure.ts';
 import { splitLine } from '../../completion/split-line.ts';
 
 /** Environment variable that holds the backup's file name. */
@@ -25,24 +24,50 @@ export class UserCommand {
   /** Name of the program, without its arguments, which may contain secrets. */
   readonly program: string;
   readonly #commandLine: readonly string[];
+  readonly #environment: NodeJS.ProcessEnv;
 
-  /** @throws CommandFailure if the command uses shell syntax but does not invoke a shell */
-  constructor(flag: string, line: string) {
+  /** @throws OperationError if the command uses shell syntax but does not invoke a shell */
+  constructor(name: string, line: string, environment: NodeJS.ProcessEnv) {
     const { words, isQuoted } = splitLine(line);
-    if (isQuoted) throw badUsage(`${flag}: a quote is not closed`);
-    if (words.length === 0) throw badUsage(`${flag}: there is no command`);
+    const invalid = (why: string): Error => new OperationError('BAD_USAGE', `${name}: ${why}`);
+    if (isQuoted) throw invalid('a quote is not closed');
+    if (words.length === 0) throw invalid('there is no command');
     const program = basename(words[0] ?? '');
     const strange = words.find((word) => SHELL_SYNTAX.test(word.replaceAll(FILE_VARIABLE_PATTERN, '')));
     if (strange !== undefined && !SHELL.test(program))
-      throw badUsage(`${flag}: ${JSON.stringify(strange)} needs a shell; wrap the command in sh -c '...'`);
+      throw invalid(`${JSON.stringify(strange)} needs a shell; wrap the command in sh -c '...'`);
     this.#commandLine = words;
+    this.#environment = environment;
     this.program = program;
+  }
+
+  /** Runs the command while `feed` writes its input. If that fails or is aborted, kills it before its input is closed. */
+  async pipe<Result>(
+    file: string,
+    signal: AbortSignal,
+    feed: (running: RunningCommand) => Promise<Result>,
+  ): Promise<Result> {
+    const running = await this.start(file, 'pipe');
+    const stop = (): void => void running.kill();
+    signal.addEventListener('abort', stop);
+    try {
+      signal.throwIfAborted();
+      const result = await feed(running);
+      await running.finish();
+      signal.throwIfAborted();
+      return result;
+    } catch (error) {
+      await running.kill();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', stop);
+    }
   }
 
   /** Starts the process. Its output goes to stderr, because stdout is reserved for data. */
   async start(file: string, input: 'pipe' | 'ignore'): Promise<RunningCommand> {
     const words = this.#commandLine.map((word) => word.replaceAll(FILE_VARIABLE_PATTERN, () => file));
-    const env = { ...context().env, [FILE_VARIABLE]: file };
+    const env = { ...this.#environment, [FILE_VARIABLE]: file };
     // A separate process group lets a signal reach every process that a script starts.
     const subprocess = new Subprocess(words, { env, stdio: [input, 2, 2], detached: true });
     try {

@@ -9,9 +9,8 @@ import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
 import type { ArchiveFile, OrderPosition } from '../../../../src/core/machine/shop/shop-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { OperationError } from '../../../../src/lib/base/operation-error.ts';
 import { uniqueClusterId } from '../../../../src/lib/text/cluster-name.ts';
-import { EXIT } from '../../../output/exit-status.ts';
-import { CommandFailure } from '../../../output/failure.ts';
 import { ArchiveDirectory, checkDirectory, type PendingFile } from './archive-directory.ts';
 import { selectOrders } from './select-orders.ts';
 
@@ -93,7 +92,7 @@ class ArchiveRun {
       return next;
     }
     const message = `the orders from ${firstId} on changed during each of ${CONFLICTS_MAX} attempts to archive them`;
-    throw new CommandFailure('CHANGED', EXIT.conflict, message, 'Run the command again later.');
+    throw new OperationError('CHANGED', message, 'Run the command again later.');
   }
 
   /** Writes and completes a file. Returns whether its orders are now archived. */

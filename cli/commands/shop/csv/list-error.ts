@@ -1,6 +1,4 @@
-import { EXIT } from '../../../output/exit-status.ts';
-import { CommandFailure } from '../../../output/failure.ts';
-import { signs } from '../../../output/signs.ts';
+import { OperationError } from '../../../../src/lib/base/operation-error.ts';
 
 /** One error in a product list. */
 export interface ListError {
@@ -12,16 +10,14 @@ export interface ListError {
   readonly isConflict?: true;
 }
 
-/** Creates the failure for a list that cannot be read at all (exit status 2). */
-export function unreadableList(message: string, advice = ''): CommandFailure {
-  return new CommandFailure('LIST_INVALID', EXIT.badUsage, message, advice);
+/** Creates the failure for a list that cannot be read at all. */
+export function unreadableList(message: string, advice = ''): OperationError {
+  return new OperationError('LIST_INVALID', message, advice);
 }
 
 /** Quotes a cell for a message, on one line and truncated. */
 export function quote(cell: string): string {
-  return JSON.stringify(
-    cell.length <= QUOTED_LENGTH_MAX ? cell : `${cell.slice(0, QUOTED_LENGTH_MAX)}${signs().ellipsis}`,
-  );
+  return JSON.stringify(cell.length <= QUOTED_LENGTH_MAX ? cell : `${cell.slice(0, QUOTED_LENGTH_MAX)}...`);
 }
 
 const QUOTED_LENGTH_MAX = 60;

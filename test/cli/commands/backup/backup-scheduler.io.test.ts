@@ -32,7 +32,7 @@ async function* nothing(): AsyncGenerator<Uint8Array> {}
 
 const request = (): Promise<AsyncIterable<Uint8Array>> => Promise.resolve(nothing());
 
-const pipeTo = (line: string): PipeTarget => new PipeTarget(new UserCommand('--pipe', line));
+const pipeTo = (line: string): PipeTarget => new PipeTarget(new UserCommand('--pipe', line, process.env));
 
 /** Creates a backup target whose result the test decides for each backup. */
 function fakeTarget(store: BackupTarget['store'] = () => Promise.resolve(GOOD)): BackupTarget {
@@ -231,7 +231,7 @@ test('a pipe command never receives the end of a corrupt backup', async () => {
   const [name = ''] = backupsIn(folder);
   const stored = join(folder, 'stored');
   const target = new PipeTarget(
-    new UserCommand('--pipe', `sh -c 'cat > ${stored}.part && mv ${stored}.part ${stored}'`),
+    new UserCommand('--pipe', `sh -c 'cat > ${stored}.part && mv ${stored}.part ${stored}'`, process.env),
   );
   const report = await createScheduler(client, target, clock, {
     request: () => Promise.resolve(firstBytes(join(folder, name))),
@@ -249,9 +249,9 @@ test('a command that needs a shell is rejected unless it invokes one', () => {
     '',
     'a; b',
   ];
-  for (const line of refused) expect(() => new UserCommand('--pipe', line)).toThrow(/^--pipe: /);
+  for (const line of refused) expect(() => new UserCommand('--pipe', line, process.env)).toThrow(/^--pipe: /);
   for (const line of ["sh -c 'gzip | aws s3 cp - s3://$BUCKET'", "ssh host 'cat > $KVORUM_BACKUP_FILE'"])
-    expect(new UserCommand('--pipe', line).program).toMatch(/^s/);
+    expect(new UserCommand('--pipe', line, process.env).program).toMatch(/^s/);
 });
 
 test('a backup counts as good even if a later step fails', async () => {

@@ -152,7 +152,7 @@ test('encrypted segments that a command has stored restore a time, a prefix and 
   const [folder, keyFile] = [temporaryDirectory(), join(temporaryDirectory(), 'key')];
   const key = await generateIdentity();
   writeFileSync(keyFile, key);
-  const command = new UserCommand('--pipe', `sh -c 'cat > ${folder}/$KVORUM_BACKUP_FILE'`);
+  const command = new UserCommand('--pipe', `sh -c 'cat > ${folder}/$KVORUM_BACKUP_FILE'`, process.env);
   const shipping = new Shipping(client, new PipeTarget(command, [await identityToRecipient(key)]));
   await shipping.based(1);
   const revision = await shipping.put('user/ann', 'ann@example.org');

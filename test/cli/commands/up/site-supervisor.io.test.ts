@@ -2,13 +2,20 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { claimSite, SiteSupervisor } from '../../../../cli/commands/up/site-supervisor.ts';
 import type { PlannedProgram } from '../../../../cli/commands/up/supervised-program.ts';
+import { context } from '../../../../cli/context.ts';
+import { note } from '../../../../cli/output/output.ts';
 import { writeJson } from '../../../../cluster/json-file.ts';
 import { identify } from '../../../../cluster/process-identity.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 test('after a stop, a new configuration starts no process', async () => {
   const folder = temporaryDirectory();
-  const programs = new SiteSupervisor({ folder, logs: join(folder, 'logs') });
+  const programs = new SiteSupervisor({
+    folder,
+    logs: join(folder, 'logs'),
+    parent: context(),
+    notify: note,
+  });
   await programs.follow([plan('one')]);
   const followed = programs.follow([plan('two')]);
   await programs.stop();
@@ -18,12 +25,14 @@ test('after a stop, a new configuration starts no process', async () => {
 
 test('only one supervisor can run the processes of a configuration file', () => {
   const folder = temporaryDirectory();
-  claimSite(folder);
-  claimSite(folder);
+  claimSite(folder, note);
+  claimSite(folder, note);
   writeJson(join(folder, '.keeper.json'), identify(process.ppid));
-  expect(() => claimSite(folder)).toThrow(`is already running for this file, as process ${process.ppid}`);
+  expect(() => claimSite(folder, note)).toThrow(
+    `is already running for this file, as process ${process.ppid}`,
+  );
   writeJson(join(folder, '.keeper.json'), { pid: process.ppid, startedAt: 'long ago' });
-  expect(() => claimSite(folder)).not.toThrow();
+  expect(() => claimSite(folder, note)).not.toThrow();
 });
 
 function plan(name: string): PlannedProgram {
