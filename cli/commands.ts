@@ -47,7 +47,7 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
   },
   Clusters: {
     cluster: async () => (await import('./commands/cluster/cluster.ts')).addClusterCommand,
-    init: async () => (await import('./commands/init/init.ts')).addInitCommand,
+    init: async () => (await import('./commands/init.ts')).addInitCommand,
     up: async () => (await import('./commands/up/up.ts')).addUpCommand,
     node: async () => (await import('./commands/node/node.ts')).addNodeCommand,
     member: async () => (await import('./commands/member/member.ts')).addMemberCommand,
@@ -76,7 +76,7 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
 /** Subcommands by parent command, such as `run` in `kvorum service run`. Each also works alone, as in `kvorum run`. */
 export const SUBCOMMANDS: Readonly<Record<string, Commands>> = {
   service: {
-    run: async () => (await import('./commands/run/run.ts')).addRunCommand,
+    run: async () => (await import('./commands/run.ts')).addRunCommand,
     consul: async () => (await import('./commands/consul/consul.ts')).addConsulCommand,
   },
   status: {

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { shellWord } from '../../cluster/dir-flag.ts';
+import type { Setting } from '../../cluster/site/resolve-fields.ts';
+import type { LoadedSite } from '../../cluster/site/resolve-site.ts';
 import { context } from '../context.ts';
 import { reportFailure } from '../output/failure.ts';
 import { note, print, printJson, printTable } from '../output/output.ts';
-import type { Setting } from './up/resolve-fields.ts';
-import type { LoadedSite } from './up/resolve-site.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
 
 interface ConfigFlags extends SiteFlags {
@@ -56,7 +56,8 @@ function showCheck({ site, host, programs }: LoadedSite, json: boolean): void {
 
 /** Reports hosts that still run with an earlier version of the file, if the cluster is reachable. */
 async function reportOutdatedHosts(loaded: LoadedSite): Promise<void> {
-  const { describeDriftedHost, connectToSite, findDriftedHosts } = await import('./up/known-hosts.ts');
+  const { describeDriftedHost, connectToSite, findDriftedHosts } =
+    await import('../../cluster/site/known-hosts.ts');
   const client = connectToSite(loaded);
   if (client === undefined) return;
   for (const other of await findDriftedHosts(client, loaded.site)) note(describeDriftedHost(other));

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { ListedLock } from '../../src/client/lock/locks-client.ts';
+import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../connection/data-command.ts';
 import { addLimitFlag, parseTime, timeOption } from '../input/parsers.ts';
 import { notFound } from '../output/failure.ts';
-import { formatTimestamp } from '../output/format-timestamp.ts';
 import { print, printJson, printTable } from '../output/output.ts';
 import { addBreakCommand } from './lock/lock.ts';
 

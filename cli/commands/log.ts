@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { KvEvent } from '../../src/client/kv/key-value.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
+import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 import type { AuditEntry } from '../../src/node/audit/audit-line.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../connection/data-command.ts';
 import { addReadFlags, readOptions, type ReadFlags } from '../connection/read-flags.ts';
@@ -9,7 +10,6 @@ import { parseWhole } from '../input/parsers.ts';
 import { shorten, toLine } from '../output/bytes-text.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { CommandFailure, notFound } from '../output/failure.ts';
-import { formatTimestamp } from '../output/format-timestamp.ts';
 import { note, printJson, printTable } from '../output/output.ts';
 import { eventJson } from '../shared/event-json.ts';
 import { readAuditEntries } from './audit/read-audit-entries.ts';

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 import { accessOf } from '../connection/access-flags.ts';
 import { connectNamed } from '../connection/connect-named.ts';
 import { dataCommand, type DataFlags } from '../connection/data-command.ts';
@@ -7,7 +8,6 @@ import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
 import { askName, PASSWORD_FLAG, PASSWORD_HELP, readPassword } from '../input/password.ts';
 import { reportFailure } from '../output/failure.ts';
-import { formatTimestamp } from '../output/format-timestamp.ts';
 import { note, printJson } from '../output/output.ts';
 
 interface Flags extends DataFlags {

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
+import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 import type { Survivor } from '../../src/node/disk/recover-directory.ts';
 import { context } from '../context.ts';
 import { addConfirmFlags, askYes, canAsk, type ConfirmFlags } from '../input/confirm.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../output/failure.ts';
-import { formatTimestamp } from '../output/format-timestamp.ts';
 import { addExamples } from '../output/help-page.ts';
 import { note, printJson } from '../output/output.ts';
 

@@ -4,16 +4,16 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
+import { exitStatusOfSignal } from '../../cluster/programs/user-program.ts';
 import { programPath } from '../../cluster/spawn-process.ts';
 import { errorMessage } from '../../src/lib/base/errors.ts';
 import { shellQuote } from '../../src/lib/text/shell-quote.ts';
+import { splitLine } from '../../src/lib/text/split-line.ts';
 import { dataCommand, type DataFlags } from '../connection/data-command.ts';
 import { context } from '../context.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { note } from '../output/output.ts';
 import { candidatesFor, type CreateProgram } from './completion/candidates.ts';
-import { splitLine } from './completion/split-line.ts';
-import { exitStatusOfSignal } from './run/user-program.ts';
 
 /** Maximum number of history lines that persist between sessions. */
 const HISTORY_MAX = 1_000;

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { AuthToken } from '../../src/core/machine/auth/auth-types.ts';
+import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 import { accepted } from '../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster } from '../connection/data-command.ts';
 import {
@@ -11,7 +12,6 @@ import {
 } from '../input/confirm.ts';
 import { addLimitFlag, type LimitFlag, parseTime, parseWhole } from '../input/parsers.ts';
 import { notFound } from '../output/failure.ts';
-import { formatTimestamp } from '../output/format-timestamp.ts';
 import { note, print, printDone, printJson, printTable } from '../output/output.ts';
 
 /** Adds `kvorum token`, the commands for the tokens with which applications authenticate. */

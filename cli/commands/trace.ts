@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { RegistryClient } from '../../src/client/registry-client.ts';
+import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 import { GATEWAY_NAME } from '../../src/service/gateway-name.ts';
 import {
   findRequest,
@@ -15,7 +16,6 @@ import { parseWhole } from '../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../input/period.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { CommandFailure } from '../output/failure.ts';
-import { formatTimestamp } from '../output/format-timestamp.ts';
 import { formatTable, note, print, printJson } from '../output/output.ts';
 import { printSentences } from '../output/print-sentences.ts';
 import { printable } from '../output/printable.ts';

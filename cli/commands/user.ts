@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { AuthUser } from '../../src/core/machine/auth/auth-types.ts';
+import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 import { accepted } from '../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../connection/data-command.ts';
 import {
@@ -11,7 +12,6 @@ import {
 import { addLimitFlag, collect, type LimitFlag } from '../input/parsers.ts';
 import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword } from '../input/password.ts';
 import { notFound } from '../output/failure.ts';
-import { formatTimestamp } from '../output/format-timestamp.ts';
 import { note, print, printDone, printJson, printTable } from '../output/output.ts';
 import { describeToken, printTokens } from './token.ts';
 

@@ -1,6 +1,6 @@
+import { exitStatusOfSignal, UserProgram } from '../../cluster/programs/user-program.ts';
 import type { KvEvent } from '../../src/client/kv/key-value.ts';
 import type { StopSignal } from '../../src/lib/process/stop-signals.ts';
-import { exitStatusOfSignal, UserProgram } from '../commands/run/user-program.ts';
 import { context } from '../context.ts';
 import { toLine } from '../output/bytes-text.ts';
 import { reportFailure } from '../output/failure.ts';

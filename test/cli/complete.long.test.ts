@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { splitLine } from '../../cli/commands/completion/split-line.ts';
 import { shellQuote } from '../../src/lib/text/shell-quote.ts';
+import { splitLine } from '../../src/lib/text/split-line.ts';
 import { setUp } from '../client/fixture.ts';
 import { PROGRAM, run } from './run-cli.ts';
 

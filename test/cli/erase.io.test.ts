@@ -1,15 +1,15 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DrillCluster } from '../../cli/commands/backup/drill/drill-cluster.ts';
+import { DrillCluster } from '../../cluster/drill-cluster.ts';
 import { connect } from '../../src/client/client.ts';
 import { nodeConfig } from '../../src/node/config.ts';
 import { startNode } from '../../src/node/node.ts';
 import { LogStore } from '../../src/node/storage/log/log-store.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { createScheduler, FastForwardClock, openCluster } from '../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
-import { createScheduler, FastForwardClock, openCluster } from './commands/backup/scheduler-fixture.ts';
 import { run } from './run-cli.ts';
 
 test('erase reports its end, and restoring keys from an earlier backup then warns', async () => {

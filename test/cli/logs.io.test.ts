@@ -2,9 +2,9 @@ import { appendFile, mkdir, rename, rm, truncate, writeFile } from 'node:fs/prom
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { lineAsJson, formatLogLine } from '../../cli/commands/logs/format-log-line.ts';
-import type { SourcedLogLine } from '../../cli/commands/logs/log-file.ts';
-import { jsonLineOf, readLine } from '../../cli/commands/logs/log-line.ts';
 import { LineFilter, mergeLogs, OpenLogs } from '../../cli/commands/logs/logs.ts';
+import type { SourcedLogLine } from '../../src/operations/logs/log-file.ts';
+import { jsonLineOf, readLine } from '../../src/operations/logs/log-line.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { run } from './run-cli.ts';
 

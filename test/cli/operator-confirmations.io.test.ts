@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { BackupsClient } from '../../cli/commands/backup/backups-client.ts';
+import { BackupsClient } from '../../src/operations/backup/backups-client.ts';
 import { clientOf } from '../client/fixture.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

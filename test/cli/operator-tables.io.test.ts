@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { BackupsClient } from '../../cli/commands/backup/backups-client.ts';
 import { connect } from '../../src/client/client.ts';
+import { BackupsClient } from '../../src/operations/backup/backups-client.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { runAtTerminal } from './at-terminal.ts';
 

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityOf } from '../../cli/commands/node/join.ts';
-import type { LaunchOptions } from '../../cli/commands/node/launch-options.ts';
-import { settingsFrom } from '../../cli/commands/node/settings.ts';
 import type { EventLog } from '../../src/node/event-log.ts';
 import { startNode } from '../../src/node/node.ts';
 import type { RunningNode } from '../../src/node/running-node.ts';
 import type { Identity } from '../../src/node/storage/identity.ts';
+import { identityOf } from '../../src/operations/node/join.ts';
+import type { LaunchOptions } from '../../src/operations/node/launch-options.ts';
+import { settingsFrom } from '../../src/operations/node/settings.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 

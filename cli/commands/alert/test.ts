@@ -5,10 +5,10 @@ import type { AlertList } from '../../../src/client/alerts/alerts-client.ts';
 import { silencesOf } from '../../../src/client/alerts/silences-of.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { CallOptions } from '../../../src/client/options.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, printDone } from '../../output/output.ts';
 import { hasElectedLeader } from './has-elected-leader.ts';
 

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import type { AuditFilter } from '../../../src/node/audit/audit-filter.ts';
 import type { AuditedKey, AuditEntry } from '../../../src/node/audit/audit-line.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { parseEnd, parseStart } from '../../input/moment.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { shorten, toWord } from '../../output/bytes-text.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, printJson, printTable } from '../../output/output.ts';
 import { readAuditEntries } from './read-audit-entries.ts';
 

@@ -5,8 +5,20 @@ import { type Command, Option } from 'commander';
 import type { Client } from '../../../src/client/client.ts';
 import { DEFAULT_ENDPOINTS } from '../../../src/client/default-endpoints.ts';
 import type { Erasure } from '../../../src/core/machine/mvcc/mvcc-requests.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import type { BackupHeader } from '../../../src/node/backup/backup-file.ts';
 import type { LogReplay } from '../../../src/node/backup/log-replay.ts';
+import { decryptStream, type Identities } from '../../../src/operations/backup/age-stream.ts';
+import {
+  type BackupReading,
+  type CheckedBackup,
+  openBackupFile,
+} from '../../../src/operations/backup/backup-input.ts';
+import {
+  findErasureInCluster,
+  findNotedErasure,
+  type KnownErasure,
+} from '../../../src/operations/backup/erasure-notes.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { connectNamed } from '../../connection/connect-named.ts';
 import type { DataFlags } from '../../connection/data-command.ts';
@@ -14,11 +26,7 @@ import { context } from '../../context.ts';
 import { parseStart } from '../../input/moment.ts';
 import { collect, parseWhole } from '../../input/parsers.ts';
 import { badUsage } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, printJson, printStderr } from '../../output/output.ts';
-import { type BackupReading, type CheckedBackup, openBackupFile } from './backup-input.ts';
-import { decryptStream, type Identities } from './encryption/age-stream.ts';
-import { findErasureInCluster, findNotedErasure, type KnownErasure } from './erasure-notes.ts';
 
 /** Flags that select the moment of a point-in-time restore. */
 export interface PointFlags extends DataFlags {
@@ -94,7 +102,7 @@ export async function replayLog(
   identities: Identities,
 ): Promise<LogReplay> {
   if (source === '-') throw badUsage('--time, --revision and --latest need a backup directory');
-  const { replayToPoint } = await import('./log/replay-to-point.ts');
+  const { replayToPoint } = await import('../../../src/operations/backup/log/replay-to-point.ts');
   const target = { revision: flags.revision ?? Infinity, wallMs: flags.time ?? Infinity };
   const point = { target, isLatest: flags.latest === true, modules: flags.machine ?? [] };
   const { replay, base, erasure } = await replayToPoint(source, point, readingOf(flags, identities));

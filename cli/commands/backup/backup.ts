@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { checkBackup } from '../../../src/operations/backup/backup-input.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import {
@@ -10,11 +12,9 @@ import {
 import { notFound, reportFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { printDone } from '../../output/output.ts';
-import { checkBackup } from './backup-input.ts';
 import { openBackupInput, printBackupSummary } from './backup-source.ts';
-import { BackupsClient } from './backups-client.ts';
 import { addDrillCommand } from './drill.ts';
-import { addIdentityFlag, identitiesOf, type IdentityFlags } from './encryption/key-flags.ts';
+import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 import { addListBackupsCommand } from './list.ts';
 import { addRestoreBackupCommand } from './restore.ts';
 import { addRunBackupsCommand } from './run.ts';

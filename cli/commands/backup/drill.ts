@@ -1,7 +1,9 @@
 import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
+import type { DrillCluster } from '../../../cluster/drill-cluster.ts';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
+import type { Identities } from '../../../src/operations/backup/age-stream.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
@@ -9,9 +11,7 @@ import { reportFailure } from '../../output/failure.ts';
 import { formatTime } from '../../output/format-time.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { addPointFlags, backupOpener, hasPoint, type PointFlags } from './backup-source.ts';
-import type { DrillCluster } from './drill/drill-cluster.ts';
-import type { Identities } from './encryption/age-stream.ts';
-import { addIdentityFlag, identitiesOf, type IdentityFlags } from './encryption/key-flags.ts';
+import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 
 interface DrillFlags extends PointFlags, IdentityFlags {
   readonly to?: string;
@@ -57,7 +57,8 @@ async function findDirectory(flags: DrillFlags, identities: Identities): Promise
 /** Finds the newest backup. If the cluster cannot name one, reports why and returns undefined. */
 async function findBackup(flags: DrillFlags, identities: Identities): Promise<string | undefined> {
   const { to } = flags;
-  const { findNewestInDirectory, findNewestKnownToCluster } = await import('./drill/find-backup.ts');
+  const { findNewestInDirectory, findNewestKnownToCluster } =
+    await import('../../../src/operations/backup/find-backup.ts');
   if (to === undefined) {
     let found: string | undefined;
     await withClient(flags, async ({ client, call }) => {
@@ -83,7 +84,7 @@ async function drill(file: string, flags: DrillFlags, identities: Identities): P
     context().onStopSignal((_, isAgain) => (isAgain ? context().exit(EXIT.interrupted) : resolve()));
   });
   requireNodeJs();
-  const { DrillCluster } = await import('./drill/drill-cluster.ts');
+  const { DrillCluster } = await import('../../../cluster/drill-cluster.ts');
   const beganMs = performance.now();
   await using cluster = await DrillCluster.start(await backupOpener(file, flags, identities)(), machine);
   const keys = await cluster.check();

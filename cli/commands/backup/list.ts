@@ -5,6 +5,8 @@ import {
   type LogRange,
   recoverable,
 } from '../../../src/core/machine/backup/backup-requests.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { parseWhole } from '../../input/parsers.ts';
@@ -12,9 +14,7 @@ import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.t
 import { fitColumns } from '../../output/fit-columns.ts';
 import { formatRecoverable } from '../../output/format-recoverable.ts';
 import { formatTime } from '../../output/format-time.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, printJson, printTable } from '../../output/output.ts';
-import { BackupsClient } from './backups-client.ts';
 
 interface ListFlags extends DataFlags, PeriodFlags {
   readonly limit?: number;

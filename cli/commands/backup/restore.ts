@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Backup } from '../../../src/node/backup/backup-file.ts';
+import { checkBackup } from '../../../src/operations/backup/backup-input.ts';
 import { dataCommand, withClient, type CliContext } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import {
@@ -10,7 +11,6 @@ import {
 } from '../../input/confirm.ts';
 import { badUsage, reportFailure } from '../../output/failure.ts';
 import { note, printJson } from '../../output/output.ts';
-import { checkBackup } from './backup-input.ts';
 import {
   addPointFlags,
   backupOpener,
@@ -19,7 +19,7 @@ import {
   replayLog,
   warnOfLaterErasure,
 } from './backup-source.ts';
-import { addIdentityFlag, identitiesOf, type IdentityFlags } from './encryption/key-flags.ts';
+import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 
 const HELP = `
 With a directory, the command creates the first node of a new cluster there. Start it with
@@ -120,7 +120,7 @@ async function restorePrefix(
   if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags, client);
   const open = async (): Promise<Backup> => readBackup(await openBytes());
   if (flags.exact === true) {
-    const { restoreExactly } = await import('./exact/restore-exactly.ts');
+    const { restoreExactly } = await import('./restore-exactly.ts');
     return restoreExactly({ header, timeMs: times.timeMs, open }, prefix, flags, { client, call });
   }
   const look = async (): Promise<ConfirmationPrompt> => {

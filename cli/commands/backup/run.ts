@@ -3,6 +3,14 @@ import type { NodeHttp } from '../../../src/client/access/node-http.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { present } from '../../../src/lib/base/assert.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
+import type { LogShipperEvent } from '../../../src/operations/backup/log/log-shipper.ts';
+import type {
+  BackupScheduler,
+  BackupSchedulerEvent,
+} from '../../../src/operations/backup/plan/backup-scheduler.ts';
+import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
 import { abortOnStop } from '../../connection/abort-on-stop.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../connection/data-command.ts';
@@ -10,13 +18,8 @@ import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
 import { formatTime } from '../../output/format-time.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, printJson } from '../../output/output.ts';
-import { BackupsClient } from './backups-client.ts';
-import { recipientsOf } from './encryption/key-flags.ts';
-import type { LogShipperEvent } from './log/log-shipper.ts';
-import type { BackupScheduler, BackupSchedulerEvent } from './plan/backup-scheduler.ts';
-import type { BackupTarget } from './plan/backup-target.ts';
+import { recipientsOf } from './key-flags.ts';
 import {
   addRunOptions,
   checkRunFlags,
@@ -24,7 +27,7 @@ import {
   cadenceOf,
   type RunFlags,
   scheduleOf,
-} from './plan/run-options.ts';
+} from './run-options.ts';
 
 interface Flags extends DataFlags, RunFlags {
   readonly once?: boolean;
@@ -58,8 +61,8 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
   process.umask(0o077);
   checkRunFlags(flags);
   const target = await targetOf(flags);
-  const { BackupScheduler } = await import('./plan/backup-scheduler.ts');
-  const { UserCommand } = await import('./plan/user-command.ts');
+  const { BackupScheduler } = await import('../../../src/operations/backup/plan/backup-scheduler.ts');
+  const { UserCommand } = await import('../../../src/operations/backup/plan/user-command.ts');
   const after =
     flags.after === undefined ? undefined : new UserCommand('--after', flags.after, context().env);
   const stopping = abortOnStop(client);
@@ -105,8 +108,8 @@ async function serve({ client, http, target, scheduler, stopping }: Serving, fla
   const { signal } = stopping;
   const notify = (event: LogShipperEvent): void => printShipperEvent(event, json);
   const ship = async (): Promise<void> => {
-    const { LogReader } = await import('./log/log-reader.ts');
-    const { LogShipper } = await import('./log/log-shipper.ts');
+    const { LogReader } = await import('../../../src/operations/backup/log/log-reader.ts');
+    const { LogShipper } = await import('../../../src/operations/backup/log/log-shipper.ts');
     const reader = new LogReader(client, http);
     const takeBackup = scheduler.runOnce.bind(scheduler);
     await new LogShipper({ client, plan, reader, target, takeBackup, notify }).run(signal);
@@ -130,13 +133,13 @@ async function targetOf(flags: Flags): Promise<BackupTarget> {
   const rules = retentionPolicyOf(flags);
   const recipients = await recipientsOf(flags);
   if (to !== undefined) {
-    const { FolderTarget } = await import('./plan/folder-target.ts');
+    const { FolderTarget } = await import('../../../src/operations/backup/plan/folder-target.ts');
     const target = new FolderTarget(to, rules, timeZone, recipients);
     await target.check();
     return target;
   }
-  const { PipeTarget } = await import('./plan/pipe-target.ts');
-  const { UserCommand } = await import('./plan/user-command.ts');
+  const { PipeTarget } = await import('../../../src/operations/backup/plan/pipe-target.ts');
+  const { UserCommand } = await import('../../../src/operations/backup/plan/user-command.ts');
   const line = present(pipe, 'the flags name a destination');
   return new PipeTarget(new UserCommand('--pipe', line, context().env), recipients);
 }

@@ -2,13 +2,6 @@ import type { FileHandle } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
-import { context } from '../../context.ts';
-import { badUsage } from '../../output/failure.ts';
-import { note } from '../../output/output.ts';
-import { writeOutputFile } from '../../output/write-output-file.ts';
-import { type CheckedBackup, checkBackup } from './backup-input.ts';
-import { printBackupSummary } from './backup-source.ts';
 import {
   AGE_SUFFIX,
   decryptStream,
@@ -16,9 +9,16 @@ import {
   encryptStream,
   isEncrypted,
   type Recipients,
-} from './encryption/age-stream.ts';
-import { addRecipientFlags, type RecipientFlags, recipientsOf } from './encryption/key-flags.ts';
-import { writeSynced } from './write-synced.ts';
+} from '../../../src/operations/backup/age-stream.ts';
+import { type CheckedBackup, checkBackup } from '../../../src/operations/backup/backup-input.ts';
+import { writeSynced } from '../../../src/operations/backup/write-synced.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
+import { badUsage } from '../../output/failure.ts';
+import { note } from '../../output/output.ts';
+import { writeOutputFile } from '../../output/write-output-file.ts';
+import { printBackupSummary } from './backup-source.ts';
+import { addRecipientFlags, type RecipientFlags, recipientsOf } from './key-flags.ts';
 
 interface SaveFlags extends DataFlags, RecipientFlags {
   readonly force?: boolean;

@@ -1,11 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
+import { readSecret } from '../../../src/lib/files/read-secret.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import { context } from '../../context.ts';
-import { readSecret } from '../../input/read-secret.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { print, printJson } from '../../output/output.ts';
 

@@ -1,10 +1,10 @@
 import { Argument, type Command } from 'commander';
+import { splitLine } from '../../../src/lib/text/split-line.ts';
 import { context } from '../../context.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { print } from '../../output/output.ts';
 import { candidatesFor, type CreateProgram } from './candidates.ts';
 import { SCRIPTS, type Shell, SHELLS } from './scripts.ts';
-import { splitLine } from './split-line.ts';
 
 const HELP = `It completes commands, flags, and the names of keys and services in the cluster. kvorum must be on the PATH,
 as it is after npm install --global ./kvorum.tgz.`;

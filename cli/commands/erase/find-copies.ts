@@ -5,9 +5,9 @@ import type { BackupList, BackupRun, LogRange } from '../../../src/core/machine/
 import type { Erasure } from '../../../src/core/machine/mvcc/mvcc-requests.ts';
 import type { ArchiveFile } from '../../../src/core/machine/shop/archive/archive-types.ts';
 import type { OrderPosition } from '../../../src/core/machine/shop/order-types.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import type { CliContext } from '../../connection/data-command.ts';
 import { ifAllowed } from '../../connection/if-allowed.ts';
-import { BackupsClient } from '../backup/backups-client.ts';
 
 /** The backups and shipped log segments that the cluster has recorded, relative to an erasure. */
 export interface BackupCopies {

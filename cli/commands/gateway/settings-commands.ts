@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
 import { diffLines } from '../../../src/lib/text/diff-lines.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
 import { shorten } from '../../output/bytes-text.ts';
 import { notFound, reportFailure } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { signs } from '../../output/signs.ts';
 import {

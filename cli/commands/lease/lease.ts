@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { LeaseId } from '../../../src/client/lease/lease-id.ts';
 import { TIMER_MS_MAX } from '../../../src/lib/base/cap-timer-delays.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../connection/read-flags.ts';
@@ -14,7 +15,6 @@ import {
 import { addLimitFlag, type LimitFlag, parseTime } from '../../input/parsers.ts';
 import { toLine, toWord } from '../../output/bytes-text.ts';
 import { formatTime } from '../../output/format-time.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { print, printResult, printDone, printJson, printTable } from '../../output/output.ts';
 import { formatLeaseId, leaseNotFound, parseLeaseId } from './lease-id.ts';
 

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { exitStatusOfSignal, UserProgram } from '../../../cluster/programs/user-program.ts';
 import { LOCK_OWNER_LENGTH_MAX } from '../../../src/core/machine/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../src/lib/base/cap-timer-delays.ts';
 import { dataCommand, withClient } from '../../connection/data-command.ts';
@@ -8,7 +9,6 @@ import { parsePause, parseTime, timeOption } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../output/failure.ts';
 import { note } from '../../output/output.ts';
-import { exitStatusOfSignal, UserProgram } from '../run/user-program.ts';
 
 /** Grace period between SIGTERM and SIGKILL for the user's command, as a fraction of the lock's TTL. */
 const GRACE_TTL_FRACTION = 0.05;

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { readWords } from '../../input/argument-aliases.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../input/confirm.ts';
 import { addLimitFlag } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { printDone, printJson, printTable } from '../../output/output.ts';
 import { addLockHoldCommand } from './hold.ts';
 

@@ -1,6 +1,6 @@
 import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
+import { jsonLineOf } from '../../../src/operations/logs/log-line.ts';
 import { context } from '../../context.ts';
-import { jsonLineOf } from './log-line.ts';
 
 const { node: _, ...KINDS } = PROGRAM_KINDS;
 /** Long-running commands, mapped to the service names under which they log. */

@@ -1,7 +1,7 @@
 import { styleText } from 'node:util';
+import type { SourcedLogLine } from '../../../src/operations/logs/log-file.ts';
+import type { Level } from '../../../src/operations/logs/log-line.ts';
 import { printable } from '../../output/printable.ts';
-import type { SourcedLogLine } from './log-file.ts';
-import type { Level } from './log-line.ts';
 
 const COLOURS: Readonly<Record<Level, 'gray' | 'green' | 'yellow' | 'red'>> = {
   debug: 'gray',

@@ -2,8 +2,13 @@ import { existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
+import { readSiteFile, SITE_FILE } from '../../../cluster/site/site-file.ts';
+import { logsFolder } from '../../../cluster/site/site-hosts.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
+import { findLogs } from '../../../src/operations/logs/find-logs.ts';
+import { LogFile, type SourcedLogLine } from '../../../src/operations/logs/log-file.ts';
+import { type Level, LEVELS } from '../../../src/operations/logs/log-line.ts';
 import { context } from '../../context.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
@@ -12,12 +17,7 @@ import { CommandFailure, reportFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note } from '../../output/output.ts';
 import { printable } from '../../output/printable.ts';
-import { readSiteFile, SITE_FILE } from '../up/site-file.ts';
-import { logsFolder } from '../up/site-hosts.ts';
-import { findLogs } from './find-logs.ts';
 import { lineAsJson, formatLogLine } from './format-log-line.ts';
-import { LogFile, type SourcedLogLine } from './log-file.ts';
-import { type Level, LEVELS } from './log-line.ts';
 
 interface LogsFlags extends PeriodFlags {
   /** Directory of a local cluster. */

@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { poll } from '../../../src/lib/process/retry.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { CatchUpTracker } from '../../../src/operations/node/catch-up-tracker.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { findMember } from '../../connection/find-member.ts';
 import { context } from '../../context.ts';
@@ -8,9 +10,7 @@ import { addConfirmFlags, type ConfirmFlags } from '../../input/confirm.ts';
 import { NODE_FORMS, parseNode } from '../../input/node-name.ts';
 import { parseTime, timeOption } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, print, printDone, printJson } from '../../output/output.ts';
-import { CatchUpTracker } from './catch-up-tracker.ts';
 import { changeVoters } from './change-voters.ts';
 
 interface HoldFlags extends DataFlags {

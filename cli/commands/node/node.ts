@@ -6,11 +6,11 @@ import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
 import { hasTerminal, onStopSignal, type StopSignal } from '../../../src/lib/process/stop-signals.ts';
 import type { EventLog } from '../../../src/node/event-log.ts';
 import type { RunningNode } from '../../../src/node/running-node.ts';
+import type { LaunchControl } from '../../../src/operations/node/launch-node.ts';
 import { dropFalseVariable } from '../../input/drop-false-variable.ts';
 import { externalFailure } from '../../output/exit-on-uncaught-failure.ts';
 import { exitStatusHelp } from '../../output/exit-status.ts';
 import { addExamples } from '../../output/help-page.ts';
-import type { LaunchControl } from './launch-node.ts';
 import { type NodeFlags, nodeOptions } from './options.ts';
 
 const HELP = `Each flag can also be set by the environment variable shown after it; the flag takes precedence. A data
@@ -71,7 +71,9 @@ async function runNode(flags: NodeFlags, command: Command): Promise<void> {
   const { nodeLog } = await import('./node-log.ts');
   const format = flags.log ?? (process.stderr.isTTY ? 'text' : 'json');
   const log = nodeLog(format);
-  const survives = flags.machine && (await import('./survive-user-errors.ts')).surviveUserErrors(log);
+  const survives =
+    flags.machine &&
+    (await import('../../../src/operations/node/survive-user-errors.ts')).surviveUserErrors(log);
   // This runs before the handler of all commands, because a node has its own log format and exit statuses.
   process.prependListener('uncaughtExceptionMonitor', (error, origin) => {
     if (survives?.(error, origin) === true) return;
@@ -99,7 +101,7 @@ async function startOrExit(flags: NodeFlags, log: EventLog, command: Command): P
   const signals = new StopSignalHandler(log);
   try {
     requireNodeJs();
-    const { launchNode } = await import('./launch-node.ts');
+    const { launchNode } = await import('../../../src/operations/node/launch-node.ts');
     return await launchNode(flags, log, signals);
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;

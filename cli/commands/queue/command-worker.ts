@@ -1,5 +1,10 @@
 import type { Command } from 'commander';
 import { findProgram } from '../../../cluster/find-program.ts';
+import {
+  COMMAND_NOT_FOUND,
+  exitStatusOfSignal,
+  missingProgram,
+} from '../../../cluster/programs/user-program.ts';
 import type { DefinedJob } from '../../../src/client/jobs/define-job.ts';
 import type { JobFailure } from '../../../src/client/jobs/job-failure.ts';
 import type { JobRun } from '../../../src/client/jobs/job-run.ts';
@@ -17,7 +22,6 @@ import { timeOption, timeParser } from '../../input/parsers.ts';
 import { reportFailure } from '../../output/failure.ts';
 import { formatTime } from '../../output/format-time.ts';
 import { note, printDone } from '../../output/output.ts';
-import { COMMAND_NOT_FOUND, exitStatusOfSignal, missingProgram } from '../run/user-program.ts';
 import { KILL_GRACE_MS, runForJob } from './run-for-job.ts';
 
 /** Time in ms after SIGKILL at which the worker stops waiting for a command to exit. */

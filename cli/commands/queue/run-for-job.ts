@@ -1,3 +1,5 @@
+import { LastLine } from '../../../cluster/programs/last-line.ts';
+import { exitStatusOfSignal, UserProgram } from '../../../cluster/programs/user-program.ts';
 import { onAbort } from '../../../src/client/calls/on-abort.ts';
 import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
@@ -5,8 +7,6 @@ import { sleep } from '../../../src/lib/process/retry.ts';
 import { durationText } from '../../../src/lib/text/duration.ts';
 import { context } from '../../context.ts';
 import { reportFailure } from '../../output/failure.ts';
-import { LastLine } from '../run/last-line.ts';
-import { exitStatusOfSignal, UserProgram } from '../run/user-program.ts';
 
 /** Grace period between SIGTERM and SIGKILL for a command that must stop, in ms. */
 export const KILL_GRACE_MS = 2_000;

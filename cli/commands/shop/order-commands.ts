@@ -4,8 +4,8 @@ import { dataCommand, type DataFlags, onCluster } from '../../connection/data-co
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../input/confirm.ts';
 import { parseWhole } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
-import { addArchiveCommand } from './archive/archive.ts';
-import { addListArchivesCommand } from './archive/list-archives.ts';
+import { addArchiveCommand } from './archive.ts';
+import { addListArchivesCommand } from './list-archives.ts';
 import { findUser, namedLines, parseId, productIdOf, userIdOf } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
 import { addListOrdersCommand } from './order-list.ts';

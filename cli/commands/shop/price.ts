@@ -1,10 +1,10 @@
 import { InvalidArgumentError } from 'commander';
+import { minorDigits } from '../../../src/apps/shop/csv/currency.ts';
+import { formatPrice } from '../../../src/apps/shop/csv/format-products.ts';
+import { CellFault, readPriceMinor } from '../../../src/apps/shop/csv/product-cells.ts';
 import type { CliContext } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { badUsage } from '../../output/failure.ts';
-import { minorDigits } from './csv/currency.ts';
-import { formatPrice } from './csv/format-products.ts';
-import { CellFault, readPriceMinor } from './csv/product-cells.ts';
 import { readCurrency } from './shop-catalog.ts';
 
 /** A price in minor units, or a text that can be parsed only once the shop's currency is known. */

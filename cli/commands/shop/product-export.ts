@@ -1,12 +1,12 @@
 import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
+import type { DecimalSign } from '../../../src/apps/shop/csv/decimal-number.ts';
+import { encodeList, LIST_ENCODINGS, type ListEncoding } from '../../../src/apps/shop/csv/encode-list.ts';
+import { formatProducts } from '../../../src/apps/shop/csv/format-products.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { printDone } from '../../output/output.ts';
 import { writeOutputFile } from '../../output/write-output-file.ts';
-import type { DecimalSign } from './csv/decimal-number.ts';
-import { encodeList, LIST_ENCODINGS, type ListEncoding } from './csv/encode-list.ts';
-import { formatProducts } from './csv/format-products.ts';
 import { readShopCatalog } from './shop-catalog.ts';
 
 interface Flags extends DataFlags {

@@ -1,4 +1,11 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { ERRORS_SHOWN_MAX, WRITES_IN_FLIGHT_MAX } from '../../../src/apps/shop/csv/csv-limits.ts';
+import { minorDigits } from '../../../src/apps/shop/csv/currency.ts';
+import type { DecimalSign } from '../../../src/apps/shop/csv/decimal-number.ts';
+import { isEncoding } from '../../../src/apps/shop/csv/decode-list.ts';
+import type { ListError } from '../../../src/apps/shop/csv/list-error.ts';
+import { mergeRow } from '../../../src/apps/shop/csv/merge-row.ts';
+import type { ImportStep } from '../../../src/apps/shop/csv/plan-import.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { linesOf, writeSteps, type WrittenSteps } from '../../connection/write-steps.ts';
 import { context } from '../../context.ts';
@@ -6,14 +13,7 @@ import { addConfirmFlags, askYes, canAsk, type ConfirmFlags } from '../../input/
 import { EXIT } from '../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../output/failure.ts';
 import { note, printJson } from '../../output/output.ts';
-import { ERRORS_SHOWN_MAX, WRITES_IN_FLIGHT_MAX } from './csv/csv-limits.ts';
-import { minorDigits } from './csv/currency.ts';
-import type { DecimalSign } from './csv/decimal-number.ts';
-import { isEncoding } from './csv/decode-list.ts';
-import type { ListError } from './csv/list-error.ts';
-import { mergeRow } from './csv/merge-row.ts';
-import type { ImportStep } from './csv/plan-import.ts';
-import { countSteps, printListErrors, printPreview } from './csv/preview.ts';
+import { countSteps, printListErrors, printPreview } from './import-preview.ts';
 import { accepted } from './refusal.ts';
 import { readShopCatalog, type ShopCatalog } from './shop-catalog.ts';
 
@@ -128,10 +128,10 @@ function refuse({ steps, faults, ignoredColumns }: ReadyImport, json: boolean): 
 /** Plans the import: reads the CSV file and the shop's products, and compares them. */
 async function prepare(file: string, flags: Flags, work: CliContext): Promise<ReadyImport> {
   // The parser is imported lazily, so that it does not slow down the other shop commands.
-  const { readProducts } = await import('./csv/read-products.ts');
-  const { isOldExport, OLD_DIGITS } = await import('./csv/old-export.ts');
-  const { readListFile } = await import('./csv/read-file.ts');
-  const { planImport } = await import('./csv/plan-import.ts');
+  const { readProducts } = await import('../../../src/apps/shop/csv/read-products.ts');
+  const { isOldExport, OLD_DIGITS } = await import('../../../src/apps/shop/csv/old-export.ts');
+  const { readListFile } = await import('./read-list-file.ts');
+  const { planImport } = await import('../../../src/apps/shop/csv/plan-import.ts');
   const { encoding, decimal, overwrite = false } = flags;
   const bytes = await readListFile(file);
   const { currency, clusterId, earlierId, products }: ShopCatalog = await readShopCatalog(work);

@@ -1,9 +1,9 @@
 import type { Order, Product, User } from '../../../src/core/machine/shop/shop-types.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import type { DataFlags, CliContext } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { shorten } from '../../output/bytes-text.ts';
 import { fitColumns } from '../../output/fit-columns.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { printJson, printTable } from '../../output/output.ts';
 import { type PriceStyle, priceStyle } from './price.ts';
 

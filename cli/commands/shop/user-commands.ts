@@ -1,12 +1,12 @@
 import { Argument, type Command, Option } from 'commander';
 import type { Role, User } from '../../../src/core/machine/shop/shop-types.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../input/confirm.ts';
 import { addLimitFlag, type LimitFlag, parseWhole } from '../../input/parsers.ts';
 import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword, readPassword } from '../../input/password.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { note, print, printDone, printJson } from '../../output/output.ts';
 import { findUser, userIdOf } from './named-records.ts';
 import { accepted } from './refusal.ts';

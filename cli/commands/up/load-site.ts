@@ -1,11 +1,16 @@
 import { Command, InvalidArgumentError, type Option } from 'commander';
+import type { Field, Program, Setting } from '../../../cluster/site/resolve-fields.ts';
+import {
+  checkAllHosts,
+  type LoadedSite,
+  type LoadOptions,
+  resolveSite,
+} from '../../../cluster/site/resolve-site.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/program-kinds.ts';
 import { readYesNo } from '../../../src/lib/text/read-yes-no.ts';
 import { context } from '../../context.ts';
 import { CommandFailure } from '../../output/failure.ts';
-import type { RunFlags } from '../backup/plan/run-options.ts';
-import type { Field, Program, Setting } from './resolve-fields.ts';
-import { checkAllHosts, type LoadedSite, type LoadOptions, resolveSite } from './resolve-site.ts';
+import type { RunFlags } from '../backup/run-options.ts';
 
 type Add = (parent: Command) => void;
 
@@ -35,7 +40,7 @@ const SOURCES: Readonly<Record<ProgramKind, Source>> = {
   dashboard: { load: async () => (await import('../dashboard.ts')).addDashboardCommand },
   service: {
     argument: 'command',
-    load: async () => (await import('../run/run.ts')).addRunCommand,
+    load: async () => (await import('../run.ts')).addRunCommand,
     without: ['service'],
   },
 };
@@ -114,7 +119,7 @@ async function findBackupConfigError(
   options: readonly Option[],
   settings: readonly Setting[],
 ): Promise<string | undefined> {
-  const { checkRunFlags } = await import('../backup/plan/run-options.ts');
+  const { checkRunFlags } = await import('../backup/run-options.ts');
   const flags = options.map((option) => {
     const [text] = settings.find(({ field }) => field === fieldOf(option))?.texts ?? [];
     const value: unknown =

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { SITE_FILE } from './site-file.ts';
+import { SITE_FILE } from '../../../cluster/site/site-file.ts';
 
 /** Flags of every command that reads a configuration file. */
 export interface SiteFlags {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import type { LoadedSite } from '../../../cluster/site/resolve-site.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { requireNodeJs } from '../../../src/lib/process/require-node-js.ts';
 import { hasTerminal } from '../../../src/lib/process/stop-signals.ts';
@@ -8,7 +9,6 @@ import { context } from '../../context.ts';
 import { reportFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note } from '../../output/output.ts';
-import type { LoadedSite } from './resolve-site.ts';
 import { addSiteFlags, type SiteFlags } from './site-flags.ts';
 
 const RENEW_INTERVAL_MS = 3_600_000;
@@ -30,7 +30,7 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
   try {
     requireNodeJs();
     const { loadSite } = await import('./load-site.ts');
-    const { claimSite, SiteSupervisor } = await import('./site-supervisor.ts');
+    const { claimSite, SiteSupervisor } = await import('../../../cluster/site/site-supervisor.ts');
     const load = async (): Promise<LoadedSite> => {
       const next = await loadSite(config, { host, onWait: (reason) => note(`still waiting: ${reason}`) });
       await renew(next);
@@ -39,7 +39,7 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
     let loaded = await load();
     for (const stream of [context().stdout, context().stderr]) stream.setMaxListeners(0);
     const folder = await runtimeDirectoryOf(loaded);
-    const { logsFolder } = await import('./site-hosts.ts');
+    const { logsFolder } = await import('../../../cluster/site/site-hosts.ts');
     claimSite(folder, note);
     const logs = logsFolder(loaded.site);
     const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note });
@@ -81,7 +81,7 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
 /** Registers this host's configuration in the cluster, and warns of configuration drift. A failure is not fatal. */
 async function publishHost(loaded: LoadedSite): Promise<Client | undefined> {
   const { describeDriftedHost, connectToSite, findDriftedHosts, registerHost } =
-    await import('./known-hosts.ts');
+    await import('../../../cluster/site/known-hosts.ts');
   const { site, host } = loaded;
   const client = host === undefined ? undefined : connectToSite(loaded);
   if (client === undefined || host === undefined) return undefined;
@@ -95,13 +95,13 @@ async function publishHost(loaded: LoadedSite): Promise<Client | undefined> {
 
 async function renew({ certificates }: LoadedSite): Promise<void> {
   if (certificates === undefined) return;
-  const { renewCertificates } = await import('./host-certificates.ts');
+  const { renewCertificates } = await import('../../../cluster/site/host-certificates.ts');
   await renewCertificates(certificates);
 }
 
 /** Returns the directory for PID files. It needs no backup, and is specific to one configuration file. */
 async function runtimeDirectoryOf({ site }: LoadedSite): Promise<string> {
-  const { dataFolder } = await import('./site-hosts.ts');
+  const { dataFolder } = await import('../../../cluster/site/site-hosts.ts');
   const name = createHash('sha256').update(site.path).digest('hex').slice(0, 12);
   return join(context().env['RUNTIME_DIRECTORY'] ?? dataFolder(site), `up-${name}`);
 }

@@ -1,6 +1,7 @@
 /** Checks what an earlier release set up, and an operator must bring up to date: roles and generated files. */
 
 import { existsSync, readFileSync } from 'node:fs';
+import { INSTALL_DIRECTORY, UNIT, UNIT_PATH } from '../../../cluster/site/site-files.ts';
 import type { ListedRole } from '../../../src/client/auth/auth-client.ts';
 import { parsePermissionText } from '../../../src/client/auth/permission-text.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
@@ -9,7 +10,6 @@ import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import type { CliContext } from '../../connection/data-command.ts';
 import { ifAllowed } from '../../connection/if-allowed.ts';
 import { settingsIn } from '../gateway/stored-settings.ts';
-import { INSTALL_DIRECTORY, UNIT, UNIT_PATH } from '../init/site-files.ts';
 import type { UpgradeCheck } from './upgrade-checks.ts';
 
 const VERBS = ['read', 'write', 'own'] as const;

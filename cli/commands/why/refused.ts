@@ -8,6 +8,8 @@ import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
 import { connect } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { encodingOf } from '../../../src/lib/text/decode-text.ts';
+import { findLogs } from '../../../src/operations/logs/find-logs.ts';
+import { objectIn } from '../../../src/operations/logs/log-line.ts';
 import { findRequest } from '../../../src/service/requests/find-requests.ts';
 import type { HandledRequest } from '../../../src/service/requests/handled-request.ts';
 import { accessOf } from '../../connection/access-flags.ts';
@@ -16,8 +18,6 @@ import { context, withCommandEnvironment } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../output/failure.ts';
 import { trustOf } from '../../shared/trust-of.ts';
-import { findLogs } from '../logs/find-logs.ts';
-import { objectIn } from '../logs/log-line.ts';
 import { type Finding, printFinding } from './finding.ts';
 
 interface RefusedFlags extends DataFlags {

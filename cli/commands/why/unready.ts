@@ -11,12 +11,12 @@ import {
 } from '../../../src/client/cluster/cluster-state.ts';
 import type { CallOptions } from '../../../src/client/options.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
 import { rewordStored } from '../../../src/lib/text/reword-stored.ts';
 import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
 import { localNodeAdvice } from '../../connection/local-advice.ts';
 import { NODE_FORMS, nodeIdOf, parseNode } from '../../input/node-name.ts';
 import { type CommandFailure, notFound } from '../../output/failure.ts';
-import { formatTimestamp } from '../../output/format-timestamp.ts';
 import { findNodeByName, inspectCluster, requireAccess } from '../../shared/inspect-cluster.ts';
 import { spareNotes } from '../member/spare-notes.ts';
 import { type Finding, printFinding } from './finding.ts';

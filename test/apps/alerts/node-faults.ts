@@ -1,4 +1,4 @@
-import { BackupsClient } from '../../../cli/commands/backup/backups-client.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { until } from '../../support/until.ts';
 import type { FaultTestbed } from './fault-testbed.ts';
 import type { FaultInjector } from './inject-faults.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DrillCluster } from '../../../cli/commands/backup/drill/drill-cluster.ts';
+import { DrillCluster } from '../../../cluster/drill-cluster.ts';
 import { serveShop } from '../../../src/apps/shop/serve-shop.ts';
 import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { connect } from '../../../src/client/client.ts';

@@ -2,8 +2,6 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { BackupsClient } from '../../../cli/commands/backup/backups-client.ts';
-import { listSegments, type SegmentFile } from '../../../cli/commands/backup/log/segment-names.ts';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
@@ -11,6 +9,8 @@ import { type LogRange, recoverable } from '../../../src/core/machine/backup/bac
 import { present } from '../../../src/lib/base/assert.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
+import { listSegments, type SegmentFile } from '../../../src/operations/backup/log/segment-names.ts';
 import { until } from '../../support/until.ts';
 import { kvorum, launch } from '../../system/processes/command.ts';
 import { untilReady } from '../nemesis/faults/operator.ts';

@@ -2,7 +2,7 @@ import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, statSync, watch } from 'node:fs';
 import { join } from 'node:path';
-import { archiveOrders } from '../../../cli/commands/shop/archive/archive-run.ts';
+import { archiveOrders } from '../../../src/apps/shop/archive/archive-run.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import type { ShopReply } from '../../../src/client/shop/shop-channel.ts';
 import type { Order, OrderPosition } from '../../../src/core/machine/shop/shop-types.ts';

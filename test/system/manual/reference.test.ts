@@ -1,7 +1,7 @@
 /** Checks the handwritten tables of the reference against the code. tables.test.ts checks the generated ones. */
 
 import { expect, test } from 'vitest';
-import { TOP_LEVEL_FIELDS } from '../../../cli/commands/up/plan-site.ts';
+import { TOP_LEVEL_FIELDS } from '../../../cluster/site/plan-site.ts';
 import { SOURCES } from './declarations.ts';
 import { handwritten, readPage } from './pages.ts';
 

@@ -5,8 +5,8 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openCluster } from '../../cli/commands/backup/scheduler-fixture.ts';
 import { run } from '../../cli/run-cli.ts';
+import { openCluster } from '../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('age decrypts a backup with the key of each recipient, and Kvorum restores what age encrypts', async () => {

@@ -11,26 +11,22 @@ import {
 import { basename, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
-import { BackupsClient } from '../../../../cli/commands/backup/backups-client.ts';
-import { DrillCluster } from '../../../../cli/commands/backup/drill/drill-cluster.ts';
-import { LogReader } from '../../../../cli/commands/backup/log/log-reader.ts';
-import { LogShipper, type LogShipperEvent } from '../../../../cli/commands/backup/log/log-shipper.ts';
-import { listSegments } from '../../../../cli/commands/backup/log/segment-names.ts';
-import type { BackupTarget } from '../../../../cli/commands/backup/plan/backup-target.ts';
-import { FolderTarget } from '../../../../cli/commands/backup/plan/folder-target.ts';
-import { PipeTarget } from '../../../../cli/commands/backup/plan/pipe-target.ts';
-import { UserCommand } from '../../../../cli/commands/backup/plan/user-command.ts';
+import { DrillCluster } from '../../../../cluster/drill-cluster.ts';
 import { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import type { BackupReport, LogRange } from '../../../../src/core/machine/backup/backup-requests.ts';
 import { nodeConfig } from '../../../../src/node/config.ts';
 import { startNode } from '../../../../src/node/node.ts';
+import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
+import { LogReader } from '../../../../src/operations/backup/log/log-reader.ts';
+import { LogShipper, type LogShipperEvent } from '../../../../src/operations/backup/log/log-shipper.ts';
+import { listSegments } from '../../../../src/operations/backup/log/segment-names.ts';
+import type { BackupTarget } from '../../../../src/operations/backup/plan/backup-target.ts';
+import { FolderTarget } from '../../../../src/operations/backup/plan/folder-target.ts';
+import { PipeTarget } from '../../../../src/operations/backup/plan/pipe-target.ts';
+import { UserCommand } from '../../../../src/operations/backup/plan/user-command.ts';
 import { fill, plainTickets, ticket, tickets } from '../../../client/collection/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
-import { freePorts } from '../../../support/free-ports.ts';
-import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { until } from '../../../support/until.ts';
-import { type Ended, run } from '../../run-cli.ts';
 import {
   backupsIn,
   BERLIN,
@@ -38,7 +34,11 @@ import {
   DEFAULT_RETENTION,
   FastForwardClock,
   openCluster,
-} from './scheduler-fixture.ts';
+} from '../../../operations/backup/scheduler-fixture.ts';
+import { freePorts } from '../../../support/free-ports.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { until } from '../../../support/until.ts';
+import { type Ended, run } from '../../run-cli.ts';
 
 /** Continuous backup in this process, with a short interval. */
 class Shipping {

@@ -1,14 +1,19 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DrillCluster } from '../../../../cli/commands/backup/drill/drill-cluster.ts';
+import { DrillCluster } from '../../../../cluster/drill-cluster.ts';
 import { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import { connect } from '../../../../src/client/client.ts';
 import { requestBackup } from '../../../../src/client/cluster/request-backup.ts';
 import { GuardedCluster } from '../../../node/guarded-cluster.ts';
+import {
+  backupsIn,
+  createScheduler,
+  openCluster,
+  FastForwardClock,
+} from '../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { run } from '../../run-cli.ts';
-import { backupsIn, createScheduler, openCluster, FastForwardClock } from './scheduler-fixture.ts';
 
 test('a drill shows what a backup contains, without connecting to the production cluster', async () => {
   const { cluster, client } = await openCluster(1);

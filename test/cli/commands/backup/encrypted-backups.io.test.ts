@@ -2,11 +2,17 @@ import { copyFileSync, existsSync, readdirSync, readFileSync, truncateSync, writ
 import { dirname, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
-import { findNewestInDirectory } from '../../../../cli/commands/backup/drill/find-backup.ts';
-import { FolderTarget } from '../../../../cli/commands/backup/plan/folder-target.ts';
+import { findNewestInDirectory } from '../../../../src/operations/backup/find-backup.ts';
+import { FolderTarget } from '../../../../src/operations/backup/plan/folder-target.ts';
+import {
+  backupsIn,
+  BERLIN,
+  createScheduler,
+  FastForwardClock,
+  openCluster,
+} from '../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { type Ended, PROGRAM, run } from '../../run-cli.ts';
-import { backupsIn, BERLIN, createScheduler, FastForwardClock, openCluster } from './scheduler-fixture.ts';
 
 const [KEY, OTHER_KEY] = [await generateIdentity(), await generateIdentity()];
 const PUBLIC = await identityToRecipient(KEY);

@@ -1,13 +1,13 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { restoreExactly } from '../../../../cli/commands/backup/exact/restore-exactly.ts';
+import { restoreExactly } from '../../../../cli/commands/backup/restore-exactly.ts';
 import { context } from '../../../../cli/context.ts';
 import { type Backup, readBackup } from '../../../../src/node/backup/backup-file.ts';
+import { openCluster } from '../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { runAtTerminal } from '../../at-terminal.ts';
 import { type Ended, run } from '../../run-cli.ts';
-import { openCluster } from './scheduler-fixture.ts';
 
 test('restore --exact lists its changes, needs a confirmation, and rolls the prefix back', async () => {
   const { cluster, client } = await openCluster(1);

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Permission } from '../../../../src/core/machine/requests.ts';
 import { GuardedCluster } from '../../../node/guarded-cluster.ts';
+import { backupsIn } from '../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { run, start } from '../../run-cli.ts';
-import { backupsIn } from './scheduler-fixture.ts';
 
 const part = (may: 'read' | 'write', name: string): Permission => ({
   machine: 'cluster',

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { archiveOrders, type ArchiveReport } from '../../../../cli/commands/shop/archive/archive-run.ts';
+import { archiveOrders, type ArchiveReport } from '../../../../src/apps/shop/archive/archive-run.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { ShopOrders } from '../../../../src/client/shop/shop-orders.ts';
 import { onlyKey } from '../../../../src/core/machine/auth/auth-records.ts';

@@ -1,0 +1,131 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Client, connect } from '../src/client/client.ts';
+import { StoreError } from '../src/lib/base/errors.ts';
+import { OPERATOR_FILE } from '../src/node/auth/login-tokens.ts';
+import { BackupCounts } from '../src/node/backup/backup-counts.ts';
+import type { BackupHeader } from '../src/node/backup/backup-file.ts';
+import { type RestoredBackup, restoreBackup } from '../src/node/backup/restore-backup.ts';
+import { nodeConfig } from '../src/node/config.ts';
+import { loadMachines } from '../src/node/load-machines.ts';
+import { startNode } from '../src/node/node.ts';
+import type { RunningNode } from '../src/node/running-node.ts';
+import { waitUntil } from './wait-until.ts';
+
+const HOST = '127.0.0.1';
+/** Timeout for a restored node to start serving, in ms. */
+const START_TIMEOUT_MS = 60_000;
+
+/** Highest number that the client's `count` can return. */
+const COUNT_MAX = 1_000_000;
+
+interface Started {
+  readonly folder: string;
+  readonly node: RunningNode;
+  readonly restored: RestoredBackup;
+  readonly counts: BackupCounts;
+}
+
+/** A single-node, in-process cluster restored from a backup. Disposing of it deletes everything it wrote. */
+export class DrillCluster implements AsyncDisposable {
+  readonly header: BackupHeader;
+  readonly counts: BackupCounts;
+  readonly address: string;
+  /** Path of the operator token, which grants all permissions. Undefined if permissions are not enforced. */
+  readonly tokenFile: string | undefined;
+  readonly #folder: string;
+  readonly #node: RunningNode;
+
+  private constructor({ folder, node, restored, counts }: Started) {
+    this.header = restored.header;
+    this.counts = counts;
+    this.address = node.address;
+    this.tokenFile = counts.hasRights ? join(folder, OPERATOR_FILE) : undefined;
+    this.#folder = folder;
+    this.#node = node;
+  }
+
+  /**
+   * Restores a backup into a temporary directory and starts its node on a free loopback port.
+   *
+   * @param modules - modules that define the user's custom state machines
+   * @throws StoreError
+   */
+  static async start(
+    backup: AsyncIterable<Uint8Array>,
+    modules: readonly string[] = [],
+  ): Promise<DrillCluster> {
+    const machines = await loadMachines(modules);
+    const folder = mkdtempSync(join(tmpdir(), 'kvorum-drill-'));
+    // Also removes the directory on process exit, because a second Ctrl-C exits immediately.
+    process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+    try {
+      const counts = new BackupCounts();
+      const restored = await restoreBackup(backup, folder, (part) => counts.add(part));
+      const address = `${HOST}:${await freePort()}`;
+      const { nodeId: id, clusterId } = restored;
+      const node = await startNode(nodeConfig({ id, clusterId, directory: folder, address, machines }));
+      return new DrillCluster({ folder, node, restored, counts });
+    } catch (error) {
+      rmSync(folder, { recursive: true, force: true });
+      throw error;
+    }
+  }
+
+  /**
+   * Counts the keys through a client and compares the count with the backup's. Resolves to the count.
+   *
+   * @throws StoreError BACKUP_CORRUPT if keys or collections are missing
+   */
+  async check(): Promise<number> {
+    await using client = await this.#connect();
+    const keys = await client.kv.count({ prefix: '' }, { timeoutMs: START_TIMEOUT_MS });
+    const { lastingKeys, collections } = this.counts;
+    if (keys < Math.min(lastingKeys, COUNT_MAX))
+      throw new StoreError(
+        'BACKUP_CORRUPT',
+        `the new cluster has ${keys} keys; expected at least ${lastingKeys}`,
+      );
+    const listed = collections === 0 ? [] : await client.collections.list({ timeoutMs: START_TIMEOUT_MS });
+    if (listed.length < collections)
+      throw new StoreError(
+        'BACKUP_CORRUPT',
+        `the new cluster has ${listed.length} of ${collections} collections`,
+      );
+    return keys;
+  }
+
+  async #connect(): Promise<Client> {
+    const { tokenFile } = this;
+    if (tokenFile === undefined) return connect(this.address, { tls: false });
+    // Retries until the token file exists. The node writes that file once it has loaded the permissions.
+    return waitUntil({ what: 'the operator token', timeoutMs: START_TIMEOUT_MS }, () => {
+      try {
+        return connect(this.address, { tls: false, tokenFile });
+      } catch {
+        return undefined;
+      }
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#node.stop();
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+}
+
+/** Lets the operating system choose an ephemeral port, which cannot clash with the ports usually configured for nodes. */
+async function freePort(): Promise<number> {
+  const server = createServer();
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', reject);
+    server.listen({ host: HOST, port: 0, exclusive: true }, resolve);
+  });
+  const address = server.address();
+  await new Promise((resolve) => server.close(resolve));
+  if (typeof address !== 'object' || address === null)
+    throw new StoreError('PORT_IN_USE', `no port is free on ${HOST}`);
+  return address.port;
+}

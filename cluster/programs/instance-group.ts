@@ -1,0 +1,191 @@
+import type { Client } from '../../src/client/client.ts';
+import { sleep } from '../../src/lib/process/retry.ts';
+import { findFreeBlock, isFree } from '../ports.ts';
+import { RestartBackoff } from '../supervisor/run-with-restarts.ts';
+import { type ScalingDecision, Autoscaler, type InstanceRange } from './autoscaler.ts';
+import { InstanceLoads } from './instance-loads.ts';
+import { type NextRun, RestartingProgram } from './restarting-program.ts';
+import type { RunEnd } from './run-program.ts';
+
+/** Interval in ms between checks for requests that are waiting at an instance. CPU time is read on every fourth check. */
+const POLL_INTERVAL_MS = 250;
+const POLLS_PER_READ = 4;
+/** How long an application may take to start before it counts as unable to serve. */
+const START_TIMEOUT_MS = 30_000;
+
+export interface GroupOptions {
+  /** The first instance gets the program's port, if it is free. Further instances get the next free ports. */
+  readonly program: NextRun;
+  readonly range: InstanceRange;
+  /** Shuts all instances down gracefully when aborted. */
+  readonly stop: AbortSignal;
+  /** Dry run: runs the minimum number of instances, and only reports how many the load requires. */
+  readonly isDry: boolean;
+}
+
+/** A slot for one instance, which may be starting or waiting to be restarted. */
+interface Slot {
+  port: number;
+  pid: number;
+  /** Whether the instance is currently registered, so that callers can find it. */
+  isServing: boolean;
+  readonly startMs: number;
+  readonly ending: AbortController;
+}
+
+/** Autoscales the instances of one application on this host by load, and restarts any that exit unexpectedly. */
+export class InstanceGroup {
+  readonly #options: GroupOptions;
+  /** Maps each slot to a promise that resolves once its instance has stopped permanently. */
+  readonly #slots = new Map<Slot, Promise<void>>();
+  /** Restart backoff after a fatal start failure, such as a missing executable. */
+  readonly #backoff = new RestartBackoff();
+  #nextStartMs = 0;
+  #last: RunEnd = { status: 0, isFinal: false };
+  /** The last instance count that `--dry-run` reported. */
+  #reportedCount: number | undefined;
+
+  constructor(options: GroupOptions) {
+    this.#options = options;
+    // Each child process and each client adds an exit listener to this process.
+    process.setMaxListeners(0);
+  }
+
+  /**
+   * Runs the instances until they are stopped, the initial ones cannot start, or the store is replaced by another
+   * cluster, which requires a new client.
+   */
+  async run(client: Client): Promise<RunEnd> {
+    const { range, stop } = this.#options;
+    this.#last = { status: 0, isFinal: false };
+    const counting = new Autoscaler(range);
+    const loads = new InstanceLoads();
+    await this.#add(client, range.min);
+    for (let looks = 1; this.#slots.size > 0 && !stop.aborted; looks++) {
+      await sleep(POLL_INTERVAL_MS, { signal: stop });
+      const serving = this.#active.filter(({ isServing }) => isServing);
+      await loads.sampleWaiting(serving);
+      if (looks % POLLS_PER_READ !== 0) continue;
+      const measured = await loads.read(serving);
+      if (stop.aborted || this.#last.isReplaced === true) continue;
+      await this.#refill(client);
+      const nowMs = performance.now();
+      // Make no scaling decision while an instance is starting, because it will soon change the load of the others.
+      const isStarting = this.#active.some(
+        (slot) => !serving.includes(slot) && nowMs - slot.startMs < START_TIMEOUT_MS,
+      );
+      if (measured === undefined || isStarting) continue;
+      const change =
+        counting.next(nowMs, measured) ??
+        // Instances that still do not serve are past `START_TIMEOUT_MS`, so scale down if the others can handle the load.
+        (serving.length < this.#active.length && counting.isEnough(nowMs)
+          ? { count: serving.length, reason: 'one is not becoming ready, and the others are enough' }
+          : undefined);
+      if (change !== undefined) await this.#change(client, change, serving.length);
+    }
+    for (const { ending } of this.#slots.keys()) ending.abort();
+    await Promise.all(this.#slots.values());
+    return this.#last;
+  }
+
+  /** Slots that are not being stopped. */
+  get #active(): readonly Slot[] {
+    return [...this.#slots.keys()].filter(({ ending }) => !ending.signal.aborted);
+  }
+
+  /** Starts instances to replace those that have stopped permanently. */
+  async #refill(client: Client): Promise<void> {
+    const missing = this.#options.range.min - this.#active.length;
+    if (missing > 0 && performance.now() >= this.#nextStartMs) await this.#add(client, missing);
+  }
+
+  async #change(client: Client, { count, reason }: ScalingDecision, serving: number): Promise<void> {
+    const { program, range, isDry } = this.#options;
+    const { service } = program.instance;
+    const all = this.#active.length;
+    const more = Math.min(count - serving, range.max - all);
+    if (count > serving ? more <= 0 || performance.now() < this.#nextStartMs : all <= range.min) return;
+    const act = count > serving ? `starts ${more} more` : 'stops one';
+    const words = `${service} ${act}, alongside ${count > serving ? all : all - 1}: ${reason}`;
+    if (isDry) {
+      if (this.#reportedCount !== count) program.notify(`would act: ${words}`);
+      this.#reportedCount = count;
+      return;
+    }
+    program.notify(words);
+    const name = count > serving ? 'instances-started' : 'instance-ended';
+    client.alerts.note({ name, subject: service, reason: words }).catch(() => undefined);
+    if (count > serving) await this.#add(client, more);
+    else this.#stopOne();
+  }
+
+  /** Stops one instance: preferably one that is not serving, otherwise the newest. It drains its requests first. */
+  #stopOne(): void {
+    const active = this.#active;
+    const slot = active.find(({ isServing }) => !isServing) ?? active.at(-1);
+    slot?.ending.abort();
+  }
+
+  async #add(client: Client, count: number): Promise<void> {
+    for (let at = 0; at < count; at++) {
+      const port = await this.#freePort();
+      const startMs = performance.now();
+      const slot: Slot = { port, pid: 0, isServing: false, startMs, ending: new AbortController() };
+      this.#slots.set(slot, this.#superviseSlot(client, slot));
+    }
+  }
+
+  async #superviseSlot(client: Client, slot: Slot): Promise<void> {
+    this.#last = await this.#runSlot(client, slot);
+    this.#slots.delete(slot);
+  }
+
+  async #runSlot(client: Client, slot: Slot): Promise<RunEnd> {
+    const { notify, onFailure } = this.#options.program;
+    const program = new RestartingProgram({
+      next: () => this.#programFor(slot),
+      stop: slot.ending.signal,
+      notify,
+      onEnd: () => (slot.isServing = false),
+    });
+    try {
+      const end = await program.run(client);
+      if (end.isFinal && end.isReplaced !== true) this.#postpone();
+      return end;
+    } catch (error) {
+      this.#postpone();
+      return { status: onFailure(error), isFinal: true };
+    }
+  }
+
+  /** Delays the next start with exponential backoff, because a fatal start failure would recur on an immediate retry. */
+  #postpone(): void {
+    this.#nextStartMs = performance.now() + this.#backoff.after(0);
+  }
+
+  async #programFor(slot: Slot): Promise<NextRun> {
+    const { program } = this.#options;
+    const { id } = program.instance;
+    // Another process may have taken the port while the instance was down.
+    if (!(await isFree(slot.port))) slot.port = await this.#freePort();
+    const { port } = slot;
+    return {
+      ...program,
+      instance: { ...program.instance, port, ...(id !== undefined && { id: `${id}-${port}` }) },
+      environment: { PORT: String(port) },
+      onStarted: (pid) => (slot.pid = pid),
+      onRegistered: () => (slot.isServing = true),
+    };
+  }
+
+  /** Finds the first free port that no other instance has. */
+  async #freePort(): Promise<number> {
+    const taken = new Set([...this.#slots.keys()].map(({ port }) => port));
+    for (let port = this.#options.program.instance.port; ; port++) {
+      const free = await findFreeBlock(port, 1);
+      if (free === undefined) return port;
+      if (!taken.has(free)) return free;
+      port = free;
+    }
+  }
+}

@@ -1,0 +1,67 @@
+import { hostname } from 'node:os';
+import { conditionOf } from '../../src/apps/alerts/conditions/condition-table.ts';
+import type { Client } from '../../src/client/client.ts';
+import type { CallOptions } from '../../src/client/options.ts';
+
+/** Uptime in ms after which a restarted process counts as healthy again. */
+const HEALTHY_AFTER_MS = 60_000;
+/** Number of exits in quick succession that raises an alert. */
+const EXITS_MIN = 3;
+/** TTL in ms of the crash loop report. It exceeds the longest restart backoff. */
+const REPORT_TTL_MS = 120_000;
+/** Timeout in ms for clearing the crash loop report on shutdown. If the store is unavailable, the report expires by TTL. */
+const CLEAR_TIMEOUT_MS = 1_000;
+
+/** Crash loop detection: reports repeated exits to the cluster as an alert. Without permission to do so, it stays silent. */
+export class RestartAlarm {
+  readonly #client: Client;
+  /** Display name of the process. */
+  #title = '';
+  #timer: NodeJS.Timeout | undefined;
+  #exits = 0;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  started(title: string): void {
+    this.#title = title;
+    this.#timer = setTimeout(() => void this.#clear(), HEALTHY_AFTER_MS);
+    this.#timer.unref();
+  }
+
+  /** @param status - exit status of the process */
+  ended(status: number): void {
+    clearTimeout(this.#timer);
+    this.#exits++;
+    if (this.#exits < EXITS_MIN) return;
+    const text = `${this.#title} on ${hostname()} has exited ${this.#exits} times in quick succession, most recently with status ${status}.`;
+    const trouble = conditionOf('program-restarts', this.#title, text);
+    this.#client.alerts.report(this.#source, [trouble], { ttlMs: REPORT_TTL_MS }).catch(() => undefined);
+  }
+
+  /**
+   * Records the restart as a cluster event. After `EXITS_MIN` exits, it does so only if the exit count is a power of two.
+   */
+  restarted(status: number): void {
+    if (this.#exits > EXITS_MIN && !Number.isInteger(Math.log2(this.#exits))) return;
+    const reason = `it exited with status ${status}${this.#exits > 1 ? `; ${this.#exits} times in quick succession` : ''}`;
+    this.#client.alerts.note({ name: 'restarted', subject: this.#title, reason }).catch(() => undefined);
+  }
+
+  /** Clears the crash loop report. Call it when the process will not be restarted. */
+  async over(): Promise<void> {
+    clearTimeout(this.#timer);
+    await this.#clear({ timeoutMs: CLEAR_TIMEOUT_MS });
+  }
+
+  async #clear(call: CallOptions = {}): Promise<void> {
+    const wasReported = this.#exits >= EXITS_MIN;
+    this.#exits = 0;
+    if (wasReported) await this.#client.alerts.report(this.#source, [], call).catch(() => undefined);
+  }
+
+  get #source(): string {
+    return `run/${hostname()}/${process.pid}/${this.#title}`;
+  }
+}

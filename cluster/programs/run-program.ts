@@ -1,0 +1,148 @@
+import { randomUUID } from 'node:crypto';
+import type { Client } from '../../src/client/client.ts';
+import type { InstanceDescription } from '../../src/client/registry-client.ts';
+import { hasTerminal } from '../../src/lib/process/stop-signals.ts';
+import { formatHostPort } from '../../src/lib/text/format-host-port.ts';
+import { AdvertisedAddress } from '../../src/service/registry/advertised-address.ts';
+import { Service } from '../../src/service/service.ts';
+import type { ServiceDependencies } from '../../src/service/service.ts';
+import { RESTART_EXIT_CODE } from '../../src/service/store-replaced.ts';
+import { hasSupervisor } from '../supervisor/exit-with-supervisor.ts';
+import type { ParentProcess } from '../supervisor/parent-process.ts';
+import type { ProgramEnd } from '../supervisor/run-with-restarts.ts';
+import { ProgramHealth } from './program-health.ts';
+import { exitStatusOfSignal, UserProgram } from './user-program.ts';
+
+/** One instance of a program, as a service. */
+export interface ProgramInstance extends Pick<InstanceDescription, 'id' | 'tags' | 'meta'> {
+  readonly service: string;
+  readonly port: number;
+  readonly address: string | undefined;
+  /** Path of the health check. */
+  readonly health: string | undefined;
+  /** Delay between announcing the shutdown and sending SIGTERM. */
+  readonly noticeMs: number;
+}
+
+export interface ProgramRun {
+  /** Program and its arguments. */
+  readonly command: readonly string[];
+  readonly instance: ProgramInstance;
+  readonly parent: ParentProcess;
+  /** Receives a sentence on each change of the program's state. */
+  readonly notify: (message: string) => void;
+  /** Receives an error that prevents a start. Returns the exit status for it. */
+  readonly onFailure: (error: unknown) => number;
+  /** Shuts the program down gracefully when aborted. */
+  readonly stop: AbortSignal;
+  /** Whether the program is restarted when it exits. If so, its child processes are stopped too, to free the port. */
+  readonly isRestarted?: boolean;
+  /** Environment variables that the program gets in addition to those of this process. */
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly onStarted?: (pid: number) => void;
+  /** Called once the program is registered, so that callers can find it. */
+  readonly onRegistered?: () => void;
+}
+
+/**
+ * How a program exited. `isFinal` is true if the program cannot be started, or if the store was replaced, which
+ * requires a new client.
+ */
+export interface RunEnd extends ProgramEnd {
+  /** Exit status for the `kvorum run` process. */
+  readonly status: number;
+  /** Whether the store has been replaced by another cluster. */
+  readonly isReplaced?: boolean;
+}
+
+/**
+ * Runs a program once, as an instance of a service.
+ *
+ * @throws StoreError if the registry permanently rejects the instance description
+ */
+export async function runProgram(client: Client, run: ProgramRun): Promise<RunEnd> {
+  const { notify, parent } = run;
+  const { port, service: serviceName, address: host, health: path, noticeMs: _, ...given } = run.instance;
+  const description = { id: randomUUID(), ...given };
+  const address = new AdvertisedAddress({ address: '0.0.0.0', port }, host, () => client.endpoints);
+  if ((await address.refresh()) === undefined)
+    notify(`${serviceName} is not registered yet, since it is waiting for the network: ${address.problem}`);
+  const health = new ProgramHealth({
+    address: () => address.place.address,
+    port,
+    path,
+    protocol: description.meta?.['protocol'],
+    onFault: (fault) => notify(`${serviceName} gets no requests here: ${fault}`),
+  });
+  // A used port is only a warning: some programs share a port, and some commands stand in for an already running process.
+  if (await health.isOpen())
+    notify(`another process is already using port ${port}, and may get the requests`);
+  const program = new UserProgram(run.command, {
+    parent,
+    environment: run.environment,
+    fields: { service: serviceName, instance: description.id },
+    // Without a terminal, as under `nohup`, the program gets its own process group: a closing terminal kills its whole
+    // session, and Node.js cannot pass on the protection of `nohup`. Under `kvorum up` the program stays in this
+    // process's group, so that it can be found if this process is killed.
+    isOwnGroup: !hasTerminal() && !hasSupervisor(),
+  });
+  const fault = await program.checkSpawn(run.onFailure);
+  if (fault !== undefined) return { status: fault, isFinal: true };
+  if (!hasSupervisor()) program.stopIfParentKilled();
+  run.onStarted?.(program.pid);
+  return serve(client, run, { program, description, address, health });
+}
+
+interface ServedProgram extends Pick<ServiceDependencies, 'description' | 'address'> {
+  readonly program: UserProgram;
+  readonly health: ProgramHealth;
+}
+
+/** Keeps a program registered until it exits. */
+async function serve(client: Client, run: ProgramRun, served: ServedProgram): Promise<RunEnd> {
+  const { command, stop, notify, onRegistered } = run;
+  const { program, description, address, health } = served;
+  const { service: name, noticeMs } = run.instance;
+  let refusal: unknown;
+  const service = new Service({
+    work: program,
+    client,
+    ownsClient: false,
+    noticeMs,
+    names: [name],
+    description,
+    address,
+    isReady: () => health.check(),
+    onStoreUnavailable: (reason) =>
+      notify(`${name} is not registered yet, since the store is unavailable: ${reason}`),
+    onRegistered: () => {
+      notify(`${name} is registered at ${formatHostPort(address.place.address, address.place.port)}`);
+      onRegistered?.();
+    },
+    onRefused: (error) => {
+      refusal = error;
+      program.requestStop();
+    },
+  });
+  const stopService = (): void => void service.close();
+  stop.addEventListener('abort', stopService);
+  if (stop.aborted) stopService();
+  let isReplaced = false;
+  void client.replaced.then(({ message }) => {
+    if (program.isOver) return;
+    isReplaced = true;
+    notify(`${message}. Stopping ${name} so that it can be restarted.`);
+    stopService();
+  });
+  const [status, signal] = await program.ended;
+  stop.removeEventListener('abort', stopService);
+  await service.close();
+  // Stop the rest of the process group, except after a normal exit without a restart: in that case, a script's
+  // background processes may keep running.
+  if (stop.aborted || isReplaced || run.isRestarted === true)
+    if (program.kill('SIGTERM')) await program.waitForGroupExit();
+  if (refusal !== undefined) throw refusal;
+  if (isReplaced) return { status: RESTART_EXIT_CODE, isFinal: true, isReplaced };
+  if (signal !== null && !stop.aborted) notify(`${command[0]} was terminated by ${signal}`);
+  return { status: status ?? exitStatusOfSignal(signal, stop.aborted), isFinal: false };
+}

@@ -1,0 +1,198 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { constants } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
+import { OperationError } from '../../src/lib/base/operation-error.ts';
+import { hasTerminal, type StopSignal } from '../../src/lib/process/stop-signals.ts';
+import { type Exit, Subprocess } from '../../src/lib/process/subprocess.ts';
+import { mapLines } from '../../src/operations/logs/line-splitter.ts';
+import { type Fields, jsonLineOf } from '../../src/operations/logs/log-line.ts';
+import type { Workload } from '../../src/service/service.ts';
+import type { ParentProcess } from '../supervisor/parent-process.ts';
+import type { LastLine } from './last-line.ts';
+
+/** Exit statuses that shells use for a program that does not exist, and for one that cannot be executed. */
+export const COMMAND_NOT_FOUND = 127;
+const NOT_EXECUTABLE = 126;
+/** Grace period for the child processes of a stopped script to exit, in ms. */
+const GROUP_EXIT_GRACE_MS = 5_000;
+const POLL_INTERVAL_MS = 20;
+
+export interface UserProgramOptions {
+  readonly parent: ParentProcess;
+  /** Environment variables that the program gets in addition to those of this process. */
+  readonly environment?: Readonly<Record<string, string>> | undefined;
+  /** Fields added to each output line of the program when `KVORUM_LOG=json` converts the lines to JSON. */
+  readonly fields?: Fields;
+  /** Bytes for standard input. By default, the program inherits the standard input of this process. */
+  readonly input?: Uint8Array;
+  /** Captures the last line of standard error, which is still passed through to this process's standard error. */
+  readonly errors?: LastLine;
+  /** Whether the program leads its own process group. By default it does only if there is no terminal. */
+  readonly isOwnGroup?: boolean;
+}
+
+/**
+ * Watcher shell script: waits for EOF on stdin, sends SIGTERM to `$1`, and sends SIGKILL `$2` seconds later. A negative
+ * `$1` is a process group.
+ */
+const SCRIPT = 'read -r _; kill -s TERM -- "$1"; sleep "$2"; kill -s KILL -- "$1"';
+
+/**
+ * A user's program running as a child process, together with its descendants. Descendants can be signalled only if the
+ * program has its own process group. The program's output is passed through to this process's output.
+ */
+export class UserProgram implements Workload {
+  /** Resolves to the exit status, or to the signal that terminated the program. */
+  readonly ended: Promise<Exit>;
+  readonly #name: string;
+  readonly #subprocess: Subprocess;
+  readonly #isOwnGroup: boolean;
+
+  /** Starts the program. Call {@link UserProgram.checkSpawn} next. */
+  constructor(
+    command: readonly string[],
+    { parent, environment = {}, fields, input, errors, isOwnGroup = !hasTerminal() }: UserProgramOptions,
+  ) {
+    const isJson = fields !== undefined && parent.env['KVORUM_LOG'] === 'json';
+    const output = isJson ? 'pipe' : 'inherit';
+    this.#subprocess = new Subprocess(command, {
+      stdio: [input === undefined ? 'inherit' : 'pipe', output, errors === undefined ? output : 'pipe'],
+      env: { ...parent.env, ...environment },
+      detached: isOwnGroup,
+    });
+    const { child, exited } = this.#subprocess;
+    const asJson = (line: string): string => (line.trim() === '' ? line : jsonLineOf(line, fields ?? {}));
+    child.stdout?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(parent.stdout, { end: false });
+    if (isJson) child.stderr?.setEncoding('utf8').pipe(mapLines(asJson)).pipe(parent.stderr, { end: false });
+    else child.stderr?.pipe(parent.stderr, { end: false });
+    if (child.stderr) errors?.follow(child.stderr);
+    child.stdin?.end(input);
+    this.#name = command[0] ?? '';
+    this.#isOwnGroup = isOwnGroup;
+    // Kill the program if this process exits abruptly, as on a second Ctrl-C. Otherwise the program would keep its port.
+    const killAtEnd = (): void => void this.kill('SIGKILL');
+    if (child.pid !== undefined) process.on('exit', killAtEnd);
+    child.once('exit', () => process.off('exit', killAtEnd));
+    this.ended = exited;
+  }
+
+  get pid(): number {
+    return this.#subprocess.child.pid ?? 0;
+  }
+
+  get isOver(): boolean {
+    return this.#subprocess.hasExited;
+  }
+
+  /** If the program failed to start, reports the error and returns the shell exit status 126 or 127; otherwise undefined. */
+  async checkSpawn(report: (error: OperationError) => unknown): Promise<number | undefined> {
+    try {
+      await once(this.#subprocess.child, 'spawn');
+      return undefined;
+    } catch (error) {
+      const { code = 'FAILED', message } = error as NodeJS.ErrnoException;
+      const isMissing = code === 'ENOENT';
+      report(
+        isMissing
+          ? missingProgram(this.#name)
+          : new OperationError(code, `${this.#name} cannot be run: ${message}`),
+      );
+      return isMissing ? COMMAND_NOT_FOUND : NOT_EXECUTABLE;
+    }
+  }
+
+  /**
+   * Forwards a stop signal to the program as SIGTERM. The first Ctrl-C is not forwarded if the terminal has already
+   * sent it to the program, because a program may abandon its work on a second signal.
+   */
+  forwardSignal(signal: StopSignal, isAgain = false): void {
+    if (signal !== 'SIGINT' || this.#isOwnGroup || isAgain) this.kill('SIGTERM');
+  }
+
+  /**
+   * Ensures that the program also stops if this process is killed.
+   *
+   * @param graceMs - time allowed for a graceful shutdown
+   */
+  stopIfParentKilled(graceMs: number = GROUP_EXIT_GRACE_MS): void {
+    if (this.isOver) return;
+    const end = stopIfKilled(this.#isOwnGroup ? -this.pid : this.pid, graceMs);
+    void this.ended.then(end);
+  }
+
+  /** Sends SIGTERM to the program only, not to its process group. */
+  requestStop(): void {
+    this.#subprocess.child.kill('SIGTERM');
+  }
+
+  async finish(): Promise<void> {
+    if (this.isOver) return;
+    this.requestStop();
+    await this.ended;
+  }
+
+  async end(): Promise<void> {
+    if (this.isOver) return;
+    this.#subprocess.child.kill('SIGKILL');
+    await this.ended;
+  }
+
+  /** Sends a signal to the process group. Returns whether any process received it; signal 0 only checks for that. */
+  kill(signal: NodeJS.Signals | 0): boolean {
+    return this.#subprocess.kill(signal);
+  }
+
+  /**
+   * Waits for the process group to exit. Processes that remain after `timeMs` are killed, because they might hold a port.
+   */
+  async waitForGroupExit(timeMs: number = GROUP_EXIT_GRACE_MS): Promise<void> {
+    const endMs = performance.now() + timeMs;
+    while (this.kill(0)) {
+      if (performance.now() >= endMs) {
+        this.kill('SIGKILL');
+        return;
+      }
+      await pause(POLL_INTERVAL_MS);
+    }
+  }
+}
+
+/** Creates the error for a program that does not exist. */
+export function missingProgram(name: string): OperationError {
+  return new OperationError('ENOENT', `${name} or its interpreter was not found`);
+}
+
+/**
+ * Returns the exit status for a program that a signal terminated: 128 + the signal number, as in a shell. Returns 0 if
+ * the stop was requested (`isStopped`) and did not need SIGKILL.
+ */
+export function exitStatusOfSignal(signal: NodeJS.Signals | null, isStopped: boolean): number {
+  if (signal === null || (isStopped && signal !== 'SIGKILL')) return 0;
+  return 128 + constants.signals[signal];
+}
+
+/**
+ * Stops a child process if this process is killed and cannot do so itself. Otherwise the child would keep its port, or
+ * keep working without its lock. A watcher shell waits for EOF on a pipe that the OS closes when this process dies.
+ * Returns a function that stops the shell.
+ *
+ * @param target - process id; negative for a process group
+ * @param graceMs - grace period between SIGTERM and SIGKILL
+ */
+function stopIfKilled(target: number, graceMs: number): () => void {
+  const shell = spawn('/bin/sh', ['-c', SCRIPT, 'sh', String(target), String(graceMs / 1_000)], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    cwd: '/',
+    // Signals from the terminal must not reach the shell.
+    detached: true,
+  });
+  // If the watcher shell cannot start, the program runs without it. If too many files are open, `shell.stdin` is
+  // missing too.
+  shell.on('error', () => undefined);
+  shell.unref();
+  const input = shell.stdin as Socket | null;
+  input?.on('error', () => undefined).unref();
+  return () => void shell.kill('SIGKILL');
+}

@@ -1,0 +1,119 @@
+/** Certificates of a host's processes. The host issues and renews them itself with the CA key. */
+
+import { X509Certificate } from 'node:crypto';
+import { mkdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { StoreError } from '../../src/lib/base/errors.ts';
+import { replaceFile } from '../../src/lib/files/atomic-file.ts';
+import { readSecret } from '../../src/lib/files/read-secret.ts';
+import { certificateProblem, problemOfHost } from '../../src/lib/tls/certificate-problem.ts';
+import {
+  type Authority,
+  type CertificateRequest,
+  issueCertificate,
+} from '../../src/lib/tls/issue-certificate.ts';
+import { readCertificates, readKey } from '../../src/lib/tls/read-pem.ts';
+
+/** The user name under which the processes of all hosts authenticate once permissions are enforced. */
+const SITE_USER = 'site';
+/** Fraction of a certificate's lifetime after which the certificate is renewed. */
+const RENEWAL_FRACTION = 2 / 3;
+
+export interface HostCertificates {
+  /** Files of the CA. */
+  readonly ca: string;
+  readonly caKey: string;
+  /** Directory of the certificates. Each file also holds the private key, so that both change atomically. */
+  readonly folder: string;
+  /** Names and addresses under which clients reach this host's processes. */
+  readonly hosts: readonly string[];
+  /** File with additional CAs that the processes trust; undefined for none. */
+  readonly trusted?: string | undefined;
+}
+
+/** Returns the path of the server certificate that the gateway and the shop present to their clients. */
+export function serverFile(folder: string): string {
+  return join(folder, 'server.pem');
+}
+
+/** Returns the path of the client certificate with which processes authenticate to the nodes (mTLS). */
+export function programFile(folder: string): string {
+  return join(folder, 'programs.pem');
+}
+
+/** Returns the path of the file with all CAs that the processes trust in addition to those built into Node.js. */
+export function trustedFile(folder: string): string {
+  return join(folder, 'trusted.pem');
+}
+
+/**
+ * Certificate renewal: issues each certificate that is missing, is due for renewal or has the wrong host names. The
+ * processes reload the files automatically.
+ *
+ * @throws StoreError CONFIG_INVALID if the CA files cannot be used
+ */
+export async function renewCertificates(
+  { ca, caKey, folder, hosts, trusted }: HostCertificates,
+  nowMs: number = Date.now(),
+): Promise<void> {
+  const authority = await readAuthority(ca, caKey);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const authorities = [...readCertificates(await readFile(ca), ca), ...(await readTrusted(trusted))].join('');
+  // Write only on change, so that a full disk does not prevent a site from starting.
+  if ((await readFile(trustedFile(folder), 'utf8').catch(() => '')) !== authorities)
+    await replaceFile(trustedFile(folder), authorities);
+  const wanted: readonly (readonly [string, CertificateRequest])[] = [
+    [serverFile(folder), { hosts }],
+    [programFile(folder), { identity: { kind: 'user', name: SITE_USER } }],
+  ];
+  for (const [path, request] of wanted) {
+    if (await isCertificateCurrent(path, { authority, request, nowMs })) continue;
+    const { cert, key } = issueCertificate(authority, request);
+    await replaceFile(path, `${cert}${key}`);
+  }
+}
+
+/** Reads the additional CAs. Like Node.js, ignores a file that is missing or holds no certificates. */
+async function readTrusted(path: string | undefined): Promise<readonly X509Certificate[]> {
+  try {
+    return path === undefined ? [] : readCertificates(await readFile(path), path);
+  } catch {
+    return [];
+  }
+}
+
+/** Reads the CA key and the CA certificate that matches it. During a CA rotation, the CA file holds two certificates. */
+async function readAuthority(ca: string, caKey: string): Promise<Authority> {
+  const key = await readSecret(caKey);
+  const privateKey = readKey(key, caKey);
+  const found = readCertificates(await readFile(ca), ca).find((each) => each.checkPrivateKey(privateKey));
+  if (found === undefined)
+    throw new StoreError('CONFIG_INVALID', `the key in ${caKey} matches no certificate in ${ca}`);
+  return { cert: String(found), key };
+}
+
+async function isCertificateCurrent(
+  path: string,
+  {
+    authority,
+    request,
+    nowMs,
+  }: {
+    readonly authority: Authority;
+    readonly request: CertificateRequest;
+    readonly nowMs: number;
+  },
+): Promise<boolean> {
+  try {
+    const certificate = new X509Certificate(await readFile(path));
+    const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+    const authorities = [new X509Certificate(authority.cert)];
+    return (
+      nowMs < fromMs + RENEWAL_FRACTION * (toMs - fromMs) &&
+      certificateProblem(certificate, { authorities, intermediates: [], nowMs }) === undefined &&
+      (request.hosts ?? []).every((host) => problemOfHost(certificate, host) === undefined)
+    );
+  } catch {
+    return false; // The certificate is missing or corrupt.
+  }
+}

@@ -1,0 +1,368 @@
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { isRecord } from '../../src/lib/base/is-object.ts';
+import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { readYesNo } from '../../src/lib/text/read-yes-no.ts';
+import type { ProgramKind } from '../supervisor/program-kinds.ts';
+import { findProgramConflicts } from './find-conflicts.ts';
+import { type HostCertificates, trustedFile } from './host-certificates.ts';
+import type { LocalPlacement } from './local-placement.ts';
+import { certificateFields, planCertificates } from './plan-certificates.ts';
+import {
+  type Derived,
+  type Environment,
+  findPathError,
+  flagsOf,
+  helpWithUnknownField,
+  plainName,
+  type Program,
+  resolveFields,
+} from './resolve-fields.ts';
+import type { Fields, SiteFile } from './site-file.ts';
+import { dataFolder, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
+import { advertisedHost, readVariables, variablesOf } from './site-variables.ts';
+import type { PlannedProgram } from './supervised-program.ts';
+
+/** What a plan depends on, besides the configuration file. */
+export interface SiteSources {
+  readonly environment: Environment;
+  readonly loadProgram: (kind: ProgramKind) => Promise<Program>;
+}
+
+export interface SitePlan {
+  readonly programs: readonly PlannedProgram[];
+  /** Certificates that this host issues for its processes; undefined if the configuration file has no `ca-key`. */
+  readonly certificates: HostCertificates | undefined;
+  readonly faults: readonly SettingsIssue[];
+}
+
+/** Top-level fields that are passed as flags to several processes. */
+const SHARED_FIELDS: readonly string[] = [
+  'cluster-id',
+  'endpoints',
+  'ca',
+  'cert',
+  'key',
+  'token-file',
+  'timeout',
+];
+const SECTIONS: readonly ProgramKind[] = [
+  'node',
+  'gateway',
+  'shop',
+  'backups',
+  'consul',
+  'etcd',
+  'alerts',
+  'dashboard',
+];
+/** All fields that the top level of the configuration file may have. */
+export const TOP_LEVEL_FIELDS: readonly string[] = [
+  ...SHARED_FIELDS,
+  'ca-key',
+  'names',
+  'hosts',
+  'dir',
+  'environment',
+  'environment-file',
+  ...SECTIONS,
+  'services',
+];
+
+/** Environment variable through which Node.js trusts additional CAs. Many hosts already set it, for the CA of a proxy. */
+const EXTRA_CA_VARIABLE = 'NODE_EXTRA_CA_CERTS';
+
+const SERVICE_NAME = /^[A-Za-z0-9][\w.-]*$/;
+
+interface Planning extends SiteSources {
+  readonly site: SiteFile;
+  readonly top: TopFields;
+  readonly nodes: readonly string[];
+  readonly own: LocalPlacement | undefined;
+  readonly certificates: HostCertificates | undefined;
+  readonly faults: SettingsIssue[];
+}
+
+/** Matches shell metacharacters, such as pipes, redirections, globs and substitutions. */
+const SHELL_SYNTAX = /[|&;<>$`*?~()]/;
+
+/**
+ * Determines which processes run on this host, and with which settings.
+ *
+ * @param own - this host's entry in `hosts`; undefined if the configuration file lists no hosts
+ */
+export async function planSite(
+  site: SiteFile,
+  own: LocalPlacement | undefined,
+  { environment, loadProgram }: SiteSources,
+): Promise<SitePlan> {
+  const faults: SettingsIssue[] = [];
+  const top = topFields(site);
+  for (const { name } of top.values()) {
+    const help = helpWithUnknownField(name, TOP_LEVEL_FIELDS);
+    if (help !== undefined) faults.push({ path: [name], detail: `is not a field of this file; ${help}` });
+  }
+  const nodes = nodesOf(top.get('hosts')?.value, faults);
+  const dir = top.get('dir');
+  const dirFault = findPathError(dir?.value);
+  if (dir !== undefined && dirFault !== undefined) faults.push({ path: [dir.name], detail: dirFault });
+  const made = planCertificates(site, top, { own, dir: dataFolder(site), faults });
+  const variables: Record<string, string> = {
+    ...readVariables(site.folder, top.get('environment-file'), faults),
+    ...variablesOf(top.get('environment'), [], faults),
+  };
+  const trusted = variables[EXTRA_CA_VARIABLE] ?? environment[EXTRA_CA_VARIABLE];
+  const certificates = made && { ...made, trusted };
+  // Make all processes trust the site's CA, so that gateways and services can verify the shop's certificates.
+  const shared = { ...variables, ...(made && { [EXTRA_CA_VARIABLE]: trustedFile(made.folder) }) };
+  const planning: Planning = {
+    site,
+    top,
+    nodes,
+    own,
+    certificates,
+    environment: { ...shared, ...environment },
+    loadProgram,
+    faults,
+  };
+  const programs = [
+    ...(await planNodes(planning)),
+    ...(await planSections(planning)),
+    ...(await planServices(planning)),
+  ].map((program) => ({ ...program, environment: { ...shared, ...program.environment } }));
+  faults.push(...findProgramConflicts(programs));
+  if (programs.length === 0 && faults.length === 0)
+    faults.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
+  return { programs, certificates, faults };
+}
+
+async function planNodes(planning: Planning): Promise<readonly PlannedProgram[]> {
+  const { top, nodes, own } = planning;
+  const fields = sectionOf(planning, 'node');
+  // Each host runs a node, unless the file says `node: false`.
+  if (fields === undefined && (top.has('node') || nodes.length === 0)) return [];
+  const places = nodes.length === 0 ? [undefined] : (own?.nodes ?? []);
+  const isAlone = places.length === 1;
+  return Promise.all(
+    places.map((place) => {
+      const port = place?.slice(place.lastIndexOf(':') + 1);
+      const name = isAlone ? 'node' : `node-${port}`;
+      const derived = {
+        dir: derivedDir(planning, name),
+        address: place === undefined ? undefined : { value: place, from: 'hosts' },
+        'tls-ca': tlsCaOf(planning, fields ?? {}),
+      };
+      return planProgram(planning, 'node', { name, fields: fields ?? {}, path: ['node'], derived });
+    }),
+  );
+}
+
+/** Derives a node's `tls-ca` from the top-level `ca`, but only if the node has a certificate of its own. */
+function tlsCaOf({ top }: Planning, fields: Fields): Derived | undefined {
+  const written = [...Object.keys(fields).map(plainName), ...top.keys()];
+  const hasCertificate = ['ca-key', 'tls-cert'].some((name) => written.includes(name));
+  const ca = top.get('ca');
+  return ca === undefined || !hasCertificate ? undefined : { value: ca.value, from: 'ca' };
+}
+
+async function planSections(planning: Planning): Promise<readonly PlannedProgram[]> {
+  const plans: Promise<PlannedProgram>[] = [];
+  for (const name of ['gateway', 'shop', 'backups', 'consul', 'etcd', 'alerts', 'dashboard'] as const) {
+    const fields = sectionOf(planning, name);
+    if (fields === undefined || !isHere(planning, fields, [name])) continue;
+    const derived =
+      name === 'consul'
+        ? { dir: derivedDir(planning, name), address: localAddress(planning) }
+        : name === 'etcd'
+          ? { endpoints: localNodeFirst(planning) }
+          : name === 'gateway' || name === 'shop' || name === 'backups'
+            ? { keep: derivedDir(planning, join(name, 'settings.json')) }
+            : {};
+    plans.push(planProgram(planning, name, { name, fields, path: [name], derived }));
+  }
+  return Promise.all(plans);
+}
+
+async function planServices(planning: Planning): Promise<readonly PlannedProgram[]> {
+  const { top, faults } = planning;
+  const services = top.get('services');
+  if (services === undefined) return [];
+  if (!isRecord(services.value)) {
+    faults.push({ path: [services.name], detail: 'must be a mapping with one field for each service' });
+    return [];
+  }
+  const plans: Promise<PlannedProgram>[] = [];
+  for (const [name, fields] of Object.entries(services.value)) {
+    const path = [services.name, name];
+    if (!SERVICE_NAME.test(name))
+      faults.push({ path, detail: 'needs a name of letters, digits, dots, dashes and underscores' });
+    else if (!isRecord(fields)) faults.push({ path, detail: 'must have the fields `command` and `port`' });
+    else if (isHere(planning, fields, path))
+      plans.push(planProgram(planning, 'service', { name, fields, path, derived: {} }));
+  }
+  return Promise.all(plans);
+}
+
+interface Section {
+  readonly name: string;
+  readonly fields: Fields;
+  readonly path: FieldPath;
+  readonly derived: Readonly<Record<string, Derived | undefined>>;
+}
+
+async function planProgram(
+  { site, top, nodes, own, certificates, environment, loadProgram, faults }: Planning,
+  kind: ProgramKind,
+  { name, fields, path, derived }: Section,
+): Promise<PlannedProgram> {
+  const program = await loadProgram(kind);
+  const shared = Object.fromEntries(
+    SHARED_FIELDS.flatMap((field) => {
+      const found = top.get(field);
+      return found === undefined ? [] : [[field, { value: found.value, from: field }]];
+    }),
+  );
+  const places = { value: nodes, from: 'hosts' };
+  const known = {
+    ...(nodes.length > 0 && { endpoints: places, hosts: places }),
+    ...(certificates && certificateFields(certificates, kind, { fields, top })),
+  };
+  const variables = variablesOf({ name: 'environment', value: fields['environment'] }, path, faults);
+  const found = resolveFields({
+    program,
+    fields,
+    path,
+    folder: site.folder,
+    derived: { ...known, ...shared, ...derived },
+    environment: { ...environment, ...variables },
+  });
+  faults.push(...found.faults);
+  const words =
+    program.argument === undefined
+      ? []
+      : argumentWords(fields[program.argument], [...path, program.argument], faults);
+  const isService = kind === 'service';
+  if (isService && words.length === 0)
+    faults.push({ path, detail: 'needs a `command`, such as `node server.js`' });
+  const isSet = (field: string): boolean =>
+    found.settings.some((setting) => setting.field === field && setting.texts.length > 0);
+  for (const { field, isRequired } of program.fields)
+    if (isRequired && !isSet(field)) faults.push({ path, detail: `needs a \`${field}\`` });
+  if (kind === 'backups' && !isSet('to') && !isSet('pipe'))
+    faults.push({ path, detail: 'needs a directory as `to`, or a command as `pipe`' });
+  else if (found.faults.length === 0) {
+    const detail = await program.findConflict?.(found.settings);
+    if (detail !== undefined) faults.push({ path, detail });
+  }
+  return {
+    name,
+    kind,
+    settings: found.settings,
+    words: [
+      ...program.words,
+      ...flagsOf(found.settings),
+      ...(isService ? [`--service=${name}`, '--'] : []),
+      ...words,
+    ],
+    environment: { ...advertisedHost(own?.host, found.settings, environment), ...variables },
+  };
+}
+
+function argumentWords(value: unknown, path: FieldPath, faults: SettingsIssue[]): readonly string[] {
+  if (value === undefined || value === null) return [];
+  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value;
+  try {
+    if (typeof value === 'string') return splitCommand(value);
+    faults.push({ path, detail: 'must be a string, or a list of strings' });
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    faults.push({ path, detail: error.message });
+  }
+  return [];
+}
+
+/** Returns the fields of a section; undefined if the file omits or disables it. */
+function sectionOf({ top, faults }: Planning, name: ProgramKind): Fields | undefined {
+  const found = top.get(name);
+  const isWanted = typeof found?.value === 'string' ? readYesNo(found.value) : undefined;
+  if (found === undefined || isWanted === false) return undefined;
+  if (found.value === null || isWanted === true) return {};
+  if (isRecord(found.value)) return found.value;
+  faults.push({ path: [found.name], detail: 'must be a mapping, or `true`' });
+  return undefined;
+}
+
+function isHere({ nodes, own, faults }: Planning, fields: Fields, path: FieldPath): boolean {
+  const on = onOf(fields);
+  if (on === undefined) return true;
+  if (nodes.length === 0) faults.push({ path: [...path, 'on'], detail: 'needs the top-level field `hosts`' });
+  return own !== undefined && on.includes(own.host);
+}
+
+/** Lists the local node first, because the etcd-compatible server is paired with its first endpoint. */
+function localNodeFirst({ nodes, own }: Planning): Derived | undefined {
+  const first = own?.nodes[0];
+  if (first === undefined) return undefined;
+  return { value: [first, ...nodes.filter((node) => node !== first)], from: 'hosts' };
+}
+
+/**
+ * Returns the address for the Consul-compatible agent if this host is listed by IP address. For a host name, the agent
+ * detects its address itself, because its DNS responses must contain IP addresses.
+ */
+function localAddress({ own }: Planning): Derived | undefined {
+  return own === undefined || isIP(own.host) === 0 ? undefined : { value: own.host, from: 'hosts' };
+}
+
+/** Returns a path inside the data directory. */
+function derivedDir({ site }: Planning, name: string): Derived {
+  return { value: join(dataFolder(site), name), from: 'dir' };
+}
+
+/**
+ * Splits a command into arguments, honouring shell quotes. A Windows path keeps its backslashes. Throws a TypeError if the
+ * command needs a shell, a quote is open, or a backslash is ambiguous.
+ */
+export function splitCommand(text: string): readonly string[] {
+  const words: string[] = [];
+  const piece = /\s*((?:[^\s"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')+)/suy;
+  for (let end = 0; ; end = piece.lastIndex) {
+    const [, word] = piece.exec(text) ?? [];
+    if (word === undefined) {
+      if (text.slice(end).trim() === '') break;
+      if (text.endsWith('\\') || /:\\[^"]*\\"/.test(text))
+        throw new TypeError('has a path that ends with a `\\`: put the path in single quotes');
+      throw new TypeError('has an unclosed quote');
+    }
+    const bare = word.replaceAll(/"(?:[^"\\]|\\.)*"|'[^']*'|\\./gsu, '');
+    const sign = SHELL_SYNTAX.exec(bare)?.[0];
+    if (sign !== undefined) {
+      const shell = JSON.stringify(['sh', '-c', text]);
+      throw new TypeError(`has a \`${sign}\`, which only a shell understands: write ${shell}`);
+    }
+    words.push(isWindowsPath(word) ? windowsPathOf(word) : unquoted(word));
+  }
+  return words;
+}
+
+/** Whether a word has an unquoted backslash before a letter or digit, which escapes nothing, or is a quoted UNC path. */
+function isWindowsPath(word: string): boolean {
+  const pieces = word.match(/"(?:[^"\\]|\\.)*"|'[^']*'|\\./gsu) ?? [];
+  return pieces.some((piece) => /^\\[\p{L}\p{N}]|^"\\\\[\w.-]+\\\w/u.test(piece));
+}
+
+function windowsPathOf(word: string): string {
+  if (/\\[\s"']/.test(word))
+    throw new TypeError(
+      'has a `\\` that may end a Windows path or escape a character: put the path in single quotes',
+    );
+  return word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2');
+}
+
+function unquoted(word: string): string {
+  return word.replaceAll(
+    /"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/gsu,
+    (_, double?: string, single?: string, one?: string) =>
+      double === undefined ? (single ?? one ?? '') : double.replaceAll(/\\(["\\$`])/g, '$1'),
+  );
+}

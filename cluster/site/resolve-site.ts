@@ -1,0 +1,168 @@
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
+import { type FieldPath, SettingsError, type SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { poll } from '../../src/lib/process/retry.ts';
+import { hostOf, type LocalHostInfo, localHostInfo } from '../../src/operations/node/hosts.ts';
+import type { HostCertificates } from './host-certificates.ts';
+import { findLocalPlacement, namedPlacement, type LocalPlacement } from './local-placement.ts';
+import { planSite, type SiteSources } from './plan-site.ts';
+import type { Origin, Setting } from './resolve-fields.ts';
+import { readSiteFile, siteError, type SiteFile } from './site-file.ts';
+import { dataFolder, hostsOf, topFields } from './site-hosts.ts';
+import { isWorldReadable, worldReadableWarning } from './site-variables.ts';
+import type { PlannedProgram } from './supervised-program.ts';
+
+const RETRY_MS = 1_000;
+/** Matches the names of configuration fields whose value is the path of a secret file. */
+const SECRET_FILE_FIELD = /(^|-)(key|token-file)$/;
+
+/** The processes that a configuration file defines for one host. */
+export interface LoadedSite {
+  readonly site: SiteFile;
+  /** This host's name or address in the configuration file; undefined if the file lists no hosts. */
+  readonly host: string | undefined;
+  /** First node on this host, as `host:port`; undefined if none runs here. */
+  readonly node: string | undefined;
+  readonly programs: readonly PlannedProgram[];
+  /** Certificates that this host issues for its processes. */
+  readonly certificates: HostCertificates | undefined;
+}
+
+export interface LoadOptions {
+  /** The host whose processes to load; by default this host. */
+  readonly host?: string | undefined;
+  /**
+   * If set, loading waits until this host matches one of the listed hosts, since DNS names and addresses may appear
+   * late. The callback receives the reason for the wait.
+   */
+  readonly onWait?: (reason: string) => void;
+}
+
+/**
+ * Reads a configuration file and determines what runs on a host.
+ *
+ * @throws SettingsError with all errors; StoreError CONFIG_INVALID if the file does not list `host` (by default this host)
+ */
+export async function resolveSite(
+  file: string,
+  sources: SiteSources,
+  { host, onWait }: LoadOptions,
+): Promise<LoadedSite> {
+  const { site, own } = await findLocalHost(file, host, onWait);
+  const { programs, certificates, faults } = await planSite(site, own, sources);
+  const files = host === undefined ? programs.flatMap(({ settings }) => settings.flatMap(fileErrors)) : [];
+  // Check write access only for `kvorum up`, which sets `onWait`. Other users may read the configuration without it.
+  const folders = onWait === undefined ? [] : dataDirectoryErrors(site);
+  const all = withoutRepetitions([...faults, ...files, ...folders].map((fault) => asWritten(fault, site)));
+  if (all.length > 0) throw siteError(site, all);
+  return { site, host: own?.host, node: own?.nodes.at(0), programs, certificates };
+}
+
+/**
+ * Validates a configuration file for every host. Files that it refers to may be missing on this host.
+ *
+ * @returns all hosts
+ * @throws SettingsError with the errors of all hosts
+ */
+export async function checkAllHosts(file: string, sources: SiteSources): Promise<readonly string[]> {
+  const site = await readSiteFile(file);
+  const { nodes, others } = hostsOf(site);
+  const hosts = [...new Set([...nodes.map(hostOf), ...others])];
+  const faults: SettingsIssue[] = [];
+  for (const host of hosts.length === 0 ? ['localhost'] : hosts) {
+    try {
+      await resolveSite(file, sources, { host });
+    } catch (error) {
+      if (!(error instanceof SettingsError)) throw error;
+      faults.push(...error.faults);
+    }
+  }
+  if (faults.length > 0) throw siteError(site, withoutRepetitions(faults));
+  return hosts;
+}
+
+/** Spells an error's top-level field as the file does, such as `clusterId`, so that its line is found. */
+function asWritten(fault: SettingsIssue, site: SiteFile): SettingsIssue {
+  const [first, ...rest] = fault.path;
+  const written = topFields(site).get(String(first))?.name;
+  return written === undefined ? fault : { ...fault, path: [written, ...rest] };
+}
+
+function withoutRepetitions(faults: readonly SettingsIssue[]): readonly SettingsIssue[] {
+  return [...new Map(faults.map((fault) => [JSON.stringify(fault), fault])).values()];
+}
+
+/**
+ * Finds this host in the configuration file. While waiting, it re-reads the file, since an operator may be correcting it.
+ */
+async function findLocalHost(
+  file: string,
+  host: string | undefined,
+  onWait: LoadOptions['onWait'],
+): Promise<{ readonly site: SiteFile; readonly own: LocalPlacement | undefined }> {
+  let reported = '';
+  return poll({ delayMs: RETRY_MS }, async () => {
+    const site = await readSiteFile(file);
+    const { nodes, others } = hostsOf(site);
+    if (host !== undefined) return { site, own: namedPlacement(host, nodes, others) };
+    if (nodes.length === 0) return { site, own: undefined };
+    const machine = localHostInfo();
+    const own = await findLocalPlacement(nodes, others, machine);
+    if (own !== undefined) return { site, own };
+    const reason = describeNoLocalHost([...nodes, ...others], machine);
+    if (onWait === undefined)
+      throw new StoreError('CONFIG_INVALID', reason, {
+        advice: 'Name one of them, as in `--host 10.0.0.1`.',
+      });
+    if (reason !== reported) onWait(reason);
+    reported = reason;
+    return undefined;
+  });
+}
+
+function describeNoLocalHost(hosts: readonly string[], { name, addresses }: LocalHostInfo): string {
+  return `none of ${hosts.join(', ')} is this host, which is ${[name, ...addresses].join(', ')}`;
+}
+
+/** Checks that the file in a setting is readable and, if secret, not world-readable. Skips files that processes create. */
+function fileErrors({ field, texts, isPath, origin }: Setting): readonly SettingsIssue[] {
+  const place = fieldPathOf(field, origin);
+  if (!isPath || place === undefined) return [];
+  return texts.flatMap((path) => {
+    try {
+      accessSync(path, constants.R_OK);
+      return SECRET_FILE_FIELD.test(field) && isWorldReadable(path)
+        ? [{ path: place, detail: worldReadableWarning(path) }]
+        : [];
+    } catch (error) {
+      return [{ path: place, detail: `cannot be read: ${errorMessage(error)}` }];
+    }
+  });
+}
+
+/** Checks that this user can write to the data directory, or create it. */
+function dataDirectoryErrors(site: SiteFile): readonly SettingsIssue[] {
+  const folder = dataFolder(site);
+  let existing = folder;
+  while (!existsSync(existing)) existing = dirname(existing);
+  try {
+    accessSync(existing, constants.W_OK | constants.X_OK);
+    return [];
+  } catch {
+    const name = topFields(site).get('dir')?.name;
+    const detail = `this user cannot write to ${existing}: make it the owner of ${folder}, or set \`dir\` to another directory`;
+    return [{ path: name === undefined ? [] : [name], detail }];
+  }
+}
+
+/**
+ * Returns the location in the configuration of a field whose file must already exist. Returns undefined if a process
+ * creates the file, or if the value is not from the configuration file.
+ */
+function fieldPathOf(field: string, origin: Origin): FieldPath | undefined {
+  if (['dir', 'keep', 'to'].includes(field)) return undefined;
+  if (origin.kind === 'file') return origin.path;
+  const isShared = origin.kind === 'derived' && (origin.from === field || origin.from === 'ca');
+  return isShared ? [origin.from] : undefined;
+}

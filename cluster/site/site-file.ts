@@ -1,0 +1,70 @@
+import { readFile } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { notUtf8 } from '../../src/apps/gateway/settings/reading/read-settings.ts';
+import { isRecord } from '../../src/lib/base/is-object.ts';
+import { SettingsError, type FieldPath, type SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { YamlText } from '../../src/lib/config/yaml-text.ts';
+import { decodeText } from '../../src/lib/text/decode-text.ts';
+
+/** Default name of the configuration file. */
+export const SITE_FILE = 'kvorum.yaml';
+
+const FILE_BYTES_MAX = 1_024 * 1_024;
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** A configuration file as written: every value is a string, or a list or map of such values. */
+export interface SiteFile {
+  readonly path: string;
+  /** Directory of the file, against which relative file names are resolved. */
+  readonly folder: string;
+  readonly fields: Fields;
+  lineOf(path: FieldPath): number;
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: 'there is no such file; `npx kvorum init` writes one',
+  EISDIR: 'is a directory; name the file in it',
+  EACCES: 'is not readable by this user',
+};
+
+/**
+ * Reads a configuration file.
+ *
+ * @throws SettingsError with every location at which the file is not valid YAML
+ */
+export async function readSiteFile(name: string): Promise<SiteFile> {
+  const path = resolve(name);
+  const fail = (detail: string): SettingsError => new SettingsError(name, [{ path: [], detail }]);
+  const content = await readFile(path).catch((error: NodeJS.ErrnoException) => {
+    throw fail(REASONS[error.code ?? ''] ?? `cannot be read: ${error.message}`);
+  });
+  if (content.length > FILE_BYTES_MAX) throw fail('is larger than 1 MiB');
+  const text = decodeText(content);
+  if (text === undefined) throw notUtf8(name, content);
+  const yaml = new YamlText(text);
+  const faults = [...yaml.faults, ...yaml.curlyQuoteIssues];
+  if (faults.length > 0) throw new SettingsError(name, faults);
+  yaml.takeAllAsText();
+  const fields = valueOf(yaml, fail);
+  if (!isRecord(fields)) throw fail('must have fields, such as `hosts:` and `node:`');
+  return { path, folder: dirname(path), fields, lineOf: (field) => yaml.lineOf(field) };
+}
+
+function valueOf(yaml: YamlText, fail: (detail: string) => SettingsError): unknown {
+  try {
+    return yaml.value();
+  } catch (error) {
+    if (error instanceof ReferenceError) throw fail('has too many YAML alias expansions');
+    throw error;
+  }
+}
+
+/** Creates an error that lists all errors of a file, sorted by line. */
+export function siteError({ path, lineOf }: SiteFile, faults: readonly SettingsIssue[]): SettingsError {
+  const placed = faults.map((fault) => ({ line: lineOf(fault.path), ...fault }));
+  return new SettingsError(
+    path,
+    placed.toSorted((one, other) => one.line - other.line),
+  );
+}

@@ -1,0 +1,144 @@
+import { randomBytes } from 'node:crypto';
+import type { NewFile } from '../../src/lib/files/new-files.ts';
+import { checkHostName, createAuthority } from '../../src/lib/tls/issue-certificate.ts';
+
+/** The operator's answers to the questions of `kvorum init`. */
+export interface SiteAnswers {
+  /** Nodes, as `host:port`. */
+  readonly hosts: readonly string[];
+  /** Host names under which clients reach the gateways. */
+  readonly names: readonly string[];
+  /** Directory for backups; undefined for no backups. */
+  readonly backups: string | undefined;
+  readonly clusterId: string;
+}
+
+/** A file in the directory that `kvorum init` writes. */
+export interface SiteFile extends Omit<NewFile, 'path'> {
+  readonly name: string;
+}
+
+/** Directory on each host into which `install.sh` installs the files that `kvorum init` generates. */
+export const INSTALL_DIRECTORY = '/etc/kvorum';
+export const UNIT_PATH = '/etc/systemd/system/kvorum.service';
+
+/**
+ * Generates all files of a site. Every host gets the same files.
+ *
+ * @throws StoreError CONFIG_INVALID if an entry of `answers.names` is not a valid host name
+ */
+export function siteFiles(answers: SiteAnswers): readonly SiteFile[] {
+  for (const name of answers.names) checkHostName(name);
+  const authority = createAuthority({ name: `${answers.clusterId} ${randomBytes(4).toString('hex')}` });
+  const known = {
+    endpoints: answers.hosts,
+    user: '',
+    token: '',
+    endsAt: '',
+    authorities: [authority.cert],
+  };
+  return [
+    { name: 'kvorum.yaml', mode: 0o644, text: settings(answers) },
+    { name: 'ca.pem', mode: 0o644, text: authority.cert },
+    { name: 'ca-key.pem', mode: 0o600, text: authority.key },
+    { name: 'secrets.env', mode: 0o600, text: `KVORUM_SHOP_KEY=${randomBytes(32).toString('hex')}\n` },
+    { name: 'clusters.json', mode: 0o644, text: `${JSON.stringify({ logins: [known] }, undefined, 2)}\n` },
+    { name: 'kvorum.service', mode: 0o644, text: UNIT },
+    { name: 'install.sh', mode: 0o755, text: INSTALL },
+  ];
+}
+
+function list(items: readonly string[]): string {
+  return items.map((item) => `  - ${item}\n`).join('');
+}
+
+function settings({ clusterId, hosts, names, backups }: SiteAnswers): string {
+  const called =
+    names.length === 0
+      ? ''
+      : `\n# Host names under which clients reach the gateways.\nnames:\n${list(names.map((name) => JSON.stringify(name)))}`;
+  const saved = backups === undefined ? '' : `\nbackups:\n  to: ${JSON.stringify(backups)}\n`;
+  return `# Use this file on every host. \`kvorum config explain\` shows the effective configuration.
+cluster-id: ${JSON.stringify(clusterId)}
+hosts:
+${list(hosts.map((host) => host.replace(/:7401$/, '')))}${called}
+dir: /var/lib/kvorum
+environment-file: secrets.env
+
+# Each host issues and renews its own certificates with this CA.
+ca: ca.pem
+ca-key: ca-key.pem
+
+gateway:
+  host: 0.0.0.0
+  port: 443
+  http-port: 80
+  log: errors
+  response-timeout: 60s
+
+shop:
+  host: 0.0.0.0
+  port: 7450
+${saved}
+# One host sends alert notifications. Without a channel, alerts only appear in \`kvorum alert list\`.
+alerts:
+#   slack: https://hooks.slack.com/services/...
+#   email: ops@example.org
+#   mail-server: smtp://mail.example.org:587
+
+# Serves Consul's HTTP API and DNS to the applications on each host.
+# consul:
+#   http: 127.0.0.1:8500
+#   dns: 127.0.0.1:8600
+
+# Serves the etcd API. Each client needs a certificate, and has the permissions of the user that it names.
+# etcd:
+#   listen: 0.0.0.0:2379
+#   tls-client-ca: ca.pem
+#   client-cert-auth: true
+`;
+}
+
+export const UNIT: string = `# ${UNIT_PATH}
+[Unit]
+Description=Kvorum
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+User=kvorum
+StateDirectory=kvorum
+StateDirectoryMode=0700
+RuntimeDirectory=kvorum
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+LimitNOFILE=65536
+ExecStart=kvorum up --config ${INSTALL_DIRECTORY}/kvorum.yaml
+ExecReload=kill -HUP $MAINPID
+KillMode=mixed
+TimeoutStopSec=180
+Restart=always
+RestartSec=1
+RestartPreventExitStatus=2 3 4 7
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+const INSTALL = `#!/bin/sh
+# Installs the files in this directory on a host, and starts Kvorum. Run it with sudo, and again after each change.
+set -eu
+cd "$(dirname "$0")"
+command -v kvorum >/dev/null || { echo 'kvorum is missing: npm install --global kvorum.tgz' >&2; exit 1; }
+# An invalid configuration would prevent Kvorum from starting after the next reboot.
+kvorum config check --all-hosts --config kvorum.yaml >/dev/null
+id kvorum >/dev/null 2>&1 || useradd --system --shell /usr/sbin/nologin kvorum
+install -d ${INSTALL_DIRECTORY} /etc/xdg/kvorum
+install -m 644 kvorum.yaml ca.pem ${INSTALL_DIRECTORY}
+install -m 600 -o kvorum ca-key.pem secrets.env ${INSTALL_DIRECTORY}
+install -m 644 clusters.json /etc/xdg/kvorum/logins.json
+install -m 644 kvorum.service /etc/systemd/system
+systemctl daemon-reload
+systemctl enable kvorum
+systemctl reload-or-restart kvorum
+`;

@@ -1,0 +1,90 @@
+import { readFileSync, statSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
+import { errorMessage } from '../../src/lib/base/errors.ts';
+import { isRecord } from '../../src/lib/base/is-object.ts';
+import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { textOf } from '../../src/lib/text/decode-text.ts';
+import { readEnvironment, type ReadEnvironment } from './read-environment.ts';
+import type { Environment, Setting } from './resolve-fields.ts';
+
+/** A field as written in the file. */
+export interface WrittenField {
+  readonly name: string;
+  readonly value: unknown;
+}
+
+const READABLE_BY_ALL = 0o004;
+
+/** Whether a file is world-readable. */
+export function isWorldReadable(path: string): boolean {
+  return (statSync(path).mode & READABLE_BY_ALL) !== 0;
+}
+
+/** Returns a warning that a file containing a secret is world-readable. */
+export function worldReadableWarning(path: string): string {
+  return `every user on this host can read it, and it contains a secret: \`chmod 600 ${path}\``;
+}
+
+/** Reads the environment variables from the file given in the `environment-file` field. */
+export function readVariables(
+  folder: string,
+  found: WrittenField | undefined,
+  faults: SettingsIssue[],
+): ReadEnvironment['variables'] {
+  if (found === undefined) return {};
+  const path = resolve(folder, String(found.value));
+  try {
+    if (isWorldReadable(path)) faults.push({ path: [found.name], detail: worldReadableWarning(path) });
+    const { variables, faults: wrong } = readEnvironment(textOf(readFileSync(path), path));
+    for (const detail of wrong) faults.push({ path: [found.name], detail: `${basename(path)}, ${detail}` });
+    return variables;
+  } catch (error) {
+    faults.push({ path: [found.name], detail: `cannot be read: ${errorMessage(error)}` });
+    return {};
+  }
+}
+
+/** Returns the variables of an `environment` field. */
+export function variablesOf(
+  found: WrittenField | undefined,
+  path: FieldPath,
+  faults: SettingsIssue[],
+): Record<string, string> {
+  if (found?.value === undefined || found.value === null) return {};
+  const variables: Record<string, string> = {};
+  if (isRecord(found.value)) {
+    for (const [name, value] of Object.entries(found.value)) {
+      if (typeof value === 'string') variables[name] = value;
+      else
+        faults.push({
+          path: [...path, found.name, name],
+          detail:
+            value === null ? 'has no value; a value that starts with `#` needs quotes' : 'must be a string',
+        });
+    }
+  } else
+    faults.push({
+      path: [...path, found.name],
+      detail: 'must be a mapping, as in `{ NODE_ENV: production }`',
+    });
+  return variables;
+}
+
+/** Wildcard addresses, which stand for all interfaces of a host. */
+const WILDCARD_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
+
+/**
+ * Returns `KVORUM_ADVERTISE` for a process that listens on all interfaces, so that it registers under the configured
+ * host name. The host's certificate covers that name, but not every address of the host.
+ */
+export function advertisedHost(
+  host: string | undefined,
+  settings: readonly Setting[],
+  environment: Environment,
+): Readonly<Record<string, string>> {
+  const listens = settings.find(({ field }) => field === 'host')?.texts[0] ?? '';
+  const isGiven = environment['KVORUM_ADVERTISE'] !== undefined;
+  return host === undefined || isGiven || !WILDCARD_ADDRESSES.includes(listens)
+    ? {}
+    : { KVORUM_ADVERTISE: host };
+}

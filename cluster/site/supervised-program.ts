@@ -1,0 +1,201 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import type { Transform } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { errorMessage } from '../../src/lib/base/errors.ts';
+import { killGroup } from '../../src/lib/process/subprocess.ts';
+import { mapLines } from '../../src/operations/logs/line-splitter.ts';
+import { writeJson } from '../json-file.ts';
+import { readProcess } from '../local-process.ts';
+import { identify, signal, stateOf } from '../process-identity.ts';
+import { ALLOCATOR, HEAP_FLAGS } from '../spawn-node.ts';
+import { programPath } from '../spawn-process.ts';
+import { SUPERVISED_VARIABLE } from '../supervisor/exit-with-supervisor.ts';
+import type { ParentProcess } from '../supervisor/parent-process.ts';
+import { NODE_EXIT_MEANINGS, PROGRAM_KINDS, type ProgramKind } from '../supervisor/program-kinds.ts';
+import { runWithRestarts, type ProgramEnd } from '../supervisor/run-with-restarts.ts';
+import { ProcessLog } from './process-log.ts';
+import type { Setting } from './resolve-fields.ts';
+
+/** Graceful shutdown timeout in ms. A process that is still running after this time is killed. */
+const STOP_TIMEOUT_MS = 45_000;
+const POLL_INTERVAL_MS = 100;
+
+/** A process to run on this host, with its command and its settings. */
+export interface PlannedProgram {
+  /** Name in messages and logs, such as `node`, `gateway` or `search`. */
+  readonly name: string;
+  readonly kind: ProgramKind;
+  readonly settings: readonly Setting[];
+  /** Arguments after `kvorum`. */
+  readonly words: readonly string[];
+  /** Environment variables in addition to those of this process. */
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+export interface SupervisedProgramOptions {
+  /** Directory for the state files of `kvorum up` itself. */
+  readonly folder: string;
+  /** Directory for the logs of the processes. */
+  readonly logs: string;
+  readonly parent: ParentProcess;
+  /** Receives a line on each event of a process. */
+  readonly notify: (line: string) => void;
+}
+
+interface StatusEnd extends ProgramEnd {
+  readonly status: number;
+}
+
+/** Supervises one process: restarts it whenever it exits, until it is stopped. */
+export class SupervisedProgram {
+  readonly plan: PlannedProgram;
+  /** Resolves to the exit status once the process has stopped permanently. */
+  readonly ended: Promise<number>;
+  readonly #log: ProcessLog;
+  readonly #width: number;
+  readonly #options: SupervisedProgramOptions;
+  /** Path of the PID file. */
+  readonly #path: string;
+  readonly #stop = new AbortController();
+  #child: ChildProcess | undefined;
+
+  /** Starts the process. Its output is labelled with its name, padded to `width`. */
+  constructor(plan: PlannedProgram, options: SupervisedProgramOptions, width: number) {
+    const file = encodeURIComponent(plan.name);
+    this.plan = plan;
+    this.#log = new ProcessLog(join(options.logs, `${file}.log`), plan.name);
+    this.#width = width;
+    this.#options = options;
+    this.#path = join(options.folder, `${file}.json`);
+    this.ended = this.#run();
+  }
+
+  get kind(): ProgramKind {
+    return this.plan.kind;
+  }
+
+  async #run(): Promise<number> {
+    const status = await this.#supervise();
+    await this.#log.close();
+    return status;
+  }
+
+  async #supervise(): Promise<number> {
+    const { signal: stop } = this.#stop;
+    await this.#waitForPreviousExit();
+    if (stop.aborted) return 0;
+    const { status } = await runWithRestarts<StatusEnd>({
+      stop,
+      run: () => this.#runOnce(),
+      onPause: (end, pauseMs) =>
+        this.#report(`exited with status ${end.status}, and restarts in ${pauseMs / 1_000} s`),
+    });
+    if (stop.aborted) return 0;
+    this.#report(`will not be restarted: it exited with status ${status}, ${NODE_EXIT_MEANINGS[status]}`);
+    return status;
+  }
+
+  /** Shuts the process down gracefully, and waits for it to exit. */
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    this.#child?.kill('SIGTERM');
+    const late = setTimeout(() => this.kill(), STOP_TIMEOUT_MS);
+    await this.ended;
+    clearTimeout(late);
+  }
+
+  /** Kills the process immediately. */
+  kill(): void {
+    this.#stop.abort();
+    this.#child?.kill('SIGKILL');
+  }
+
+  /** Reports an event of the process on stderr and in its log. */
+  #report(message: string): void {
+    const text = `${this.plan.name} ${message}`;
+    const fields = { time: new Date().toISOString(), level: 'warn', message: text, service: 'kvorum-up' };
+    const line = JSON.stringify(fields);
+    this.#options.notify(this.#options.parent.env['KVORUM_LOG'] === 'json' ? line : text);
+    this.#log.input()(`${line}\n`);
+  }
+
+  async #runOnce(): Promise<StatusEnd> {
+    const { name, kind, words, environment } = this.plan;
+    const { parent } = this.#options;
+    const isNode = kind === 'node';
+    const heapFlags = isNode ? HEAP_FLAGS : (PROGRAM_KINDS[kind].heapFlags ?? []);
+    const child = spawn(process.execPath, [...heapFlags, programPath(), ...words], {
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      env: {
+        ...(isNode && ALLOCATOR),
+        ...(isNode && parent.stderr.isTTY && { KVORUM_LOG: 'text' }),
+        ...parent.env,
+        ...environment,
+        [SUPERVISED_VARIABLE]: '1',
+      },
+      // Ctrl-C in the terminal must not reach all processes at once, because they have to be stopped in a specific order.
+      detached: true,
+    });
+    this.#child = child;
+    for (const [output, shown] of [
+      [child.stdout, parent.stdout],
+      [child.stderr, parent.stderr],
+    ] as const) {
+      const keep = this.#log.input();
+      output
+        ?.setEncoding('utf8')
+        .on('data', keep)
+        .on('end', () => keep())
+        .pipe(labelledLines(name, this.#width))
+        .pipe(shown, { end: false });
+    }
+    this.#writePidFile(child.pid);
+    const status = await new Promise<number>((resolve) => {
+      child.on('error', (error) => {
+        this.#report(`could not be started: ${error.message}`);
+        resolve(1);
+      });
+      child.on('exit', (code, by) => {
+        // A killed process may leave children behind, such as the service of `kvorum run`, which would keep the port open.
+        killGroup(child);
+        resolve(code ?? (by === 'SIGKILL' ? 137 : 1));
+      });
+    });
+    return { status, isFinal: PROGRAM_KINDS[kind].finalStatuses?.includes(status) ?? false };
+  }
+
+  /**
+   * Waits for the process left by a killed earlier `kvorum up` to exit, since it may still hold its ports and directories.
+   */
+  async #waitForPreviousExit(): Promise<void> {
+    const former = readProcess(this.#path);
+    if (former === undefined) return;
+    const endMs = performance.now() + STOP_TIMEOUT_MS;
+    while (!this.#stop.signal.aborted && stateOf(former) !== 'stopped') {
+      if (performance.now() > endMs) signal(former, 'SIGKILL');
+      await sleep(POLL_INTERVAL_MS);
+    }
+  }
+
+  /**
+   * Writes the process's PID file. A failure, such as a full disk, is not fatal: the file is needed only for a restart
+   * after `kvorum up` was killed.
+   */
+  #writePidFile(pid: number | undefined): void {
+    const identity = pid === undefined ? undefined : identify(pid);
+    if (identity === undefined) return;
+    try {
+      writeJson(this.#path, identity);
+    } catch (error) {
+      this.#options.notify(`cannot record the process id of ${this.plan.name}: ${errorMessage(error)}`);
+    }
+  }
+}
+
+/** Prefixes each line with the name of its process. A JSON line gets a field instead, so that it remains valid JSON. */
+function labelledLines(name: string, width: number): Transform {
+  const label = `${name.padEnd(width)} | `;
+  const field = `{"program":${JSON.stringify(name)}`;
+  return mapLines((line) => (line.startsWith('{"') ? `${field},${line.slice(1)}` : `${label}${line}`));
+}

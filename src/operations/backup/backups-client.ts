@@ -1,0 +1,80 @@
+import type { Client } from '../../client/client.ts';
+import { expectKind } from '../../client/machine-client.ts';
+import type { CallOptions, ReadOptions } from '../../client/options.ts';
+import {
+  BACKUP_REQUESTS,
+  type BackupList,
+  type BackupPlan,
+  type BackupReport,
+  type BackupSchedule,
+  type LogCommand,
+  type LogRange,
+} from '../../core/machine/backup/backup-requests.ts';
+import { present } from '../../lib/base/assert.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+
+type FieldsOf<Kind> = Omit<Extract<LogCommand, { readonly kind: Kind }>, 'kind'>;
+
+/** Reads and updates the backup plans and run reports that the cluster stores. */
+export class BackupsClient {
+  readonly #machine;
+
+  constructor(client: Client) {
+    this.#machine = client.machine(BACKUP_REQUESTS);
+  }
+
+  async list(options: ReadOptions = {}): Promise<BackupList> {
+    return (await this.#machine.query({ kind: 'list' }, options)).result;
+  }
+
+  /** Stores a backup schedule. Resolves to the stored plan, which includes the time at which the schedule took effect. */
+  async plan(schedule: BackupSchedule, options: CallOptions = {}): Promise<BackupPlan> {
+    const { result } = await this.#machine.command({ kind: 'plan', ...schedule }, options);
+    if (result.kind === 'refused') throw tooManyPlans();
+    return expectKind(result, 'planned').plan;
+  }
+
+  /** Deletes a plan. Resolves to false if no plan has this name. */
+  async unplan(plan: string, options: CallOptions = {}): Promise<boolean> {
+    const { result } = await this.#machine.command({ kind: 'unplan', plan }, options);
+    return expectKind(result, 'unplanned').existed;
+  }
+
+  async report(report: BackupReport, options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'report', ...report }, options);
+  }
+
+  /** Begins a new range of shipped log entries, and closes the plan's previous one. */
+  async beginLog(range: FieldsOf<'begin-log'>, options: CallOptions = {}): Promise<LogRange> {
+    const { result } = await this.#machine.command({ kind: 'begin-log', ...range }, options);
+    if (result.kind === 'refused') throw tooManyPlans();
+    return present(expectKind(result, 'logged').range, 'a new range is returned');
+  }
+
+  /** Reports a stored segment, or a range's first full backup. Resolves to false if the range is closed. */
+  async extendLog(report: FieldsOf<'extend-log'>, options: CallOptions = {}): Promise<boolean> {
+    const { result } = await this.#machine.command({ kind: 'extend-log', ...report }, options);
+    return expectKind(result, 'logged').range !== undefined;
+  }
+
+  /** Switches a plan's continuous backup off, if it is on. Resolves to whether it was. */
+  async endLog(plan: string, options: CallOptions = {}): Promise<boolean> {
+    const { logRanges = [] } = await this.list(options);
+    const isOn = logRanges.some((range) => range.isOpen && range.plan === plan);
+    if (isOn) await this.#machine.command({ kind: 'end-log', plan }, options);
+    return isOn;
+  }
+
+  async pruneLog(pruned: FieldsOf<'prune-log'>, options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'prune-log', ...pruned }, options);
+  }
+}
+
+function tooManyPlans(): StoreError {
+  const advice =
+    'List the plans with `npx kvorum backup list`, and remove one with `npx kvorum backup unplan`.';
+  return new StoreError('TOO_BUSY', 'the cluster has too many backup plans', {
+    advice,
+    outcome: 'not-applied',
+  });
+}

@@ -1,0 +1,74 @@
+/**
+ * A restore must warn if it undoes an erasure, which the backup itself cannot know. So `backup run` notes the latest
+ * erasure in a file beside the backups, which outlives the cluster.
+ */
+
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Client } from '../../client/client.ts';
+import type { CallOptions } from '../../client/options.ts';
+import type { Erasure } from '../../core/machine/mvcc/mvcc-requests.ts';
+import { replaceFile } from '../../lib/files/atomic-file.ts';
+import { numberInId } from '../../lib/text/cluster-name.ts';
+import type { BackupHeader } from '../../node/backup/backup-file.ts';
+import type { BackupClusterIdentity } from './plan/backup-names.ts';
+
+/** What a restore needs to know of an erasure. */
+export type KnownErasure = Pick<Erasure, 'revision' | 'wallMs'>;
+
+type ErasureNote = KnownErasure & BackupClusterIdentity;
+
+const NOTE_NAME = /^erasure-[0-9a-f]{8}\.json$/;
+
+/** Notes a cluster's latest erasure in its backup directory. */
+export function writeErasureNote(
+  directory: string,
+  { clusterId, clusterNumber = 0 }: BackupClusterIdentity,
+  { revision, wallMs }: KnownErasure,
+): Promise<void> {
+  const note: ErasureNote = { revision, wallMs, clusterId, clusterNumber };
+  // A restored cluster must not replace the note of its predecessor, whose number it keeps.
+  const name = `erasure-${(numberInId(clusterId) ?? clusterNumber).toString(16).padStart(8, '0')}.json`;
+  return replaceFile(join(directory, name), `${JSON.stringify(note)}\n`);
+}
+
+/** Returns a running cluster's latest erasure, if restoring the backup undoes it. */
+export async function findErasureInCluster(
+  header: BackupHeader,
+  client: Client,
+  call: CallOptions,
+): Promise<Erasure | undefined> {
+  const clusters = (await client.statusAll(call))
+    .flatMap((report) => ('status' in report ? [report.status] : []))
+    .map(({ clusterId, counts }) => ({ clusterId, clusterNumber: counts['clusterNumber'] }));
+  if (clusters.length === 0) return undefined;
+  const [erasure] = (await client.past.erasures({ ...call, consistency: 'stale' })).erasures;
+  return erasure && clusters.some((cluster) => undoes(header, cluster, erasure)) ? erasure : undefined;
+}
+
+/** Returns a noted erasure that restoring the backup undoes. */
+export async function findNotedErasure(
+  directory: string,
+  header: BackupHeader,
+): Promise<KnownErasure | undefined> {
+  const names = await readdir(directory).catch(() => []);
+  for (const name of names.filter((each) => NOTE_NAME.test(each))) {
+    try {
+      const note = JSON.parse(await readFile(join(directory, name), 'utf8')) as ErasureNote;
+      if (Number.isFinite(note.wallMs) && undoes(header, note, note)) return note;
+    } catch {
+      // A damaged note must not prevent a restore.
+    }
+  }
+  return undefined;
+}
+
+/** Whether a backup predates an erasure in its own cluster, or in one that is related to it by a restore or a recovery. */
+function undoes(header: BackupHeader, cluster: BackupClusterIdentity, erasure: KnownErasure): boolean {
+  const isSameId = cluster.clusterId === header.clusterId;
+  // A backup from before cluster version 12 has no cluster number.
+  if (header.clusterNumber === undefined ? !isSameId : header.clusterNumber !== cluster.clusterNumber)
+    return false;
+  // Revisions of different clusters cannot be compared.
+  return isSameId ? erasure.revision > header.revision : erasure.wallMs > header.takenMs;
+}

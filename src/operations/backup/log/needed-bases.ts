@@ -1,0 +1,55 @@
+import type { Index } from '../../../lib/base/flavor.ts';
+import { DAY_MS } from '../../../lib/base/time-units.ts';
+import type { SegmentFile } from './segment-names.ts';
+
+/** Position and time of a full backup. */
+interface Base {
+  readonly index: Index;
+  readonly wallMs: number;
+}
+
+type Span = Pick<SegmentFile, 'afterIndex' | 'lastIndex'>;
+
+/** Returns the backup from which the log is kept: the newest that is `keepMs` older than the latest, or else the oldest. */
+export function oldestBase<Backup extends Base>(
+  backups: readonly Backup[],
+  keepMs: number,
+): Backup | undefined {
+  const fromMs = (backups.at(-1)?.wallMs ?? 0) - keepMs;
+  return backups.findLast(({ wallMs }) => wallMs <= fromMs) ?? backups[0];
+}
+
+/**
+ * Returns the full backups without which shipped entries of the last `keepMs` could not be restored: the oldest base, and
+ * the first one after each gap. The first one of each day is included too, so that the oldest base can move forward.
+ *
+ * @param backups - in log order
+ * @param segments - ordered by their first entry
+ */
+export function neededBases<Backup extends Base>(
+  backups: readonly Backup[],
+  segments: readonly Span[],
+  keepMs: number,
+): readonly Backup[] {
+  const fromIndex = oldestBase(backups, keepMs)?.index ?? 0;
+  const periodMs = Math.max(1, Math.min(keepMs, DAY_MS));
+  const ranges = unbrokenRanges(segments);
+  const needed = new Map<string, Backup>();
+  for (const backup of backups) {
+    const { index, wallMs } = backup;
+    const range = ranges.findIndex(({ afterIndex, lastIndex }) => afterIndex <= index && index <= lastIndex);
+    const key = `${range}/${Math.floor(wallMs / periodMs)}`;
+    if (index >= fromIndex && range !== -1 && !needed.has(key)) needed.set(key, backup);
+  }
+  return [...needed.values()];
+}
+
+function unbrokenRanges(segments: readonly Span[]): readonly Span[] {
+  const ranges: { readonly afterIndex: Index; lastIndex: Index }[] = [];
+  for (const { afterIndex, lastIndex } of segments) {
+    const last = ranges.at(-1);
+    if (last === undefined || afterIndex > last.lastIndex) ranges.push({ afterIndex, lastIndex });
+    else last.lastIndex = Math.max(last.lastIndex, lastIndex);
+  }
+  return ranges;
+}

@@ -1,0 +1,60 @@
+import { DAY_MS, HOUR_MS } from '../../../lib/base/time-units.ts';
+import { type TimeZone } from '../../../lib/calendar/time-zone.ts';
+
+/**
+ * Retention policy: keep the `last` newest backups, plus the newest backup of each of the last `hourly` hours,
+ * `daily` days, `weekly` weeks, `monthly` months and `yearly` years.
+ */
+export interface RetentionPolicy {
+  readonly last: number;
+  readonly hourly: number;
+  readonly daily: number;
+  readonly weekly: number;
+  readonly monthly: number;
+  readonly yearly: number;
+  /** How long the log of continuous backup is kept, in ms. Default: `KEEP_LOG_MS`. */
+  readonly logMs?: number | undefined;
+}
+
+export const KEEP_LOG_MS: number = 7 * DAY_MS;
+
+/** Days from Monday to Thursday: the Unix epoch began on a Thursday, but retention weeks begin on Monday. */
+const DAYS_AFTER_MONDAY = 3;
+
+type Period = Exclude<keyof RetentionPolicy, 'last' | 'logMs'>;
+
+/** For each kind of period, a function that returns the same key for all times within one period. */
+const PERIOD_KEYS: { readonly [Name in Period]: (shownMs: number, timeMs: number) => string } = {
+  // Uses absolute time, because a local hour repeats when daylight saving time ends.
+  hourly: (_, timeMs) => String(Math.floor(timeMs / HOUR_MS)),
+  daily: (shownMs) => String(Math.floor(shownMs / DAY_MS)),
+  weekly: (shownMs) => String(Math.floor((Math.floor(shownMs / DAY_MS) + DAYS_AFTER_MONDAY) / 7)),
+  monthly: (shownMs) => new Date(shownMs).toISOString().slice(0, -17),
+  yearly: (shownMs) => String(new Date(shownMs).getUTCFullYear()),
+};
+
+/**
+ * Returns the backups that no retention rule keeps. The newest backup is always kept.
+ *
+ * Each rule counts only periods that have a backup, so a pause in taking backups does not cause deletions. A backup
+ * belongs to the period in which it was due, even if it was taken later, such as after midnight.
+ */
+export function outdatedBackups<Backup extends { readonly slotMs: number }>(
+  backups: readonly Backup[],
+  rules: RetentionPolicy,
+  zone: TimeZone,
+): readonly Backup[] {
+  const newestFirst = backups.toSorted((one, other) => other.slotMs - one.slotMs);
+  const retained = new Set(newestFirst.slice(0, Math.max(1, rules.last)));
+  for (const [name, periodOf] of Object.entries(PERIOD_KEYS) as [Period, (typeof PERIOD_KEYS)[Period]][]) {
+    const seen = new Set<string>();
+    for (const backup of newestFirst) {
+      const period = periodOf(zone.wallClockMs(backup.slotMs), backup.slotMs);
+      if (seen.has(period)) continue;
+      if (seen.size === rules[name]) break;
+      seen.add(period);
+      retained.add(backup);
+    }
+  }
+  return newestFirst.filter((backup) => !retained.has(backup));
+}

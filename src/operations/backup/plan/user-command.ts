@@ -1,0 +1,137 @@
+import { once } from 'node:events';
+import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
+import { OperationError } from '../../../lib/base/operation-error.ts';
+import { Subprocess } from '../../../lib/process/subprocess.ts';
+import { splitLine } from '../../../lib/text/split-line.ts';
+
+/** Environment variable that holds the backup's file name. */
+const FILE_VARIABLE = 'KVORUM_BACKUP_FILE';
+const FILE_VARIABLE_PATTERN: RegExp = /\$(?:KVORUM_BACKUP_FILE\b|\{KVORUM_BACKUP_FILE\})/g;
+/** Matches arguments that need a shell: operators, redirections and variable or command substitutions. */
+const SHELL_SYNTAX: RegExp = /^(?:\d?[<>]|[|&;]|.*;$)|\$[A-Za-z_{(]|`/;
+/** Matches programs that interpret their arguments as shell commands, locally or on another host. */
+const SHELL: RegExp = /^(?:ba|da|z|k|a|s)?sh$/;
+/** Grace period between SIGTERM and SIGKILL, in ms. */
+const GRACE_MS = 10_000;
+
+/**
+ * A user-supplied command that processes a backup. It runs without a shell, to prevent shell injection and to preserve
+ * the command's exit status.
+ */
+export class UserCommand {
+  /** Name of the program, without its arguments, which may contain secrets. */
+  readonly program: string;
+  readonly #commandLine: readonly string[];
+  readonly #environment: NodeJS.ProcessEnv;
+
+  /** @throws OperationError if the command uses shell syntax but does not invoke a shell */
+  constructor(name: string, line: string, environment: NodeJS.ProcessEnv) {
+    const { words, isQuoted } = splitLine(line);
+    const invalid = (why: string): Error => new OperationError('BAD_USAGE', `${name}: ${why}`);
+    if (isQuoted) throw invalid('a quote is not closed');
+    if (words.length === 0) throw invalid('there is no command');
+    const program = basename(words[0] ?? '');
+    const strange = words.find((word) => SHELL_SYNTAX.test(word.replaceAll(FILE_VARIABLE_PATTERN, '')));
+    if (strange !== undefined && !SHELL.test(program))
+      throw invalid(`${JSON.stringify(strange)} needs a shell; wrap the command in sh -c '...'`);
+    this.#commandLine = words;
+    this.#environment = environment;
+    this.program = program;
+  }
+
+  /** Runs the command while `feed` writes its input. If that fails or is aborted, kills it before its input is closed. */
+  async pipe<Result>(
+    file: string,
+    signal: AbortSignal,
+    feed: (running: RunningCommand) => Promise<Result>,
+  ): Promise<Result> {
+    const running = await this.start(file, 'pipe');
+    const stop = (): void => void running.kill();
+    signal.addEventListener('abort', stop);
+    try {
+      signal.throwIfAborted();
+      const result = await feed(running);
+      await running.finish();
+      signal.throwIfAborted();
+      return result;
+    } catch (error) {
+      await running.kill();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', stop);
+    }
+  }
+
+  /** Starts the process. Its output goes to stderr, because stdout is reserved for data. */
+  async start(file: string, input: 'pipe' | 'ignore'): Promise<RunningCommand> {
+    const words = this.#commandLine.map((word) => word.replaceAll(FILE_VARIABLE_PATTERN, () => file));
+    const env = { ...this.#environment, [FILE_VARIABLE]: file };
+    // A separate process group lets a signal reach every process that a script starts.
+    const subprocess = new Subprocess(words, { env, stdio: [input, 2, 2], detached: true });
+    try {
+      await once(subprocess.child, 'spawn');
+    } catch (cause) {
+      const message = `${this.program} cannot be started: ${errorMessage(cause)}`;
+      throw new StoreError('CONFIG_INVALID', message, { cause });
+    }
+    return new RunningCommand(this.program, subprocess);
+  }
+}
+
+export class RunningCommand {
+  readonly #program: string;
+  readonly #subprocess: Subprocess;
+  #killed: Promise<void> | undefined;
+
+  constructor(program: string, subprocess: Subprocess) {
+    this.#program = program;
+    this.#subprocess = subprocess;
+  }
+
+  /** Writes bytes to standard input, with backpressure: resolves when the process can accept more or has exited. */
+  async write(bytes: Uint8Array): Promise<void> {
+    const { stdin } = this.#subprocess.child;
+    if (stdin === null || stdin.write(bytes)) return;
+    await Promise.race([new Promise((resolve) => stdin.once('drain', resolve)), this.#subprocess.exited]);
+  }
+
+  /**
+   * Closes standard input and waits for the process to exit.
+   *
+   * @throws StoreError ABORTED if the process fails
+   */
+  async finish(): Promise<void> {
+    this.#subprocess.child.stdin?.end();
+    const [status, signal] = await this.#subprocess.exited;
+    if (status === 0) return;
+    const message = `${this.#program} exited with ${signal ?? `status ${status}`}`;
+    throw new StoreError('ABORTED', message, { outcome: 'not-applied' });
+  }
+
+  /** Kills the process before closing its input, so that it cannot mistake a partial backup for a complete one. */
+  kill(): Promise<void> {
+    this.#killed ??= this.#kill();
+    return this.#killed;
+  }
+
+  async #kill(): Promise<void> {
+    this.#subprocess.kill('SIGTERM');
+    const over = new AbortController();
+    const killing = sleep(GRACE_MS, undefined, { signal: over.signal }).then(
+      () => this.#subprocess.kill('SIGKILL'),
+      () => undefined,
+    );
+    await this.#subprocess.exited;
+    over.abort();
+    await killing;
+    // Kill the rest of the process group: processes that a script started may still be running.
+    this.#subprocess.kill('SIGKILL');
+    this.#subprocess.child.stdin?.destroy();
+  }
+
+  get hasExited(): boolean {
+    return this.#subprocess.hasExited;
+  }
+}

@@ -1,0 +1,27 @@
+import type { Client } from '../../../client/client.ts';
+import { eitherSignal } from '../../../lib/process/either-signal.ts';
+
+/** TTL of the distributed lock: if this process dies, another process takes over after this time. */
+const LOCK_TTL_MS = 20_000;
+
+/**
+ * Runs `work` while holding a distributed lock. The signal passed to `work` is aborted if the lock is lost. Resolves
+ * to undefined if `work` was interrupted.
+ */
+export async function whileLocked<Result>(
+  client: Client,
+  name: string,
+  signal: AbortSignal,
+  work: (turn: AbortSignal) => Promise<Result>,
+): Promise<Result | undefined> {
+  const options = { signal, ttlMs: LOCK_TTL_MS, program: `kvorum backup run ${process.pid}` };
+  let turn = signal;
+  try {
+    await using held = await client.locks.mutex(name).lock(options);
+    turn = eitherSignal([signal, held.signal]);
+    return await work(turn);
+  } catch (error) {
+    if (!turn.aborted) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,61 @@
+import { sizeText } from '../../lib/text/size.ts';
+import type { MemberProgress } from '../../wire/admin-frames.ts';
+
+/** Describes a learner's replication lag and its catch-up rate, measured between consecutive progress reports. */
+export class CatchUpTracker {
+  #before: { readonly atMs: number; readonly progress: MemberProgress } | undefined;
+  /** Entries per second between the last two reports; undefined if the replication state changed between them. */
+  #entriesPerSecond: number | undefined;
+  /** Bytes per second between the last two reports; undefined if the replication state changed between them. */
+  #bytesPerSecond: number | undefined;
+
+  /** Returns the progress as the fields of a log line. */
+  fields(progress: MemberProgress): Readonly<Record<string, string | number | undefined>> {
+    this.#measure(progress);
+    const { state, entriesBehind, bytesBehind, snapshotPercent } = progress;
+    const rate = state === 'snapshot' ? {} : { entriesPerSecond: this.#entriesPerSecond };
+    return {
+      state,
+      entriesBehind,
+      bytesBehind,
+      snapshotPercent,
+      ...rate,
+      bytesPerSecond: this.#bytesPerSecond,
+    };
+  }
+
+  /** Returns the progress as text, such as `90 entries (8.8 KiB) behind`. */
+  words(progress: MemberProgress): string {
+    this.#measure(progress);
+    const { state, recentlyActive, entriesBehind, bytesBehind } = progress;
+    if (!recentlyActive) return 'it has not responded yet';
+    if (state === 'snapshot') {
+      return withRate(`snapshot ${describeSnapshotProgress(progress)}`, this.#bytesPerSecond, sizeText);
+    }
+    const behind = `${entriesBehind} entries (${sizeText(bytesBehind)}) behind`;
+    return withRate(behind, this.#entriesPerSecond, (rate) => `${rate} entries`);
+  }
+
+  #measure(progress: MemberProgress): void {
+    const atMs = performance.now();
+    const before = this.#before;
+    this.#before = { atMs, progress };
+    this.#entriesPerSecond = undefined;
+    this.#bytesPerSecond = undefined;
+    if (before === undefined || before.progress.state !== progress.state || atMs <= before.atMs) return;
+    const perSecond = (grown: number): number =>
+      Math.max(0, Math.round((grown * 1_000) / (atMs - before.atMs)));
+    this.#entriesPerSecond = perSecond(progress.matchIndex - before.progress.matchIndex);
+    this.#bytesPerSecond = perSecond(before.progress.bytesBehind - progress.bytesBehind);
+  }
+}
+
+function withRate(words: string, rate: number | undefined, text: (rate: number) => string): string {
+  return rate === undefined || rate === 0 ? words : `${words}, ${text(rate)}/s`;
+}
+
+/** Describes how much of a snapshot is still to be sent, such as `60%, 2.0 MiB to go`. */
+export function describeSnapshotProgress({ snapshotPercent, bytesBehind }: MemberProgress): string {
+  const left = `${sizeText(bytesBehind)} to go`;
+  return snapshotPercent === undefined ? left : `${snapshotPercent}%, ${left}`;
+}

@@ -1,0 +1,60 @@
+import type { EventLog } from '../../node/event-log.ts';
+import { startNode } from '../../node/node.ts';
+import type { RunningNode } from '../../node/running-node.ts';
+import { discardBootstrapState, isLeftOut, resolveHosts } from './bootstrap-or-join.ts';
+import { identityOf } from './join.ts';
+import type { LaunchOptions } from './launch-options.ts';
+import { loopbackWarning } from './loopback-warning.ts';
+import { settingsFrom } from './settings.ts';
+import { tlsFrom } from './tls-options.ts';
+import { waitForDisk } from './wait-for-disk.ts';
+import { waitForSpace } from './wait-for-space.ts';
+
+/** Lets the caller stop a node that is still being launched. */
+export interface LaunchControl {
+  readonly isStopRequested: boolean;
+  /** Receives each node as soon as it runs. */
+  onStarted(node: RunningNode): void;
+}
+
+/**
+ * Starts a node, which founds or joins its cluster if its directory is new. If the other hosts turn out to have a
+ * cluster without this founder, it starts again and joins them. A learner or spare then seeks its role in the background.
+ *
+ * @throws StoreError if the node cannot start
+ */
+export async function launchNode(
+  given: LaunchOptions,
+  log: EventLog,
+  control: LaunchControl,
+): Promise<RunningNode> {
+  for (let joins = false; ; joins = true) {
+    await waitForDisk(given.dir, log);
+    const options = await resolveHosts(given, log, { joins });
+    const message = loopbackWarning(options);
+    if (message !== undefined) log.warn('out of reach', { message });
+    const settings = await settingsFrom(options, await identityOf(options, log));
+    const node = await waitForSpace(log, () => startNode(settings, { log, waitsForAddress: true }));
+    control.onStarted(node);
+    const isFounding = given.hosts !== undefined && node.status().role === 'forming';
+    if (!isFounding || !(await isLeftOut(node, options, () => control.isStopRequested))) {
+      await seekRole(node, options, log);
+      return node;
+    }
+    log.warn('the cluster exists already', { next: 'this node joins it' });
+    await node.stop();
+    await discardBootstrapState(given.dir);
+  }
+}
+
+async function seekRole(node: RunningNode, options: LaunchOptions, log: EventLog): Promise<void> {
+  const { dir, after: afterMs, dryRun } = options;
+  if (node.wish !== undefined) {
+    const { seekPromotion } = await import('./promotion.ts');
+    void seekPromotion(node, log, { dir, tls: tlsFrom(options) });
+  }
+  if (options.spare === true) {
+    const { offerSpare } = await import('./offer-spare.ts');
+    void offerSpare(node, log, { dir, tls: tlsFrom(options), terms: { afterMs, dryRun } });
+  }
+}

@@ -1,0 +1,40 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { context } from '../../../cli/context.ts';
+import { note } from '../../../cli/output/output.ts';
+import { writeJson } from '../../../cluster/json-file.ts';
+import { identify } from '../../../cluster/process-identity.ts';
+import { claimSite, SiteSupervisor } from '../../../cluster/site/site-supervisor.ts';
+import type { PlannedProgram } from '../../../cluster/site/supervised-program.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+test('after a stop, a new configuration starts no process', async () => {
+  const folder = temporaryDirectory();
+  const programs = new SiteSupervisor({
+    folder,
+    logs: join(folder, 'logs'),
+    parent: context(),
+    notify: note,
+  });
+  await programs.follow([plan('one')]);
+  const followed = programs.follow([plan('two')]);
+  await programs.stop();
+  await followed;
+  expect(await programs.ended()).toBe(0);
+});
+
+test('only one supervisor can run the processes of a configuration file', () => {
+  const folder = temporaryDirectory();
+  claimSite(folder, note);
+  claimSite(folder, note);
+  writeJson(join(folder, '.keeper.json'), identify(process.ppid));
+  expect(() => claimSite(folder, note)).toThrow(
+    `is already running for this file, as process ${process.ppid}`,
+  );
+  writeJson(join(folder, '.keeper.json'), { pid: process.ppid, startedAt: 'long ago' });
+  expect(() => claimSite(folder, note)).not.toThrow();
+});
+
+function plan(name: string): PlannedProgram {
+  return { name, kind: 'service', settings: [], words: ['--version'], environment: {} };
+}

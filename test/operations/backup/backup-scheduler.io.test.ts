@@ -1,0 +1,332 @@
+/** Failures that users of other backup schedulers have reported, and how this scheduler handles them. */
+
+import { createHash } from 'node:crypto';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { BACKUP_RUNS_MAX } from '../../../src/core/machine/backup/backup-requests.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
+import { findNewestInDirectory } from '../../../src/operations/backup/find-backup.ts';
+import { Watchdog } from '../../../src/operations/backup/plan/backup-scheduler.ts';
+import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
+import { FolderTarget } from '../../../src/operations/backup/plan/folder-target.ts';
+import { PipeTarget } from '../../../src/operations/backup/plan/pipe-target.ts';
+import { UserCommand } from '../../../src/operations/backup/plan/user-command.ts';
+import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { until } from '../../support/until.ts';
+import {
+  BERLIN,
+  backupsIn,
+  createScheduler,
+  DEFAULT_RETENTION,
+  openCluster,
+  FastForwardClock,
+} from './scheduler-fixture.ts';
+
+const START = '2026-03-09T12:00Z';
+const GOOD = { bytes: 5, revision: 1 };
+const DAY = 86_400_000;
+
+async function* nothing(): AsyncGenerator<Uint8Array> {}
+
+const request = (): Promise<AsyncIterable<Uint8Array>> => Promise.resolve(nothing());
+
+const pipeTo = (line: string): PipeTarget => new PipeTarget(new UserCommand('--pipe', line, process.env));
+
+/** Creates a backup target whose result the test decides for each backup. */
+function fakeTarget(store: BackupTarget['store'] = () => Promise.resolve(GOOD)): BackupTarget {
+  return {
+    place: 'nowhere',
+    recipients: [],
+    log: pipeTo('true').log,
+    store,
+    prune: () => Promise.resolve(undefined),
+  };
+}
+
+test('after a failed backup, another host tries immediately, while the first host backs off', async () => {
+  await using client = memoryStore();
+  const clock = new FastForwardClock(START);
+  const over = new AbortController();
+  const tried: string[] = [];
+  const full = fakeTarget(() => {
+    tried.push('full');
+    return Promise.reject(new Error('no space left'));
+  });
+  const sound = fakeTarget(() => {
+    tried.push('sound');
+    over.abort();
+    return Promise.resolve(GOOD);
+  });
+  const first = createScheduler(client, full, clock, { request });
+  const second = createScheduler(client, sound, clock, { request });
+  await Promise.all([first.scheduler.run(over.signal), second.scheduler.run(over.signal)]);
+  expect(tried).toEqual(['full', 'sound']);
+  expect(first.events).toMatchObject([{ kind: 'bad', report: { fault: 'no space left' } }]);
+});
+
+test('a single host retries a failed backup with exponential backoff, and takes only one good backup', async () => {
+  await using client = memoryStore();
+  const clock = new FastForwardClock(START);
+  const over = new AbortController();
+  const triedMs: number[] = [];
+  const target = fakeTarget(() => {
+    triedMs.push(clock.nowMs());
+    if (triedMs.length < 9) return Promise.reject(new Error('away'));
+    over.abort();
+    return Promise.resolve(GOOD);
+  });
+  await createScheduler(client, target, clock, { request }).scheduler.run(over.signal);
+  const pauses = triedMs.slice(1).map((timeMs, at) => (timeMs - (triedMs[at] ?? 0)) / 60_000);
+  expect(pauses).toEqual([1, 2, 4, 8, 16, 32, 60, 60]);
+});
+
+test('a backup directory holds only complete backups, which only their owner can read', async () => {
+  const { client } = await openCluster(1);
+  const folder = temporaryDirectory();
+  const clock = new FastForwardClock(START);
+  const left = 'kvorum-test-main-20260301T020000Z.backup.partial';
+  const foreign = [
+    'notes.txt',
+    'kvorum-other-main-20260301T020000Z.backup',
+    'kvorum-test-main-20200101T020000Z.backup',
+  ];
+  for (const name of [left, ...foreign]) writeFileSync(join(folder, name), 'mine');
+  const { scheduler } = createScheduler(client, folder, clock);
+  const signal = new AbortController().signal;
+  for (let day = 0; day < 9; day++) {
+    expect(await scheduler.runOnce(signal)).toMatchObject({ place: folder, host: expect.any(String) });
+    clock.set(clock.nowMs() + DAY);
+  }
+  const names = backupsIn(folder);
+  expect(names).toEqual(expect.arrayContaining(foreign));
+  expect(names).not.toContain(left);
+  const own = names.filter((name) => !foreign.includes(name));
+  // The backup that is retained for the previous week is also among those of the last 7 days.
+  expect(own).toHaveLength(7);
+  for (const name of own) expect(statSync(join(folder, name)).mode & 0o777).toBe(0o600);
+});
+
+test('clusters with the same id can share a backup directory, and delete only their own backups', async () => {
+  const folder = temporaryDirectory();
+  const { signal } = new AbortController();
+  const lastOnly = { last: 1, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+  // Earlier releases recorded no cluster number. Only the first cluster has a record of one of these backups.
+  const known = writeEarlierBackup(folder, '20260302T020000Z', 1);
+  const unknown = writeEarlierBackup(folder, '20260303T020000Z', 2);
+  const [first, second] = await Promise.all([openCluster(1), openCluster(1)]);
+  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, file: known, bytes: 1 };
+  await new BackupsClient(first.client).report({ ...report, revision: 1 });
+  const last: (string | undefined)[] = [];
+  for (const [at, { client }] of [first, second].entries()) {
+    const clock = new FastForwardClock(START);
+    const { scheduler } = createScheduler(client, new FolderTarget(folder, lastOnly, BERLIN), clock);
+    for (let hour = 0; hour < 2; hour++) {
+      clock.set(Date.parse(START) + (2 * at + hour) * 3_600_000);
+      last[at] = (await scheduler.runOnce(signal))?.file;
+    }
+  }
+  expect(new Set(backupsIn(folder))).toEqual(new Set([unknown, ...last]));
+  // A drill uses the newest backup, and reports which cluster it belongs to.
+  expect(await findNewestInDirectory(folder)).toEqual({
+    file: join(folder, last[1] ?? ''),
+    cluster: expect.stringMatching(/^test~[0-9a-f]{8}$/),
+    clusters: 3,
+  });
+});
+
+test('a backup of an earlier release is pruned even after the cluster has dropped its record', async () => {
+  const folder = temporaryDirectory();
+  const { signal } = new AbortController();
+  const { client } = await openCluster(1);
+  const backups = new BackupsClient(client);
+  const known = writeEarlierBackup(folder, '20260302T020000Z', 1);
+  const unknown = writeEarlierBackup(folder, '20260303T020000Z', 2);
+  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, bytes: 1, revision: 1 };
+  await backups.report({ ...report, file: known });
+  const clock = new FastForwardClock(START);
+  const take = async (last: number): Promise<string | undefined> => {
+    const rules = { last, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+    const { scheduler } = createScheduler(client, new FolderTarget(folder, rules, BERLIN), clock);
+    clock.set(clock.nowMs() + 3_600_000);
+    return (await scheduler.runOnce(signal))?.file;
+  };
+  await take(9);
+  for (let run = 0; run < BACKUP_RUNS_MAX; run++) await backups.report({ ...report, file: `other-${run}` });
+  const last = await take(1);
+  expect(new Set(backupsIn(folder))).toEqual(new Set([unknown, last]));
+});
+
+/** Writes a backup header as earlier releases did, and returns the file name. */
+function writeEarlierBackup(folder: string, stamp: string, revision: number): string {
+  const header = { clusterId: 'test', revision, position: { index: 1, term: 1 }, takenMs: 1 };
+  const line = `kvorum-backup 1 ${JSON.stringify(header)}\n`;
+  const file = `kvorum-test-main-${stamp}.backup`;
+  writeFileSync(
+    join(folder, file),
+    Buffer.concat([Buffer.from(line), createHash('sha256').update(line).digest()]),
+  );
+  return file;
+}
+
+test('a missing directory is not created, and a failed backup deletes no older backup', async () => {
+  const { client } = await openCluster(1);
+  const folder = join(temporaryDirectory(), 'mounted');
+  const clock = new FastForwardClock(START);
+  const { scheduler } = createScheduler(client, folder, clock);
+  const { signal } = new AbortController();
+  expect(await scheduler.runOnce(signal)).toMatchObject({ fault: expect.stringContaining('mkdir -m 700') });
+  mkdirSync(folder);
+  expect(await scheduler.runOnce(signal)).not.toHaveProperty('fault');
+  const before = backupsIn(folder);
+  const cut = createScheduler(client, folder, clock, {
+    request: () => Promise.resolve(firstBytes(join(folder, before[0] ?? ''))),
+  });
+  clock.set(clock.nowMs() + 400 * DAY);
+  expect(await cut.scheduler.runOnce(signal)).toMatchObject({
+    fault: expect.stringContaining('is truncated'),
+  });
+  expect(backupsIn(folder)).toEqual(before);
+  const { runs, good } = await new BackupsClient(client).list();
+  expect(runs.map(({ fault }) => fault === undefined)).toEqual([false, true, false]);
+  expect(good).toEqual([runs[1]]);
+});
+
+async function* firstBytes(file: string): AsyncGenerator<Uint8Array> {
+  yield readFileSync(file).subarray(0, -40);
+}
+
+test('a pipe command gets the complete backup and its name, and the backup fails if the command fails', async () => {
+  const { client } = await openCluster(1);
+  const folder = temporaryDirectory();
+  const clock = new FastForwardClock(START);
+  const { signal } = new AbortController();
+  const copy = pipeTo(`dd status=none 'of=${folder}/my $KVORUM_BACKUP_FILE'`);
+  const report = await createScheduler(client, copy, clock).scheduler.runOnce(signal);
+  expect(report).toMatchObject({
+    place: '| dd',
+    file: expect.stringMatching(/^kvorum-test-main-[0-9a-f]{8}-20260309T120000Z\.backup$/),
+  });
+  expect(report).not.toHaveProperty('fault');
+  expect(readFileSync(join(folder, `my ${report?.file}`))).toHaveLength(report?.bytes ?? 0);
+
+  const faults = [
+    ['false', 'false exited with status 1'],
+    ["sh -c 'cat >/dev/null; exit 3'", 'sh exited with status 3'],
+    ['/no/such/program', 'cannot be started'],
+  ] as const;
+  for (const [line, fault] of faults)
+    expect(await createScheduler(client, pipeTo(line), clock).scheduler.runOnce(signal)).toMatchObject({
+      fault: expect.stringContaining(fault),
+    });
+});
+
+test('a pipe command never receives the end of a corrupt backup', async () => {
+  const { client } = await openCluster(1);
+  const folder = temporaryDirectory();
+  const clock = new FastForwardClock(START);
+  const { signal } = new AbortController();
+  await createScheduler(client, folder, clock).scheduler.runOnce(signal);
+  const [name = ''] = backupsIn(folder);
+  const stored = join(folder, 'stored');
+  const target = new PipeTarget(
+    new UserCommand('--pipe', `sh -c 'cat > ${stored}.part && mv ${stored}.part ${stored}'`, process.env),
+  );
+  const report = await createScheduler(client, target, clock, {
+    request: () => Promise.resolve(firstBytes(join(folder, name))),
+  }).scheduler.runOnce(signal);
+  expect(report).toMatchObject({ fault: expect.stringContaining('is truncated') });
+  expect(backupsIn(folder)).not.toContain('stored');
+});
+
+test('a command that needs a shell is rejected unless it invokes one', () => {
+  const refused = [
+    'gzip | aws s3 cp - s3://b',
+    'cat > file',
+    'aws s3 cp - s3://$BUCKET',
+    "cat 'x",
+    '',
+    'a; b',
+  ];
+  for (const line of refused) expect(() => new UserCommand('--pipe', line, process.env)).toThrow(/^--pipe: /);
+  for (const line of ["sh -c 'gzip | aws s3 cp - s3://$BUCKET'", "ssh host 'cat > $KVORUM_BACKUP_FILE'"])
+    expect(new UserCommand('--pipe', line, process.env).program).toMatch(/^s/);
+});
+
+test('a backup counts as good even if a later step fails', async () => {
+  const { client } = await openCluster(1);
+  const folder = temporaryDirectory();
+  const { scheduler, events } = createScheduler(client, folder, new FastForwardClock(START), {
+    after: () => Promise.reject(new Error('no mail')),
+  });
+  await scheduler.runOnce(new AbortController().signal);
+  expect(events).toMatchObject([{ kind: 'good' }, { kind: 'trouble', message: 'no mail' }]);
+});
+
+test('a scheduler that loses its lock during a backup aborts it, and the next lock holder takes the backup', async () => {
+  await using client = memoryStore();
+  const clock = new FastForwardClock(START);
+  const over = new AbortController();
+  const begun: AbortSignal[] = [];
+  const target = fakeTarget(({ signal }) => {
+    begun.push(signal);
+    if (begun.length === 2) {
+      over.abort();
+      return Promise.resolve(GOOD);
+    }
+    return new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('aborted'))));
+  });
+  const { scheduler, events } = createScheduler(client, target, clock, { request });
+  const running = scheduler.run(over.signal);
+  await until('the backup', () => begun.length === 1);
+  await client.locks.break('kvorum/backup/main');
+  await running;
+  expect(begun[0]?.aborted).toBe(true);
+  expect(events.filter(({ kind }) => kind === 'bad')).toEqual([]);
+});
+
+test('backups continue after an outage of the cluster', async () => {
+  const { cluster, client } = await openCluster(1);
+  const folder = temporaryDirectory();
+  const clock = new FastForwardClock(START);
+  const over = new AbortController();
+  const { scheduler, events } = createScheduler(client, folder, clock);
+  const good = (): number => events.filter(({ kind }) => kind === 'good').length;
+  let isUnavailable = false;
+  clock.onSlept = async () => {
+    if (good() === 2 && !isUnavailable) {
+      isUnavailable = true;
+      await cluster.stop(1);
+      await cluster.startNode(1);
+    }
+    if (good() === 4) over.abort();
+  };
+  await scheduler.run(over.signal);
+  const slots = events.flatMap((each) => (each.kind === 'good' ? [each.report.slotMs] : []));
+  expect(slots.slice(1).map((slotMs, at) => slotMs - (slots[at] ?? 0))).toEqual([DAY, DAY, DAY]);
+});
+
+test('the watchdog aborts a stalled backup, but not one that makes progress', async () => {
+  const idle = new Watchdog(50, new AbortController().signal);
+  await until('the end', () => idle.signal.aborted);
+  expect(idle.signal.reason).toMatchObject({ code: 'TIMEOUT' });
+  const over = new AbortController();
+  const busy = new Watchdog(60_000, over.signal);
+  busy.reportProgress();
+  expect(busy.signal.aborted).toBe(false);
+  over.abort();
+  expect(busy.signal.aborted).toBe(true);
+  busy.stop();
+});
+
+test('two backups within one second both stay, since the shipped log may start from the first', async () => {
+  const { client } = await openCluster(1);
+  const [folder, clock] = [temporaryDirectory(), new FastForwardClock(START)];
+  const take = (): Promise<unknown> => {
+    const target = new FolderTarget(folder, { ...DEFAULT_RETENTION, last: 2 }, BERLIN);
+    return createScheduler(client, target, clock).scheduler.runOnce(new AbortController().signal);
+  };
+  await Promise.all([take(), take()]);
+  expect(backupsIn(folder)).toHaveLength(2);
+});

@@ -1,0 +1,92 @@
+import { readdirSync } from 'node:fs';
+import { setImmediate as nextRound } from 'node:timers/promises';
+import { onTestFinished } from 'vitest';
+import { NodeHttp } from '../../../src/client/access/node-http.ts';
+import { type Client, connect } from '../../../src/client/client.ts';
+import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
+import { DAY_MS } from '../../../src/lib/base/time-units.ts';
+import { TimeZone } from '../../../src/lib/calendar/time-zone.ts';
+import {
+  BackupScheduler,
+  type BackupSchedulerEvent,
+  type BackupSchedulerOptions,
+} from '../../../src/operations/backup/plan/backup-scheduler.ts';
+import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
+import { FolderTarget } from '../../../src/operations/backup/plan/folder-target.ts';
+import type { RetentionPolicy } from '../../../src/operations/backup/plan/retention.ts';
+import { InProcessCluster } from '../../node/in-process-cluster.ts';
+
+export const BERLIN: TimeZone = new TimeZone('Europe/Berlin');
+export const DEFAULT_RETENTION: RetentionPolicy = {
+  last: 1,
+  hourly: 0,
+  daily: 7,
+  weekly: 4,
+  monthly: 12,
+  yearly: 0,
+};
+
+export const backupsIn = (folder: string): readonly string[] => readdirSync(folder).toSorted();
+
+/** A fake clock that jumps ahead whenever a scheduler sleeps. */
+export class FastForwardClock {
+  #nowMs: number;
+  /** Called after each sleep, before the scheduler continues. */
+  onSlept: (nowMs: number) => Promise<void> | void = () => undefined;
+
+  constructor(start: string) {
+    this.#nowMs = Date.parse(start);
+  }
+
+  nowMs = (): number => this.#nowMs;
+
+  set(nowMs: number): void {
+    this.#nowMs = nowMs;
+  }
+
+  sleep = async (ms: number): Promise<void> => {
+    await nextRound();
+    this.#nowMs += ms;
+    await this.onSlept(this.#nowMs);
+  };
+}
+
+/** Starts an in-process cluster and a client. Both are closed at the end of the test. */
+export async function openCluster(
+  size: number,
+): Promise<{ readonly cluster: InProcessCluster; readonly client: Client }> {
+  const cluster = await InProcessCluster.start(size);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  await cluster.leader();
+  const client = connect(cluster.members.map(({ address }) => address));
+  onTestFinished(() => client.close());
+  return { cluster, client };
+}
+
+export interface StartedScheduler {
+  readonly scheduler: BackupScheduler;
+  readonly events: readonly BackupSchedulerEvent[];
+}
+
+/** Creates a scheduler for daily backups at 03:00 Berlin time. */
+export function createScheduler(
+  client: Client,
+  target: BackupTarget | string,
+  clock: FastForwardClock,
+  more: Partial<BackupSchedulerOptions> = {},
+): StartedScheduler {
+  const events: BackupSchedulerEvent[] = [];
+  const http = new NodeHttp({});
+  const scheduler = new BackupScheduler({
+    client,
+    schedule: { plan: 'main', everyMs: DAY_MS, lateMs: 2 * DAY_MS, schedule: 'daily' },
+    cadence: { everyMs: DAY_MS, atMinutes: 180, weekday: 0, zone: BERLIN },
+    target: typeof target === 'string' ? new FolderTarget(target, DEFAULT_RETENTION, BERLIN) : target,
+    request: (signal) =>
+      requestBackup({ client, call: { timeoutMs: 30_000, signal }, http: () => Promise.resolve(http) }),
+    notify: (each) => events.push(each),
+    clock,
+    ...more,
+  });
+  return { scheduler, events };
+}
