@@ -5,7 +5,7 @@ import { readRelease } from '../src/lib/process/release.ts';
 import { prepareSignals } from '../src/lib/process/stop-signals.ts';
 import { cleanSecret, cleanEnvironmentValue, variableOf } from '../src/lib/text/clean-environment-value.ts';
 import { GROUPS, SUBCOMMANDS } from './commands.ts';
-import { enableJsonLogging } from './commands/logs/enable-json-logging.ts';
+import { enableJsonLogging } from './commands/monitoring/logs/enable-json-logging.ts';
 import { context, withCommandEnvironment } from './context.ts';
 import {
   addOutputFlags,

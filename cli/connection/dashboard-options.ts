@@ -12,7 +12,7 @@ import type { DataFlags } from './data-command.ts';
  * @throws StoreError CONFIG_INVALID if the flags are invalid
  */
 export async function dashboardOptions(flags: DataFlags): Promise<DashboardOptions> {
-  const { GATEWAY_GUIDE } = await import('../commands/gateway/gateway-guide.ts');
+  const { GATEWAY_GUIDE } = await import('../commands/apps/gateway/gateway-guide.ts');
   return {
     connect: await connectViewers(flags),
     guide: GATEWAY_GUIDE,

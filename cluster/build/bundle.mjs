@@ -40,8 +40,8 @@ const ENTRIES = {
   'log-worker': 'src/node/storage/log/log-worker.ts',
   'state-probe': 'src/node/storage/state/state-probe.ts',
   'settings-worker': 'src/apps/gateway/settings/reading/settings-worker.ts',
-  'sim-worker': 'cli/commands/sim/sim-worker.ts',
-  'play-worker': 'cli/commands/play/play-worker.ts',
+  'sim-worker': 'cli/commands/learning/sim/sim-worker.ts',
+  'play-worker': 'cli/commands/learning/play/play-worker.ts',
 };
 
 /** External modules: the dependencies that npm installs, and optional dependencies of the bundled packages. */

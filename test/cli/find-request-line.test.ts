@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { findRequestLine } from '../../cli/commands/why/refused.ts';
+import { findRequestLine } from '../../cli/commands/monitoring/why/refused.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const REQUEST = { time: '2026-12-23T22:33:05.404Z', id: 'a-1', path: '/Größe', status: 504 };

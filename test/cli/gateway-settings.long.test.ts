@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { serveGateway } from '../../src/apps/gateway/serve-gateway.ts';
 import { followSettings } from '../../src/apps/gateway/settings/follow-settings.ts';
 import { until } from '../support/until.ts';
-import { createSettingsFixture } from './commands/gateway/settings-fixture.ts';
+import { createSettingsFixture } from './commands/apps/gateway/settings-fixture.ts';
 import { start } from './run-cli.ts';
 
 const FIRST = 'shop: false\nroutes: [{ path: /a/*, to: a }]';

@@ -1,8 +1,8 @@
 import { appendFile, mkdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { lineAsJson, formatLogLine } from '../../cli/commands/logs/format-log-line.ts';
-import { LineFilter, mergeLogs, OpenLogs } from '../../cli/commands/logs/logs.ts';
+import { lineAsJson, formatLogLine } from '../../cli/commands/monitoring/logs/format-log-line.ts';
+import { LineFilter, mergeLogs, OpenLogs } from '../../cli/commands/monitoring/logs/logs.ts';
 import type { SourcedLogLine } from '../../src/operations/logs/log-file.ts';
 import { jsonLineOf, readLine } from '../../src/operations/logs/log-line.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { until } from '../support/until.ts';
-import { walletV0, walletV2 } from '../testing/simulation/wallet-upgrade.ts';
+import { walletV0, walletV2 } from '../testing/simulation/faults/wallet-upgrade.ts';
 import { run } from './run-cli.ts';
 
 test('`machine list`, `status` and `upgrade check` follow an upgrade, and `machine dump` pages the records', async () => {

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { describeRisk } from '../../cli/commands/member/change-voters.ts';
+import { describeRisk } from '../../cli/commands/clusters/member/change-voters.ts';
 import { nodesNamed, parseNode } from '../../cli/input/node-name.ts';
 import { connect } from '../../src/client/client.ts';
 import { present } from '../../src/lib/base/assert.ts';

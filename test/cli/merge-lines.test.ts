@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { mergeLines } from '../../cli/commands/audit/read-audit-entries.ts';
+import { mergeLines } from '../../cli/commands/security/audit/read-audit-entries.ts';
 
 const line = (text: string, index: number): string => `{"text":"${text}","index":${index}}`;
 

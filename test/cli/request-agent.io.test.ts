@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { requestAgent } from '../../cli/commands/consul/request-agent.ts';
+import { requestAgent } from '../../cli/commands/apps/consul/request-agent.ts';
 import { freePorts } from '../support/free-ports.ts';
 
 test('a command that cannot reach an agent says how to find its address', async () => {

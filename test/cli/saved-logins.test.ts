@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { isDefaultCluster } from '../../cli/commands/cluster/what-to-try.ts';
+import { isDefaultCluster } from '../../cli/commands/clusters/cluster/what-to-try.ts';
 import { findLogin, deleteLogin, saveLogin, loginsFile } from '../../cli/connection/saved-logins.ts';
 import { captureStderr } from '../support/capture-output.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

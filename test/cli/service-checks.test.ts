@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkRows } from '../../cli/commands/service/list.ts';
+import { checkRows } from '../../cli/commands/apps/service/list.ts';
 import type { ServiceInstance } from '../../src/core/machine/registry/registry-types.ts';
 
 const INSTANCE: ServiceInstance = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { spareNotes } from '../../cli/commands/member/spare-notes.ts';
+import { spareNotes } from '../../cli/commands/clusters/member/spare-notes.ts';
 
 const later = { id: 4, afterMs: 600_000, dryRun: false };
 const silent = [{ id: 3, silentMs: 240_000 }];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hourSparkline, viewOfCluster } from '../../cli/commands/top/cluster-tables.ts';
+import { hourSparkline, viewOfCluster } from '../../cli/commands/monitoring/top/cluster-tables.ts';
 import { fitTables } from '../../cli/output/draw-tables.ts';
 import type { NodeRow } from '../../src/apps/dashboard/dashboard-update.ts';
 import { SPAN_MS, SPANS_MAX } from '../../src/lib/metrics/metrics-history.ts';

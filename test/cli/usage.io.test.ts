@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { addGetCommand } from '../../cli/commands/get.ts';
+import { addGetCommand } from '../../cli/commands/keys/get.ts';
 import { parsePause, parseTime } from '../../cli/input/parsers.ts';
 import { shorten, toJsonBytes, toLine, toWord } from '../../cli/output/bytes-text.ts';
 import { EXIT_STATUS } from '../../cli/output/exit-status.ts';

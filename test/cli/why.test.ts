@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest';
-import { explainRotation, withSilenceAdvice, withRestarts } from '../../cli/commands/why/not-in-rotation.ts';
-import { explainRequest } from '../../cli/commands/why/refused.ts';
-import { explainSpeed } from '../../cli/commands/why/slow.ts';
-import { explainReadiness } from '../../cli/commands/why/unready.ts';
-import { explainLeader, explainLock } from '../../cli/commands/why/why.ts';
+import {
+  explainRotation,
+  withSilenceAdvice,
+  withRestarts,
+} from '../../cli/commands/monitoring/why/not-in-rotation.ts';
+import { explainRequest } from '../../cli/commands/monitoring/why/refused.ts';
+import { explainSpeed } from '../../cli/commands/monitoring/why/slow.ts';
+import { explainReadiness } from '../../cli/commands/monitoring/why/unready.ts';
+import { explainLeader, explainLock } from '../../cli/commands/monitoring/why/why.ts';
 import type { Alert } from '../../src/client/alerts/alerts-client.ts';
 import type { NodeReport } from '../../src/client/client.ts';
 import type { EvaluatedNode } from '../../src/client/cluster/cluster-state.ts';

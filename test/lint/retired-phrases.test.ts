@@ -6,14 +6,14 @@ import { retiredPhrases, type Text, textsOfPage, textsOfSource } from './retired
 /** Whole strings that must not change, by file. */
 const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   // The heading of a table on standard output, which scripts read.
-  'cli/commands/role.ts': ['RIGHTS'],
+  'cli/commands/security/role.ts': ['RIGHTS'],
   // The name of a log event, which log queries match.
   'src/node/disk/restore.ts': ['state set aside'],
   // Names of the simulator's properties and situations, which are values in the output of `kvorum sim --json`.
   'src/testing/simulation/checkers/permissions-history.ts': ['rights model'],
   'src/testing/simulation/run.ts': ['key ended by itself'],
-  'src/testing/simulation/safety.ts': ['sound nodes contradict nobody'],
-  'src/testing/simulation/situations.ts': ['key ended by itself'],
+  'src/testing/simulation/monitors/safety.ts': ['sound nodes contradict nobody'],
+  'src/testing/simulation/reports/situations.ts': ['key ended by itself'],
 };
 
 /** Files with replicated texts. These stay as stored, so the test checks the wording in which they are shown. */

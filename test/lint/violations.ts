@@ -57,7 +57,7 @@ const anywhere: readonly Violation[] = [
     rule: 'no-restricted-properties',
   },
   {
-    path: 'cli/commands/status.ts',
+    path: 'cli/commands/monitoring/status.ts',
     source: "export const done = process.stdout.write('a');",
     rule: 'no-restricted-properties',
   },

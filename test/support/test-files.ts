@@ -76,6 +76,6 @@ export const LONGEST: readonly string[] = [
   'test/testing/simulation/partitions.long.test.ts',
   'test/testing/simulation/run.io.test.ts',
   'test/system/processes/up.long.test.ts',
-  'test/cli/commands/backup/continuous-backup.io.test.ts',
+  'test/cli/commands/clusters/backup/continuous-backup.io.test.ts',
   'test/cli/erase.io.test.ts',
 ];

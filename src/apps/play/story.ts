@@ -1,6 +1,6 @@
 import type { NodeId } from '../../lib/base/flavor.ts';
+import type { SimulatedNode } from '../../testing/simulation/nodes/simulated-node.ts';
 import type { PlayedRun } from '../../testing/simulation/play/played-run.ts';
-import type { SimulatedNode } from '../../testing/simulation/simulated-node.ts';
 import type { StoryLine } from './play-protocol.ts';
 
 const LINES_MAX = 100;

@@ -13,8 +13,8 @@ export type { SimulatedAnswer as Answer, SimulatedCall as Call, CallRecord } fro
 export type { Consistency } from '../../core/replica/input.ts';
 export type { FaultAction, MemberAction, Target } from './faults/actions.ts';
 export type { NodeLink } from './faults/links.ts';
-export type { Reference } from './reference.ts';
-export { FAULT_KINDS, type FaultKind } from './swarm.ts';
+export type { Reference } from './monitors/reference.ts';
+export { FAULT_KINDS, type FaultKind } from './faults/swarm.ts';
 export type {
   ClientSwarm,
   DiskSwarm,
@@ -24,8 +24,8 @@ export type {
   QueueSwarm,
   SurplusSwarm,
   Swarm,
-} from './swarm.ts';
-export type { Timeline } from './timeline.ts';
+} from './faults/swarm.ts';
+export type { Timeline } from './reports/timeline.ts';
 export { type Failure, replayCommand, runSeed, type RunOptions, type RunResult } from './run.ts';
 export type { Invariant, Subject } from './subject.ts';
 export { machineRecords } from './machine-records.ts';

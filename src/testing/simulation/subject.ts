@@ -1,7 +1,7 @@
 import type { AnyMachine } from '../../core/machine/machine.ts';
 import type { ReadRecords } from '../../core/records/records.ts';
 import type { SeededRandom } from '../../lib/base/seeded-random.ts';
-import type { Swarm } from './swarm.ts';
+import type { Swarm } from './faults/swarm.ts';
 import type { Workload } from './workloads/workload.ts';
 import type { World } from './world.ts';
 

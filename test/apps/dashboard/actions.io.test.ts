@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import type { DashboardAction } from '../../../src/apps/dashboard/actions/action.ts';
 import { Dashboard } from '../../../src/apps/dashboard/dashboard.ts';
 import { connect } from '../../../src/client/client.ts';

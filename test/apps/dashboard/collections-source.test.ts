@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import type { CollectionsData, DocumentsPage } from '../../../src/apps/dashboard/sources/collections-data.ts';
 import { followCollections } from '../../../src/apps/dashboard/sources/collections-source.ts';
 import type { Client } from '../../../src/client/client.ts';

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { type DashboardServer, serveDashboard } from '../../../src/apps/dashboard/serve-dashboard.ts';
 import { connect } from '../../../src/client/client.ts';
 import type { InProcessCluster } from '../../node/in-process-cluster.ts';

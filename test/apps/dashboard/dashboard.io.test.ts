@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import type { DashboardUpdate } from '../../../src/apps/dashboard/dashboard-update.ts';
 import { Dashboard } from '../../../src/apps/dashboard/dashboard.ts';
 import { connect } from '../../../src/client/client.ts';

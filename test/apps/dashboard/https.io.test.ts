@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { pageUrl, serveDashboard } from '../../../src/apps/dashboard/serve-dashboard.ts';
 import { connect } from '../../../src/client/client.ts';
 import { requestSecurely, writeCertificate } from '../../lib/tls/certificate-files.ts';

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { LiveState } from '../../../src/apps/dashboard/page/live-state.ts';
 import { ViewFeed } from '../../../src/apps/dashboard/sources/view-feed.ts';
 import { ViewState } from '../../../src/apps/dashboard/sources/view-state.ts';

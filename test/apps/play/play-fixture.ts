@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { startThread } from '../../../cli/commands/play/play.ts';
+import { startThread } from '../../../cli/commands/learning/play/play.ts';
 import type { PlayResult, PlayUpdate, PlayCommand } from '../../../src/apps/play/play-protocol.ts';
 import { type PlayServer, type PlayServerOptions, servePlay } from '../../../src/apps/play/serve-play.ts';
 import { until } from '../../support/until.ts';

@@ -4,10 +4,10 @@
  */
 
 import { expect, test } from 'vitest';
-import { statusJson, statusNotes, statusTable } from '../../../cli/commands/status.ts';
-import { viewOfCluster } from '../../../cli/commands/top/cluster-tables.ts';
-import { explainReadiness } from '../../../cli/commands/why/unready.ts';
-import { explainLeader } from '../../../cli/commands/why/why.ts';
+import { statusJson, statusNotes, statusTable } from '../../../cli/commands/monitoring/status.ts';
+import { viewOfCluster } from '../../../cli/commands/monitoring/top/cluster-tables.ts';
+import { explainReadiness } from '../../../cli/commands/monitoring/why/unready.ts';
+import { explainLeader } from '../../../cli/commands/monitoring/why/why.ts';
 import { reportedLeader } from '../../../cluster/node-report.ts';
 import { NodeConditions } from '../../../src/apps/alerts/conditions/node-conditions.ts';
 import { reasonOf } from '../../../src/apps/alerts/leader-watch.ts';

@@ -5,7 +5,7 @@ import type { AnyMachine } from '../../../src/core/machine/machine.ts';
 import type { MachineStatus } from '../../../src/core/machine/versions/machines-requests.ts';
 import type { ReplicaReply } from '../../../src/core/replica/output.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
-import { walletV0, walletV1, walletV2 } from '../../testing/simulation/wallet-upgrade.ts';
+import { walletV0, walletV1, walletV2 } from '../../testing/simulation/faults/wallet-upgrade.ts';
 import { members, ReplicaCluster } from './replica-cluster.ts';
 
 /** A cluster whose nodes can be restarted with another module of one state machine. */

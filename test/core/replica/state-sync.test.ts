@@ -9,8 +9,8 @@ import { Replica } from '../../../src/core/replica/replica.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../../src/lib/codec/sha256-digest.ts';
-import { nodeConfig } from '../../../src/testing/simulation/node-config.ts';
-import { drawSwarm } from '../../../src/testing/simulation/swarm.ts';
+import { drawSwarm } from '../../../src/testing/simulation/faults/swarm.ts';
+import { nodeConfig } from '../../../src/testing/simulation/nodes/node-config.ts';
 
 function replicaWith(changes: Partial<ReplicaLimits>): Replica {
   const swarm = drawSwarm(new SeededRandom(1), { nodes: 1, faults: [] });

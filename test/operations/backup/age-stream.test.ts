@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { armor, Encrypter, generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
-import { identitiesOf, recipientsOf } from '../../../cli/commands/backup/key-flags.ts';
+import { identitiesOf, recipientsOf } from '../../../cli/commands/clusters/backup/key-flags.ts';
 import { decryptStream, encryptStream, type Identities } from '../../../src/operations/backup/age-stream.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { NodeFlags } from '../../../cli/commands/node/options.ts';
+import type { NodeFlags } from '../../../cli/commands/clusters/node/options.ts';
 import { loopbackWarning } from '../../../src/operations/node/loopback-warning.ts';
 
 const TIMES = { dir: 'n1', joinTimeout: 1, tickMs: 20, electionMs: 800, heartbeatMs: 100 };

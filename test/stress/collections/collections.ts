@@ -13,8 +13,8 @@ import { availableParallelism } from 'node:os';
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 import { scriptFlags } from '../../../cluster/script-flags.ts';
 import { OVERLAPPED_BACKFILL } from '../../../src/testing/simulation/checkers/collection/backfill-marks.ts';
+import { COLLECTION_SITUATIONS } from '../../../src/testing/simulation/reports/situations.ts';
 import type { RunResult } from '../../../src/testing/simulation/run.ts';
-import { COLLECTION_SITUATIONS } from '../../../src/testing/simulation/situations.ts';
 import { runCollectionSeed } from './run-collection-seed.ts';
 
 /** Minimum number of seeds for the check that every situation has occurred. */

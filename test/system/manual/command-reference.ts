@@ -3,7 +3,7 @@
 import type { EventEmitter } from 'node:events';
 import { availableParallelism, hostname } from 'node:os';
 import type { Argument, Command, Option } from 'commander';
-import { fieldOf, loadProgram } from '../../../cli/commands/up/load-site.ts';
+import { fieldOf, loadProgram } from '../../../cli/commands/clusters/up/load-site.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../../../cli/output/exit-status.ts';
 import { CONNECTION_GROUP } from '../../../cli/output/help-page.ts';
 import { createProgram } from '../../../cli/program.ts';

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { SCRIPTS } from '../../../cli/commands/completion/scripts.ts';
+import { SCRIPTS } from '../../../cli/commands/shell/completion/scripts.ts';
 import { waitUntil } from '../../../cluster/wait-until.ts';
 import { PROGRAM } from '../../cli/run-cli.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach } from 'vitest';
-import { toRow } from '../../../cli/commands/cluster/node-table.ts';
+import { toRow } from '../../../cli/commands/clusters/cluster/node-table.ts';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { MemberReports } from '../../../cluster/member-reports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

@@ -8,7 +8,7 @@ import { createTimedRoot } from '../../../src/core/machine/time-limit/timed-root
 import type { Records } from '../../../src/core/records/records.ts';
 import { VmWatchdog } from '../../../src/lib/process/vm-watchdog.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { walletV0, walletV1 } from '../simulation/wallet-upgrade.ts';
+import { walletV0, walletV1 } from '../simulation/faults/wallet-upgrade.ts';
 
 function forever(): never {
   for (;;);

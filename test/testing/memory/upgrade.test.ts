@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MACHINES_REQUESTS } from '../../../src/core/machine/versions/machines-requests.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { walletV0, walletV1, walletV2 } from '../simulation/wallet-upgrade.ts';
+import { walletV0, walletV1, walletV2 } from '../simulation/faults/wallet-upgrade.ts';
 
 test('an in-memory store migrates its records, and keeps its keys, TTLs and watches', async () => {
   await using store = memoryStore({ machines: [walletV0], time: 'virtual' });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../src/testing/simulation/node-clock.ts';
-import { ClockBound } from '../../../src/testing/simulation/read-guarantees.ts';
+import { ClockBound } from '../../../src/testing/simulation/monitors/read-guarantees.ts';
+import { NodeClock } from '../../../src/testing/simulation/nodes/node-clock.ts';
 
 const DRIFT_MAX = 0.2;
 const LEASE_MS = 100;

@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NO_CONFIGURATION } from '../../../src/core/raft/configuration.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
-import { CoverageMarks } from '../../../src/testing/simulation/coverage-marks.ts';
 import { DurableEntries } from '../../../src/testing/simulation/disk/durable-entries.ts';
 import { SimulatedDisk } from '../../../src/testing/simulation/disk/simulated-disk.ts';
+import { CoverageMarks } from '../../../src/testing/simulation/reports/coverage-marks.ts';
 import { held, PACKING, recordsOf, StoredRecords } from '../../node/storage/contract/stored-records.ts';
 import { entry } from './properties/synthetic.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ReplicaReply } from '../../../src/core/replica/output.ts';
 import type { SimulatedCall } from '../../../src/testing/simulation/calls.ts';
-import { Staleness } from '../../../src/testing/simulation/read-guarantees.ts';
+import { Staleness } from '../../../src/testing/simulation/monitors/read-guarantees.ts';
 
 const stale = (maxStaleMs?: number): SimulatedCall => ({
   kind: 'query',

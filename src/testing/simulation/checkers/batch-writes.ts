@@ -1,7 +1,7 @@
 import { type BatchResult, unpackBatch, unpackOutcomes } from '../../../core/machine/batch/batch-requests.ts';
 import { isBatch } from '../../../core/machine/built-in-requests.ts';
 import type { CommandOutcome, CommandRefusal } from '../../../core/machine/command.ts';
-import type { ReferenceEntry } from '../reference.ts';
+import type { ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'batches';

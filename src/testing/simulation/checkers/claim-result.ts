@@ -1,5 +1,5 @@
 import { deepEqual } from '../deep-equal.ts';
-import type { ReferenceEntry } from '../reference.ts';
+import type { ReferenceEntry } from '../monitors/reference.ts';
 import { toText } from '../to-text.ts';
 import { claim } from '../violation.ts';
 

@@ -4,7 +4,7 @@ import type { Command } from '../../../core/machine/command.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'exactly once';

@@ -9,7 +9,7 @@ import type {
 } from '../../../core/machine/kv/kv-types.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
-import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
+import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { toText } from '../to-text.ts';
 import { claim } from '../violation.ts';
 import { commandsOf } from './batch-writes.ts';

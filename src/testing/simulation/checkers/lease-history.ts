@@ -8,7 +8,7 @@ import type {
 } from '../../../core/machine/kv/kv-types.ts';
 import type { LeaseCommand, LeaseResult } from '../../../core/machine/lease/lease-requests.ts';
 import type { CallRecord } from '../calls.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';
 import { CompletedQueries, type CompletedQuery } from './completed-queries.ts';

@@ -7,7 +7,7 @@ import type {
   LockEvent,
   LockResult,
 } from '../../../core/machine/lock/lock-requests.ts';
-import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
+import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';
 

@@ -1,6 +1,6 @@
 import type { CallRecord } from '../calls.ts';
 import { CLOCK_RATE_MAX } from '../faults/actions.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 
 interface Stamped {

@@ -4,8 +4,8 @@ import { isBatch } from '../../../core/machine/built-in-requests.ts';
 import type { Permission } from '../../../core/machine/requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { CallRecord } from '../calls.ts';
-import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
-import { userOf } from '../simulated-client.ts';
+import { userOf } from '../clients/simulated-client.ts';
+import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { commandsOf } from './batch-writes.ts';
 

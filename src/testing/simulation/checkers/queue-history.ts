@@ -4,7 +4,7 @@ import type { QueueCommand, QueueResult } from '../../../core/machine/queue/queu
 import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
-import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
+import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';
 import { QueueModel } from './queue-model.ts';

@@ -10,7 +10,7 @@ import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import type { CallRecord } from '../calls.ts';
 import { versionIn } from '../cluster-version.ts';
 import { deepEqual } from '../deep-equal.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';
 import { CompletedQueries, type CompletedQuery } from './completed-queries.ts';

@@ -6,7 +6,7 @@ import { sessions } from '../../../core/machine/sessions/sessions.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { SINCE } from '../../../lib/base/version.ts';
-import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
+import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'a restored log gives new sessions';

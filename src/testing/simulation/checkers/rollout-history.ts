@@ -4,7 +4,7 @@ import type { Upgrade } from '../../../core/machine/internal-command.ts';
 import { readEnabledMachines } from '../../../core/machine/root-records.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'machines are enabled once';

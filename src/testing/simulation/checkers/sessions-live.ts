@@ -1,4 +1,4 @@
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 
 interface ObservedSession {

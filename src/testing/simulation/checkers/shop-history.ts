@@ -1,6 +1,6 @@
 import type { ShopQueryResult, ShopQuery } from '../../../core/machine/shop/shop-types.ts';
 import type { CallRecord } from '../calls.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { CompletedQueries } from './completed-queries.ts';
 import { DeletedUsersAreErased } from './shop/deleted-users-are-erased.ts';
 import { EventsAreLogged } from './shop/events-are-logged.ts';

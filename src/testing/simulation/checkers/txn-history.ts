@@ -3,7 +3,7 @@ import { unpackTxn, unpackTxnResult } from '../../../core/machine/txn/txn-batch-
 import type { Txn, TxnComparison, TxnOperation } from '../../../core/machine/txn/txn-requests.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
-import type { CommittedHistory, ReferenceEntry } from '../reference.ts';
+import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { toText } from '../to-text.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';

@@ -10,8 +10,8 @@ import { LARGE_BYTES_MIN } from '../../../lib/base/large-bytes.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { Slab } from '../../../lib/base/slab.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
-import type { CoverageMarks } from '../coverage-marks.ts';
 import { deepEqual, holdsBytes } from '../deep-equal.ts';
+import type { CoverageMarks } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'a record takes the place of what is stored';

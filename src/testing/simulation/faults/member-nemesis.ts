@@ -10,9 +10,9 @@ import type { ReplicaReply } from '../../../core/replica/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { shuffled } from '../../../lib/base/shuffled.ts';
-import type { CoverageMarks } from '../coverage-marks.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { SimulatedNode } from '../simulated-node.ts';
+import type { SimulatedNode } from '../nodes/simulated-node.ts';
+import type { CoverageMarks } from '../reports/coverage-marks.ts';
 import type { MemberAction } from './actions.ts';
 
 export interface MemberNemesisDependencies {

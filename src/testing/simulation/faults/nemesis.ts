@@ -1,12 +1,12 @@
 import { type Configuration, isJoint } from '../../../core/raft/configuration.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
+import type { Requests } from '../clients/requests.ts';
+import type { SimulatedClient } from '../clients/simulated-client.ts';
+import type { WatchReader } from '../clients/watcher.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { Requests } from '../requests.ts';
-import type { SimulatedClient } from '../simulated-client.ts';
-import type { SimulatedNetwork } from '../simulated-network.ts';
-import type { SimulatedNode } from '../simulated-node.ts';
-import type { WatchReader } from '../watcher.ts';
+import type { SimulatedNetwork } from '../nodes/simulated-network.ts';
+import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import type { FaultAction, Target } from './actions.ts';
 import { type NodeLink, linksBetween, linksOf } from './links.ts';
 import { MemberNemesis, type MemberNemesisDependencies } from './member-nemesis.ts';

@@ -6,12 +6,12 @@ import type { NodeId } from '../../../lib/base/flavor.ts';
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { execute, builtInSubject, type RunResult } from '../run.ts';
 import { quietSwarm } from '../schedule.ts';
-import { drawSwarm, FAULT_KINDS, type FaultKind } from '../swarm.ts';
 import { claim } from '../violation.ts';
 import { KvWorkload } from '../workloads/kv-workload.ts';
 import type { World } from '../world.ts';
 import { drawFault, type FaultAction } from './actions.ts';
 import { linksAcross } from './links.ts';
+import { drawSwarm, FAULT_KINDS, type FaultKind } from './swarm.ts';
 
 export interface SpareRunOptions {
   readonly seed: number;

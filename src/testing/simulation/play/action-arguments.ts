@@ -1,7 +1,7 @@
 import { textKey } from '../../../lib/base/binary-string.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { linksBetween, linksWhere, type NodeLink } from '../faults/links.ts';
-import type { SimulatedNode } from '../simulated-node.ts';
+import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import type { Stage } from './stage.ts';
 
 const KEY_LENGTH_MAX = 100;

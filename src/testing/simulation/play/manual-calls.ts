@@ -4,7 +4,7 @@ import type { WatchOutput } from '../../../core/replica/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';
-import type { SimulatedClient } from '../simulated-client.ts';
+import type { SimulatedClient } from '../clients/simulated-client.ts';
 import type { World } from '../world.ts';
 
 /** A call that a user made manually, and its outcome. */

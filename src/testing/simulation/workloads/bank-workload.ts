@@ -4,7 +4,7 @@ import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { type BankTransfer, checkBankRecords, checkGained, OPENING_BALANCE } from './bank.ts';
 import { drawReadKind } from './read-kinds.ts';

@@ -4,7 +4,7 @@ import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedAnswer } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkKvHistory } from '../checkers/kv-history.ts';
-import type { ClientSwarm } from '../swarm.ts';
+import type { ClientSwarm } from '../faults/swarm.ts';
 import { claim } from '../violation.ts';
 import { drawReadKind } from './read-kinds.ts';
 import type { FinishedRun, Submit, Workload } from './workload.ts';

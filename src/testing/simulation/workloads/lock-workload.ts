@@ -2,7 +2,7 @@ import type { KvQueryResult } from '../../../core/machine/kv/kv-types.ts';
 import { HOLDERS_MAX, type LockAcquire, type LockResult } from '../../../core/machine/lock/lock-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkLockHistory } from '../checkers/lock-history.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import type { FinishedRun, Submit, Workload } from './workload.ts';
 

@@ -3,7 +3,7 @@ import { packBatch } from '../../../core/machine/batch/batch-requests.ts';
 import type { Permission } from '../../../core/machine/requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkPermissionsHistory, SECRETS } from '../checkers/permissions-history.ts';
-import { userOf } from '../simulated-client.ts';
+import { userOf } from '../clients/simulated-client.ts';
 import { drawReadKind } from './read-kinds.ts';
 import { PASSWORD_HASH } from './shop/login-traffic.ts';
 import type { FinishedRun, Submit, Workload } from './workload.ts';

@@ -3,7 +3,7 @@ import type { Random } from '../../../lib/base/random.ts';
 import type { CallRecord } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkShopHistory } from '../checkers/shop-history.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { drawReadKind } from './read-kinds.ts';
 import { archive } from './shop/archiving.ts';
 import { buy, checkOut, drawSku, setLine } from './shop/buying.ts';

@@ -4,7 +4,7 @@ import type { Comparator, Txn, TxnComparison, TxnOperation } from '../../../core
 import type { Random } from '../../../lib/base/random.ts';
 import type { CallRecord } from '../calls.ts';
 import { checkTxnHistory } from '../checkers/txn-history.ts';
-import type { CommittedHistory } from '../reference.ts';
+import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { drawReadKind } from './read-kinds.ts';
 import type { Submit, Workload } from './workload.ts';

@@ -1,6 +1,6 @@
 import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../calls.ts';
-import type { Reference } from '../reference.ts';
+import type { Reference } from '../monitors/reference.ts';
 
 /** Sends a call. `done` is called with its outcome. */
 export type Submit = (call: SimulatedCall, done?: (answer: SimulatedAnswer) => void) => void;

@@ -5,7 +5,7 @@ import type { AnyMachine } from '../../../../src/core/machine/machine.ts';
 import type { ReplicaReply } from '../../../../src/core/replica/output.ts';
 import type { Replica } from '../../../../src/core/replica/replica.ts';
 import { decodeLogChunks } from '../../../../src/node/backup/log-chunk.ts';
-import { walletV0, walletV1, walletV2 } from '../../../testing/simulation/wallet-upgrade.ts';
+import { walletV0, walletV1, walletV2 } from '../../../testing/simulation/faults/wallet-upgrade.ts';
 import { members, put, ReplicaCluster } from '../../replica/replica-cluster.ts';
 import { recordsOf, ReplayedLog } from './replayed-log.ts';
 

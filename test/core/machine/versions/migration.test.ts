@@ -6,7 +6,7 @@ import type { AnyMachine } from '../../../../src/core/machine/machine.ts';
 import { MACHINES } from '../../../../src/core/machine/versions/machines-requests.ts';
 import { firstUnknown, shapeOf } from '../../../../src/core/machine/versions/request-shape.ts';
 import { readActive } from '../../../../src/core/machine/versions/version-records.ts';
-import { walletV0, walletV1, walletV2 } from '../../../testing/simulation/wallet-upgrade.ts';
+import { walletV0, walletV1, walletV2 } from '../../../testing/simulation/faults/wallet-upgrade.ts';
 import { all, Store } from '../store.ts';
 
 function activate(store: Store, version: number, migrations: readonly number[] = [], name = 'wallet'): void {

@@ -1,6 +1,6 @@
 import axe from 'axe-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { DASHBOARD_LIMITS } from '../../../../src/apps/dashboard/dashboard-limits.ts';
 import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';

@@ -6,7 +6,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { GATEWAY_GUIDE } from '../../../../cli/commands/gateway/gateway-guide.ts';
+import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';

@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import axe from 'axe-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startThread } from '../../../../cli/commands/play/play.ts';
+import { startThread } from '../../../../cli/commands/learning/play/play.ts';
 import { type PlayServer, servePlay } from '../../../../src/apps/play/serve-play.ts';
 import { PlayedRun } from '../../../../src/testing/simulation/play/played-run.ts';
 import { until } from '../../../support/until.ts';

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { followGateways } from '../../../../cli/commands/gateway/follow-gateways.ts';
+import { followGateways } from '../../../../cli/commands/apps/gateway/follow-gateways.ts';
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import { connect } from '../../../../src/client/client.ts';

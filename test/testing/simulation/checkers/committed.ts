@@ -1,8 +1,11 @@
 import type { SessionStamp, StoreEvent } from '../../../../src/core/machine/command.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { SimulatedAnswer, CallRecord } from '../../../../src/testing/simulation/calls.ts';
+import type {
+  CommittedHistory,
+  ReferenceEntry,
+} from '../../../../src/testing/simulation/monitors/reference.ts';
 import type { Changed } from '../../../../src/testing/simulation/properties/state-follows-log.ts';
-import type { CommittedHistory, ReferenceEntry } from '../../../../src/testing/simulation/reference.ts';
 
 export interface Applied {
   readonly machine: string;

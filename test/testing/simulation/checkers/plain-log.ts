@@ -6,8 +6,11 @@ import { createRoot, type Root } from '../../../../src/core/machine/root.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../../../../src/testing/simulation/calls.ts';
+import type {
+  CommittedHistory,
+  ReferenceEntry,
+} from '../../../../src/testing/simulation/monitors/reference.ts';
 import type { Changed } from '../../../../src/testing/simulation/properties/state-follows-log.ts';
-import type { CommittedHistory, ReferenceEntry } from '../../../../src/testing/simulation/reference.ts';
 
 /** Applies calls directly to state machines, without Raft, and records the history that the checkers read. */
 export class PlainLog implements CommittedHistory {

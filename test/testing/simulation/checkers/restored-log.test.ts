@@ -5,7 +5,7 @@ import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { checkRestoredLog } from '../../../../src/testing/simulation/checkers/restored-log.ts';
-import type { ReferenceEntry } from '../../../../src/testing/simulation/reference.ts';
+import type { ReferenceEntry } from '../../../../src/testing/simulation/monitors/reference.ts';
 
 /** Opens ten sessions, and checks a restore from the first half of the log. */
 function check(root: Root): void {

@@ -3,7 +3,7 @@ import type { CommandOutcome } from '../../../../src/core/machine/command.ts';
 import { createRoot } from '../../../../src/core/machine/root.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { PROTOCOL_6 } from '../../../../src/lib/base/version.ts';
-import type { ReferenceEntry } from '../../../../src/testing/simulation/reference.ts';
+import type { ReferenceEntry } from '../../../../src/testing/simulation/monitors/reference.ts';
 import { BankWorkload } from '../../../../src/testing/simulation/workloads/bank-workload.ts';
 import { bank, checkBankRecords } from '../../../../src/testing/simulation/workloads/bank.ts';
 import { stamp } from '../checkers/committed.ts';

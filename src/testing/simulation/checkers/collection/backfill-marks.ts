@@ -1,6 +1,6 @@
 import { decodeKey } from '../../../../core/machine/collection/index-keys.ts';
-import type { CoverageMarks } from '../../coverage-marks.ts';
-import type { ReferenceEntry } from '../../reference.ts';
+import type { ReferenceEntry } from '../../monitors/reference.ts';
+import type { CoverageMarks } from '../../reports/coverage-marks.ts';
 import { TICKETS } from '../../workloads/collection/tickets.ts';
 import type { CollectionModel } from './collection-model.ts';
 import type { StoredCollection } from './index-records.ts';

@@ -5,8 +5,8 @@ import type {
 } from '../../../../core/machine/collection/collection-types.ts';
 import type { StoreEvent } from '../../../../core/machine/command.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
-import type { CoverageMarks } from '../../coverage-marks.ts';
 import { deepEqual } from '../../deep-equal.ts';
+import type { CoverageMarks } from '../../reports/coverage-marks.ts';
 import { toText } from '../../to-text.ts';
 import { claim } from '../../violation.ts';
 import { OPEN_TICKETS, type Ticket, TICKETS, type View } from '../../workloads/collection/tickets.ts';

@@ -10,8 +10,8 @@ import type {
 } from '../../../../core/machine/collection/collection-types.ts';
 import { prefixEnd, type ReadRecords } from '../../../../core/records/records.ts';
 import type { CallRecord } from '../../calls.ts';
-import type { CoverageMarks } from '../../coverage-marks.ts';
 import { machineRecords } from '../../machine-records.ts';
+import type { CoverageMarks } from '../../reports/coverage-marks.ts';
 import { claim } from '../../violation.ts';
 import { ACCOUNTS, type Ticket } from '../../workloads/collection/tickets.ts';
 

@@ -1,6 +1,6 @@
 import type { StoreEvent } from '../../../../core/machine/command.ts';
 import type { Order } from '../../../../core/machine/shop/shop-types.ts';
-import type { CoverageMarks } from '../../coverage-marks.ts';
+import type { CoverageMarks } from '../../reports/coverage-marks.ts';
 
 /** Updates the coverage counters for the situations that appear in the shop's events. */
 export function markShop(marks: CoverageMarks, events: readonly StoreEvent[]): void {

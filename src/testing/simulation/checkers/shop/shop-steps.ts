@@ -9,8 +9,8 @@ import type {
 import { byteOrder } from '../../../../lib/base/binary-string.ts';
 import { FIRST_VERSION } from '../../../../lib/base/version.ts';
 import { versionIn } from '../../cluster-version.ts';
+import type { CommittedHistory, ReferenceEntry } from '../../monitors/reference.ts';
 import type { Changed } from '../../properties/state-follows-log.ts';
-import type { CommittedHistory, ReferenceEntry } from '../../reference.ts';
 import type { AppliedShopCommand, Change, ShopContents, ShopStep } from './shop-step.ts';
 
 /** Replays the committed log entry by entry, tracking the shop's contents after each entry. */

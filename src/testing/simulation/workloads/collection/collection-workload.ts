@@ -14,8 +14,8 @@ import type { CallRecord, SimulatedAnswer, SimulatedCall } from '../../calls.ts'
 import { checkCollectionHistory } from '../../checkers/collection/collection-history.ts';
 import { checkCollectionReads, type ViewRead } from '../../checkers/collection/collection-reads.ts';
 import { checkRacingInserts } from '../../checkers/collection/racing-inserts.ts';
-import { CoverageMarks } from '../../coverage-marks.ts';
-import type { CommittedHistory } from '../../reference.ts';
+import type { CommittedHistory } from '../../monitors/reference.ts';
+import { CoverageMarks } from '../../reports/coverage-marks.ts';
 import { drawReadKind } from '../read-kinds.ts';
 import type { Submit, Workload } from '../workload.ts';
 import {

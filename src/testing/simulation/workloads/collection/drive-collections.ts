@@ -3,10 +3,10 @@ import { COLLECTIONS } from '../../../../core/machine/collection/collection-requ
 import type { SeededRandom } from '../../../../lib/base/seeded-random.ts';
 import { checkLiveQuery } from '../../checkers/collection/collection-reads.ts';
 import { checkIndexRecords } from '../../checkers/collection/index-records.ts';
+import { Watcher } from '../../clients/watcher.ts';
 import { drawFault } from '../../faults/actions.ts';
 import { machineRecords } from '../../machine-records.ts';
 import type { Subject } from '../../subject.ts';
-import { Watcher } from '../../watcher.ts';
 import type { World } from '../../world.ts';
 import { CollectionWorkload } from './collection-workload.ts';
 import { OPEN_TICKETS, TICKETS } from './tickets.ts';

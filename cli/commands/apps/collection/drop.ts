@@ -1,0 +1,65 @@
+import type { Command } from 'commander';
+import { describeIndex } from '../../../../src/client/collection/collection-errors.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/collection/collection-types.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import { sizeText } from '../../../../src/lib/text/size.ts';
+import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import {
+  addConfirmFlags,
+  type ConfirmationPrompt,
+  type ConfirmFlags,
+  isConfirmed,
+} from '../../../input/confirm.ts';
+import { printDone } from '../../../output/output.ts';
+import { noCollection, noIndex, onCollection, statusOf } from './on-collection.ts';
+
+interface DropFlags extends DataFlags, ConfirmFlags {
+  readonly index?: string;
+}
+
+const HELP = `
+Dropping needs the permission --own on the collection. Its quota stays. A deployment that still defines the collection or the
+index creates it again, so stop or update such deployments first.`;
+
+/** Adds `kvorum collection drop`. */
+export function addDropCommand(parent: Command): void {
+  const summary = 'Delete a collection with all its documents, or one index';
+  const command = dataCommand(parent, 'drop <collection>', summary, [
+    'npx kvorum collection drop tickets --index byEmail',
+    'npx kvorum collection drop tickets',
+  ])
+    .option('--index <name>', 'drop only this index, and keep the documents')
+    .addHelpText('after', HELP);
+  addConfirmFlags(command);
+  onCollection(command, async (work, name: string, flags: DropFlags) => {
+    const { client, call } = work;
+    const { index } = flags;
+    if (!(await isConfirmed(flags, async () => lossOf(await statusOf(work, name), index)))) return;
+    if (index === undefined) {
+      if (!(await client.collections.drop(name, call))) throw noCollection(name);
+      printDone(flags, { collection: name }, `dropped the collection ${name}`);
+    } else {
+      if (!(await client.collections.dropIndex(name, index, call)))
+        throw missingIndex(await statusOf(work, name), index);
+      printDone(flags, { collection: name, index }, `dropped the index ${index} of ${name}`);
+    }
+  });
+}
+
+function lossOf(status: CollectionStatus, index: string | undefined): ConfirmationPrompt {
+  const { name, documents, bytes, indexes } = status;
+  const gone = indexes
+    .filter((each) => index === undefined || each.name === index)
+    .map((each) => `the index ${each.name}, ${describeIndex(each)}`);
+  if (index === undefined) {
+    const size = `${plural(documents, 'document')} (${sizeText(bytes)})`;
+    return { question: `Drop the collection ${name}?`, gone: [size, ...gone] };
+  }
+  if (gone.length === 0) throw missingIndex(status, index);
+  return { question: `Drop this index of ${name}?`, gone };
+}
+
+function missingIndex({ name, indexes }: CollectionStatus, index: string): Error {
+  const names = indexes.map((each) => each.name);
+  return noIndex(name, index, names);
+}

@@ -1,0 +1,235 @@
+import { stat } from 'node:fs/promises';
+import type { Command } from 'commander';
+import { collectionError } from '../../../../src/client/collection/collection-errors.ts';
+import type { Collection } from '../../../../src/client/collection/collection.ts';
+import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
+import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/collection/collection-types.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import { linesOf } from '../../../connection/write-steps.ts';
+import {
+  addConfirmFlags,
+  type ConfirmationPrompt,
+  type ConfirmFlags,
+  isConfirmed,
+} from '../../../input/confirm.ts';
+import { parseTime } from '../../../input/parsers.ts';
+import { shorten } from '../../../output/bytes-text.ts';
+import { EXIT, EXIT_STATUS } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
+import { printDone } from '../../../output/output.ts';
+import { printable } from '../../../output/printable.ts';
+import { noCollection, onCollection } from './on-collection.ts';
+import { startProgress } from './progress.ts';
+import { type ReadDocument, readDocuments } from './read-documents.ts';
+
+interface ImportFlags extends DataFlags, ConfirmFlags {
+  readonly keyField?: string;
+  readonly keep?: boolean;
+  readonly ttl?: number;
+}
+
+interface Import {
+  readonly work: CliContext;
+  readonly file: string;
+  readonly flags: ImportFlags;
+  readonly name: string;
+  readonly key: string;
+  readonly collection: Collection<UntypedCollection>;
+}
+
+/** Numbers of documents by what happened to them. `imported` includes `replaced`. */
+interface Counts {
+  imported: number;
+  replaced: number;
+  kept: number;
+}
+
+const ERRORS_SHOWN_MAX = 10;
+
+const HELP = `
+Each line is one document, as typed JSON (see export). No schema is checked, since only applications know theirs. Indexes and
+quotas are enforced. A document replaces the one with the same key, unless --keep is given; on a terminal, the command asks first.
+Other documents stay. Without --ttl, a new document never expires, and a replaced one keeps its expiry time.
+
+A file is validated first: if a line is invalid or a key occurs twice, nothing is imported. A pipe is validated as it is
+imported. The import is not a transaction: after an error it reports how far it got, and you can run it again.`;
+
+/** Adds `kvorum collection import`. */
+export function addImportCommand(parent: Command): void {
+  const command = dataCommand(parent, 'import <collection> <file>', 'Import documents from JSON Lines', [
+    'npx kvorum collection import tickets tickets.jsonl --key-field id',
+    'gunzip < tickets.jsonl.gz | npx kvorum collection import tickets - --keep',
+  ])
+    .option('--key-field <field>', 'create the collection if needed, with this field as its key')
+    .option('--keep', 'do not replace existing documents')
+    .option('--ttl <time>', 'let the imported documents expire after this time', parseTime)
+    .addHelpText('after', HELP)
+    .hook('preAction', () => {
+      if (command.getOptionValueSource('key') === 'cli' && command.getOptionValue('cert') === undefined)
+        command.error('error: --key is the private key of --cert; name the key field with --key-field');
+    });
+  addConfirmFlags(command);
+  onCollection(command, importFile);
+}
+
+async function importFile(work: CliContext, name: string, file: string, flags: ImportFlags): Promise<void> {
+  const { client, call } = work;
+  const status = await client.collections.describe(name, call);
+  const key = flags.keyField ?? status?.key;
+  if (key === undefined) throw noCollection(name, 'To create it, name its key with --key-field, such as id.');
+  if (status !== undefined && status.key !== key)
+    throw collectionError({ kind: 'refused', collection: name, reason: 'key-conflict', stored: status.key });
+  // Writes carry this definition. It has no indexes, so that they cannot bring back one that is dropped meanwhile.
+  const definition = { name, key, indexes: [], ttlMs: flags.ttl, shape: new DocumentShape(name, 'any') };
+  const task = { work, file, flags, name, key, collection: client.collection<UntypedCollection>(definition) };
+  const source = file === '-' ? undefined : await stat(file);
+  if (source?.isDirectory() === true) throw badUsage(`${file} is a directory`);
+  const isFile = source?.isFile() === true;
+  const total = isFile ? await validate(task) : undefined;
+  const look = () => (isFile || flags.dryRun === true ? lossOf(task, status) : possibleLossOf(task, status));
+  if (!(await isConfirmed(flags, look))) return;
+  const counts = await writeAll(task, total);
+  if (status === undefined && counts.imported === 0) await task.collection.ready(call);
+  const parts = [
+    `${plural(counts.imported, 'document')} imported`,
+    ...(counts.replaced === 0 ? [] : [`${counts.replaced} of them replaced`]),
+    ...(counts.kept === 0 ? [] : [`${counts.kept} existed`]),
+  ];
+  printDone(flags, { collection: name, ...counts }, parts.join(', '));
+}
+
+/** Reads the whole file without writing, and returns the number of its documents. */
+async function validate(
+  task: Import,
+  inspect?: (documents: readonly ReadDocument[]) => Promise<void>,
+): Promise<number> {
+  const progress = startProgress(task.flags);
+  const errors: string[] = [];
+  let count = 0;
+  for await (const batch of readDocuments(task.file, task)) {
+    if (task.work.signal.aborted) throw new StoreError('ABORTED', 'nothing was imported');
+    errors.push(...batch.errors);
+    if (errors.length > ERRORS_SHOWN_MAX) break;
+    await inspect?.(batch.documents);
+    count += batch.documents.length;
+    progress(`checked ${count} documents`);
+  }
+  if (errors.length > 0) throw invalidLines('nothing was imported', errors, 'not-applied');
+  return count;
+}
+
+/** Lists the stored documents that the import would change. */
+async function lossOf(
+  task: Import,
+  status: CollectionStatus | undefined,
+): Promise<ConfirmationPrompt | undefined> {
+  const { work, flags, collection } = task;
+  const mayReplace = possibleLossOf(task, status) !== undefined;
+  const gone: string[] = [];
+  if (!mayReplace && flags.dryRun !== true) return undefined;
+  await validate(task, async (documents) => {
+    if (!mayReplace) return;
+    const stored = await Promise.all(documents.map(({ key }) => collection.get(key, work.call)));
+    for (const [at, { document }] of documents.entries()) {
+      const text = toTypedJson(stored[at]);
+      if (text !== '' && text !== toTypedJson(document)) gone.push(shorten(text, 75));
+    }
+  });
+  if (gone.length === 0) return undefined;
+  return { question: `Replace ${plural(gone.length, 'document')}? With --keep, they stay unchanged.`, gone };
+}
+
+/** The prompt for a pipe, which cannot be read twice. */
+function possibleLossOf(
+  { flags }: Import,
+  status: CollectionStatus | undefined,
+): ConfirmationPrompt | undefined {
+  if (status === undefined || status.documents === 0 || flags.keep === true) return undefined;
+  const gone = [`up to ${plural(status.documents, 'document')} of ${status.name}`];
+  return { question: 'Replace those that have the key of an imported one?', gone };
+}
+
+/** Writes the documents of each batch concurrently, and stops after a batch with an error. */
+async function writeAll(task: Import, total: number | undefined): Promise<Counts> {
+  const progress = startProgress(task.flags);
+  const counts = { imported: 0, replaced: 0, kept: 0 };
+  let lastLine = 0;
+  for await (const { documents, errors } of readDocuments(task.file, task)) {
+    if (errors.length > 0)
+      throw invalidLines(
+        extentOf(counts, lastLine),
+        errors,
+        counts.imported === 0 ? 'not-applied' : 'applied',
+      );
+    const results = await Promise.allSettled(documents.map(({ document }) => write(task, document, counts)));
+    lastLine = documents.at(-1)?.line ?? lastLine;
+    const failures = documents.flatMap(({ line, key }, at) => {
+      const result = results[at];
+      if (result?.status !== 'rejected') return [];
+      if (!(result.reason instanceof StoreError)) throw result.reason;
+      return { line, key, error: result.reason };
+    });
+    const [first] = failures;
+    if (first !== undefined) throw refusedLines(first.error, failures, counts, lastLine);
+    progress(
+      `imported ${counts.imported + counts.kept}${total === undefined ? '' : ` of ${total}`} documents`,
+    );
+  }
+  return counts;
+}
+
+async function write(task: Import, document: ReadDocument['document'], counts: Counts): Promise<void> {
+  const { collection, work, flags, key } = task;
+  try {
+    if (flags.keep === true) await collection.insert(document, work.call);
+    else if (!(await collection.upsert(document, { ...work.call, replace: true })).created) counts.replaced++;
+    counts.imported++;
+  } catch (error) {
+    if (!(error instanceof StoreError && error.code === 'DUPLICATE' && error.indexName === key)) throw error;
+    counts.kept++;
+  }
+}
+
+function extentOf({ imported }: Counts, lastLine: number): string {
+  if (imported === 0) return 'nothing was imported';
+  return `the import stopped after line ${lastLine}, with ${plural(imported, 'document')} imported`;
+}
+
+function invalidLines(extent: string, errors: readonly string[], outcome: StoreError['outcome']): Error {
+  const advice = 'Correct the file, and import it again.';
+  return new CommandFailure('BAD_USAGE', EXIT.badUsage, listed(extent, errors), advice, outcome);
+}
+
+/** Builds the failure for writes that failed, with the code of the first. Lines with the same error are named together. */
+function refusedLines(
+  { code, advice }: StoreError,
+  failures: readonly (Omit<ReadDocument, 'document'> & { readonly error: StoreError })[],
+  counts: Counts,
+  lastLine: number,
+): Error {
+  const errors = Array.from(new Set(failures.map(({ error }) => error.message)), (message) => {
+    const same = failures.filter(({ error }) => error.message === message);
+    const place = same.length > 1 ? 'lines' : 'line';
+    const key = same.length > 1 ? '' : ` (key ${shorten(JSON.stringify(same[0]?.key))})`;
+    return `${place} ${linesOf(same)}${key}: ${message}`;
+  });
+  const isUnknown = failures.some(({ error }) => error.outcome === 'unknown');
+  const known = counts.imported === 0 ? 'not-applied' : 'applied';
+  const extent = isUnknown ? `the import stopped after line ${lastLine}` : extentOf(counts, lastLine);
+  return new CommandFailure(
+    code,
+    EXIT_STATUS[code],
+    listed(extent, errors),
+    advice,
+    isUnknown ? 'unknown' : known,
+  );
+}
+
+function listed(extent: string, errors: readonly string[]): string {
+  const shown = errors.slice(0, ERRORS_SHOWN_MAX).map(printable);
+  return [`${extent}:`, ...shown, ...(errors.length > shown.length ? ['and more'] : [])].join('\n  ');
+}

@@ -1,0 +1,70 @@
+import type { Command } from 'commander';
+import { describeViolation } from '../../../../src/client/collection/collection-errors.ts';
+import { indexStateText } from '../../../../src/client/collection/collection-text.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/collection/collection-types.ts';
+import { sizeText } from '../../../../src/lib/text/size.ts';
+import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import { addLimitFlag, type LimitFlag } from '../../../input/parsers.ts';
+import { note, print, printJson, printTable } from '../../../output/output.ts';
+import { limitsText } from '../../security/quota.ts';
+import { onCollection, statusOf } from './on-collection.ts';
+
+/** Adds `kvorum collection list` and `show`. */
+export function addListCommands(parent: Command): void {
+  const list = dataCommand(parent, 'list', 'List the collections with their sizes and indexes', [
+    'npx kvorum collection list',
+  ])
+    .alias('ls')
+    .option('--prefix <text>', 'only the collections whose name starts with this', '');
+  addLimitFlag(list);
+  onCollection(list, async ({ client, call }, flags: DataFlags & LimitFlag & { readonly prefix: string }) => {
+    const { prefix, limit, json } = flags;
+    const collections = (await client.collections.list({ ...call, prefix })).slice(0, limit);
+    if (json === true) printJson({ collections });
+    else if (collections.length === 0) note('No collection was found. The first write creates one.');
+    else printTable(['COLLECTION', 'DOCUMENTS', 'SIZE', 'KEY', 'INDEXES'], collections.map(rowOf));
+  });
+
+  const summary = "Show a collection's size, quota and indexes, and what violates them";
+  const show = dataCommand(parent, 'show <collection>', summary, ['npx kvorum collection show tickets']);
+  onCollection(show, async (work, name: string, { json }: DataFlags) => {
+    const status = await statusOf(work, name);
+    if (json === true) printJson(status);
+    else printStatus(status);
+  });
+}
+
+function rowOf({ name, documents, bytes, key, indexes }: CollectionStatus): readonly string[] {
+  const names = indexes.map((index) => index.name + (index.state === 'ready' ? '' : ` (${index.state})`));
+  return [name, String(documents), sizeText(bytes), key, names.join(', ') || '-'];
+}
+
+function printStatus({ name, key, documents, bytes, quota, indexes }: CollectionStatus): void {
+  const limits = quota === undefined ? '-' : limitsText(quota);
+  printTable(
+    ['COLLECTION', 'DOCUMENTS', 'SIZE', 'KEY', 'QUOTA'],
+    [[name, String(documents), sizeText(bytes), key, limits]],
+  );
+  if (indexes.length === 0) return;
+  print('');
+  printTable(
+    ['INDEX', 'ON', 'UNIQUE', 'COLLATION', 'STATE'],
+    indexes.map((index) => [
+      index.name,
+      index.on.join(', '),
+      index.unique ? 'yes' : 'no',
+      index.collation,
+      indexStateText(index, documents),
+    ]),
+  );
+  const violations = indexes.flatMap(({ name: index, violations: named, violationCount }) => [
+    ...named.map((violation) => [index, describeViolation(violation)]),
+    ...(violationCount > named.length
+      ? [[index, `${violationCount - named.length} not listed, or deleted since`]]
+      : []),
+  ]);
+  if (violations.length === 0) return;
+  print('');
+  printTable(['INDEX', 'VIOLATION'], violations);
+  note('Correct or delete these documents. The next `ready()` of the application builds the index again.');
+}

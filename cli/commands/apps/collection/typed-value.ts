@@ -1,0 +1,73 @@
+/**
+ * Gives a type to a value from the command line. The cluster knows no schema, so the stored values decide: `10115`
+ * is a number where an index holds numbers, and text where it holds postal codes.
+ */
+
+import type { Collection } from '../../../../src/client/collection/collection.ts';
+import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
+import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
+import type { ReadOptions } from '../../../../src/client/options.ts';
+import { errorMessage } from '../../../../src/lib/base/errors.ts';
+import { parseDate } from '../../../../src/lib/text/timestamp.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { note } from '../../../output/output.ts';
+import { printable } from '../../../output/printable.ts';
+import { toTypedValue } from './read-documents.ts';
+
+/** The field of an index that follows the fields with the values `equal`. */
+export interface IndexField {
+  readonly collection: Collection<UntypedCollection>;
+  /** Undefined for the primary key. */
+  readonly index: string | undefined;
+  readonly equal: readonly IndexValue[];
+  readonly read: ReadOptions;
+}
+
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
+const INTEGER = /^-?(?:0|[1-9]\d*)$/;
+const WORDS = new Map<string, IndexValue>([
+  ['true', true],
+  ['false', false],
+  ['null', null],
+]);
+
+/** Returns the first reading of a text whose type occurs in a field. If none does, a note says so. */
+export async function typedValue(text: string, field: IndexField): Promise<IndexValue> {
+  const { collection, index, equal, read } = field;
+  const readings = readingsOf(text);
+  for (const value of readings) {
+    // A bound selects only the values of its own type.
+    const ranges =
+      value === null
+        ? [{ equal: [...equal, null] }]
+        : [
+            { equal, gte: value },
+            { equal, lt: value },
+          ];
+    const counts = await Promise.all(ranges.map((range) => collection.count(index, { ...read, ...range })));
+    if (counts.some((count) => count > 0)) return value;
+  }
+  if (text !== 'null' && (await collection.count(index, { ...read, equal })) > 0)
+    note(`${printable(text)} has another type than the stored values; --help shows how to write it`);
+  return readings[0] ?? null;
+}
+
+/** Returns the values that a text can stand for, with plain text last. */
+function readingsOf(text: string): readonly IndexValue[] {
+  if (/^(?:".*"|\{\s*"\$.*\})$/s.test(text)) return [fromJson(text)];
+  const word = WORDS.get(text);
+  if (word !== undefined) return [word, text];
+  if (INTEGER.test(text))
+    return [...(String(Number(text)) === text ? [Number(text)] : []), BigInt(text), text];
+  if (NUMBER.test(text)) return [Number(text), text];
+  const timeMs = parseDate(text);
+  return timeMs === undefined ? [text] : [new Date(timeMs), text];
+}
+
+function fromJson(text: string): IndexValue {
+  try {
+    return toTypedValue(JSON.parse(text)) as IndexValue;
+  } catch (error) {
+    throw badUsage(printable(`${text} is not typed JSON: ${errorMessage(error)}`));
+  }
+}

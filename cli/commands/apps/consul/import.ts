@@ -1,0 +1,118 @@
+import { readFile } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+import type { Command } from 'commander';
+import { applyKeyStep } from '../../../../src/apps/consul/keys/key-steps.ts';
+import { KeyStore } from '../../../../src/apps/consul/keys/key-store.ts';
+import { readExport, type ExportedKey } from '../../../../src/apps/consul/keys/read-export.ts';
+import { equalBytes } from '../../../../src/lib/base/equal-bytes.ts';
+import { errorMessage } from '../../../../src/lib/base/errors.ts';
+import { decodeText, firstNonUtf8Line } from '../../../../src/lib/text/decode-text.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../../input/confirm.ts';
+import { shorten, toLine } from '../../../output/bytes-text.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { printDone } from '../../../output/output.ts';
+import { AGENT_URL, requestAgent } from './request-agent.ts';
+
+interface ImportFlags extends DataFlags, ConfirmFlags {
+  readonly json?: boolean;
+  readonly http: string;
+  readonly keep?: boolean;
+}
+
+const CONCURRENCY = 64;
+
+const HELP = `
+The file is the output of \`consul kv export\`, \`/v1/kv/?recurse\`, \`/v1/catalog/service/NAME\` or \`/v1/catalog/node/NAME\`,
+or a Consul service definition file, such as web.hcl or web.json. The whole file is validated first: if any part
+is invalid, nothing is imported. Services are registered with an agent.`;
+
+/** Adds `kvorum consul import`, which imports keys and services from Consul. */
+export function addConsulImportCommand(parent: Command): void {
+  const command = dataCommand(parent, 'import <file>', 'Import keys and services from Consul', [
+    'consul kv export > keys.json && npx kvorum consul import keys.json',
+    'curl -s consul:8500/v1/catalog/service/web | npx kvorum consul import -',
+    'npx kvorum consul import /etc/consul.d/web.hcl',
+  ])
+    .option('--http <url>', 'agent to register the services with', AGENT_URL)
+    .option('--keep', 'do not overwrite existing keys')
+    .addHelpText('after', HELP);
+  addConfirmFlags(command);
+  onCluster(command, async ({ client }, file: string, flags: ImportFlags) => {
+    const { keys, services } = await read(file);
+    const store = new KeyStore(client);
+    const keeps = flags.keep === true;
+    if (!(await isConfirmed(flags, () => lossOf(store, keeps ? [] : keys)))) return;
+    let [kept, replaced] = [0, 0];
+    await inParallel(keys, async ({ key, value, flags: bits }) => {
+      const result = await store.change(async (tx) => {
+        const former = await tx.get(key);
+        const step = { kind: 'set', key, value, flags: bits, cas: keeps ? 0 : undefined } as const;
+        const refusal = await applyKeyStep(tx, step);
+        if (refusal !== undefined) return 'kept';
+        return former !== undefined && !equalBytes(former.value, value) ? 'replaced' : 'new';
+      });
+      if (result === 'kept') kept++;
+      else if (result === 'replaced') replaced++;
+    });
+    for (const { path, body } of services) await requestAgent(flags.http, path, body);
+    const imported = { keys: keys.length - kept, kept, replaced, services: services.length };
+    const others = [
+      kept === 0 ? '' : `, ${kept} keys existed`,
+      replaced === 0 ? '' : `, ${replaced} had a different value`,
+    ];
+    printDone(
+      flags,
+      imported,
+      `${imported.keys} keys and ${imported.services} services imported${others.join('')}`,
+    );
+  });
+}
+
+/** Finds the keys whose values the import would overwrite. */
+async function lossOf(
+  store: KeyStore,
+  keys: readonly ExportedKey[],
+): Promise<ConfirmationPrompt | undefined> {
+  const gone: string[] = [];
+  await inParallel(keys, async ({ key, value }) => {
+    const [state] = (await store.readOne(key)).states;
+    if (state?.entry !== undefined && !equalBytes(state.entry.value, value))
+      gone.push(`${key}: ${shorten(toLine(state.entry.value), 40)} becomes ${shorten(toLine(value), 40)}`);
+  });
+  if (gone.length === 0) return undefined;
+  const values = gone.length === 1 ? 'this value' : `these ${gone.length} values`;
+  return {
+    question: `Overwrite ${values}? With --keep, existing keys are left unchanged.`,
+    gone: gone.toSorted(),
+  };
+}
+
+async function read(file: string): Promise<ReturnType<typeof readExport>> {
+  const bytes = file === '-' ? await buffer(context().stdin) : await readFile(file);
+  const text = decodeText(bytes);
+  if (text === undefined)
+    throw badUsage(`nothing was imported: line ${firstNonUtf8Line(bytes).line} is neither UTF-8 nor UTF-16`);
+  try {
+    return readExport(text);
+  } catch (error) {
+    throw badUsage(`nothing was imported: ${errorMessage(error)}`);
+  }
+}
+
+async function inParallel(
+  keys: readonly ExportedKey[],
+  act: (key: ExportedKey) => Promise<void>,
+): Promise<void> {
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    for (let key = keys[next++]; key !== undefined; key = keys[next++]) await act(key);
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
+}

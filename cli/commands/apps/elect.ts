@@ -1,0 +1,124 @@
+import type { Command } from 'commander';
+import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
+import { addLimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
+import { notFound } from '../../output/failure.ts';
+import { print, printJson, printTable } from '../../output/output.ts';
+import { addBreakCommand } from './lock/lock.ts';
+
+/** Adds `kvorum elect`, which takes part in a leader election and shows the leader. */
+export function addElectCommand(program: Command): void {
+  const elect = program.command('elect').description('Take part in a leader election, or show its leader');
+  addLeadCommand(elect);
+  addListCommand(elect);
+  addShowCommand(elect);
+  addBreakCommand(elect, { example: 'npx kvorum elect break scheduler' });
+}
+
+interface LeadFlags extends DataFlags {
+  readonly ttl: number;
+  readonly watch?: boolean;
+}
+
+/**
+ * Adds `kvorum elect NAME`, short for `kvorum elect lead NAME`. The long form is needed only if NAME is also the name
+ * of a subcommand.
+ */
+function addLeadCommand(parent: Command): void {
+  dataCommand(
+    parent,
+    'lead <name> [value]',
+    'Campaign for leadership, and hold it until Ctrl-C; `elect NAME` is short for this',
+    [
+      'npx kvorum elect scheduler 10.0.0.7:80',
+      'npx kvorum elect scheduler --watch         # prints each leader',
+    ],
+    { isDefault: true },
+  )
+    .option('--watch', 'print each leader, without campaigning')
+    .addOption(
+      timeOption('--ttl <time>', 'if this process dies, the next candidate takes over after this time', {
+        parse: parseTime,
+        usual: '10s',
+      }),
+    )
+    .action((name: string, value: string | undefined, flags: LeadFlags) =>
+      flags.watch === true ? watch(name, flags) : lead(name, value ?? '', flags),
+    );
+}
+
+function watch(name: string, flags: LeadFlags): Promise<void> {
+  return withClient(flags, async ({ client, call, signal }) => {
+    await client.ready(call);
+    for await (const leader of client.locks.election(name).observe({ signal })) {
+      if (flags.json === true) printJson({ name, leader: leader ?? null });
+      else print(leader === undefined ? 'no leader' : `${leader.value} token=${leader.token}`);
+    }
+  });
+}
+
+function lead(name: string, value: string, flags: LeadFlags): Promise<void> {
+  return withClient(flags, async ({ client, call, signal }) => {
+    await client.ready(call);
+    await using led = await client.locks.election(name).campaign(value, { signal, ttlMs: flags.ttl });
+    if (flags.json === true) printJson({ name, token: led.token });
+    else print(`leading token=${led.token}`);
+    await new Promise<void>((resolve, reject) => {
+      const lose = (): void => reject(led.signal.reason as Error);
+      led.signal.addEventListener('abort', lose);
+      if (led.signal.aborted) lose();
+      signal.addEventListener('abort', () => resolve());
+    });
+  });
+}
+
+interface ListFlags extends DataFlags {
+  readonly limit?: number;
+}
+
+function addListCommand(parent: Command): void {
+  const command = dataCommand(parent, 'list', 'List all elections and their leaders', [
+    'npx kvorum elect list',
+  ])
+    .alias('ls')
+    .addHelpText('after', '\nTo campaign in an election named "list": npx kvorum elect lead list');
+  addLimitFlag(command);
+  onCluster(command, async ({ client, call }, { json, limit }: ListFlags) => {
+    const elections = (await client.locks.elections(call)).slice(0, limit);
+    if (json === true) for (const election of elections) printJson(leaderOf(election));
+    else printLeaders(elections);
+  });
+}
+
+function addShowCommand(parent: Command): void {
+  const command = dataCommand(parent, 'show <name>', 'Show the leader of an election', [
+    'npx kvorum elect show scheduler',
+  ]);
+  onCluster(command, async ({ client, call }, name: string, flags: DataFlags) => {
+    const election = await client.locks.get(name, call);
+    if (election === undefined) throw notFound(`election ${JSON.stringify(name)} has no leader`);
+    if (flags.json === true) printJson(leaderOf(election));
+    else printLeaders([election]);
+  });
+}
+
+function leaderOf({ name, holders: [leader], waiting }: ListedLock): object {
+  return { name, leader, waiting };
+}
+
+function printLeaders(elections: readonly ListedLock[]): void {
+  const rows = elections.flatMap(({ name, holders, waiting }) =>
+    holders
+      .slice(0, 1)
+      .map(({ value, host, program, since }) => [
+        name,
+        value === '' ? '-' : value,
+        host,
+        program,
+        formatTimestamp(since),
+        String(waiting),
+      ]),
+  );
+  printTable(['ELECTION', 'LEADER', 'HOST', 'PROGRAM', 'SINCE', 'WAITING'], rows);
+}

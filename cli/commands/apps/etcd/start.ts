@@ -1,0 +1,129 @@
+import { text } from 'node:stream/consumers';
+import { type Command, Option } from 'commander';
+import { CALLER_CLIENT, SERVER_CLIENT } from '../../../../src/apps/etcd/client-names.ts';
+import type { AccessOptions } from '../../../../src/client/access/access-options.ts';
+import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
+import type { Client } from '../../../../src/client/client.ts';
+import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
+import { accessOf } from '../../../connection/access-flags.ts';
+import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
+import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
+import { note, print, printJson } from '../../../output/output.ts';
+import { parseHostPortFlag } from '../consul/start.ts';
+
+interface StartFlags extends DataFlags {
+  readonly listen: HostPort;
+  readonly advertise?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsClientCa?: string;
+  readonly clientCertAuth?: boolean;
+}
+
+const HELP = `
+The server reports the first node of --endpoints as its etcd member, so run it next to that node.`;
+
+const SHARED_PERMISSIONS =
+  "warning: every client certificate has this server's permissions. Add --client-cert-auth to give it those of its user";
+
+/** Adds `kvorum etcd start`, which also runs as `kvorum etcd`. It serves until it receives a stop signal. */
+export function addEtcdStartCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'start',
+    'Serve the etcd API, for etcdctl, Kubernetes and others',
+    ['npx kvorum etcd', 'npx kvorum etcd --listen 0.0.0.0:2379 --advertise kv1.internal:2379'],
+    { isDefault: true },
+  )
+    .addOption(
+      new Option('--listen <host:port>', 'address to listen on, for gRPC and JSON')
+        .argParser(parseHostPortFlag)
+        .default(parseHostPortFlag('127.0.0.1:2379'), '127.0.0.1:2379'),
+    )
+    .option(
+      '--advertise <host:port>',
+      'address advertised to clients in the member list (default: auto-detected)',
+    )
+    .option(
+      '--tls-cert <file>',
+      'certificate for TLS, reloaded when it changes; plaintext clients are then rejected',
+    )
+    .option('--tls-key <file>', 'its private key')
+    .option('--tls-client-ca <file>', 'client CAs for mTLS: clients then need a certificate')
+    .option(
+      '--client-cert-auth',
+      "give a client certificate the permissions of its user, instead of this server's",
+    )
+    .addHelpText('after', HELP)
+    .action(start);
+  bindEnvironmentVariables(command, 'KVORUM_ETCD_');
+}
+
+async function start(flags: StartFlags): Promise<void> {
+  await serveWithClient(flags, { name: SERVER_CLIENT }, (client) => serve(client, flags));
+}
+
+async function serve(client: Client, flags: StartFlags): Promise<void> {
+  const { endpoints, listen, advertise, timeout: timeoutMs, json = false } = flags;
+  const { tlsCert: cert, tlsKey: key, tlsClientCa: clientCa, clientCertAuth } = flags;
+  const { serveEtcd } = await import('../../../../src/apps/etcd/serve-etcd.ts');
+  const { connect } = await import('../../../../src/client/client.ts');
+  const { expectOk } = await import('../../../../src/client/access/request-node.ts');
+  const { url, closed } = await serveEtcd({
+    client,
+    connect: (token, user) =>
+      connect(endpoints, { name: CALLER_CLIENT, timeoutMs, ...accessFor({ token, user }, flags) }),
+    logIn: (request) => withNodeHttp(endpoints, ownAccess(flags), (http) => http.logIn(request)),
+    readPage: (endpoint, path, { timeoutMs: waitMs, as }) =>
+      withNodeHttp(endpoints, as === undefined ? ownAccess(flags) : accessFor(as, flags), async (http) => {
+        const signal = AbortSignal.timeout(Math.ceil(waitMs));
+        return text(await expectOk(await http.request(endpoint, { method: 'GET', path, signal })));
+      }),
+    host: listen.address,
+    port: listen.port,
+    advertise,
+    ...((cert ?? key) !== undefined && { certificate: { cert, key } }),
+    clientCa,
+    clientCertAuth,
+    onWait: note,
+    onNote: note,
+    onBug: (error) => note(`a call failed: ${error instanceof Error ? error.stack : String(error)}`),
+  });
+  if (clientCa !== undefined && clientCertAuth !== true) note(SHARED_PERMISSIONS);
+  if (json) printJson({ url });
+  else print(`etcd: clients reach the cluster at ${url}; try \`etcdctl --endpoints=${url} put hello world\``);
+  await closed;
+}
+
+async function withNodeHttp<Result>(
+  endpoints: string,
+  access: AccessOptions,
+  act: (http: NodeHttp) => Promise<Result>,
+): Promise<Result> {
+  const { NodeHttp } = await import('../../../../src/client/access/node-http.ts');
+  const http = new NodeHttp({ endpoints, ...access });
+  try {
+    return await act(http);
+  } finally {
+    http.close();
+  }
+}
+
+/** Returns the server's own credentials. A saved login is not among them, because it would expire. */
+function ownAccess(flags: StartFlags): AccessOptions {
+  const { token: _, ...own } = accessOf(flags);
+  return own;
+}
+
+/** Returns the credentials with which the server connects to the nodes for a caller. */
+function accessFor(
+  { token = '', user }: { readonly token: string | undefined; readonly user?: string | undefined },
+  flags: StartFlags,
+): AccessOptions {
+  const own = ownAccess(flags);
+  if (user !== undefined) return { ...own, onBehalfOf: user };
+  if (token === '' && flags.tlsClientCa !== undefined && flags.clientCertAuth !== true) return own;
+  // Callers must not inherit the permissions of the server's client certificate.
+  const tls = typeof own.tls === 'object' && { tls: { ca: own.tls.ca } };
+  return { ...tls, ...(token === '' ? { anonymous: true } : { token }) };
+}

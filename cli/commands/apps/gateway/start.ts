@@ -1,0 +1,239 @@
+import { join, resolve } from 'node:path';
+import { type Command, Option } from 'commander';
+import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
+import type { SettingsSource } from '../../../../src/apps/gateway/settings-source.ts';
+import type { ConnectionEvent } from '../../../../src/client/options.ts';
+import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';
+import { readRelease } from '../../../../src/lib/process/release.ts';
+import { dashboardOptions } from '../../../connection/dashboard-options.ts';
+import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
+import { parseListenPort, parsePause, parseTime, timeOption, wholeParser } from '../../../input/parsers.ts';
+import { note, printJson } from '../../../output/output.ts';
+
+interface StartFlags extends DataFlags {
+  readonly port: number;
+  readonly httpPort?: number;
+  readonly metricsPort?: number;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly host: string;
+  readonly settings?: string;
+  readonly keep: string;
+  readonly log: 'all' | 'errors' | 'off';
+  readonly notice: number;
+  readonly responseTimeout: number;
+  readonly maxConnections: number;
+}
+
+const HELP = `
+Without --settings, the gateway uses the configuration in the store, and serves the shop until there is one.`;
+
+const LONG_FORM =
+  'gateway: this is short for `npx kvorum gateway start`; `npx kvorum gateway --help` lists the other commands';
+
+const POLL_INTERVAL_MS = 1_000;
+
+/** Adds `kvorum gateway start`, which also runs as `kvorum gateway`. It serves until it receives a stop signal. */
+export function addGatewayStartCommand(parent: Command): void {
+  const examples = [
+    'npx kvorum gateway',
+    'npx kvorum gateway --host 0.0.0.0 --port 80 --settings gateway.yaml',
+    'npx kvorum gateway --host 0.0.0.0 --port 443 --http-port 80 --tls-cert shop.pem --tls-key shop-key.pem',
+  ];
+  const command = dataCommand(
+    parent,
+    'start',
+    'Start a gateway, which routes requests to services',
+    examples,
+    {
+      isDefault: true,
+    },
+  )
+    .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, 8_080)
+    .option(
+      '--http-port <port>',
+      'additional port, such as 80 next to 443, for clients that start with plain HTTP',
+      parseListenPort,
+    )
+    .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
+    .option('--tls-key <file>', 'its private key')
+    .option(
+      '--metrics-port <port>',
+      'serve /metrics and `gateway top` on this port instead of --port',
+      parseListenPort,
+    )
+    .option('--host <host>', 'address to listen on; 0.0.0.0 for all', '127.0.0.1')
+    .option('--settings <file>', 'file with the routes; reloaded when it changes')
+    .option(
+      '--keep <file>',
+      'file that caches the last configuration, to start without the store',
+      join(DEFAULT_DIRECTORY, 'gateway-settings.json'),
+    )
+    .addOption(
+      new Option('--log <requests>', 'which requests to log as JSON lines on stdout')
+        .choices(['all', 'errors', 'off'])
+        .default('all'),
+    )
+    .addOption(
+      timeOption('--notice <time>', 'delay between announcing shutdown and stopping', {
+        parse: parsePause,
+        usual: '5s',
+      }),
+    )
+    .addOption(
+      timeOption('--response-timeout <time>', 'timeout of routes that set none', {
+        parse: parseTime,
+        usual: '15s',
+      }),
+    )
+    .option(
+      '--max-connections <count>',
+      'maximum number of client connections',
+      wholeParser(1, 10_000_000),
+      50_000,
+    )
+    .addHelpText('after', HELP)
+    .allowExcessArguments()
+    .action((flags: StartFlags, command: Command) => {
+      rejectUnknownSubcommand(command);
+      if (flags.json !== true && command.parent?.args[0] !== 'start') note(LONG_FORM);
+      return start(flags);
+    });
+  bindEnvironmentVariables(command, 'KVORUM_GATEWAY_');
+}
+
+/** Rejects a mistyped subcommand. Because `start` is the default subcommand, it receives the typo as an argument. */
+function rejectUnknownSubcommand(command: Command): void {
+  const [word] = command.args;
+  if (word === undefined) return;
+  const known = command.parent?.commands.map((each) => each.name()) ?? [];
+  const nearest = nearestWord(word, known);
+  const help =
+    nearest === undefined ? `Available commands: ${known.join(', ')}.` : `(Did you mean ${nearest}?)`;
+  command.error(`error: unknown command '${word}'\n${help}`);
+}
+
+async function start(flags: StartFlags): Promise<void> {
+  const {
+    host,
+    port,
+    httpPort,
+    metricsPort,
+    tlsCert,
+    tlsKey,
+    notice,
+    json = false,
+    log,
+    settings: file,
+  } = flags;
+  // Resolve the path now, because the gateway's working directory may be replaced later.
+  const keep = resolve(flags.keep);
+  // Imported lazily, so that client-only commands start faster.
+  const { serveGateway } = await import('../../../../src/apps/gateway/serve-gateway.ts');
+  const { createGuard } = await import('../../../../src/apps/gateway/guards/create-guard.ts');
+  const { followSettings } = await import('../../../../src/apps/gateway/settings/follow-settings.ts');
+  const { followSettingsFile } =
+    await import('../../../../src/apps/gateway/settings/follow-settings-file.ts');
+  const { Dashboard } = await import('../../../../src/apps/dashboard/dashboard.ts');
+  const { Tracer } = await import('../../../../src/service/tracing/tracer.ts');
+  note(`gateway: release ${readRelease()}`);
+  const reporter = new GatewayEventReporter();
+  const onConnection = (event: ConnectionEvent): void => reporter.onConnection(event);
+  await serveWithClient(flags, { name: 'kvorum-gateway', onConnection }, async (client) => {
+    const settings = await (file === undefined ? followSettings(client, { keep }) : followSettingsFile(file));
+    const beside = (what: string): string => keep.replace(/(\.json)?$/, `-${what}.json`);
+    const guard = createGuard({
+      client,
+      table: () => settings.table,
+      keep: beside('keys'),
+      onProblem: note,
+    });
+    guard.prepare();
+    settings.onChange(() => guard.prepare());
+    const gateway = await serveGateway({
+      client,
+      settings,
+      guard,
+      stickyCookies: guard.stickyCookies,
+      guardMetrics: () => guard.metrics,
+      guardProblems: () => guard.problems,
+      host,
+      port,
+      ...(httpPort !== undefined && { httpPort }),
+      ...(metricsPort !== undefined && { metricsPort }),
+      ...((tlsCert ?? tlsKey) !== undefined && { certificate: { cert: tlsCert, key: tlsKey } }),
+      onCertificateFault: note,
+      onWait: note,
+      ...(log !== 'off' && { log: context().stdout, logsErrorsOnly: log === 'errors' }),
+      page: new Dashboard(await dashboardOptions(flags)),
+      tracer: Tracer.ofEnvironment(note),
+      keep: beside('instances'),
+      keepCertificates: beside('certificates'),
+      limits: { noticeMs: notice, responseMs: flags.responseTimeout, connectionsMax: flags.maxConnections },
+      onBug: (error, requestId) => note(`request ${requestId} failed: ${describe(error)}`),
+    });
+    if (json) printJson({ url: gateway.url });
+    else note(`gateway: ${settings.table.routes.length} routes on ${gateway.url}`);
+    reporter.follow(settings, file);
+    await gateway.closed;
+    guard.close();
+    settings.close();
+  });
+  reporter.close();
+}
+
+function describe(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}
+
+/** Reports the events of a running gateway on stderr: new configurations, rejected configurations and store outages. */
+class GatewayEventReporter {
+  readonly #connected = new Set<string>();
+  /**
+   * Number of consecutive polls at which no node was connected. An outage is reported only at the second such poll,
+   * because a leader failover completes sooner.
+   */
+  #disconnectedPolls = 0;
+  #reason = 'no response yet';
+  #problem: string | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  onConnection(event: ConnectionEvent): void {
+    if (event.kind === 'connected') {
+      this.#connected.add(event.endpoint);
+      return;
+    }
+    this.#connected.delete(event.endpoint);
+    this.#reason = event.reason;
+  }
+
+  /** @param file - the configuration file, if the configuration does not come from the store */
+  follow(settings: SettingsSource, file: string | undefined): void {
+    settings.onChange(() => {
+      const { revision, routes } = settings.table;
+      const source = file === undefined ? `revision ${revision}` : file;
+      note(`gateway: now using ${source}, with ${routes.length} routes`);
+    });
+    this.#timer = setInterval(() => this.#poll(settings), POLL_INTERVAL_MS);
+    this.#timer.unref();
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  #poll({ problem }: SettingsSource): void {
+    if (problem !== undefined && problem !== this.#problem)
+      note(`gateway: keeping the current configuration, since the newest cannot be applied. ${problem}`);
+    this.#problem = problem;
+    const wasUnavailable = this.#disconnectedPolls > 1;
+    this.#disconnectedPolls = this.#connected.size === 0 ? this.#disconnectedPolls + 1 : 0;
+    if (wasUnavailable && this.#disconnectedPolls === 0) note('gateway: the store is available again');
+    if (this.#disconnectedPolls === 2)
+      note(
+        `gateway: the store is unavailable (${this.#reason}); using the last known instances and configuration`,
+      );
+  }
+}

@@ -1,0 +1,46 @@
+import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
+import type { StoredSettings } from '../../../../src/core/machine/gateway/gateway-requests.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
+import { notFound } from '../../../output/failure.ts';
+import { note } from '../../../output/output.ts';
+
+/** The configuration that is live before the first `apply`. */
+const INITIAL_SETTINGS: StoredSettings = {
+  revision: 0,
+  document: '{}',
+  author: '',
+  message: '',
+  appliedMs: 0,
+};
+
+/** Reads the live configuration. Before the first `apply`, it is empty and has revision 0. */
+export async function readLive({ client, call }: CliContext): Promise<StoredSettings> {
+  return (await client.gateway.read(call)) ?? INITIAL_SETTINGS;
+}
+
+/** Reads the configuration of a revision. Throws CommandFailure NOT_FOUND if the revision is not retained. */
+export async function readRevision({ client, call }: CliContext, revision: number): Promise<StoredSettings> {
+  const found = await client.gateway.read({ ...call, revision });
+  if (found === undefined)
+    throw notFound(
+      `there is no configuration revision ${revision}; \`npx kvorum gateway history\` lists the retained ones`,
+    );
+  return found;
+}
+
+/**
+ * Returns the live configuration, to compare a new one with. If it fails validation, as one from a later release may,
+ * an empty configuration is returned, so that the live one can still be replaced.
+ */
+export async function comparableSettings(live: StoredSettings): Promise<GatewaySettings> {
+  const { findSettingsErrors } =
+    await import('../../../../src/apps/gateway/settings/checking/check-settings.ts');
+  const settings = settingsIn(live);
+  if (findSettingsErrors(settings).length === 0) return settings;
+  note('the live configuration is from another release, so everything is shown as new');
+  return {};
+}
+
+export function settingsIn({ document }: StoredSettings): GatewaySettings {
+  return JSON.parse(document) as GatewaySettings;
+}

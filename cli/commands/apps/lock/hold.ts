@@ -1,0 +1,98 @@
+import type { Command } from 'commander';
+import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
+import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/lock/lock-requests.ts';
+import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
+import { dataCommand, withClient } from '../../../connection/data-command.ts';
+import type { DataFlags } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure, reportFailure } from '../../../output/failure.ts';
+import { note } from '../../../output/output.ts';
+
+/** Grace period between SIGTERM and SIGKILL for the user's command, as a fraction of the lock's TTL. */
+const GRACE_TTL_FRACTION = 0.05;
+
+interface HoldFlags extends DataFlags {
+  readonly ttl: number;
+  readonly wait?: number;
+}
+
+/** Adds `kvorum lock NAME -- COMMAND`. The long form `lock hold NAME` is needed only if NAME is also a subcommand. */
+export function addLockHoldCommand(parent: Command): Command {
+  const summary = 'Run a command while holding a lock; `lock NAME -- COMMAND` is short for this';
+  return dataCommand(
+    parent,
+    'hold <name> <command...>',
+    summary,
+    [
+      'npx kvorum lock backup -- ./backup.sh',
+      'npx kvorum lock backup --wait 10s -- ./backup.sh   # gives up after 10 seconds',
+      'npx kvorum lock backup --wait 0s -- ./backup.sh    # exits at once if the lock is held',
+    ],
+    { isDefault: true },
+  )
+    .option('--wait <time>', 'how long to wait for the lock (default: until it is free)', parsePause)
+    .addOption(
+      timeOption('--ttl <time>', 'if this host dies, the next waiter gets the lock after this time', {
+        parse: parseTime,
+        usual: '10s',
+      }),
+    )
+    .action((name: string, words: readonly string[], flags: HoldFlags) => runLocked(name, words, flags));
+}
+
+function lockTakenError(name: string): CommandFailure {
+  const message = `the lock ${JSON.stringify(name)} is already held; nothing was run`;
+  return new CommandFailure('LOCK_TAKEN', EXIT.notFoundOrFalse, message);
+}
+
+function runLocked(name: string, words: readonly string[], flags: HoldFlags): Promise<void> {
+  return withClient(flags, async ({ client, call, signal }) => {
+    await client.ready(call);
+    const mutex = client.locks.mutex(name);
+    const lockOptions = {
+      signal,
+      ttlMs: flags.ttl,
+      program: words.join(' ').slice(0, LOCK_OWNER_LENGTH_MAX),
+    };
+    const held =
+      flags.wait === 0
+        ? await mutex.tryLock({ ...lockOptions, ...call })
+        : await mutex.lock({ ...lockOptions, ...(flags.wait !== undefined && { timeoutMs: flags.wait }) });
+    if (held === undefined) throw lockTakenError(name);
+    const environment = { KVORUM_LOCK: name, KVORUM_LOCK_TOKEN: String(held.token) };
+    // Install the handler before spawning: the child may start, and a signal arrive, before this process runs again.
+    let isStopped = false;
+    context().onStopSignal((stop, isAgain) => {
+      isStopped = true;
+      program.forwardSignal(stop, isAgain);
+    });
+    const program = new UserProgram(words, { parent: context(), environment });
+    const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
+    if (fault !== undefined) {
+      context().setExitStatus(fault);
+      await held.release();
+      return;
+    }
+    const graceMs = Math.min(flags.ttl * GRACE_TTL_FRACTION, TIMER_MS_MAX);
+    program.stopIfParentKilled(graceMs);
+    const stop = (): void => {
+      note(`lost the lock ${name}: stopping ${words[0]}`);
+      program.kill('SIGTERM');
+      setTimeout(() => program.kill('SIGKILL'), graceMs).unref();
+    };
+    held.signal.addEventListener('abort', stop);
+    if (held.signal.aborted) stop();
+    const [status, endedBy] = await program.ended;
+    held.signal.removeEventListener('abort', stop);
+    const isLost = held.signal.aborted;
+    // Wait for the whole process group only after a stop signal or a lost lock. After a normal exit, a script's
+    // background processes may keep running.
+    if (isStopped || isLost) await program.waitForGroupExit(isLost ? graceMs : undefined);
+    await held.release();
+    if (isLost) throw held.signal.reason;
+    // A command that a signal terminated counts as failed, even if this process sent the signal: its work is incomplete.
+    context().setExitStatus(status ?? exitStatusOfSignal(endedBy, false));
+  });
+}

@@ -1,0 +1,207 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import type { SendOptions } from '../../../../src/client/queue/queue.ts';
+import type { QueueRate } from '../../../../src/core/machine/queue/queue-types.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { parseMoment } from '../../../input/moment.ts';
+import {
+  parsePause,
+  parseSigned,
+  parseTime,
+  parseWhole,
+  timeOption,
+  wholeParser,
+} from '../../../input/parsers.ts';
+import { readValue } from '../../../input/read-value.ts';
+import { toJsonBytes, toLine } from '../../../output/bytes-text.ts';
+import { badUsage, notFound } from '../../../output/failure.ts';
+import { printResult, printDone } from '../../../output/output.ts';
+import { addQueueAdminCommands } from './admin-commands.ts';
+import { ANY_INPUT } from './any-input.ts';
+import { workByCommand, workCommand, type WorkFlags } from './command-worker.ts';
+import { addQueueListCommand, addQueueShowCommand } from './list.ts';
+import { addQueueSignalCommand } from './signal.ts';
+
+const CONCURRENCY_MAX = 1_000;
+
+/** Adds `kvorum queue`, the message queue commands. */
+export function addQueueCommand(program: Command): void {
+  const queue = program
+    .command('queue')
+    .description('Send and receive messages, with at-least-once delivery');
+  addSendCommand(queue);
+  addReceiveCommand(queue);
+  addAcknowledgeCommand(queue);
+  addQueueWorkCommand(queue);
+  addQueueListCommand(queue);
+  addQueueShowCommand(queue);
+  addQueueSignalCommand(queue);
+  addQueueAdminCommands(queue);
+}
+
+interface SendFlags extends DataFlags {
+  readonly group?: string;
+  readonly delay?: number;
+  readonly at?: number;
+  readonly unique?: string;
+  readonly attempts?: number;
+  readonly replace?: boolean;
+  readonly priority?: number;
+  readonly limitKey?: string;
+  readonly limitConcurrency?: number;
+  readonly limitRate?: QueueRate;
+}
+
+function addSendCommand(parent: Command): void {
+  const command = dataCommand(parent, 'send <queue> <message>', 'Send a message, and print its id', [
+    "npx kvorum queue send mails 'welcome ann'",
+    'npx kvorum queue send mails @mail.txt --group ann --delay 1m',
+    "npx kvorum queue send report '{}'      # runs a scheduled job now",
+  ])
+    .alias('add')
+    .option('--group <name>', 'messages in the same group are delivered one at a time, in order')
+    .option('--delay <time>', 'deliver the message no earlier than after this delay', parseTime)
+    .addOption(
+      new Option('--at <time>', 'deliver the message at this time, such as 2026-01-31T12:00Z')
+        .argParser(parseMoment)
+        .conflicts('delay'),
+    )
+    .option(
+      '--unique <key>',
+      "deduplication key: if a waiting message has it, send nothing and print that message's id",
+    )
+    .option(
+      '--attempts <number>',
+      'move the message to the dead-letter queue after this many attempts (default: 5)',
+      parseWhole,
+    )
+    .option('--replace', 'replace the waiting message that has the same --unique')
+    .option('--priority <number>', 'higher priorities are delivered first (default: 0)', parseSigned)
+    .option('--limit-key <name>', 'keys, such as tenants, take turns and have their own limits')
+    .option(
+      '--limit-concurrency <count>',
+      'process at most this many messages of the key at once',
+      parseWhole,
+    )
+    .option('--limit-rate <count/time>', 'rate limit for the key, such as 100/1m', parseRate);
+  onCluster(command, async ({ client, call }, name: string, word: string, flags: SendFlags) => {
+    const { group, delay, at, unique, attempts } = flags;
+    const delivery = deliveryOptions(flags);
+    const id = await client.queue(name).send(await readValue(word), {
+      ...call,
+      ...(group !== undefined && { group }),
+      ...(delay !== undefined && { delayMs: delay }),
+      ...(at !== undefined && { at: new Date(at) }),
+      ...(unique !== undefined && { unique }),
+      ...(attempts !== undefined && { attempts }),
+      ...delivery,
+    });
+    printResult(flags, { queue: name, id }, String(id));
+  });
+}
+
+function deliveryOptions(flags: SendFlags): SendOptions {
+  const {
+    unique,
+    replace = false,
+    priority = 0,
+    limitKey: key,
+    limitConcurrency: concurrency,
+    limitRate: rate,
+  } = flags;
+  if (replace && unique === undefined) throw badUsage('--replace needs --unique');
+  if (key === undefined && (concurrency ?? rate) !== undefined)
+    throw badUsage('--limit-concurrency and --limit-rate need --limit-key');
+  const limits = { ...(concurrency !== undefined && { concurrency }), ...(rate && { rate }) };
+  return { replace, priority, ...(key !== undefined && { limit: { key, ...limits } }) };
+}
+
+function parseRate(text: string): QueueRate {
+  const [, max, time] = /^(\d+)\/(.+)$/.exec(text) ?? [];
+  if (max === undefined || time === undefined)
+    throw new InvalidArgumentError('It must be a count and a time, such as 100/1m.');
+  return { max: parseWhole(max), perMs: parseTime(time) };
+}
+
+interface ReceiveFlags extends DataFlags {
+  readonly limit: number;
+  /** Former name of `limit`. */
+  readonly max?: number;
+  readonly finish: number;
+  readonly wait: number;
+}
+
+function addReceiveCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'receive <queue>',
+    'Receive messages, and print the id, receipt and body of each',
+    ['npx kvorum queue receive mails', 'npx kvorum queue receive mails --limit 10 --wait 1m --json'],
+  )
+    .option('--limit <count>', 'receive at most this many messages', parseWhole, 1)
+    .addOption(new Option('--max <count>').argParser(parseWhole).hideHelp())
+    .addOption(
+      timeOption(
+        '--finish <time>',
+        'visibility timeout: unacknowledged messages are redelivered after this time',
+        {
+          parse: parseTime,
+          usual: '30s',
+        },
+      ),
+    )
+    .addOption(
+      timeOption('--wait <time>', 'how long to wait for a message', { parse: parsePause, usual: '0' }),
+    );
+  onCluster(command, async ({ client, call, signal }, name: string, flags: ReceiveFlags) => {
+    await client.ready(call);
+    const { limit, max = limit, finish: finishMs, wait: waitMs } = flags;
+    const messages = await client.queue(name).receive({ max, finishMs, waitMs, signal });
+    for (const { id, receipt, body, attempt, group } of messages) {
+      printResult(
+        flags,
+        { id, receipt, attempt, group, body: toJsonBytes(body) },
+        `${id} ${receipt} ${toLine(body)}`,
+      );
+    }
+    if (messages.length === 0) throw notFound(`the queue ${JSON.stringify(name)} has no message available`);
+  });
+}
+
+function addAcknowledgeCommand(parent: Command): void {
+  const command = dataCommand(parent, 'ack', 'Acknowledge a received message, which deletes it', [
+    'npx kvorum queue ack mails 17 42',
+  ])
+    .argument('<queue>')
+    .argument('<id>', 'first number that `receive` printed', parseWhole)
+    .argument('<receipt>', 'second number that `receive` printed', parseWhole);
+  onCluster(
+    command,
+    async ({ client, call }, name: string, id: number, receipt: number, flags: DataFlags) => {
+      if (!(await client.queue(name).acknowledge({ id, receipt }, call)))
+        throw notFound(`message ${id} no longer exists, or another consumer has received it`);
+      printDone(flags, { queue: name, id }, `message ${id} is acknowledged and deleted`);
+    },
+  );
+}
+
+function addQueueWorkCommand(parent: Command): void {
+  workCommand(
+    parent,
+    'work <queue> <command...>',
+    'Run a command for each message; retry if its exit status is not 0',
+    [
+      'npx kvorum queue work mails -- ./send-mail.sh        # the message is on standard input',
+      'npx kvorum queue work images --concurrency 4 --timeout 10m -- python3 resize.py',
+    ],
+  )
+    .option('--concurrency <count>', 'run at most this many at once', wholeParser(1, CONCURRENCY_MAX), 1)
+    .action((name: string, command: readonly string[], flags: WorkFlags & { readonly concurrency: number }) =>
+      workByCommand(flags, {
+        command,
+        concurrency: flags.concurrency,
+        job: { ...defineJob(name), input: ANY_INPUT },
+        inputOf: ({ body }) => body,
+      }),
+    );
+}

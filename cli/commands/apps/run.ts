@@ -1,0 +1,112 @@
+import type { Command } from 'commander';
+import { type InstanceRange, parseInstances } from '../../../cluster/programs/autoscaler.ts';
+import { InstanceGroup } from '../../../cluster/programs/instance-group.ts';
+import { RestartingProgram } from '../../../cluster/programs/restarting-program.ts';
+import { runProgram } from '../../../cluster/programs/run-program.ts';
+import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
+import { dataCommand, withClient } from '../../connection/data-command.ts';
+import type { DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
+import { wantsJson } from '../../input/argument-aliases.ts';
+import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
+import { flagParser, parsePause, timeOption } from '../../input/parsers.ts';
+import { reportFailure } from '../../output/failure.ts';
+import { note } from '../../output/output.ts';
+import { parsePort } from '../clusters/cluster/start-options.ts';
+import { addInstanceFlags, describeInstance, type InstanceFlags } from './service/instance-flags.ts';
+
+interface RunFlags extends DataFlags, InstanceFlags {
+  readonly service: string;
+  readonly port: number;
+  readonly address?: string;
+  readonly health?: string;
+  readonly notice: number;
+  readonly restart?: boolean;
+  /** Autoscaling range. If undefined, a single instance runs, without the `PORT` environment variable. */
+  readonly instances?: InstanceRange;
+  readonly dryRun?: boolean;
+}
+
+/** Adds `kvorum run`, which runs any program as a registered service instance and deregisters it before stopping it. */
+export function addRunCommand(program: Command): void {
+  const command = dataCommand(program, 'run <command...>', 'Run a program as an instance of a service', [
+    'npx kvorum run --service orders --port 3000 -- node app.js',
+    'npx kvorum run --service api --port 8000 --health /healthz -- python3 -m app',
+  ]);
+  if (!wantsJson(context().args))
+    command.showHelpAfterError(
+      'Usage: npx kvorum run --service NAME --port PORT -- PROGRAM. Add --help for more.',
+    );
+  addInstanceFlags(command)
+    .requiredOption('--service <name>', 'name of the service')
+    .requiredOption('--port <port>', 'port on which the program listens', parsePort)
+    .option(
+      '--address <host>',
+      'host or host:port at which clients reach it (default: this host)',
+      flagParser(checkAddress),
+    )
+    .option(
+      '--health <path>',
+      'health check path, which must respond with 2xx; for gRPC, / or /SERVICE (default: check that the port is open)',
+    )
+    .addOption(
+      timeOption('--notice <time>', 'delay between announcing shutdown and sending SIGTERM', {
+        parse: parsePause,
+        usual: '2s',
+      }),
+    )
+    .option('--restart', 'restart the process whenever it exits, with exponential backoff')
+    .option(
+      '--instances <range>',
+      'autoscale within a range, such as 2..8, or run a fixed number, such as 3; each instance gets its port in PORT',
+      flagParser(parseInstances),
+    )
+    .option('--dry-run', 'with --instances: run the minimum, and only report what would start or stop')
+    .action(async (words: readonly string[], flags: RunFlags) => {
+      const fault = findFlagConflict(flags);
+      if (fault !== undefined) command.error(`error: ${fault}`);
+      await run(words, flags);
+    });
+  bindEnvironmentVariables(command, 'KVORUM_RUN_');
+}
+
+function checkAddress(text: string): string {
+  parseHostPort(text, 0);
+  return text;
+}
+
+function findFlagConflict({ instances, dryRun, address = '' }: RunFlags): string | undefined {
+  if (instances === undefined)
+    return dryRun === true
+      ? '--dry-run reports what --instances would do: give a range, such as 2..8'
+      : undefined;
+  if (instances.max === 1 || address === '' || parseHostPort(address, 0).port === 0) return undefined;
+  return '--address must have no port, since each of the --instances has its own';
+}
+
+/** Runs one or several instances, with a new client whenever the store is replaced by another cluster. */
+async function run(command: readonly string[], flags: RunFlags): Promise<void> {
+  const { instances: range, restart = false, dryRun: isDry = false } = flags;
+  const stopping = new AbortController();
+  context().onStopSignal(() => stopping.abort());
+  const stop = stopping.signal;
+  const { service, port, address, health, notice: noticeMs, json } = flags;
+  const instance = { service, port, address, health, noticeMs, ...describeInstance(flags) };
+  const onFailure = (error: unknown): number => reportFailure(error, { json });
+  const program = { command, instance, parent: context(), notify: note, onFailure };
+  const supervised =
+    range !== undefined
+      ? new InstanceGroup({ program, range, stop, isDry })
+      : restart
+        ? new RestartingProgram({ next: () => program, stop, notify: note })
+        : undefined;
+  let isReplaced = true;
+  while (isReplaced && !stop.aborted) {
+    isReplaced = false;
+    await withClient(flags, async ({ client }) => {
+      const end = await (supervised?.run(client) ?? runProgram(client, { ...program, stop }));
+      context().setExitStatus(end.status);
+      isReplaced = supervised !== undefined && end.isReplaced === true;
+    });
+  }
+}

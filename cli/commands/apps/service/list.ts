@@ -1,0 +1,122 @@
+import type { Command } from 'commander';
+import type {
+  ServiceInstance,
+  ServiceSummary,
+} from '../../../../src/core/machine/registry/registry-types.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
+import { addLimitFlag, collect } from '../../../input/parsers.ts';
+import { shorten } from '../../../output/bytes-text.ts';
+import { notFound } from '../../../output/failure.ts';
+import { printJson, printTable } from '../../../output/output.ts';
+import { addressOf } from './address.ts';
+import { parseMeta } from './instance-flags.ts';
+
+type Row = readonly string[];
+
+/** Maximum length of a health check's output in the table. `--json` shows the output in full. */
+const OUTPUT_LENGTH_MAX = 80;
+
+interface ListFlags extends DataFlags, ReadFlags {
+  readonly tag?: readonly string[];
+  readonly meta?: readonly string[];
+  readonly passing?: boolean;
+  readonly checks?: boolean;
+  readonly limit?: number;
+}
+
+/** Adds `kvorum service list`, which lists all services, or the instances of one. */
+export function addServiceListCommand(parent: Command): void {
+  const command = dataCommand(parent, 'list [service]', 'List all services, or the instances of one', [
+    'npx kvorum service list',
+    'npx kvorum service list api --passing --tag v2',
+  ])
+    .alias('ls')
+    .option('--tag <tag>', 'only instances with this tag; may be given more than once', collect)
+    .option('--meta <name=value>', 'only instances with this metadata; may be given more than once', collect)
+    .option('--passing', 'only instances that accept requests')
+    .option('--checks', 'show the checks of each instance with their last output');
+  addReadFlags(command);
+  addLimitFlag(command);
+  onCluster(command, (work, service: string | undefined, flags: ListFlags) =>
+    service === undefined ? listServices(work, flags) : listInstances(work, service, flags),
+  );
+}
+
+async function listServices({ client, call }: CliContext, flags: ListFlags): Promise<void> {
+  const found = await client.registry.services({ ...call, ...readOptions(flags) });
+  const services = found.slice(0, flags.limit);
+  if (flags.json === true) printJson({ services });
+  else if (services.some(({ draining }) => draining > 0))
+    printTable(['SERVICE', 'PASSING', 'DRAINING', 'CRITICAL', 'TAGS'], services.map(fullRow));
+  else printTable(['SERVICE', 'PASSING', 'CRITICAL', 'TAGS'], services.map(serviceRow));
+}
+
+/** Prints the instances of a service. Throws CommandFailure NOT_FOUND if there are none. */
+export async function listInstances(
+  { client, call }: CliContext,
+  service: string,
+  flags: ListFlags,
+): Promise<void> {
+  const found = await client.registry.lookup(service, {
+    ...call,
+    ...readOptions(flags),
+    tags: flags.tag ?? [],
+    meta: parseMeta(flags.meta ?? []),
+    passingOnly: flags.passing === true,
+  });
+  const instances = found.slice(0, flags.limit);
+  if (flags.json === true) printJson({ service, instances });
+  else if (flags.checks === true)
+    printTable(['ID', 'HOST', 'CHECK', 'STATUS', 'OUTPUT'], instances.flatMap(checkRows));
+  else if (instances.length > 0)
+    printTable(['ID', 'ADDRESS', 'STATUS', 'TAGS', 'META'], instances.map(instanceRow));
+  if (found.length === 0) throw notFound(`service ${service} has no matching instance`);
+}
+
+function serviceRow({ service, passing, critical, tags }: ServiceSummary): readonly string[] {
+  return [service, String(passing), String(critical), listed(tags)];
+}
+
+function fullRow({ service, passing, draining, critical, tags }: ServiceSummary): readonly string[] {
+  return [service, String(passing), String(draining), String(critical), listed(tags)];
+}
+
+function instanceRow(instance: ServiceInstance): readonly string[] {
+  const { id, status, tags, meta } = instance;
+  return [
+    id,
+    addressOf(instance),
+    status,
+    listed(tags),
+    listed(Object.entries(meta).map((pair) => pair.join('='))),
+  ];
+}
+
+/**
+ * Returns one table row per health check. An instance gets a row of its own if it has no checks, or if it is critical
+ * only because its host's agent is down.
+ */
+export function checkRows(instance: ServiceInstance): readonly Row[] {
+  const { id, host, hostId, status, checks = [] } = instance;
+  const row = (check: string, state: string, output: string): Row => [
+    hostId ?? id,
+    host ?? '-',
+    check,
+    state,
+    output,
+  ];
+  const rows = checks.map((check) => row(check.name, check.status, onOneLine(check.output)));
+  const isFailing = checks.some((check) => check.status === 'critical');
+  if (host !== undefined && status === 'critical' && !isFailing)
+    return [row('-', status, 'the agent of its host is down'), ...rows];
+  return rows.length === 0 ? [row('-', status, '')] : rows;
+}
+
+function onOneLine(output: string): string {
+  return shorten(output.trim().replaceAll(/\s+/g, ' '), OUTPUT_LENGTH_MAX);
+}
+
+export function listed(words: readonly string[]): string {
+  return words.length === 0 ? '-' : words.join(',');
+}

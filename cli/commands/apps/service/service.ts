@@ -1,0 +1,159 @@
+import type { Command } from 'commander';
+import type { RegistryEvent } from '../../../../src/client/registry-client.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { parseWhole } from '../../../input/parsers.ts';
+import { notFound } from '../../../output/failure.ts';
+import { formatTime } from '../../../output/format-time.ts';
+import { print, printDone, printJson, printTable } from '../../../output/output.ts';
+import { streamEvents } from '../../../shared/watch-stream.ts';
+import { addressOf } from './address.ts';
+import { findInstance, isLastPassing, lossOf, instanceNotFound } from './find-instance.ts';
+import { addServiceListCommand, listed, listInstances } from './list.ts';
+import { addRegisterCommand } from './register.ts';
+
+interface ServiceWatchFlags extends DataFlags {
+  readonly fromRev?: number;
+}
+
+/** Adds `kvorum service`, the commands of the service registry. */
+export function addServiceCommand(program: Command): void {
+  const service = program.command('service').description('Register and discover service instances');
+  addRegisterCommand(service);
+  addServiceListCommand(service);
+  addServiceShowCommand(service);
+  addDeleteCommand(service);
+  addHeartbeatCommand(service);
+  addDrainCommand(service);
+  addServiceWatchCommand(service);
+}
+
+function addDeleteCommand(parent: Command): void {
+  const command = dataCommand(parent, 'delete <service> <id>', 'Remove an instance of a service', [
+    'npx kvorum service delete api api-1',
+  ]).aliases(['deregister', 'remove', 'rm']);
+  addConfirmFlags(command);
+  onCluster(command, async (work, service: string, id: string, flags: DataFlags & ConfirmFlags) => {
+    const look = async () => {
+      const instance = await findInstance(work, service, id);
+      if (instance === undefined) throw instanceNotFound(service, id);
+      const question = 'Remove this instance? If its process is still running, it may register again.';
+      return { question, gone: [await lossOf(work, instance)] };
+    };
+    if (!(await isConfirmed(flags, look))) return;
+    const existed = await work.client.registry.deregister(service, id, work.call);
+    if (!existed) throw instanceNotFound(service, id);
+    printDone(flags, { service, id, deregistered: true }, `deregistered ${service}/${id}`);
+  });
+}
+
+function addHeartbeatCommand(parent: Command): void {
+  const command = dataCommand(parent, 'heartbeat <service> <id>', 'Report that an instance is healthy', [
+    'npx kvorum service heartbeat api api-1',
+    'while npx kvorum service heartbeat api api-1; do sleep 5; done',
+  ]);
+  onCluster(command, async ({ client, call }, service: string, id: string, flags: DataFlags) => {
+    const { known, recovered } = await client.registry.heartbeat(service, id, call);
+    if (!known) {
+      const again = `\`npx kvorum service add ${service} ADDRESS --id ${id}\` registers it`;
+      throw notFound(`service ${service} has no instance with id ${id}; ${again}`);
+    }
+    printDone(
+      flags,
+      { service, id, recovered },
+      recovered ? `${service}/${id} is healthy again` : `${service}/${id} is healthy`,
+    );
+  });
+}
+
+interface DrainFlags extends DataFlags, ConfirmFlags {
+  readonly json?: boolean;
+  readonly undo?: boolean;
+}
+
+function addDrainCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'drain <service> <id>',
+    'Let an instance finish its requests and get no new ones',
+    ['npx kvorum service drain api api-1', 'npx kvorum service drain api api-1 --undo'],
+  ).option('--undo', 'let the instance get new requests again');
+  addConfirmFlags(command);
+  onCluster(command, async (work, service: string, id: string, flags: DrainFlags) => {
+    const { client, call } = work;
+    const status = flags.undo === true ? 'passing' : 'draining';
+    const look = async () => {
+      const instance = status === 'draining' ? await findInstance(work, service, id) : undefined;
+      const isLast = instance !== undefined && (await isLastPassing(work, instance));
+      return isLast ? { question: 'Drain it anyway?', gone: [await lossOf(work, instance)] } : undefined;
+    };
+    if (!(await isConfirmed(flags, look))) return;
+    const { known } = await client.registry.heartbeat(service, id, { ...call, status });
+    if (!known) throw instanceNotFound(service, id);
+    printDone(flags, { service, id, status }, `${service}/${id} has status ${status}`);
+  });
+}
+
+/** Adds `kvorum service watch`, which prints every change to the instances of services. */
+function addServiceWatchCommand(parent: Command): void {
+  dataCommand(
+    parent,
+    'watch [service]',
+    'Print every change to the instances of a service, or of all services',
+    ['npx kvorum service watch api', 'npx kvorum service watch --json'],
+  )
+    .option(
+      '--from-rev <revision>',
+      'start with the changes of this revision (default: with the next change)',
+      parseWhole,
+    )
+    .action((service: string | undefined, flags: ServiceWatchFlags) => {
+      const from = flags.fromRev === undefined ? {} : { fromRevision: flags.fromRev };
+      const which = service === undefined ? {} : { service };
+      return streamEvents(
+        flags,
+        (client, signal) => client.registry.watch({ ...which, ...from, signal }),
+        flags.json === true ? printJson : printEvent,
+      );
+    });
+}
+
+function printEvent({ kind, instance, reason, revision }: RegistryEvent): void {
+  const { service, id } = instance;
+  const why = reason === undefined ? '' : ` (${reason})`;
+  print(`${kind.toUpperCase()} ${service}/${id} rev=${revision} ${addressOf(instance)}${why}`);
+}
+
+/** Adds `kvorum service show`, which shows the instances of a service, or all details of one instance. */
+function addServiceShowCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'show <service> [id]',
+    'Show the instances of a service, or the details of one',
+    ['npx kvorum service show api', 'npx kvorum service show api api-1'],
+  );
+  onCluster(command, async (work, service: string, id: string | undefined, flags: DataFlags) => {
+    if (id === undefined) return listInstances(work, service, flags);
+    const instance = await findInstance(work, service, id);
+    if (instance === undefined) throw instanceNotFound(service, id);
+    if (flags.json === true) return printJson(instance);
+    const { status, tags, meta, ttlMs, deregisterAfterMs, host } = instance;
+    printTable(
+      ['FIELD', 'VALUE'],
+      [
+        ['id', id],
+        ['address', addressOf(instance)],
+        ['status', status],
+        ['tags', listed(tags)],
+        ...Object.entries(meta).map(([name, value]) => [`meta ${name}`, value]),
+        ['critical', `${formatTime(ttlMs)} after the last heartbeat`],
+        ['removed', `${formatTime(deregisterAfterMs)} later`],
+        ...(host === undefined ? [] : [['host', host]]),
+        ...(instance.checks ?? []).map(({ name, status: state, output }) => [
+          `check ${name}`,
+          `${state} ${output}`,
+        ]),
+      ],
+    );
+  });
+}

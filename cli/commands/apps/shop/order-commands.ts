@@ -1,0 +1,123 @@
+import { Argument, type Command } from 'commander';
+import { archivedMessage } from '../../../../src/core/machine/shop/archive/archive-requests.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { parseWhole } from '../../../input/parsers.ts';
+import { notFound } from '../../../output/failure.ts';
+import { addArchiveCommand } from './archive.ts';
+import { addListArchivesCommand } from './list-archives.ts';
+import { findUser, namedLines, parseId, productIdOf, userIdOf } from './named-records.ts';
+import { collectLines, type SkuLine } from './order-lines.ts';
+import { addListOrdersCommand } from './order-list.ts';
+import { addPaymentCommands } from './order-payments.ts';
+import { priceStyle } from './price.ts';
+import { accepted, archivedOrder } from './refusal.ts';
+import { describeOrderItems, printOrder } from './rows.ts';
+
+/** Adds `kvorum shop order`, the commands for the orders of a shop. */
+export function addOrderCommands(shop: Command): void {
+  const order = shop.command('order').description('Create, pay, confirm, cancel and archive orders');
+  addAddOrderCommand(order);
+  addPlaceOrderCommand(order);
+  addPaymentCommands(order);
+  addConfirmOrderCommand(order);
+  addCancelOrderCommand(order);
+  addShowOrderCommand(order);
+  addListOrdersCommand(order);
+  addArchiveCommand(order);
+  addListArchivesCommand(order);
+}
+
+interface AddFlags extends DataFlags {
+  readonly quantity: number;
+}
+
+function addAddOrderCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'add <user> <product>',
+    'Order a product, and deduct the quantity from its stock',
+    ['npx kvorum shop order add ada mug-1', 'npx kvorum shop order add 17 23 --quantity 2 --json'],
+  )
+    .alias('create')
+    .option('--quantity <units>', 'how many units to order', parseWhole, 1);
+  onCluster(command, async (work, user: string, product: string, flags: AddFlags) => {
+    const { client, call } = work;
+    const [userId, productId] = await Promise.all([
+      userIdOf(client, user, call),
+      productIdOf(client, product, call),
+    ]);
+    const order = { userId, productId, quantity: flags.quantity };
+    await printOrder(accepted(await client.shop.orders.create(order, call)).order, flags, work);
+  });
+}
+
+function addPlaceOrderCommand(parent: Command): void {
+  const command = dataCommand(parent, 'place <user>', 'Order several products atomically: all or none', [
+    'npx kvorum shop order place ada mug-1',
+    'npx kvorum shop order place ada mug-1:2 lamp-7',
+  ]).addArgument(
+    new Argument('<product[:quantity]...>', 'article numbers or ids, with quantities').argParser(
+      collectLines,
+    ),
+  );
+  onCluster(command, async (work, word: string, wanted: readonly SkuLine[], flags: DataFlags) => {
+    const { client, call } = work;
+    const { userId } = await findUser(client, word, call);
+    const lines = await namedLines(client, wanted, call);
+    await printOrder(accepted(await client.shop.orders.place({ userId, lines }, call)).order, flags, work);
+  });
+}
+
+function addConfirmOrderCommand(parent: Command): void {
+  const command = dataCommand(parent, 'confirm <order-id>', 'Confirm a paid order', [
+    'npx kvorum shop order confirm 31',
+  ]);
+  onCluster(command, async (work, id: string, flags: DataFlags) => {
+    const { client, call } = work;
+    await printOrder(accepted(await client.shop.orders.confirm(parseId(id), call)).order, flags, work);
+  });
+}
+
+function addCancelOrderCommand(parent: Command): void {
+  const command = dataCommand(parent, 'cancel <order-id>', 'Cancel an order, and return its items to stock', [
+    'npx kvorum shop order cancel 31',
+    'npx kvorum shop order cancel 31 --dry-run',
+  ]);
+  addConfirmFlags(command);
+  onCluster(command, async (work, word: string, flags: DataFlags & ConfirmFlags) => {
+    const { client, call } = work;
+    const id = parseId(word);
+    const look = async () => {
+      const { order, archived } = await client.shop.orders.lookup(id, call);
+      if (order === undefined) throw noOrder(id, { archived });
+      const { unit, format } = await priceStyle(work);
+      const { userId, state, totalMinor } = order;
+      const refund = state === 'paid' ? '; the amount paid must then be refunded' : '';
+      const what = `the ${state} order ${id} of user ${userId}: ${describeOrderItems(order)}`;
+      return {
+        question: 'Cancel this order?',
+        gone: [`${what}, total${unit} ${format(totalMinor)}${refund}`],
+      };
+    };
+    if (!(await isConfirmed(flags, look))) return;
+    await printOrder(accepted(await client.shop.orders.cancel(id, call)).order, flags, work);
+  });
+}
+
+function addShowOrderCommand(parent: Command): void {
+  const command = dataCommand(parent, 'show <order-id>', 'Show an order', [
+    'npx kvorum shop order show 31',
+    'npx kvorum shop order show 31 --json',
+  ]);
+  onCluster(command, async (work, word: string, flags: DataFlags) => {
+    const id = parseId(word);
+    const { order, archived } = await work.client.shop.orders.lookup(id, work.call);
+    if (order === undefined) throw noOrder(id, { archived });
+    await printOrder(order, flags, work);
+  });
+}
+
+function noOrder(id: number, { archived }: { readonly archived: boolean }): Error {
+  return archived ? archivedOrder(archivedMessage(id)) : notFound(`there is no order ${id}`);
+}

@@ -1,0 +1,87 @@
+import { type Command, Option } from 'commander';
+import type { Client } from '../../../../src/client/client.ts';
+import type { ReadOptions } from '../../../../src/client/options.ts';
+import { eachItem } from '../../../../src/client/paged-items.ts';
+import type {
+  Order,
+  OrderFilter,
+  OrderPosition,
+  OrderState,
+} from '../../../../src/core/machine/shop/shop-types.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { parseWhole } from '../../../input/parsers.ts';
+import { addPeriodFlags, type PeriodFlags } from '../../../input/period.ts';
+import { printJson } from '../../../output/output.ts';
+import { userIdOf } from './named-records.ts';
+import { printOrders } from './rows.ts';
+
+const ORDER_STATES: readonly OrderState[] = ['cart', 'created', 'paid', 'confirmed', 'cancelled'];
+
+interface ListFlags extends DataFlags, PeriodFlags {
+  readonly state?: OrderState;
+  readonly limit?: number;
+}
+
+/** Adds `kvorum shop order list`. */
+export function addListOrdersCommand(parent: Command): void {
+  const command = dataCommand(parent, 'list [user]', 'List the orders of a user, or of all users', [
+    'npx kvorum shop order list ada',
+    'npx kvorum shop order list --since yesterday --limit 20',
+    'npx kvorum shop order list --state paid --json',
+  ])
+    .alias('ls')
+    .addOption(new Option('--state <state>', 'only orders in this state').choices(ORDER_STATES))
+    .option('--limit <count>', 'at most this many orders, the newest ones', parseWhole);
+  addPeriodFlags(command);
+  onCluster(command, async (work, user: string | undefined, flags: ListFlags) => {
+    const { client, call } = work;
+    const { state, since: fromWallMs, until, limit = Infinity, json } = flags;
+    const filter: OrderFilter = {
+      ...(state !== undefined && { state }),
+      ...(fromWallMs !== undefined && { fromWallMs }),
+      ...(until !== undefined && { untilWallMs: until + 1 }),
+    };
+    const isNewest = limit !== Infinity;
+    const found =
+      user === undefined
+        ? ordersOfAll(client, filter, { ...call, newest: isNewest })
+        : ordersOf(client, await userIdOf(client, user, call), filter, call);
+    const orders: Order[] = [];
+    for await (const order of found) {
+      if (user === undefined && orders.length >= limit) break;
+      orders.push(order);
+    }
+    const shown =
+      user === undefined && isNewest ? orders.toReversed() : orders.slice(Math.max(0, orders.length - limit));
+    if (json === true) printJson({ orders: shown });
+    else await printOrders(shown, work);
+  });
+}
+
+async function* ordersOf(
+  client: Client,
+  userId: number,
+  { state, fromWallMs = 0, untilWallMs = Infinity }: OrderFilter,
+  call: ReadOptions,
+): AsyncGenerator<Order> {
+  const orders = eachItem('orders', (last?: Order) =>
+    client.shop.orders.page(userId, { ...call, after: last?.orderId ?? 0, carts: state === 'cart' }),
+  );
+  for await (const order of orders) {
+    const isInTime = order.createdWallMs >= fromWallMs && order.createdWallMs < untilWallMs;
+    if (isInTime && (state === undefined || order.state === state)) yield order;
+  }
+}
+
+async function* ordersOfAll(
+  client: Client,
+  filter: OrderFilter,
+  { newest, ...call }: ReadOptions & { readonly newest: boolean },
+): AsyncGenerator<Order> {
+  let after: OrderPosition | undefined;
+  do {
+    const page = await client.shop.orders.find(filter, { ...call, after, ...(newest && { newest }) });
+    yield* page.orders;
+    after = page.next;
+  } while (after !== undefined);
+}

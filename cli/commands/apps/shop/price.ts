@@ -1,0 +1,59 @@
+import { InvalidArgumentError } from 'commander';
+import { minorDigits } from '../../../../src/apps/shop/csv/currency.ts';
+import { formatPrice } from '../../../../src/apps/shop/csv/format-products.ts';
+import { CellFault, readPriceMinor } from '../../../../src/apps/shop/csv/product-cells.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { readCurrency } from './shop-catalog.ts';
+
+/** A price in minor units, or a text that can be parsed only once the shop's currency is known. */
+export type TypedPrice = number | string;
+
+/** Help text for every price argument. */
+export const PRICE_HELP = 'such as 12.50 or "12,50 EUR"; a whole number is in minor units, such as cents';
+
+/** Parses a price as far as possible without the currency. {@link toMinor} completes the parsing. */
+export function parsePrice(text: string): TypedPrice {
+  const plain = text.trim();
+  if (/^\d+$/.test(plain) && Number.isSafeInteger(Number(plain))) return Number(plain);
+  if (/\d/.test(plain)) return plain;
+  throw new InvalidArgumentError('It must be a price, such as 12.50 or a whole number of cents.');
+}
+
+/** Returns a price in minor units. Throws CommandFailure BAD_USAGE if it is invalid or ambiguous. */
+export async function toMinor(work: CliContext, typed: TypedPrice): Promise<number> {
+  if (typeof typed === 'number') return typed;
+  const currency = await readCurrency(work);
+  const digits = minorDigits(currency);
+  try {
+    return readPriceMinor(typed, { usualDecimal: '.', currency, digits });
+  } catch (error) {
+    if (!(error instanceof CellFault)) throw error;
+    const { message, readings } = error;
+    if (readings === undefined) throw badUsage(`the price ${JSON.stringify(typed)} ${message}`);
+    const clear = readings.map((reading) => Number(reading).toFixed(digits)).join(' or ');
+    const both = readings.join(' or ');
+    throw badUsage(`the price ${JSON.stringify(typed)} may mean ${both}: write ${clear}`);
+  }
+}
+
+/** How a table shows prices. */
+export interface PriceStyle {
+  /** Suffix for the column heading. */
+  readonly unit: string;
+  readonly format: (priceMinor: number) => string;
+}
+
+const MINOR: PriceStyle = { unit: '', format: String };
+
+/** Returns the price format for tables: the shop's currency in a terminal, and minor units such as cents otherwise. */
+export async function priceStyle(work: CliContext): Promise<PriceStyle> {
+  if (!context().stdout.isTTY) return MINOR;
+  try {
+    const currency = await readCurrency(work);
+    return { unit: ` ${currency}`, format: (priceMinor) => formatPrice(priceMinor, currency) };
+  } catch {
+    return MINOR; // Fall back to minor units: the user may lack permission to read the shop's configuration.
+  }
+}

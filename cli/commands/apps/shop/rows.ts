@@ -1,0 +1,92 @@
+import type { Order, Product, User } from '../../../../src/core/machine/shop/shop-types.ts';
+import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import type { DataFlags, CliContext } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { shorten } from '../../../output/bytes-text.ts';
+import { fitColumns } from '../../../output/fit-columns.ts';
+import { printJson, printTable } from '../../../output/output.ts';
+import { type PriceStyle, priceStyle } from './price.ts';
+
+const USER_HEADINGS = ['USER', 'NAME', 'EMAIL', 'ROLE', 'REGISTERED'];
+
+/** Prints a user: as a JSON object with `--json`, otherwise as a table. */
+export function printUser(user: User, flags: DataFlags): void {
+  if (flags.json === true) printJson(user);
+  else printUsers([user]);
+}
+
+export function printUsers(users: readonly User[]): void {
+  printTable(USER_HEADINGS, users.map(userRow));
+}
+
+/** Prints products as a table. The SKU column is shown if any product has a SKU. */
+export async function printProducts(products: readonly Product[], work: CliContext): Promise<void> {
+  const style = await priceStyle(work);
+  const headings = ['PRODUCT', 'NAME', `PRICE${style.unit}`, 'STOCK', 'RESERVED', 'SOLD'];
+  const rows = products.map((product) => productRow(product, style));
+  if (products.every(({ sku }) => sku === undefined)) return printTable(headings, rows);
+  printTable(
+    [...headings, 'SKU'],
+    rows.map((row, at) => [...row, products[at]?.sku ?? '-']),
+  );
+}
+
+/** Prints a product: as a JSON object with `--json`, otherwise as a table. */
+export async function printProduct(product: Product, flags: DataFlags, work: CliContext): Promise<void> {
+  if (flags.json === true) printJson(product);
+  else await printProducts([product], work);
+}
+
+/** Prints orders as a table. In a narrow terminal, the column of product ids is dropped and only the names remain. */
+export async function printOrders(orders: readonly Order[], work: CliContext): Promise<void> {
+  const style = await priceStyle(work);
+  const total = `TOTAL${style.unit}`;
+  const { headings, rows } = fitColumns(
+    {
+      headings: ['ORDER', 'USER', 'PRODUCT', 'NAME', 'QUANTITY', total, 'STATE', 'CREATED'],
+      rows: orders.map((order) => orderRow(order, style)),
+    },
+    ['PRODUCT'],
+    context().stdout.columns,
+  );
+  printTable(headings, rows);
+}
+
+/** Prints an order: as a JSON object with `--json`, otherwise as a table. */
+export async function printOrder(order: Order, flags: DataFlags, work: CliContext): Promise<void> {
+  if (flags.json === true) printJson(order);
+  else await printOrders([order], work);
+}
+
+/** Describes the items of an order, such as `2 Blue mug, 1 Lamp`. */
+export function describeOrderItems({ lines, quantity, productName }: Order): string {
+  return (lines ?? [{ quantity, productName }])
+    .map((line) => `${line.quantity} ${shorten(line.productName, 40)}`)
+    .join(', ');
+}
+
+function userRow({ userId, name, email, role, registeredWallMs }: User): readonly string[] {
+  return [String(userId), name, email, role ?? 'customer', formatTimestamp(registeredWallMs)];
+}
+
+function productRow(
+  { productId, name, priceMinor, stock, reserved, sold }: Product,
+  { format }: PriceStyle,
+): readonly string[] {
+  return [String(productId), shorten(name, 40), format(priceMinor), ...[stock, reserved, sold].map(String)];
+}
+
+/** Formats an order as a table row. If the order has several products, each product cell lists all of them. */
+function orderRow(order: Order, { format }: PriceStyle): readonly string[] {
+  const { orderId, userId, lines = [order], totalMinor, state, createdWallMs } = order;
+  return [
+    String(orderId),
+    String(userId),
+    lines.map(({ productId }) => productId).join(','),
+    shorten(lines.map(({ productName }) => productName).join(', '), 40),
+    lines.map(({ quantity }) => quantity).join(','),
+    format(totalMinor),
+    state,
+    formatTimestamp(createdWallMs),
+  ];
+}

@@ -1,0 +1,40 @@
+import type { Product } from '../../../../src/core/machine/shop/shop-types.ts';
+import { SINCE } from '../../../../src/lib/base/version.ts';
+import { uniqueClusterId } from '../../../../src/lib/text/cluster-name.ts';
+import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
+
+/** The products of a shop, with the cluster id and currency that an export records. */
+export interface ShopCatalog {
+  /** Globally unique id of the cluster. */
+  readonly clusterId: string;
+  /** The cluster id in the form that exports of earlier releases recorded, without the cluster number. */
+  readonly earlierId: string;
+  readonly currency: string;
+  readonly products: readonly Product[];
+}
+
+/** Reads all products, together with the cluster's id and the shop's currency. */
+export async function readShopCatalog(work: CliContext): Promise<ShopCatalog> {
+  const { client, call } = work;
+  const products: Product[] = [];
+  for await (const product of client.shop.products.list(call)) products.push(product);
+  const status = await statusOf(work);
+  const { clusterId: earlierId, counts } = status;
+  const clusterId = uniqueClusterId(earlierId, counts['clusterNumber']);
+  return { clusterId, earlierId, currency: await currencyOf(work, status), products };
+}
+
+/** Reads the currency of the shop. */
+export async function readCurrency(work: CliContext): Promise<string> {
+  return currencyOf(work, await statusOf(work));
+}
+
+function statusOf({ client, call }: CliContext): Promise<NodeStatus> {
+  return Promise.any(client.endpoints.map((endpoint) => client.status(endpoint, call)));
+}
+
+/** Returns the shop's currency. Before cluster version `SINCE.shopSettings`, a shop has no configuration and uses EUR. */
+async function currencyOf({ client, call }: CliContext, { clusterVersion }: NodeStatus): Promise<string> {
+  return clusterVersion < SINCE.shopSettings ? 'EUR' : (await client.shop.settings(call)).currency;
+}

@@ -1,0 +1,175 @@
+/** Opens the state that a command restores or checks, and tells the user about it. */
+
+import { dirname } from 'node:path';
+import { type Command, Option } from 'commander';
+import type { Client } from '../../../../src/client/client.ts';
+import { DEFAULT_ENDPOINTS } from '../../../../src/client/default-endpoints.ts';
+import type { Erasure } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
+import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
+import type { LogReplay } from '../../../../src/node/backup/log-replay.ts';
+import { decryptStream, type Identities } from '../../../../src/operations/backup/age-stream.ts';
+import {
+  type BackupReading,
+  type CheckedBackup,
+  openBackupFile,
+} from '../../../../src/operations/backup/backup-input.ts';
+import {
+  findErasureInCluster,
+  findNotedErasure,
+  type KnownErasure,
+} from '../../../../src/operations/backup/erasure-notes.ts';
+import { accessOf } from '../../../connection/access-flags.ts';
+import { connectNamed } from '../../../connection/connect-named.ts';
+import type { DataFlags } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { parseStart } from '../../../input/moment.ts';
+import { collect, parseWhole } from '../../../input/parsers.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { note, printJson, printStderr } from '../../../output/output.ts';
+
+/** Flags that select the moment of a point-in-time restore. */
+export interface PointFlags extends DataFlags {
+  /** In ms since the Unix epoch. */
+  readonly time?: number;
+  readonly revision?: number;
+  readonly latest?: boolean;
+  readonly machine?: readonly string[];
+}
+
+type JsonFlag = Pick<DataFlags, 'json'>;
+
+/** How long a restore waits for the backup's cluster, which is often gone. */
+const CLUSTER_TIMEOUT_MS = 2_000;
+
+/** Adds `--time`, `--revision`, `--latest` and `--machine`. */
+export function addPointFlags(command: Command): Command {
+  return command
+    .addOption(
+      new Option(
+        '--time <time>',
+        'replay the shipped log up to a time: 2026-01-31T12:00Z, or 10m for 10 minutes ago',
+      )
+        .argParser(parseStart)
+        .conflicts(['revision', 'latest']),
+    )
+    .addOption(
+      new Option('--revision <revision>', 'replay the shipped log up to and including a revision')
+        .argParser(parseWhole)
+        .conflicts('latest'),
+    )
+    .option('--latest', 'replay all of the shipped log')
+    .option('--machine <file>', 'module with custom state machines, as given to the nodes', collect);
+}
+
+export function hasPoint({ time, revision, latest }: PointFlags): boolean {
+  return time !== undefined || revision !== undefined || latest === true;
+}
+
+/**
+ * Returns a function that opens the state to restore as a full backup, and may be called several times. That state is a
+ * backup file as it is, or the moment that the flags select. The log is replayed once, when the first bytes are read.
+ */
+export function backupOpener(
+  source: string,
+  flags: PointFlags,
+  identities: Identities,
+): () => Promise<AsyncIterable<Uint8Array>> {
+  if (!hasPoint(flags)) return () => openBackupInput(source, flags, identities);
+  let replay: LogReplay | undefined;
+  async function* replayed(): AsyncGenerator<Uint8Array> {
+    replay ??= await replayLog(source, flags, identities);
+    yield* replay.encode();
+  }
+  return () => Promise.resolve(replayed());
+}
+
+/** Opens a backup: a file, or standard input for `-`. */
+export async function openBackupInput(
+  file: string,
+  flags: JsonFlag,
+  identities: Identities,
+): Promise<AsyncIterable<Uint8Array>> {
+  if (file !== '-') return openBackupFile(file, readingOf(flags, identities));
+  if (context().stdin.isTTY) throw badUsage('a backup is binary: name a file, or pipe one in');
+  return decryptStream(context().stdin, identities, 'standard input');
+}
+
+/** Replays the shipped log up to the moment that the flags select. */
+export async function replayLog(
+  source: string,
+  flags: PointFlags,
+  identities: Identities,
+): Promise<LogReplay> {
+  if (source === '-') throw badUsage('--time, --revision and --latest need a backup directory');
+  const { replayToPoint } = await import('../../../../src/operations/backup/log/replay-to-point.ts');
+  const target = { revision: flags.revision ?? Infinity, wallMs: flags.time ?? Infinity };
+  const point = { target, isLatest: flags.latest === true, modules: flags.machine ?? [] };
+  const { replay, base, erasure } = await replayToPoint(source, point, readingOf(flags, identities));
+  const { revision, takenMs } = replay.header;
+  if (flags.json !== true) note(`replayed the log to revision ${revision}, at ${formatTimestamp(takenMs)}`);
+  if (erasure !== undefined && erasure.revision > revision) warn(erasure);
+  else await warnOfLaterErasure(replay.header, base, flags);
+  return replay;
+}
+
+function readingOf({ json }: JsonFlag, identities: Identities): BackupReading {
+  return { identities, notify: note, onProgress: json === true ? () => undefined : note };
+}
+
+/**
+ * Warns if the backup predates an erasure that the note beside it or its cluster knows of. A restore as a new cluster
+ * asks only at endpoints that the user has given.
+ *
+ * @param client - the cluster into which keys are restored, if any
+ */
+export async function warnOfLaterErasure(
+  header: BackupHeader,
+  file: string,
+  flags: DataFlags,
+  client?: Client,
+): Promise<void> {
+  let erasure = await findNotedErasure(dirname(file), header);
+  if (client !== undefined || flags.endpoints !== DEFAULT_ENDPOINTS)
+    erasure ??= await askCluster(header, flags, client).catch(() => undefined);
+  if (erasure !== undefined) warn(erasure);
+}
+
+function warn({ revision, wallMs }: KnownErasure): void {
+  printStderr(
+    `warning: this state is from before the erasure of ${formatTimestamp(wallMs)} (revision ` +
+      `${revision}), and may contain erased data. Delete and erase that data again after the restore.`,
+  );
+}
+
+/** Returns the running cluster's latest erasure, if restoring the backup undoes it. */
+async function askCluster(
+  header: BackupHeader,
+  flags: DataFlags,
+  given?: Client,
+): Promise<Erasure | undefined> {
+  const call = { timeoutMs: given === undefined ? CLUSTER_TIMEOUT_MS : flags.timeout };
+  const client =
+    given ?? (await connectNamed(flags.endpointsName, flags.endpoints, { ...call, ...accessOf(flags) }));
+  try {
+    return await findErasureInCluster(header, client, call);
+  } finally {
+    if (given === undefined) await client.close();
+  }
+}
+
+/** Prints a summary of a valid backup: as JSON on stdout, or as text on stderr. */
+export function printBackupSummary(
+  what: string,
+  { header, records, bytes, times }: CheckedBackup,
+  json: boolean,
+): void {
+  const { clusterId, revision, takenMs } = header;
+  const taken = new Date(takenMs).toISOString();
+  const { leases, timedKeys } = times;
+  if (json) return printJson({ clusterId, revision, taken, records, bytes, leases, timedKeys });
+  note(`${what}: revision ${revision} of cluster ${clusterId}, taken at ${formatTimestamp(takenMs)}`);
+  note(`${records} records with ${bytes} bytes`);
+  if (leases + timedKeys > 0)
+    note(`${leases} leases and ${timedKeys} keys with a TTL: after a restore, they keep their remaining TTL`);
+}

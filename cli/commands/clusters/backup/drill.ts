@@ -1,0 +1,134 @@
+import { dirname } from 'node:path';
+import { type Command, Option } from 'commander';
+import type { DrillCluster } from '../../../../cluster/drill-cluster.ts';
+import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import type { Identities } from '../../../../src/operations/backup/age-stream.ts';
+import { dataCommand, withClient } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { reportFailure } from '../../../output/failure.ts';
+import { formatTime } from '../../../output/format-time.ts';
+import { note, print, printJson, printTable } from '../../../output/output.ts';
+import { addPointFlags, backupOpener, hasPoint, type PointFlags } from './backup-source.ts';
+import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
+
+interface DrillFlags extends PointFlags, IdentityFlags {
+  readonly to?: string;
+  readonly check?: boolean;
+}
+
+const HELP = `
+Without a file, it uses the newest backup in the --to directory, or the newest good backup that the cluster has recorded
+and that is on this host. The new cluster runs in a temporary directory, on a free loopback port.
+It is isolated from the nodes, services and clients of the original cluster.`;
+
+/** Adds `kvorum backup drill`, a disaster recovery test that restores a backup into a separate cluster. */
+export function addDrillCommand(parent: Command): void {
+  const summary = 'Test a backup by restoring it to a temporary cluster';
+  const command = dataCommand(parent, 'drill', summary, [
+    'npx kvorum backup drill                       # runs until Ctrl-C, to look around',
+    'npx kvorum backup drill monday.backup --check # exits at once',
+    'npx kvorum backup drill --time 10m            # the state of 10 minutes ago',
+  ]);
+  addPointFlags(addIdentityFlag(command))
+    .argument('[file]', 'the backup, or a backup directory to replay (default: the newest good backup)')
+    .addOption(new Option('--to <dir>', 'backup directory, as given to `backup run`').env('KVORUM_BACKUP_TO'))
+    .option('--check', 'exit after the check')
+    .addHelpText('after', HELP)
+    .action(async (given: string | undefined, flags: DrillFlags) => {
+      try {
+        const identities = await identitiesOf(flags);
+        const file = given ?? (await (hasPoint(flags) ? findDirectory : findBackup)(flags, identities));
+        if (file !== undefined) await drill(file, flags, identities);
+      } catch (error) {
+        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
+      }
+    });
+}
+
+/** Finds the directory to replay: `--to`, or that of the newest backup. */
+async function findDirectory(flags: DrillFlags, identities: Identities): Promise<string | undefined> {
+  if (flags.to !== undefined) return flags.to;
+  const file = await findBackup(flags, identities);
+  return file === undefined ? undefined : dirname(file);
+}
+
+/** Finds the newest backup. If the cluster cannot name one, reports why and returns undefined. */
+async function findBackup(flags: DrillFlags, identities: Identities): Promise<string | undefined> {
+  const { to } = flags;
+  const { findNewestInDirectory, findNewestKnownToCluster } =
+    await import('../../../../src/operations/backup/find-backup.ts');
+  if (to === undefined) {
+    let found: string | undefined;
+    await withClient(flags, async ({ client, call }) => {
+      found = await findNewestKnownToCluster(client, call);
+    });
+    return found;
+  }
+  const { file, cluster, clusters } = await findNewestInDirectory(to, identities);
+  if (clusters > 1)
+    note(
+      `${to} has backups of ${clusters} clusters. The newest is from ${cluster}; name a file to test another`,
+    );
+  return file;
+}
+
+async function drill(file: string, flags: DrillFlags, identities: Identities): Promise<void> {
+  const { json = false, check, machine } = flags;
+  process.umask(0o077);
+  // The new cluster must not inherit production credentials.
+  for (const name of Object.keys(context().env))
+    if (name.startsWith('KVORUM_')) Reflect.deleteProperty(context().env, name);
+  const stopped = new Promise<void>((resolve) => {
+    context().onStopSignal((_, isAgain) => (isAgain ? context().exit(EXIT.interrupted) : resolve()));
+  });
+  requireNodeJs();
+  const { DrillCluster } = await import('../../../../cluster/drill-cluster.ts');
+  const beganMs = performance.now();
+  await using cluster = await DrillCluster.start(await backupOpener(file, flags, identities)(), machine);
+  const keys = await cluster.check();
+  printDrillResult(file, cluster, {
+    keys,
+    tookMs: performance.now() - beganMs,
+    json,
+    stays: check !== true,
+  });
+  if (check !== true) await stopped;
+}
+
+interface DrillResult {
+  readonly keys: number;
+  readonly tookMs: number;
+  readonly json: boolean;
+  /** Whether the cluster continues to run after the check. */
+  readonly stays: boolean;
+}
+
+function printDrillResult(
+  file: string,
+  { header, counts, address, tokenFile }: DrillCluster,
+  { keys, tookMs, json, stays }: DrillResult,
+): void {
+  const { collections, documents, services, users, products, orders } = counts;
+  const { revision, takenMs } = header;
+  const taken = new Date(takenMs).toISOString();
+  const ageMs = Math.max(0, Date.now() - takenMs);
+  const place = stays ? { endpoint: address, ...(tokenFile !== undefined && { tokenFile }) } : {};
+  if (json) {
+    const found = { keys, collections, documents, services, users, products, orders };
+    printJson({ file, revision, taken, ageSeconds: Math.round(ageMs / 1_000), ...found, ...place });
+    return;
+  }
+  printTable(
+    ['KEYS', 'SERVICES', 'USERS', 'PRODUCTS', 'ORDERS', 'REVISION', 'AGE'],
+    [[...[keys, services, users, products, orders, revision].map(String), formatTime(ageMs)]],
+  );
+  if (collections > 0)
+    note(`It has ${plural(collections, 'collection')} with ${plural(documents, 'document')}.`);
+  note(`${file} works: a new cluster started from it in ${formatTime(tookMs)}`);
+  if (!stays) return;
+  const token = tokenFile === undefined ? '' : ` --token-file ${tokenFile}`;
+  note('It runs until Ctrl-C, and is then deleted. Inspect it in another terminal:');
+  print(`npx kvorum get --prefix '' --endpoints ${address}${token}`);
+}

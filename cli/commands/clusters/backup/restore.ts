@@ -1,0 +1,149 @@
+import type { Command } from 'commander';
+import type { Backup } from '../../../../src/node/backup/backup-file.ts';
+import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
+import { dataCommand, withClient, type CliContext } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../../input/confirm.ts';
+import { badUsage, reportFailure } from '../../../output/failure.ts';
+import { note, printJson } from '../../../output/output.ts';
+import {
+  addPointFlags,
+  backupOpener,
+  hasPoint,
+  type PointFlags,
+  replayLog,
+  warnOfLaterErasure,
+} from './backup-source.ts';
+import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
+
+const HELP = `
+With a directory, the command creates the first node of a new cluster there. Start it with
+\`npx kvorum node --dir DIR --address HOST:PORT\`, and add others with \`npx kvorum node --join\`.
+
+With --prefix instead, it restores the keys with this prefix into a running cluster. Existing keys are
+left unchanged, unless you add --overwrite. Gateway keys (kvorum/gateway/) are skipped, unless the prefix
+names them. Keys attached to leases are skipped too, and collections are not keys.
+
+With --exact, the prefix becomes as it was: later keys are removed and changed values are replaced. The command shows
+a preview and asks; a script needs --yes. Keys that others write meanwhile are kept, and the exit status is then 6.`;
+
+const COLLECTIONS_NOTE =
+  'warning: --prefix restores only keys, not the collections in this backup. To restore one, start ' +
+  '`npx kvorum backup drill`, and copy it with `npx kvorum collection export` and `import`.';
+
+interface RestoreFlags extends PointFlags, ConfirmFlags, IdentityFlags {
+  readonly prefix?: string;
+  readonly overwrite?: boolean;
+  readonly exact?: boolean;
+}
+
+/** Adds `kvorum backup restore`, which creates a new cluster from a backup, or restores deleted keys. */
+export function addRestoreBackupCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'restore',
+    'Restore a backup as a new cluster, or restore deleted keys',
+    [
+      'npx kvorum backup restore monday.backup /var/lib/kvorum',
+      'npx kvorum backup restore /mnt/backups /var/lib/kvorum --time 2026-01-31T12:00Z',
+      'npx kvorum backup restore monday.backup --prefix user/',
+      'npx kvorum backup restore monday.backup --prefix user/ --exact --dry-run',
+    ],
+  );
+  addPointFlags(addIdentityFlag(addConfirmFlags(command)))
+    .argument('<file>', 'the backup, or a backup directory to replay; - reads standard input')
+    .argument('[dir]', 'empty directory for the first node of the new cluster')
+    .option('--prefix <prefix>', 'restore only the keys with this prefix, into the running cluster')
+    .option('--overwrite', 'with --prefix: also overwrite existing keys')
+    .option('--exact', 'with --prefix: also overwrite keys, and remove those that the backup lacks')
+    .addHelpText('after', HELP)
+    .action(async (file: string, directory: string | undefined, flags: RestoreFlags) => {
+      const { prefix } = flags;
+      if (directory !== undefined && prefix === undefined && flags.exact !== true)
+        return restoreAll(file, directory, flags);
+      return withClient(flags, async (work) => {
+        if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix');
+        if (directory !== undefined || prefix === undefined)
+          throw badUsage('give either a directory or --prefix');
+        await restorePrefix(file, prefix, flags, work);
+      });
+    });
+}
+
+async function restoreAll(file: string, directory: string, flags: RestoreFlags): Promise<void> {
+  const { json = false, dryRun = false } = flags;
+  process.umask(0o077);
+  try {
+    if (dryRun && hasPoint(flags)) await replayLog(file, flags, await identitiesOf(flags));
+    // A dry run reports no losses, because a full restore accepts only an empty directory.
+    if (dryRun) return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
+    const { restoreBackup } = await import('../../../../src/node/backup/restore-backup.ts');
+    const { header, clusterId, nodeId } = await restoreBackup(
+      await backupOpener(file, flags, await identitiesOf(flags))(),
+      directory,
+    );
+    if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags);
+    if (json) return printJson({ clusterId, node: nodeId, revision: header.revision });
+    note(
+      `restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`,
+    );
+    note(
+      `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT`,
+    );
+  } catch (error) {
+    context().setExitStatus(reportFailure(error, { json }));
+  }
+}
+
+/** Restores the keys with a prefix. A first pass verifies the file, so that nothing is written from a corrupt backup. */
+async function restorePrefix(
+  file: string,
+  prefix: string,
+  flags: RestoreFlags,
+  { client, call }: CliContext,
+): Promise<void> {
+  const { overwrite = false, dryRun = false, json = false } = flags;
+  const { readBackup } = await import('../../../../src/node/backup/backup-file.ts');
+  const { keysAmong } = await import('../../../../src/node/backup/backup-keys.ts');
+  if (file === '-') throw badUsage('--prefix needs a file, since the backup is checked first');
+  const openBytes = backupOpener(file, flags, await identitiesOf(flags));
+  const { BackupCounts } = await import('../../../../src/node/backup/backup-counts.ts');
+  const counts = new BackupCounts();
+  const counting = { add: counts.add.bind(counts), run: () => Promise.resolve() };
+  const { header, times } = await checkBackup(await openBytes(), counting);
+  if (counts.collections > 0) note(COLLECTIONS_NOTE);
+  if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags, client);
+  const open = async (): Promise<Backup> => readBackup(await openBytes());
+  if (flags.exact === true) {
+    const { restoreExactly } = await import('./restore-exactly.ts');
+    return restoreExactly({ header, timeMs: times.timeMs, open }, prefix, flags, { client, call });
+  }
+  const look = async (): Promise<ConfirmationPrompt> => {
+    const keys = overwrite ? await client.kv.count({ prefix }, call) : 0;
+    const gone =
+      keys === 0 ? [] : [`current values of keys with the prefix ${JSON.stringify(prefix)}: up to ${keys}`];
+    return { question: 'Overwrite them with the values from the backup?', gone };
+  };
+  if ((overwrite || dryRun) && !(await isConfirmed(flags, look))) return;
+  const { records } = await open();
+  let [restored, kept] = [0, 0];
+  for await (const part of records()) {
+    const found = keysAmong(part, Buffer.from(prefix), times.timeMs);
+    const puts = found.map(async ({ key, value, ...life }) => {
+      const options = { ...call, ...life };
+      const done = overwrite
+        ? await client.kv.put(key, value, options)
+        : await client.kv.compareAndSet(key, { modRevision: 0 }, value, options);
+      if (done.kind === 'condition-failed') kept++;
+      else restored++;
+    });
+    await Promise.all(puts);
+  }
+  if (json) return printJson({ restored, kept });
+  note(`restored ${restored} keys; ${kept} already existed and were not changed`);
+}

@@ -1,0 +1,176 @@
+import type { Command } from 'commander';
+import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
+import type { Client } from '../../../../src/client/client.ts';
+import { requestBackup } from '../../../../src/client/cluster/request-backup.ts';
+import { present } from '../../../../src/lib/base/assert.ts';
+import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
+import type { LogShipperEvent } from '../../../../src/operations/backup/log/log-shipper.ts';
+import type {
+  BackupScheduler,
+  BackupSchedulerEvent,
+} from '../../../../src/operations/backup/plan/backup-scheduler.ts';
+import type { BackupTarget } from '../../../../src/operations/backup/plan/backup-target.ts';
+import { abortOnStop } from '../../../connection/abort-on-stop.ts';
+import { accessOf } from '../../../connection/access-flags.ts';
+import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure } from '../../../output/failure.ts';
+import { formatTime } from '../../../output/format-time.ts';
+import { note, printJson } from '../../../output/output.ts';
+import { recipientsOf } from './key-flags.ts';
+import {
+  addRunOptions,
+  checkRunFlags,
+  retentionPolicyOf,
+  cadenceOf,
+  type RunFlags,
+  scheduleOf,
+} from './run-options.ts';
+
+interface Flags extends DataFlags, RunFlags {
+  readonly once?: boolean;
+}
+
+const HELP = `
+Run it on several hosts: one is active at a time, and another takes over if it fails. Each backup is verified, and old
+ones are deleted only after that. Commands receive the name of the backup as $KVORUM_BACKUP_FILE.
+With --continuous, changes reach the same destination within 5 seconds, as log segments with names of their own.`;
+
+/** Adds `kvorum backup run`, which takes backups on a schedule until it receives a stop signal. */
+export function addRunBackupsCommand(parent: Command): void {
+  const command = dataCommand(parent, 'run', 'Take backups on a schedule, and delete outdated ones', [
+    'npx kvorum backup run --to /mnt/backups',
+    'npx kvorum backup run --to /mnt/backups --continuous',
+    'npx kvorum backup run --to /mnt/backups --every 6h --keep-hourly 8 --keep-daily 30',
+    'npx kvorum backup run --to /mnt/backups --recipients-file recipients.txt',
+    "npx kvorum backup run --pipe 'aws s3 cp - s3://backups/$KVORUM_BACKUP_FILE' --at 01:30",
+  ]);
+  addRunOptions(command);
+  command
+    .option('--once', 'take one backup now, and exit; ships no log')
+    .addHelpText('after', HELP)
+    .action((flags: Flags) =>
+      serveWithClient(flags, { name: 'kvorum-backup' }, (client) => runBackups(client, flags)),
+    );
+}
+
+async function runBackups(client: Client, flags: Flags): Promise<void> {
+  // Only the user who runs this command may read the backups.
+  process.umask(0o077);
+  checkRunFlags(flags);
+  const target = await targetOf(flags);
+  const { BackupScheduler } = await import('../../../../src/operations/backup/plan/backup-scheduler.ts');
+  const { UserCommand } = await import('../../../../src/operations/backup/plan/user-command.ts');
+  const after =
+    flags.after === undefined ? undefined : new UserCommand('--after', flags.after, context().env);
+  const stopping = abortOnStop(client);
+  // Ignores the token of a saved login, which would eventually expire while this process runs. The process needs a
+  // token of its own.
+  const { token: _, ...access } = accessOf(flags);
+  const { NodeHttp } = await import('../../../../src/client/access/node-http.ts');
+  const http = new NodeHttp({ endpoints: flags.endpoints, ...access });
+  const scheduler = new BackupScheduler({
+    client,
+    schedule: scheduleOf(flags),
+    cadence: cadenceOf(flags),
+    target,
+    request: (signal) =>
+      requestBackup({
+        client,
+        call: { timeoutMs: flags.timeout, signal },
+        http: () => Promise.resolve(http),
+      }),
+    after: after && (async (file) => (await after.start(file, 'ignore')).finish()),
+    notify: (event) => printSchedulerEvent(event, flags.json === true),
+  });
+  if (flags.once !== true) return serve({ client, http, target, scheduler, stopping }, flags);
+  // If the cluster is unreachable, a scheduled run waits, but a single backup (`--once`) fails.
+  await client.ready({ timeoutMs: flags.timeout });
+  const report = await scheduler.runOnce(stopping.signal);
+  if (report?.fault === undefined && report !== undefined) return;
+  const message = report === undefined ? 'the backup was interrupted' : 'there is no new backup';
+  throw new CommandFailure('BACKUP_FAILED', EXIT.timedOutOrUnknown, message);
+}
+
+interface Serving {
+  readonly client: Client;
+  readonly http: NodeHttp;
+  readonly target: BackupTarget;
+  readonly scheduler: BackupScheduler;
+  readonly stopping: AbortController;
+}
+
+/** Runs the schedule, and ships the log if the flags ask for it. If one of the two fails, the other stops too. */
+async function serve({ client, http, target, scheduler, stopping }: Serving, flags: Flags): Promise<void> {
+  const { plan, json = false } = flags;
+  const { signal } = stopping;
+  const notify = (event: LogShipperEvent): void => printShipperEvent(event, json);
+  const ship = async (): Promise<void> => {
+    const { LogReader } = await import('../../../../src/operations/backup/log/log-reader.ts');
+    const { LogShipper } = await import('../../../../src/operations/backup/log/log-shipper.ts');
+    const reader = new LogReader(client, http);
+    const takeBackup = scheduler.runOnce.bind(scheduler);
+    await new LogShipper({ client, plan, reader, target, takeBackup, notify }).run(signal);
+  };
+  const endShipping = async (): Promise<void> => {
+    if (await new BackupsClient(client).endLog(plan, { timeoutMs: Infinity, signal }))
+      note(`continuous backup of the plan ${plan} is now off, because --continuous is not given`);
+  };
+  const failures: unknown[] = [];
+  const fail = (error: unknown): void => {
+    if (!signal.aborted) failures.push(error);
+    stopping.abort();
+  };
+  const log = flags.continuous === true ? ship() : endShipping();
+  await Promise.all([scheduler.run(signal).catch(fail), log.catch(fail)]);
+  if (failures.length > 0) throw failures[0];
+}
+
+async function targetOf(flags: Flags): Promise<BackupTarget> {
+  const { to, pipe, timeZone } = flags;
+  const rules = retentionPolicyOf(flags);
+  const recipients = await recipientsOf(flags);
+  if (to !== undefined) {
+    const { FolderTarget } = await import('../../../../src/operations/backup/plan/folder-target.ts');
+    const target = new FolderTarget(to, rules, timeZone, recipients);
+    await target.check();
+    return target;
+  }
+  const { PipeTarget } = await import('../../../../src/operations/backup/plan/pipe-target.ts');
+  const { UserCommand } = await import('../../../../src/operations/backup/plan/user-command.ts');
+  const line = present(pipe, 'the flags name a destination');
+  return new PipeTarget(new UserCommand('--pipe', line, context().env), recipients);
+}
+
+/** Prints a scheduler event as JSON on stdout, or as a line on stderr. */
+function printSchedulerEvent(event: BackupSchedulerEvent, json: boolean): void {
+  if (json) return printJson(event);
+  switch (event.kind) {
+    case 'waits':
+      return note(`the next backup is due at ${formatTimestamp(event.until)}`);
+    case 'trouble':
+      return note(`the backup is good, but a later step failed: ${event.message}`);
+    case 'good': {
+      const { file, bytes, revision, tookMs } = event.report;
+      return note(`good: ${file}, ${bytes} bytes, revision ${revision}, in ${formatTime(tookMs)}`);
+    }
+    case 'bad':
+    default:
+      return note(`bad: ${event.report.fault}`);
+  }
+}
+
+function printShipperEvent(event: LogShipperEvent, json: boolean): void {
+  if (json) return printJson(event);
+  switch (event.kind) {
+    case 'shipping':
+      return note(`shipping the log, from entry ${event.index} on`);
+    case 'gap':
+      return note(`gap in the log after entry ${event.index}: ${event.reason}. A new full backup follows`);
+    case 'shipping-failed':
+    default:
+      return note(`the log is not being shipped, and this is retried: ${event.message}`);
+  }
+}

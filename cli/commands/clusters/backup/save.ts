@@ -1,0 +1,108 @@
+import type { FileHandle } from 'node:fs/promises';
+import type { Command } from 'commander';
+import { requestBackup } from '../../../../src/client/cluster/request-backup.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
+import {
+  AGE_SUFFIX,
+  decryptStream,
+  type EncryptedStream,
+  encryptStream,
+  isEncrypted,
+  type Recipients,
+} from '../../../../src/operations/backup/age-stream.ts';
+import { type CheckedBackup, checkBackup } from '../../../../src/operations/backup/backup-input.ts';
+import { writeSynced } from '../../../../src/operations/backup/write-synced.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { note } from '../../../output/output.ts';
+import { writeOutputFile } from '../../../output/write-output-file.ts';
+import { printBackupSummary } from './backup-source.ts';
+import { addRecipientFlags, type RecipientFlags, recipientsOf } from './key-flags.ts';
+
+interface SaveFlags extends DataFlags, RecipientFlags {
+  readonly force?: boolean;
+}
+
+const HELP = `
+The cluster keeps serving requests. The backup contains everything as of one revision: keys, services, the shop and
+the records of custom state machines. It includes every write that was acknowledged before the command started. The
+file appears under its name only when it is complete.`;
+
+/** Adds `kvorum backup save`, which writes all data of the cluster to a file or a pipe. */
+export function addSaveBackupCommand(parent: Command): void {
+  const command = dataCommand(parent, 'save', 'Save a backup of all data in the cluster', [
+    'npx kvorum backup save monday.backup',
+    'npx kvorum backup save monday.backup.age --recipients-file recipients.txt',
+    'npx kvorum backup save - | gzip > monday.backup.gz',
+  ])
+    .argument('<file>', 'file to write; - writes to standard output')
+    .option('--force', 'replace any file; without it, only an earlier backup is replaced')
+    .addHelpText('after', HELP);
+  onCluster(addRecipientFlags(command), async (work, file: string, flags: SaveFlags) => {
+    if (file === '-' && context().stdout.isTTY) throw badUsage('a backup is binary: name a file or a pipe');
+    const recipients = await recipientsOf(flags);
+    const saved = await (file === '-'
+      ? savePipe(await encryptStream(await requestBackup(work), recipients))
+      : saveFile(work, file, recipients, flags));
+    const isPlain = recipients.length === 0;
+    printBackupSummary(isPlain ? 'saved' : 'saved and encrypted', saved, flags.json === true && file !== '-');
+    if (isPlain && file.endsWith(AGE_SUFFIX)) note(`warning: ${file} is not encrypted: add --recipient`);
+  });
+}
+
+/** Writes a backup atomically: the file gets its final name only when it is complete and on stable storage. */
+async function saveFile(
+  work: CliContext,
+  file: string,
+  recipients: Recipients,
+  { force }: SaveFlags,
+): Promise<CheckedBackup> {
+  const { isBackup } = await import('../../../../src/node/backup/backup-file.ts');
+  const save = async (output: FileHandle): Promise<CheckedBackup> =>
+    copy(await encryptStream(await requestBackup(work), recipients), writeSynced(output));
+  // Only its name shows that an encrypted file is a backup.
+  const mayBeEncrypted = recipients.length > 0 && file.endsWith(`.backup${AGE_SUFFIX}`);
+  const isOwn = (start: Buffer): boolean => isBackup(start) || (mayBeEncrypted && isEncrypted(start));
+  return writeOutputFile(file, save, { draft: `${file}.partial`, isOwn, force });
+}
+
+function savePipe(backup: EncryptedStream): Promise<CheckedBackup> {
+  // Removes the global stdout error handler, so that the command fails if the reader closes the pipe early and thus
+  // gets an incomplete backup.
+  context()
+    .stdout.removeAllListeners('error')
+    .on('error', () => undefined);
+  return copy(
+    backup,
+    (bytes) =>
+      new Promise((resolve, reject) => {
+        context().stdout.write(bytes, (error) => (error ? reject(error) : resolve()));
+      }),
+  );
+}
+
+/**
+ * Copies a backup and verifies it while streaming. A slow output applies backpressure to the node.
+ *
+ * @throws StoreError UNREACHABLE if the backup arrived truncated or corrupted
+ */
+async function copy(
+  backup: EncryptedStream,
+  write: (bytes: Uint8Array) => Promise<void>,
+): Promise<CheckedBackup> {
+  async function* written(): AsyncGenerator<Uint8Array> {
+    for await (const bytes of backup.bytes) {
+      await write(bytes);
+      yield bytes;
+    }
+  }
+  try {
+    return await checkBackup(decryptStream(written(), backup.identities, 'the backup'));
+  } catch (error) {
+    if (!(error instanceof StoreError && error.code === 'BACKUP_CORRUPT')) throw error;
+    throw new StoreError('UNREACHABLE', `${error.message}; it was corrupted in transit: save again`, {
+      cause: error,
+    });
+  }
+}

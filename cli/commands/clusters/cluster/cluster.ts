@@ -1,0 +1,75 @@
+import type { Command } from 'commander';
+import { dirFlag } from '../../../../cluster/dir-flag.ts';
+import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
+import { forgetReplaced } from '../../../../cluster/member-reports.ts';
+import { describeGroups, parseGroups } from '../../../../cluster/partition.ts';
+import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
+import { nodesNamed } from '../../../input/node-name.ts';
+import { addSuperviseCommand } from './keep.ts';
+import { addMemberCommands } from './member-commands.ts';
+import { addProcessCommands } from './process-commands.ts';
+import { changeCommand } from './run.ts';
+import { addStartCommand } from './start.ts';
+import { addStatusCommand } from './status.ts';
+
+const HELP = `
+Two nodes can reach each other only if a group contains both. All other connections between nodes are
+closed, and no new ones are made until \`npx kvorum cluster heal\`.`;
+
+/** Adds `kvorum cluster`, which runs a cluster of real processes on this host, to try out Kvorum and inject faults. */
+export function addClusterCommand(program: Command): void {
+  const cluster = program.command('cluster').description('Run a local cluster, and inject faults into it');
+  addStartCommand(cluster);
+  addSuperviseCommand(cluster);
+  addStatusCommand(cluster);
+  addStopCommand(cluster);
+  addMemberCommands(cluster);
+  addProcessCommands(cluster);
+  addPartitionCommands(cluster);
+}
+
+function addStopCommand(parent: Command): void {
+  const about = ['stop', 'Stop all nodes, and the shop; their data is kept', 'stop'] as const;
+  changeCommand(parent, about, async (cluster) => {
+    const [stopped, shop] = [cluster.living, cluster.shop.sidecars.living];
+    // A full disk must not prevent the nodes from stopping.
+    await forgetReplaced(cluster).catch(() => undefined);
+    await new SupervisorProcess(cluster).endRun();
+    await cluster.stopAll();
+    const names = [...stopped.map((id) => `node ${id}`), ...shop].join(', ');
+    return [{ stopped, shop }, names === '' ? 'no node was running' : `stopped ${names}`];
+  });
+}
+
+/** Adds `kvorum cluster partition` and `heal`, which create and remove a network partition between groups of nodes. */
+function addPartitionCommands(parent: Command): void {
+  const about = [
+    'partition <groups>',
+    'Partition the network between groups of nodes',
+    'partition 1,2/3,4,5      # a minority and a majority',
+    'partition n1/n2,n3       # node 1 alone',
+    'partition 1,2,3/3,4,5    # node 3 can reach both sides',
+  ] as const;
+  changeCommand(parent, about, async (cluster, flags, text) => {
+    const groups = parseGroups(resolveNodeNames(text, cluster), cluster.ids);
+    await cluster.network.partition(groups);
+    const heal = `npx kvorum cluster heal${dirFlag(flags)}`;
+    return [{ partition: groups }, `partitioned into ${describeGroups(groups)}; \`${heal}\` heals it`];
+  }).addHelpText('after', HELP);
+  changeCommand(
+    parent,
+    ['heal', 'Heal a partition, so that all nodes can reach each other again', 'heal'],
+    async (cluster) => {
+      await cluster.network.heal();
+      return [{ healed: true }, 'healed: all nodes can reach each other again'];
+    },
+  );
+}
+
+/** Replaces each node name or address in the groups with the node's id. */
+function resolveNodeNames(text: string, { nodes }: LocalCluster): string {
+  return text.replaceAll(/[^\s,/]+/g, (word) => {
+    const [found, ...others] = nodesNamed(word, nodes);
+    return found === undefined || others.length > 0 ? word : String(found.id);
+  });
+}

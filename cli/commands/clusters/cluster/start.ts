@@ -1,0 +1,232 @@
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import { ClusterRun } from '../../../../cluster/cluster-run.ts';
+import { connectLocal } from '../../../../cluster/connect-local.ts';
+import { dirFlag } from '../../../../cluster/dir-flag.ts';
+import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
+import { waitUntilReady } from '../../../../cluster/local-part.ts';
+import { forgetReplaced, MemberReports } from '../../../../cluster/member-reports.ts';
+import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
+import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
+import { context } from '../../../context.ts';
+import { collect } from '../../../input/parsers.ts';
+import { note, print, printJson } from '../../../output/output.ts';
+import { showAndSupervise } from './keep.ts';
+import { openOrCreate } from './open-or-create.ts';
+import { openShop } from './open-shop.ts';
+import type { OpenShop } from './open-shop.ts';
+import { clusterCommand, reportingFailure } from './run.ts';
+import { DEFAULT_NODES, DEFAULT_PORT, parseNodes, parsePort } from './start-options.ts';
+import type { StartFlags } from './start-options.ts';
+import { printEtcdHint, printShopHints, printWhatToTry } from './what-to-try.ts';
+
+/** Timeout in ms for electing a leader once the nodes have loaded their records. It is long to allow for a busy host. */
+const LEADER_TIMEOUT_MS = 30_000;
+/** Interval between progress lines about the records that the nodes have loaded, in ms. */
+const LOADING_PROGRESS_INTERVAL_MS = 2_000;
+const WRITE_TIMEOUT_MS = 10_000;
+const STEPS = 3;
+
+const HELP = `
+The command shows the processes until Ctrl-C, which stops them. Their data is kept for the next start.
+A process that exits unexpectedly is restarted. One killed by \`npx kvorum cluster kill\` is not.`;
+
+/** Adds `kvorum cluster start`, which starts a new cluster or restarts a stopped one. */
+export function addStartCommand(parent: Command): void {
+  clusterCommand(parent, [
+    'start',
+    'Start a cluster of real processes on this host',
+    'start',
+    'start --nodes 5 --port 7501 --dir ./five --detach',
+  ])
+    .option(
+      '--nodes <count>',
+      `number of nodes, 3 or 5 (default: that of the existing cluster, or ${DEFAULT_NODES})`,
+      parseNodes,
+    )
+    .option(
+      '--port <port>',
+      `port of the first node; the others use the next ones (default: ${DEFAULT_PORT})`,
+      parsePort,
+    )
+    .option(
+      '--machine <file>',
+      'module that exports custom state machines; may be given more than once',
+      collect,
+    )
+    .option('--shop', 'also serve a shop over HTTP, with two processes behind a gateway')
+    .option('--no-shop', 'do not start the shop, as in `npm start -- --no-shop`')
+    .option('--no-consul', 'do not start the Consul-compatible agent')
+    .option('--etcd', 'also serve the etcd API, with one process per node')
+    .option('--detach', 'return once the cluster is up, and leave the nodes running')
+    .addOption(new Option('--steps-done <count>').argParser(Number).default(0).hideHelp())
+    .addHelpText('after', HELP)
+    .action((flags: StartFlags) => reportingFailure(flags, () => start(flags)));
+}
+
+async function start(flags: StartFlags): Promise<void> {
+  requireNodeJs();
+  const cluster = await openOrCreate(flags);
+  if (cluster.living.length > 0) {
+    await showRunning(cluster, flags);
+    return;
+  }
+  const run = ClusterRun.begin(cluster.directory.path);
+  const interrupted = abortOnSignal(cluster, run);
+  try {
+    await bringUp(cluster, flags, interrupted);
+    const supervisor = new SupervisorProcess(cluster);
+    if (flags.detach === true) {
+      await supervisor.ensure();
+      printEndpoints(cluster, flags);
+      return;
+    }
+    supervisor.claim();
+    note('\nCtrl-C stops everything; the data is kept.\n');
+    await showAndSupervise(cluster, run, { json: flags.json === true, signal: interrupted });
+    if (!interrupted.aborted)
+      note(`\nanother command has stopped the cluster; the data is kept in ${flags.dir}`);
+  } catch (error) {
+    if (!interrupted.aborted && run.end() !== 'replaced') await cluster.stopAll();
+    throw error;
+  } finally {
+    if (interrupted.aborted) await stopAll(cluster, run, flags);
+  }
+}
+
+async function bringUp(cluster: LocalCluster, flags: StartFlags, signal: AbortSignal): Promise<void> {
+  const { stepsDone } = flags;
+  // `npm start` has already counted a step for the shop before this command could read `--no-shop`.
+  const hasShopStep = flags.shop === true || stepsDone > 0;
+  const steps = stepsDone + STEPS + (hasShopStep ? 1 : 0);
+  let done = stepsDone;
+  const reportStep = (what: string, detail: string): void =>
+    note(`[${++done}/${steps}] ${what.padEnd(13)} ok (${detail})`);
+  await cluster.startUnderLock(cluster.ids);
+  // The shop waits for the nodes, so it can start while they elect a leader.
+  if (flags.shop === true) await cluster.shop.start(cluster);
+  reportStep('nodes', `${cluster.nodes.length} processes, fsync on, data in ${flags.dir}`);
+  const leader = await waitForLeader(cluster, signal);
+  if (flags.consul) await cluster.agent.start(cluster);
+  await (flags.etcd === true ? cluster.etcd.start(cluster) : cluster.etcd.close());
+  reportStep('leader', `node ${leader} leads nodes ${cluster.ids.join(', ')}`);
+  reportStep('first write', await firstWrite(cluster));
+  const shop = flags.shop === true ? await openShop(cluster, signal) : undefined;
+  if (shop === undefined) await cluster.shop.close();
+  if (hasShopStep) reportStep('shop', shop === undefined ? 'skipped' : describeShop(cluster));
+  const { agent } = cluster;
+  if (flags.consul)
+    await waitUntilReady(agent.sidecars.partsOf(cluster), signal).catch(() => {
+      if (signal.aborted) return;
+      note(`the Consul-compatible agent is not responding: see ${agent.process.logPath}`);
+    });
+  if (flags.etcd === true) await waitUntilReady(cluster.etcd.sidecars.partsOf(cluster), signal);
+  printClusterJson(cluster, flags, { started: true, shop });
+  printWhatToTry(cluster, flags);
+  if (shop !== undefined) printShopHints(cluster, shop);
+}
+
+/**
+ * Writes the key `hello` and reads it back, to show that the cluster works. If the key exists from an earlier
+ * start, it is only read. Returns a description of what was done, for the progress line.
+ */
+async function firstWrite(cluster: LocalCluster): Promise<string> {
+  await using client = connectLocal(cluster, WRITE_TIMEOUT_MS);
+  await client.ready();
+  const startedMs = performance.now();
+  const result = await client.kv.compareAndSet('hello', { version: 0 }, 'world');
+  if (result.kind === 'condition-failed') {
+    return `hello=${result.current?.text()} is still there, from revision ${result.current?.modRevision}`;
+  }
+  const found = await client.kv.get('hello');
+  const tookMs = Math.ceil(performance.now() - startedMs);
+  return `put hello=world, revision ${result.revision}; read back ${found?.text()}; ${tookMs} ms`;
+}
+
+/** Waits for a leader, printing meanwhile how many records the nodes have loaded. */
+async function waitForLeader(cluster: LocalCluster, signal: AbortSignal): Promise<number> {
+  let reported = '';
+  const progressTimer = setInterval(() => {
+    const { loading } = cluster.readiness;
+    if (loading !== '' && loading !== reported) note(loading);
+    reported = loading;
+  }, LOADING_PROGRESS_INTERVAL_MS);
+  return cluster.readiness
+    .waitUntilLed(LEADER_TIMEOUT_MS, signal)
+    .finally(() => clearInterval(progressTimer));
+}
+
+function describeShop({ shop }: LocalCluster): string {
+  return `users, products and orders, served by ${shop.names.join(', ')}`;
+}
+
+async function showRunning(cluster: LocalCluster, flags: StartFlags): Promise<void> {
+  const reports = await new MemberReports(cluster).read();
+  const down = reports.filter((report) => report.process === 'stopped');
+  note(`already running: ${reports.length - down.length} of ${reports.length} nodes`);
+  for (const { id } of down)
+    note(`node ${id} is not running; \`npx kvorum cluster restart ${id}${dirFlag(flags)}\` starts it`);
+  if (flags.machine !== undefined) {
+    note(
+      '--machine has no effect and was not saved, because nodes are running: run `npx kvorum cluster ' +
+        `stop${dirFlag(flags)}\` first, then this command again`,
+    );
+  }
+  const shop = flags.shop === true ? await openShop(cluster) : undefined;
+  if (flags.etcd === true) {
+    await cluster.etcd.start(cluster);
+    await waitUntilReady(cluster.etcd.sidecars.partsOf(cluster));
+    printEtcdHint(cluster);
+  }
+  await new SupervisorProcess(cluster).ensure();
+  printClusterJson(cluster, flags, { started: false, shop });
+  if (shop !== undefined) printShopHints(cluster, shop);
+  printEndpoints(cluster, flags);
+}
+
+/** Prints the value for KVORUM_ENDPOINTS. With `--json`, the endpoints are part of the JSON object instead. */
+function printEndpoints({ endpoints }: LocalCluster, { json }: StartFlags): void {
+  if (json !== true) print(endpoints.join(','));
+}
+
+function printClusterJson(
+  cluster: LocalCluster,
+  flags: StartFlags,
+  { started, shop }: { readonly started: boolean; readonly shop: OpenShop | undefined },
+): void {
+  if (flags.json !== true) return;
+  const { clusterId, endpoints } = cluster;
+  const more =
+    shop === undefined
+      ? {}
+      : { shop: { urls: cluster.shop.urls, gateway: cluster.shop.gatewayUrl, admin: shop.admin } };
+  const { http, dns } = (flags.consul && cluster.agent.ports) || {};
+  const consul =
+    http === undefined ? {} : { consul: { url: `http://127.0.0.1:${http}`, dns: `127.0.0.1:${dns}` } };
+  const { urls } = cluster.etcd;
+  const etcd = urls.length === 0 ? {} : { etcd: { urls } };
+  printJson({ clusterId, dir: flags.dir, endpoints, started, ...more, ...consul, ...etcd });
+}
+
+/**
+ * Returns an AbortSignal that is aborted by a stop signal such as Ctrl-C, which closes the display and stops the nodes.
+ * A second Ctrl-C kills the nodes.
+ */
+function abortOnSignal(cluster: LocalCluster, run: ClusterRun): AbortSignal {
+  const controller = new AbortController();
+  context().onStopSignal((signal, isAgain) => {
+    controller.abort();
+    if (isAgain && signal === 'SIGINT' && run.end() !== 'replaced') void cluster.killAll();
+  });
+  return controller.signal;
+}
+
+async function stopAll(cluster: LocalCluster, run: ClusterRun, flags: StartFlags): Promise<void> {
+  if (run.end() === 'replaced')
+    return note('\nanother command has restarted the cluster, so it keeps running');
+  note(`\nstopping ${cluster.shop.sidecars.living.length === 0 ? 'the nodes' : 'the shop and the nodes'}...`);
+  await forgetReplaced(cluster).catch(() => undefined);
+  // Repeat until nothing is running, because other commands may have added nodes and may still add more.
+  while (run.end() !== 'replaced' && cluster.isUp) await cluster.stopAll();
+  note(`stopped; the data is kept in ${flags.dir}`);
+}

@@ -1,0 +1,94 @@
+import { resolve } from 'node:path';
+import { dirFlag, shellWord } from '../../../../cluster/dir-flag.ts';
+import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
+import { findLogin } from '../../../connection/saved-logins.ts';
+import { note } from '../../../output/output.ts';
+import type { OpenShop } from './open-shop.ts';
+import { DEFAULT_PORT } from './start-options.ts';
+import type { StartFlags } from './start-options.ts';
+
+interface CurlOptions {
+  /** Address of the shop, such as `http://127.0.0.1:7404`. */
+  readonly url: string;
+  /** Path of the file that holds the shop's staff key. */
+  readonly keyPath: string;
+  /** SKU of the product to order. */
+  readonly sku: string;
+  /** Price of the product, in minor units such as cents. */
+  readonly priceMinor: number;
+  readonly currency: string;
+}
+
+/** Prints example commands for a cluster that is ready. */
+export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
+  note(`\nThe cluster is ready at ${cluster.endpoints.join(', ')}. Try it in another terminal:`);
+  if (!isDefaultCluster(cluster)) note(`  export KVORUM_ENDPOINTS=${cluster.endpoints.join(',')}`);
+  note('  npx kvorum put greeting hi');
+  note('  npx kvorum get greeting');
+  note("  npx kvorum watch --prefix ''");
+  note(`  npx kvorum cluster kill leader${dirFlag(flags)}      # then put again`);
+  if (flags.shop !== true) note(`  npx kvorum dashboard      # nodes and services in a browser`);
+  if (flags.detach === true) note(`  npx kvorum cluster stop${dirFlag(flags)}`);
+  printConsulHint(cluster);
+  printEtcdHint(cluster);
+}
+
+/** Prints an example `etcdctl` command if the cluster serves the etcd API. */
+export function printEtcdHint({ etcd }: LocalCluster): void {
+  if (etcd.sidecars.living.length === 0) return;
+  note('etcd clients can also connect:');
+  note(`  etcdctl --endpoints=${etcd.urls.join(',')} put hello world`);
+}
+
+/** Prints the addresses of the Consul-compatible agent if it is running. */
+export function printConsulHint({ agent }: LocalCluster): void {
+  const { http, dns } = agent.ports ?? {};
+  if (agent.process.state !== 'stopped' && http !== undefined)
+    note(`Consul tools can discover services at http://127.0.0.1:${http}, and via DNS at 127.0.0.1:${dns}.`);
+}
+
+/**
+ * Whether commands without explicit endpoints connect to this cluster. Such commands use the endpoints of the latest
+ * login or, without a login, the default port.
+ */
+export function isDefaultCluster({
+  endpoints,
+  firstPort,
+}: Pick<LocalCluster, 'endpoints' | 'firstPort'>): boolean {
+  const login = findLogin();
+  if (login === undefined) return firstPort === DEFAULT_PORT;
+  return login.endpoints.some((endpoint) => endpoints.includes(endpoint));
+}
+
+/** Prints the shop's URL, example requests and the credentials of a new admin, then records that the password was shown. */
+export function printShopHints({ shop }: LocalCluster, { admin, product }: OpenShop): void {
+  const url = shop.gatewayUrl ?? shop.urls[0] ?? '';
+  const toTry = product === undefined ? '' : ' Register, log in, order and pay:';
+  note(`\nThe shop is ready at ${url}.${toTry}`);
+  const keyPath = resolve(shop.directory.keyPath);
+  const lines = product === undefined ? [] : curlLines({ url, keyPath, ...product });
+  for (const line of lines) note(`  ${line}`);
+  note(`The API documentation is at ${url}/docs.`);
+  if (shop.gatewayUrl !== undefined) note(`Nodes and services are shown at ${shop.gatewayUrl}/_kvorum/.`);
+  if (admin === undefined) return;
+  note(`The admin is ${admin.name}, with the password ${admin.password}. It is shown only this once.`);
+  shop.firstContent = 'done';
+}
+
+/**
+ * Returns commands for sh, bash and zsh that register a user, log in, order a product and pay. They can be repeated,
+ * because the user name contains a timestamp. Only staff may record a payment, so the last command uses the staff key.
+ */
+function curlLines({ url, keyPath, sku, priceMinor, currency }: CurlOptions): readonly string[] {
+  const order = { lines: [{ sku, quantity: 1 }] };
+  const amount = { amountMinor: priceMinor, currency };
+  return [
+    `shop=${url}/v1 name=ada$(date +%s) key=$(cat ${shellWord(keyPath)})`,
+    `curl $shop/users -d '{"name":"'$name'","email":"'$name'@example.org","password":"correct horse"}'`,
+    `token=$(curl -s -H 'Accept: text/plain' $shop/sessions -d '{"name":"'$name'","password":"correct horse"}')`,
+    `order=$(curl -s -H 'Accept: text/plain' -H "Authorization: Bearer $token" "$shop/orders?checkout=true" \\`,
+    `  -d ${shellWord(JSON.stringify(order))})`,
+    `curl -H "Authorization: Bearer $key" -H "Idempotency-Key: $order" $shop/orders/$order/payments \\`,
+    `  -d '{"provider":"bank","reference":"'$order'","state":"captured","amount":${JSON.stringify(amount)}}'`,
+  ];
+}

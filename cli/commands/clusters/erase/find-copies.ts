@@ -1,0 +1,113 @@
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import type { BackupList, BackupRun, LogRange } from '../../../../src/core/machine/backup/backup-requests.ts';
+import type { Erasure } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
+import type { ArchiveFile } from '../../../../src/core/machine/shop/archive/archive-types.ts';
+import type { OrderPosition } from '../../../../src/core/machine/shop/order-types.ts';
+import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
+import { ifAllowed } from '../../../connection/if-allowed.ts';
+
+/** The backups and shipped log segments that the cluster has recorded, relative to an erasure. */
+export interface BackupCopies {
+  /** Full backups from before the erasure. */
+  readonly before: readonly BackupRun[];
+  /** Shipped log ranges, shortened to the entries up to the erasure. */
+  readonly logRanges: readonly LogRange[];
+  /** Each plan, with its first full backup after the erasure, if it has one. */
+  readonly plans: readonly { readonly plan: string; readonly after: BackupRun | undefined }[];
+}
+
+/** Archive files of orders from before an erasure. */
+export interface ArchiveCopies {
+  readonly files: readonly ArchiveFile[];
+  /** Number of older files that the cluster no longer lists. */
+  readonly unlisted: number;
+}
+
+/** Where erased data may survive. A part is undefined if the caller lacks the permission to read it. */
+export interface Copies {
+  readonly backups: BackupCopies | undefined;
+  readonly archives: ArchiveCopies | undefined;
+  /** Ids of the open orders that still hold the delivery address of a deleted user. */
+  readonly openOrders: readonly number[] | undefined;
+}
+
+/** Finds the copies that an erasure cannot remove. With `userId`, it omits archives and orders of other users. */
+export async function findCopies(work: CliContext, erasure: Erasure, userId?: number): Promise<Copies> {
+  const filter = userId === undefined ? {} : { userId };
+  return {
+    backups: await findBackups(work, erasure),
+    archives: await ifAllowed(findArchives(work, erasure, filter)),
+    openOrders: await ifAllowed(findOpenOrders(work, filter)),
+  };
+}
+
+/** Returns the backup plans that have no full backup from after the erasure yet. */
+export async function plansWithoutBackup(work: CliContext, erasure: Erasure): Promise<readonly string[]> {
+  const plans = (await findBackups(work, erasure))?.plans ?? [];
+  return plans.filter(({ after }) => after === undefined).map(({ plan }) => plan);
+}
+
+async function findBackups(
+  { client, call }: CliContext,
+  erasure: Erasure,
+): Promise<BackupCopies | undefined> {
+  const list = await ifAllowed(new BackupsClient(client).list(call));
+  return list && backupCopies(list, erasure);
+}
+
+function backupCopies({ plans, good, runs, logRanges = [] }: BackupList, erasure: Erasure): BackupCopies {
+  const byId = new Map([...runs, ...good].map((run) => [run.id, run]));
+  const stored = [...byId.values()].filter(({ fault }) => fault === undefined).sort((a, b) => a.id - b.id);
+  const later = stored.filter(({ revision }) => revision >= erasure.revision);
+  return {
+    before: stored.filter((run) => run.revision < erasure.revision && !isKnownToBeDeleted(run)),
+    logRanges: logRanges
+      .map((range) => ({ ...range, lastIndex: Math.min(range.lastIndex, erasure.index) }))
+      .filter(({ afterIndex, lastIndex }) => afterIndex < lastIndex),
+    plans: plans.map(({ plan }) => ({ plan, after: later.find((run) => run.plan === plan) })),
+  };
+}
+
+/** The cluster does not record deletions of backups, but one in a directory of this host can be looked up. */
+function isKnownToBeDeleted({ host, place, file }: BackupRun): boolean {
+  return host === hostname() && existsSync(place) && !existsSync(join(place, file));
+}
+
+async function findArchives(
+  { client, call }: CliContext,
+  erasure: Erasure,
+  filter: { readonly userId?: number },
+): Promise<ArchiveCopies> {
+  const files: ArchiveFile[] = [];
+  for (;;) {
+    const page = await client.shop.orders.archives(filter, { ...call, after: files.at(-1)?.sequence ?? 0 });
+    files.push(...page.files);
+    if (page.more) continue;
+    return {
+      files: files.filter(({ revision }) => revision < erasure.revision),
+      unlisted: page.totals.unlisted,
+    };
+  }
+}
+
+async function findOpenOrders(
+  { client, call }: CliContext,
+  filter: { readonly userId?: number },
+): Promise<readonly number[]> {
+  const { orders, users } = client.shop;
+  const found: number[] = [];
+  for (const state of ['created', 'paid'] as const) {
+    let after: OrderPosition | undefined;
+    do {
+      const page = await orders.find({ ...filter, state }, { ...call, after });
+      const addressed = page.orders.filter(({ address }) => address !== undefined);
+      const owners = await Promise.all(addressed.map(({ userId }) => users.get(userId, call)));
+      found.push(...addressed.filter((_, at) => owners[at] === undefined).map(({ orderId }) => orderId));
+      after = page.next;
+    } while (after !== undefined);
+  }
+  return found;
+}

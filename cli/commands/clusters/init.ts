@@ -1,0 +1,133 @@
+import { mkdir } from 'node:fs/promises';
+import { isAbsolute, join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+import type { Command } from 'commander';
+import type { SiteAnswers } from '../../../cluster/site/site-files.ts';
+import { OperationError } from '../../../src/lib/base/operation-error.ts';
+import { systemCode } from '../../../src/lib/files/disk-error.ts';
+import { splitList } from '../../../src/lib/text/split-list.ts';
+import { hostOf, parseHosts } from '../../../src/operations/node/hosts.ts';
+import { context } from '../../context.ts';
+import { promptUser } from '../../input/prompt-user.ts';
+import { EXIT } from '../../output/exit-status.ts';
+import { badUsage, CommandFailure, reportFailure } from '../../output/failure.ts';
+import { addExamples } from '../../output/help-page.ts';
+import { note, print, printJson } from '../../output/output.ts';
+
+interface InitFlags {
+  readonly hosts?: string;
+  readonly names?: string;
+  readonly backups?: string;
+  readonly clusterId: string;
+  readonly out: string;
+  readonly json?: boolean;
+}
+
+/** Single-host setup: three nodes, so that the cluster survives the crash of one. */
+const ONE_HOST = '127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403';
+
+const EXAMPLES = 'It prompts for any of the first three flags that is missing.';
+
+/** Adds `kvorum init`, which generates all files that the hosts of a site need. */
+export function addInitCommand(program: Command): void {
+  addExamples(
+    program
+      .command('init')
+      .description("Generate a site's configuration and certificates")
+      .option('--hosts <list>', 'names or addresses of the hosts; "this" for three nodes on this host')
+      .option('--names <list>', 'host names at which clients reach the gateways; "" for none')
+      .option('--backups <folder>', 'backup directory on each host, such as a mounted disk; "" for none')
+      .option('--cluster-id <name>', 'name of the cluster', 'site')
+      .option('--out <folder>', 'new directory for the files', 'kvorum-site')
+      .option('--json', 'print JSON'),
+    [
+      'npx kvorum init',
+      'npx kvorum init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --names shop.example.org --backups /mnt/backups',
+    ],
+    EXAMPLES,
+  ).action(async (flags: InitFlags) => {
+    const { json = false, out } = flags;
+    try {
+      const answers = await readAnswers(flags);
+      const files = await writeSite(answers, out);
+      if (json) printJson({ files });
+      else printNextSteps(files, answers, out);
+    } catch (error) {
+      context().setExitStatus(reportFailure(error, { json }));
+    }
+  });
+}
+
+async function readAnswers({ hosts, names, backups, clusterId }: InitFlags): Promise<SiteAnswers> {
+  const terminal = context().stdin.isTTY
+    ? createInterface({ input: context().stdin, output: context().stderr })
+    : undefined;
+  terminal?.on('SIGINT', () => context().exit(130));
+  const ask = async (flag: string, given: string | undefined, question: string): Promise<string> => {
+    if (given !== undefined) return given.trim();
+    if (terminal === undefined) throw badUsage(`without a terminal, ${flag} is required`);
+    const answer = await promptUser(terminal, question);
+    if (answer === undefined) throw new CommandFailure('ABORTED', EXIT.interrupted, 'no file was written');
+    return answer.trim();
+  };
+  try {
+    const machines = await ask(
+      '--hosts',
+      hosts,
+      'Which hosts? Addresses or names, or Enter for this host only: ',
+    );
+    const called = await ask(
+      '--names',
+      names,
+      'Which host names will clients use, such as shop.example.org? ',
+    );
+    const folder = await ask(
+      '--backups',
+      backups,
+      'Which directory should hold backups, such as /mnt/backups? ',
+    );
+    if (folder !== '' && !isAbsolute(folder))
+      throw badUsage(
+        `--backups ${folder}: give an absolute path, such as /mnt/backups; for other destinations, see \`backup run --help\``,
+      );
+    return {
+      clusterId,
+      hosts: parse(['', 'this'].includes(machines) ? ONE_HOST : machines),
+      names: splitList(called),
+      backups: folder === '' ? undefined : folder,
+    };
+  } finally {
+    terminal?.close();
+  }
+}
+
+function parse(hosts: string): readonly string[] {
+  try {
+    return parseHosts(hosts);
+  } catch (error) {
+    if (error instanceof OperationError) throw badUsage(`--hosts ${hosts}: ${error.message}`);
+    throw error;
+  }
+}
+
+async function writeSite(answers: SiteAnswers, out: string): Promise<readonly string[]> {
+  const { siteFiles } = await import('../../../cluster/site/site-files.ts');
+  const { writeNewFiles } = await import('../../../src/lib/files/new-files.ts');
+  const files = siteFiles(answers);
+  await mkdir(out, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
+    if (systemCode(error) !== 'EEXIST') throw error;
+    throw badUsage(`--out ${out}: this is a file, and is never replaced; name a new directory`);
+  });
+  await writeNewFiles(files.map(({ name, ...file }) => ({ ...file, path: join(out, name) })));
+  return files.map(({ name }) => join(out, name));
+}
+
+function printNextSteps(files: readonly string[], { hosts }: SiteAnswers, out: string): void {
+  for (const file of files) print(file);
+  const machines = [...new Set(hosts.map(hostOf))];
+  if (machines.length > 1) {
+    note(`\nCopy the directory to each host, for example: scp -r ${out} ${machines[1]}:`);
+    note(`Then start each host: sudo sh ${out}/install.sh`);
+  } else note(`\nStart it: sudo sh ${out}/install.sh`);
+  note('The directory contains secret keys. Keep one copy in a safe place, and delete the others.');
+}

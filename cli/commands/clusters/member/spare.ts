@@ -1,0 +1,63 @@
+import type { Command } from 'commander';
+import { SPARE_AFTER_MS } from '../../../../src/core/machine/spare/spare-requests.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { findMember } from '../../../connection/find-member.ts';
+import { NODE_FORMS, parseNode } from '../../../input/node-name.ts';
+import { timeOption, timeParser } from '../../../input/parsers.ts';
+import { notFound } from '../../../output/failure.ts';
+import { formatTime } from '../../../output/format-time.ts';
+import { note, printJson } from '../../../output/output.ts';
+
+interface SpareFlags extends DataFlags {
+  readonly after: number;
+  readonly dryRun?: boolean;
+  readonly off?: boolean;
+}
+
+const HELP = `
+A new node can join as a spare in one command, on its own host, with an empty directory:
+  npx kvorum node --join ENDPOINTS --spare --port PORT --dir DIR`;
+
+/** Adds `kvorum member spare`, which lets a learner automatically replace an unresponsive voter. */
+export function addSpareMemberCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'spare',
+    'Make a learner a spare, which replaces an unresponsive voter',
+    ['npx kvorum member spare n4 --after 10m', 'npx kvorum member spare n4 --off'],
+  )
+    .argument('<node>', `the learner: ${NODE_FORMS}`, parseNode)
+    .addOption(
+      timeOption(
+        '--after <time>',
+        'how long a voter must be unresponsive; choose more than a restart takes',
+        {
+          parse: parseSpareAfter,
+          usual: '10m',
+        },
+      ),
+    )
+    .option('--dry-run', 'only report which voter would be replaced')
+    .option('--off', 'make it a plain learner again')
+    .addHelpText('after', HELP);
+  onCluster(command, async (work, node: string, flags: SpareFlags) => {
+    const { client, call } = work;
+    const id = await findMember(node, work);
+    const { after: afterMs, dryRun = false, off = false, json = false } = flags;
+    if (off) {
+      if (!(await client.spares.withdraw(id, call))) throw notFound(`member ${id} is not a spare`);
+      return json ? printJson({ withdrawn: id }) : note(`node ${id} is no longer a spare`);
+    }
+    const { members } = await client.members.list(call);
+    const role = members.find((member) => member.id === id)?.role;
+    if (role !== 'learner') throw notFound(`no learner has the id ${id}: only a learner can be a spare`);
+    await client.spares.offer(id, { ...call, afterMs, dryRun });
+    if (json) return printJson({ spare: id, afterMs, dryRun });
+    note(
+      `node ${id} ${dryRun ? 'would replace' : 'replaces'} a voter that is unresponsive for ${formatTime(afterMs)}`,
+    );
+  });
+}
+
+/** Parses how long a voter must be unresponsive before a spare replaces it. */
+export const parseSpareAfter: (text: string) => number = timeParser(SPARE_AFTER_MS);

@@ -1,0 +1,107 @@
+import { createHash } from 'node:crypto';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import type { LoadedSite } from '../../../../cluster/site/resolve-site.ts';
+import type { Client } from '../../../../src/client/client.ts';
+import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
+import { hasTerminal } from '../../../../src/lib/process/stop-signals.ts';
+import { context } from '../../../context.ts';
+import { reportFailure } from '../../../output/failure.ts';
+import { addExamples } from '../../../output/help-page.ts';
+import { note } from '../../../output/output.ts';
+import { addSiteFlags, type SiteFlags } from './site-flags.ts';
+
+const RENEW_INTERVAL_MS = 3_600_000;
+
+const HELP = `The file lists the hosts of a site, and what runs on them. All hosts use the same file. Processes that die are restarted.
+SIGHUP reloads the file: only processes whose configuration has changed are restarted.`;
+
+/** Adds `kvorum up`, which runs and supervises everything that a configuration file defines for this host. */
+export function addUpCommand(program: Command): void {
+  const command = program.command('up').description('Run the processes configured for this host');
+  addExamples(
+    addSiteFlags(command),
+    ['npx kvorum up', 'npx kvorum up --config /etc/kvorum/kvorum.yaml'],
+    HELP,
+  ).action((flags: SiteFlags) => runSite(flags));
+}
+
+async function runSite({ config, host }: SiteFlags): Promise<void> {
+  try {
+    requireNodeJs();
+    const { loadSite } = await import('./load-site.ts');
+    const { claimSite, SiteSupervisor } = await import('../../../../cluster/site/site-supervisor.ts');
+    const load = async (): Promise<LoadedSite> => {
+      const next = await loadSite(config, { host, onWait: (reason) => note(`still waiting: ${reason}`) });
+      await renew(next);
+      return next;
+    };
+    let loaded = await load();
+    for (const stream of [context().stdout, context().stderr]) stream.setMaxListeners(0);
+    const folder = await runtimeDirectoryOf(loaded);
+    const { logsFolder } = await import('../../../../cluster/site/site-hosts.ts');
+    claimSite(folder, note);
+    const logs = logsFolder(loaded.site);
+    const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note });
+    let shown: Promise<Client | undefined> | undefined;
+    context().onStopSignal((_, isAgain) => {
+      if (isAgain) return programs.kill();
+      // Deregister this host before stopping the processes, because deregistration needs its node to be running.
+      void shown?.then((client) => client?.close());
+      void programs.stop();
+    });
+    const follow = async (): Promise<void> => {
+      note(`up: ${loaded.programs.map(({ name }) => name).join(', ')}`);
+      await programs.follow(loaded.programs);
+      await (await shown)?.close();
+      shown = publishHost(loaded).catch(() => undefined);
+    };
+    const reload = async (): Promise<void> => {
+      try {
+        loaded = await load();
+      } catch (error) {
+        reportFailure(error, { json: false });
+        note('the previous configuration stays in effect');
+        return;
+      }
+      await follow();
+    };
+    if (!hasTerminal()) process.on('SIGHUP', () => void reload());
+    setInterval(() => {
+      renew(loaded).catch((error: unknown) => reportFailure(error, { json: false }));
+    }, RENEW_INTERVAL_MS).unref();
+    await follow();
+    context().setExitStatus(await programs.ended());
+    await (await shown)?.close();
+  } catch (error) {
+    context().setExitStatus(reportFailure(error, { json: false }));
+  }
+}
+
+/** Registers this host's configuration in the cluster, and warns of configuration drift. A failure is not fatal. */
+async function publishHost(loaded: LoadedSite): Promise<Client | undefined> {
+  const { describeDriftedHost, connectToSite, findDriftedHosts, registerHost } =
+    await import('../../../../cluster/site/known-hosts.ts');
+  const { site, host } = loaded;
+  const client = host === undefined ? undefined : connectToSite(loaded);
+  if (client === undefined || host === undefined) return undefined;
+  void registerHost(client, loaded)
+    .then(async () => {
+      for (const other of await findDriftedHosts(client, site)) note(describeDriftedHost(other));
+    })
+    .catch(() => undefined);
+  return client;
+}
+
+async function renew({ certificates }: LoadedSite): Promise<void> {
+  if (certificates === undefined) return;
+  const { renewCertificates } = await import('../../../../cluster/site/host-certificates.ts');
+  await renewCertificates(certificates);
+}
+
+/** Returns the directory for PID files. It needs no backup, and is specific to one configuration file. */
+async function runtimeDirectoryOf({ site }: LoadedSite): Promise<string> {
+  const { dataFolder } = await import('../../../../cluster/site/site-hosts.ts');
+  const name = createHash('sha256').update(site.path).digest('hex').slice(0, 12);
+  return join(context().env['RUNTIME_DIRECTORY'] ?? dataFolder(site), `up-${name}`);
+}

@@ -1,0 +1,159 @@
+import type { Command } from 'commander';
+import { op } from '../../../src/client/txn/operations.ts';
+import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/kv/kv-limits.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { ifAllowed } from '../../connection/if-allowed.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../input/confirm.ts';
+import { addRangeFlags, rangeAdvice, type RangeFlags, rangeOf } from '../../input/key-range.ts';
+import { parseWhole } from '../../input/parsers.ts';
+import { shorten, toLine, toWord } from '../../output/bytes-text.ts';
+import { badUsage, conditionFalse, noKey, notFound } from '../../output/failure.ts';
+import { note, printResult } from '../../output/output.ts';
+import { printPrevious } from '../../output/print-value.ts';
+import {
+  countInternalKeys,
+  type TextRange,
+  touchesInternalKeys,
+  withoutInternalKeys,
+} from '../../shared/internal-keys.ts';
+import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
+
+interface DeleteFlags extends DataFlags, IfLockedFlag, ConfirmFlags, RangeFlags {
+  readonly previous?: boolean;
+  readonly ifRev?: number;
+}
+
+const HELP = `
+Kvorum stores internal records under ${INTERNAL_KEY_PREFIX}, such as gateway keys. They are deleted only if you name them, or a prefix
+that starts with ${INTERNAL_KEY_PREFIX}.`;
+
+/** Adds `kvorum delete`, which deletes the named keys, or all keys with a prefix. */
+export function addDeleteCommand(parent: Command): void {
+  const command = dataCommand(parent, 'delete [key...]', 'Delete keys, or all keys with a prefix', [
+    'npx kvorum delete greeting',
+    'npx kvorum delete user/ann user/bob',
+    'npx kvorum delete --prefix user/',
+    'npx kvorum delete greeting --if-rev 17',
+  ]);
+  addRangeFlags(command)
+    .aliases(['del', 'rm', 'remove'])
+    .option('--previous', 'print the value that the key had, instead of the count')
+    .option('--if-rev <revision>', 'only if the key was last changed at this revision', parseWhole)
+    .addHelpText('after', HELP);
+  addConfirmFlags(addIfLockedFlag(command));
+  onCluster(command, async (work, keys: readonly string[], flags: DeleteFlags) => {
+    const [key = ''] = keys;
+    const range = rangeOf(keys, flags);
+    const isSingle = range === undefined && keys.length === 1;
+    if (!isSingle && (flags.ifRev ?? flags.ifLocked ?? flags.previous) !== undefined)
+      throw badUsage('--if-rev, --if-locked and --previous work with a single key');
+    if (range !== undefined) return deleteRange(work, range, flags);
+    if (!(await isConfirmed(flags, () => lossOf(work, keys)))) return;
+    await (isSingle ? deleteKey(work, key, flags) : deleteKeys(work, [...new Set(keys)], flags));
+  });
+}
+
+/** Builds the confirmation prompt, including the values so that the user sees what will be lost. */
+async function lossOf({ client, call }: CliContext, keys: readonly string[]): Promise<ConfirmationPrompt> {
+  const found = await Promise.all(
+    keys.map(async (key) => {
+      const read = await ifAllowed(client.kv.read(key, call));
+      if (read === undefined) return [toWord(Buffer.from(key))];
+      const { entry } = read;
+      return entry === undefined ? [] : [`${toWord(entry.keyBytes)} = ${shorten(toLine(entry.value))}`];
+    }),
+  );
+  const gone = found.flat();
+  if (gone.length === 0) throw notFound(noKey(...keys).message, rangeAdvice('delete', keys));
+  return { question: confirmationQuestion(gone), gone };
+}
+
+function confirmationQuestion(gone: readonly string[]): string {
+  const question = gone.length === 1 ? 'Delete this key?' : `Delete these ${gone.length} keys?`;
+  const isOwn = gone.some((line) => line.startsWith(INTERNAL_KEY_PREFIX));
+  return isOwn ? `Gateways and alerts need the keys under ${INTERNAL_KEY_PREFIX}. ${question}` : question;
+}
+
+async function deleteKey({ client, call }: CliContext, key: string, flags: DeleteFlags): Promise<void> {
+  const options = {
+    ...call,
+    ...enclosingLockFence(flags),
+    ...(flags.previous === true && { previous: true }),
+  };
+  const result =
+    flags.ifRev === undefined
+      ? await client.kv.delete(key, options)
+      : await client.kv.compareAndDelete(key, { modRevision: flags.ifRev }, options);
+  if (result.kind === 'condition-failed') throw conditionFalse(key, result.current?.modRevision);
+  if (!result.existed) throw noKey(key);
+  const deleted = { deleted: 1, revision: result.revision };
+  if (flags.previous === true) printPrevious(flags, deleted, result.previous);
+  else printResult(flags, deleted, 'deleted 1');
+}
+
+/** Deletes keys atomically, in one revision. */
+async function deleteKeys(
+  { client, call }: CliContext,
+  keys: readonly string[],
+  flags: DeleteFlags,
+): Promise<void> {
+  const outcome = await client
+    .txn()
+    .do(...keys.map((key) => op.delete(key)))
+    .commit(call);
+  if (outcome.kind !== 'success') throw badUsage('these keys cannot be deleted together');
+  const missing = keys.filter((_, at) => outcome.results[at]?.existed !== true);
+  const deleted = keys.length - missing.length;
+  if (deleted > 0) printResult(flags, { deleted, revision: outcome.revision }, `deleted ${deleted}`);
+  if (missing.length > 0) throw notFound(noKey(...missing).message, rangeAdvice('delete', keys));
+}
+
+async function deleteRange(work: CliContext, range: TextRange, flags: DeleteFlags): Promise<void> {
+  const { client, call } = work;
+  const left = touchesInternalKeys(range) ? await countInternalKeys(client, call) : 0;
+  const others = left === 0 ? '' : `, except Kvorum's internal keys under ${INTERNAL_KEY_PREFIX}`;
+  const nothing = notFound(`there is no key ${describeRange(range)}${others}`);
+  const findLoss = async (): Promise<ConfirmationPrompt> => {
+    const gone = await keysToDelete(work, [range]);
+    if (gone.length === 0) throw nothing;
+    return { question: confirmationQuestion(gone), gone };
+  };
+  if (!(await isConfirmed(flags, findLoss))) return;
+  let deleted = 0;
+  for (const part of withoutInternalKeys(range))
+    deleted += (await client.kv.deleteRange(part, { ...call, inParts: true })).deleted;
+  if (deleted === 0) throw nothing;
+  printResult(flags, { deleted, ...(left !== 0 && { left }) }, `deleted ${deleted}`);
+  if (left === 0 || flags.json === true) return;
+  note(
+    `Kvorum's internal records under ${INTERNAL_KEY_PREFIX} were kept${left === undefined ? '' : `: ${left}`}`,
+  );
+}
+
+/** Lists the keys that a deletion of these ranges removes. A range that the user may not read is only described. */
+export async function keysToDelete(
+  work: CliContext,
+  ranges: readonly TextRange[],
+): Promise<readonly string[]> {
+  const parts: (readonly string[])[] = [];
+  for (const range of ranges.flatMap(withoutInternalKeys))
+    parts.push((await ifAllowed(keysIn(work, range))) ?? [`every key ${describeRange(range)}`]);
+  return parts.flat();
+}
+
+async function keysIn({ client, call }: CliContext, range: TextRange): Promise<readonly string[]> {
+  const keys: string[] = [];
+  for await (const { keyBytes } of client.kv.scan(range, { ...call, keysOnly: true }))
+    keys.push(toWord(keyBytes));
+  return keys;
+}
+
+function describeRange(range: TextRange): string {
+  if ('prefix' in range) return `with the prefix ${JSON.stringify(range.prefix)}`;
+  return `from ${JSON.stringify(range.from)} ${range.to === undefined ? 'on' : `up to ${JSON.stringify(range.to)}`}`;
+}

@@ -1,0 +1,119 @@
+import type { Command } from 'commander';
+import type { KeyValue } from '../../../src/client/kv/key-value.ts';
+import type { LeaseId } from '../../../src/client/lease/lease-id.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
+import { plural } from '../../../src/lib/text/plural.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
+import { toJsonBytes } from '../../output/bytes-text.ts';
+import { note, printDone } from '../../output/output.ts';
+import { writeOutputFile } from '../../output/write-output-file.ts';
+import type { EntryLine } from '../../shared/transfer/entry-line.ts';
+import { formatLeaseId } from './lease/lease-id.ts';
+
+interface ExportFlags extends DataFlags {
+  readonly prefix: string;
+  readonly force?: boolean;
+}
+
+/** File mode of the export: the default for ordinary files, so other users may read it if the umask allows. */
+export const EXPORT_MODE = 0o666;
+/** Number of characters buffered per write. */
+const PART_LENGTH = 65_536;
+
+const HELP = `
+Each line is one key, as JSON: its bytes and its remaining TTL. The export is a consistent snapshot, except that it omits keys that expire meanwhile. Collections, services, the shop
+and the gateway configuration are not keys: npx kvorum backup save copies everything.`;
+
+/** Adds `kvorum export`, which writes keys as lines of JSON. */
+export function addExportCommand(parent: Command): void {
+  const command = dataCommand(parent, 'export [file]', 'Export keys as JSON lines, which import can read', [
+    'npx kvorum export keys.jsonl',
+    'npx kvorum export --prefix user/ users.jsonl',
+    'npx kvorum export | gzip > keys.jsonl.gz',
+  ])
+    .option('--prefix <prefix>', 'only keys with this prefix', '')
+    .option('--force', 'replace the file if it exists')
+    .addHelpText('after', HELP);
+  onCluster(command, async (work, file: string = '-', flags: ExportFlags) => {
+    if (flags.prefix === '' && (await hasCollections(work)))
+      note('warning: this exports only keys. Export each collection with `npx kvorum collection export`.');
+    if (file === '-') {
+      await writeKeys(work, flags.prefix, toStdout);
+      return;
+    }
+    const keys = await writeOutputFile(
+      file,
+      (output) => writeKeys(work, flags.prefix, (lines) => output.writeFile(lines)),
+      { force: flags.force, mode: EXPORT_MODE },
+    );
+    printDone(flags, { file, keys }, `${plural(keys, 'key')} written to ${file}`);
+  });
+}
+
+/** Whether the store has collections, as far as its release and the user's permissions can show them. */
+async function hasCollections({ client, call }: CliContext): Promise<boolean> {
+  try {
+    return (await client.collections.list(call)).length > 0;
+  } catch (error) {
+    if (error instanceof StoreError && ['DENIED', 'VERSION_UNSUPPORTED'].includes(error.code)) return false;
+    throw error;
+  }
+}
+
+/** Writes to stdout and waits for the flush. Ignores write errors, because a global stdout handler exits on them. */
+export function toStdout(lines: string): Promise<void> {
+  return new Promise((resolve) => void context().stdout.write(lines, () => resolve()));
+}
+
+/** Writes all keys with the prefix as JSON lines, and returns their number. */
+async function writeKeys(
+  work: CliContext,
+  prefix: string,
+  write: (lines: string) => Promise<void>,
+): Promise<number> {
+  const { client, call } = work;
+  const leases = new Map<LeaseId, number>();
+  let keys = 0;
+  let lines = '';
+  for await (const entry of client.kv.scan({ prefix }, { ...call, snapshot: true })) {
+    const line = await lineOf(work, entry, leases);
+    if (line === undefined) continue;
+    keys++;
+    lines += `${JSON.stringify(line)}\n`;
+    if (lines.length < PART_LENGTH) continue;
+    await write(lines);
+    lines = '';
+  }
+  await write(lines);
+  return keys;
+}
+
+/**
+ * Converts a key to its export line. Returns undefined if the key has just expired, because a line without a TTL would
+ * be imported as a key that never expires.
+ */
+async function lineOf(
+  { client, call }: CliContext,
+  entry: KeyValue,
+  leases: Map<LeaseId, number>,
+): Promise<EntryLine | undefined> {
+  const line = {
+    key: toJsonBytes(entry.keyBytes),
+    value: toJsonBytes(entry.value),
+    created: entry.createRevision,
+  };
+  if (!entry.expires) return line;
+  const { lease } = entry;
+  if (lease === undefined) {
+    const time = await client.kv.timeToLive(entry.keyBytes, call);
+    if (time === undefined) return undefined;
+    return time.leftMs === undefined ? line : { ...line, leftMs: Math.ceil(time.leftMs) };
+  }
+  let leaseTtlMs = leases.get(lease);
+  if (leaseTtlMs === undefined) {
+    leaseTtlMs = (await client.leases.timeToLive(lease, call))?.ttlMs ?? 0;
+    leases.set(lease, leaseTtlMs);
+  }
+  return leaseTtlMs === 0 ? undefined : { ...line, lease: formatLeaseId(lease), leaseTtlMs };
+}

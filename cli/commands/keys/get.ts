@@ -1,0 +1,222 @@
+import { type Command, Option } from 'commander';
+import type { KeyValue } from '../../../src/client/kv/key-value.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { addReadFlags, type ReadFlags, readOptions } from '../../connection/read-flags.ts';
+import { context } from '../../context.ts';
+import { addRangeFlags, rangeAdvice, type RangeFlags, rangeOf } from '../../input/key-range.ts';
+import { parseWhole } from '../../input/parsers.ts';
+import { type JsonBytes, shorten, toJsonBytes, toLine } from '../../output/bytes-text.ts';
+import { noKey, notFound } from '../../output/failure.ts';
+import { formatTime } from '../../output/format-time.ts';
+import { note, print, printJson, printResult, printTable } from '../../output/output.ts';
+import { printValue } from '../../output/print-value.ts';
+import type { TextRange } from '../../shared/internal-keys.ts';
+import { formatLeaseId } from './lease/lease-id.ts';
+
+interface GetFlags extends DataFlags, ReadFlags, RangeFlags {
+  readonly limit?: number;
+  readonly keys?: boolean;
+  readonly values?: boolean;
+  readonly reverse?: boolean;
+  readonly count?: boolean;
+  readonly rev?: number;
+  readonly delimiter?: string;
+}
+
+/** Adds `kvorum get`, which prints the value of a key, or all keys with a prefix. */
+export function addGetCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'get [key...]',
+    'Print the value of a key; list or count several keys',
+    [
+      'npx kvorum get greeting',
+      'npx kvorum get user/ann user/bob',
+      'npx kvorum get --prefix user/ --limit 20',
+      'npx kvorum get --prefix user/ --count',
+      'npx kvorum get greeting --consistency stale --max-stale 500ms --from any --json',
+    ],
+  );
+  addRangeFlags(command)
+    .option('--limit <count>', 'print at most this many keys', parseWhole)
+    .option('--keys', 'print the keys without their values')
+    .addOption(new Option('--values', 'print only the values, one per line').conflicts('keys'))
+    .option('--count', 'print only the number of keys')
+    .option('--reverse', 'print a range from its last key to its first')
+    .option('--rev <revision>', 'read as of this revision', parseWhole);
+  addReadFlags(command);
+  onCluster(command, (work, keys: readonly string[], flags: GetFlags) => {
+    const [key = '', ...others] = keys;
+    const range = rangeOf(keys, flags);
+    if (flags.count === true)
+      return printCount(
+        work,
+        range === undefined ? keys.map((from) => ({ from, to: `${from}\0` })) : [range],
+        flags,
+      );
+    if (range !== undefined) return getRange(work, range, flags);
+    return others.length === 0 ? getKey(work, key, flags) : getKeys(work, keys, flags);
+  });
+  addListCommand(parent);
+}
+
+/** Adds `kvorum ls`, a way to list keys that is familiar from other tools. */
+function addListCommand(parent: Command): void {
+  const summary = 'Print all keys, or those with a prefix, as `get --keys --prefix` does';
+  const command = dataCommand(parent, 'ls [prefix]', summary, ['npx kvorum ls user/'], { hidden: true });
+  command
+    .option('--limit <count>', 'print at most this many keys', parseWhole)
+    .option('--rev <revision>', 'read as of this revision', parseWhole)
+    .option(
+      '--delimiter <text>',
+      'print only one level: keys that are equal up to this delimiter share a line',
+    );
+  addReadFlags(command);
+  onCluster(command, (work, prefix: string | undefined, flags: GetFlags) =>
+    flags.delimiter === undefined
+      ? getRange(work, { prefix: prefix ?? '' }, { ...flags, keys: true })
+      : getLevel(work, prefix ?? '', flags.delimiter, flags),
+  );
+}
+
+async function getLevel(
+  { client, call }: CliContext,
+  prefix: string,
+  delimiter: string,
+  flags: GetFlags,
+): Promise<void> {
+  const { limit = Infinity } = flags;
+  const options = { ...call, ...readOptions(flags), ...revisionOf(flags), delimiter, keysOnly: true };
+  const keys: Uint8Array[] = [];
+  for await (const { keyBytes } of client.kv.list(prefix, options)) {
+    if (keys.length >= limit) break;
+    keys.push(keyBytes);
+  }
+  if (flags.json === true) printJson({ keys: keys.map(toJsonBytes) });
+  else for (const key of keys) print(toLine(key));
+}
+
+function revisionOf({ rev }: GetFlags): { readonly revision?: number } {
+  return rev === undefined ? {} : { revision: rev };
+}
+
+async function getKey(work: CliContext, key: string, flags: GetFlags): Promise<void> {
+  const found = await readKey(work, key, flags);
+  if (found === undefined) throw noKey(key);
+  if (flags.json === true) return printJson(foundJson(found));
+  const { entry, leftMs } = found;
+  if (flags.keys === true) print(toLine(entry.keyBytes));
+  else printValue(entry.value);
+  if (leftMs !== undefined) note(`expires in ${formatTime(leftMs)}`);
+}
+
+/** Prints several keys in the order given. Values are truncated only on a terminal. JSON output has one line per key. */
+async function getKeys(work: CliContext, keys: readonly string[], flags: GetFlags): Promise<void> {
+  const read = await Promise.all(keys.map((key) => readKey(work, key, flags)));
+  const found = read.filter((each) => each !== undefined);
+  if (flags.json === true) for (const each of found) printJson(foundJson(each));
+  else if (flags.keys === true) for (const { entry } of found) print(toLine(entry.keyBytes));
+  else if (flags.values === true) for (const { entry } of found) print(toLine(entry.value));
+  else if (found.length > 0) {
+    const length = context().stdout.isTTY ? undefined : Infinity;
+    printEntries(
+      found.map(({ entry }) => entry),
+      length,
+    );
+  }
+  const missing = keys.filter((_, at) => read[at] === undefined);
+  if (missing.length > 0) throw notFound(noKey(...missing).message, rangeAdvice('get', keys));
+}
+
+interface Found {
+  readonly entry: KeyValue;
+  readonly revision: number;
+  readonly staleMs: number | undefined;
+  /** Time until the key expires, in ms. Undefined if it has no TTL, or if the TTL is not printed. */
+  readonly leftMs: number | undefined;
+}
+
+async function readKey(work: CliContext, key: string, flags: GetFlags): Promise<Found | undefined> {
+  const { client, call } = work;
+  const options = { ...call, ...readOptions(flags), ...revisionOf(flags) };
+  const { entry, revision, staleMs } = await client.kv.read(key, options);
+  if (entry === undefined) return undefined;
+  const showsTtl =
+    entry.expires && flags.rev === undefined && (flags.json === true || context().stdout.isTTY);
+  return { entry, revision, staleMs, leftMs: showsTtl ? await timeLeft(work, key, flags) : undefined };
+}
+
+/** Returns the remaining TTL in ms. Undefined for a stale read, because only the leader knows the exact TTL. */
+async function timeLeft(
+  { client, call }: CliContext,
+  key: string,
+  flags: GetFlags,
+): Promise<number | undefined> {
+  if (readOptions(flags).consistency === 'stale') return undefined;
+  return (await client.kv.timeToLive(key, call))?.leftMs;
+}
+
+async function printCount(
+  { client, call }: CliContext,
+  ranges: readonly TextRange[],
+  flags: GetFlags,
+): Promise<void> {
+  const options = { ...call, ...readOptions(flags), ...revisionOf(flags) };
+  const counts = await Promise.all(ranges.map((range) => client.kv.count(range, options)));
+  const count = counts.reduce((sum, each) => sum + each, 0);
+  printResult(flags, { count }, String(count));
+}
+
+async function getRange({ client, call }: CliContext, range: TextRange, flags: GetFlags): Promise<void> {
+  const limit = flags.limit ?? Infinity;
+  const options = { ...call, ...readOptions(flags), ...revisionOf(flags), keysOnly: flags.keys === true };
+  const entries: KeyValue[] = [];
+  if (limit > 0) {
+    for await (const entry of client.kv.scan(range, { ...options, reverse: flags.reverse === true })) {
+      entries.push(entry);
+      if (entries.length === limit) break;
+    }
+  }
+  if (flags.json === true) printJson({ entries: entries.map(flags.keys === true ? keyJson : entryJson) });
+  else if (flags.keys === true) for (const entry of entries) print(toLine(entry.keyBytes));
+  else if (flags.values === true) for (const entry of entries) print(toLine(entry.value));
+  else printEntries(entries);
+}
+
+/** @param length - maximum number of characters shown of a value */
+function printEntries(entries: readonly KeyValue[], length?: number): void {
+  printTable(
+    ['KEY', 'VALUE', 'REVISION'],
+    entries.map(({ keyBytes, value, modRevision }) => [
+      toLine(keyBytes),
+      shorten(toLine(value), length),
+      String(modRevision),
+    ]),
+  );
+}
+
+interface EntryJson {
+  readonly key: JsonBytes;
+  readonly value: JsonBytes;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  /** The lease that the key is attached to. Absent if there is none. */
+  readonly lease?: string;
+}
+
+/** Formats an entry for JSON output. Its fields are stable across releases. */
+function entryJson({ keyBytes, value, createRevision, modRevision, version, lease }: KeyValue): EntryJson {
+  const key = toJsonBytes(keyBytes);
+  const entry = { key, value: toJsonBytes(value), createRevision, modRevision, version };
+  return lease === undefined ? entry : { ...entry, lease: formatLeaseId(lease) };
+}
+
+function foundJson({ entry, leftMs, revision, staleMs }: Found): object {
+  return { ...entryJson(entry), leftMs, storeRevision: revision, staleMs };
+}
+
+function keyJson(entry: KeyValue): Omit<EntryJson, 'value'> {
+  const { value: _value, ...rest } = entryJson(entry);
+  return rest;
+}

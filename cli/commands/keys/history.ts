@@ -1,0 +1,86 @@
+import type { Command } from 'commander';
+import type { HistoryLimits } from '../../../src/core/machine/mvcc/mvcc-requests.ts';
+import { durationText } from '../../../src/lib/text/duration.ts';
+import { sizeText } from '../../../src/lib/text/size.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
+import { parseBytes } from '../../input/byte-size.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../input/confirm.ts';
+import { parseTime, parseWhole } from '../../input/parsers.ts';
+import { formatTime } from '../../output/format-time.ts';
+import { printResult, printDone } from '../../output/output.ts';
+
+interface RetentionFlags extends DataFlags, ConfirmFlags {
+  readonly age?: number;
+  readonly bytes?: number;
+}
+
+/** Adds `kvorum history`, the commands for retention and compaction of the MVCC history. */
+export function addHistoryCommand(program: Command): void {
+  const history = program.command('history').description('Manage history retention and compaction');
+  addShowCommand(history);
+  addKeepCommand(history);
+  addCompactCommand(history);
+}
+
+function addShowCommand(parent: Command): void {
+  const command = dataCommand(parent, 'show', 'Show how long history is retained', [
+    'npx kvorum history show',
+  ]);
+  onCluster(command, async ({ client, call }, flags: DataFlags) =>
+    printLimits(await client.past.limits(call), flags),
+  );
+}
+
+function printLimits(limits: HistoryLimits, flags: DataFlags): void {
+  printResult(flags, limits, `keeps ${formatTime(limits.ageMs)}, at most ${sizeText(limits.bytesMax)}`);
+}
+
+function addKeepCommand(parent: Command): void {
+  const command = dataCommand(parent, 'keep', 'Set how long history is retained; without flags, print it', [
+    'npx kvorum history keep',
+    'npx kvorum history keep --age 2h --bytes 512MiB',
+  ])
+    .option('--age <time>', 'retain changes for this long, such as 30m or 2h', parseTime)
+    .option('--bytes <size>', 'but retain at most this size, such as 512MiB', parseBytes);
+  addConfirmFlags(command);
+  onCluster(command, async ({ client, call }, flags: RetentionFlags) => {
+    const { age: ageMs, bytes: bytesMax } = flags;
+    const wanted = { ...(ageMs !== undefined && { ageMs }), ...(bytesMax !== undefined && { bytesMax }) };
+    const isReadOnly = ageMs === undefined && bytesMax === undefined;
+    const findLoss = async (): Promise<ConfirmationPrompt | undefined> =>
+      discardedBy(wanted, await client.past.limits(call));
+    if (!isReadOnly && !(await isConfirmed(flags, findLoss))) return;
+    printLimits(await (isReadOnly ? client.past.limits(call) : client.past.keep(wanted, call)), flags);
+  });
+}
+
+/** Builds the confirmation prompt that describes which history the new retention limits would discard, if any. */
+function discardedBy(
+  { ageMs, bytesMax }: Partial<HistoryLimits>,
+  before: HistoryLimits,
+): ConfirmationPrompt | undefined {
+  const gone: string[] = [];
+  if (ageMs !== undefined && ageMs < before.ageMs) gone.push(`changes older than ${durationText(ageMs)}`);
+  if (bytesMax !== undefined && bytesMax < before.bytesMax)
+    gone.push(`the oldest changes, once the history exceeds ${sizeText(bytesMax)}`);
+  if (gone.length === 0) return undefined;
+  return { question: 'Compact these changes? They can then no longer be read or watched.', gone };
+}
+
+function addCompactCommand(parent: Command): void {
+  const command = dataCommand(parent, 'compact', 'Compact the history before a revision', [
+    'npx kvorum history compact 1700',
+  ]).argument('<revision>', 'first revision that can still be read', parseWhole);
+  addConfirmFlags(command);
+  onCluster(command, async ({ client, call }, revision: number, flags: DataFlags & ConfirmFlags) => {
+    const gone = [`all changes before revision ${revision}, which can then no longer be read or watched`];
+    if (!(await isConfirmed(flags, () => ({ question: 'Compact them?', gone })))) return;
+    const compacted = await client.past.compact(revision, call);
+    printDone(flags, compacted, `compacted the history before revision ${revision}`);
+  });
+}

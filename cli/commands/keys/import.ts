@@ -1,0 +1,205 @@
+import type { Command } from 'commander';
+import { toValue } from '../../../src/client/bytes.ts';
+import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/kv/kv-limits.ts';
+import { type ErrorCode, StoreError } from '../../../src/lib/base/errors.ts';
+import { plural } from '../../../src/lib/text/plural.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { ifAllowed } from '../../connection/if-allowed.ts';
+import { linesOf, writeSteps } from '../../connection/write-steps.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../input/confirm.ts';
+import { shorten, toLine, toWord } from '../../output/bytes-text.ts';
+import { printDone } from '../../output/output.ts';
+import { signs } from '../../output/signs.ts';
+import { type EntryLine, fromJsonBytes } from '../../shared/transfer/entry-line.ts';
+import { type ReadEntry, readEntries } from '../../shared/transfer/read-entries.ts';
+import { parseLeaseId } from './lease/lease-id.ts';
+
+interface ImportFlags extends DataFlags, ConfirmFlags {
+  readonly keep?: boolean;
+}
+
+const IN_FLIGHT = 256;
+const TOO_LARGE: readonly ErrorCode[] = ['VALUE_TOO_LARGE', 'FRAME_TOO_LARGE'];
+/** Maximum number of characters of a value shown in the confirmation prompt. */
+const SHOWN_LENGTH = 25;
+
+const HELP = `
+The whole file is validated first: if a line is invalid, nothing is imported. Existing keys are overwritten, unless --keep is
+given; on a terminal, the command lists them and asks first. Kvorum's internal records under ${INTERNAL_KEY_PREFIX} are overwritten only if the file has
+no other keys, since gateways have newer ones. A lease that no longer exists is granted again, with its full TTL; its holder
+must renew it. If the import is interrupted, run it again.`;
+
+/** Adds `kvorum import`, which writes the keys from a file created by `kvorum export`. */
+export function addImportCommand(parent: Command): void {
+  const command = dataCommand(parent, 'import <file>', 'Import keys from a file written by export', [
+    'npx kvorum import keys.jsonl',
+    'npx kvorum import keys.jsonl --keep            # keeps existing keys unchanged',
+    'gunzip < keys.jsonl.gz | npx kvorum import -',
+  ])
+    .option('--keep', 'do not overwrite existing keys')
+    .addHelpText('after', HELP);
+  addConfirmFlags(command);
+  onCluster(command, async (work, file: string, flags: ImportFlags) => {
+    const entries = await readEntries(file);
+    const keeps = preservationRule(entries, flags);
+    if (!(await isConfirmed(flags, () => lossOf(work, entries, keeps)))) return;
+    const { kept, replaced } = await putAll(work, entries, keeps);
+    const imported = entries.length - kept;
+    const parts = [
+      `${plural(imported, 'key')} imported`,
+      ...(replaced === 0 ? [] : [`${replaced} of them replaced`]),
+      ...(kept === 0 ? [] : [`${kept} existed`]),
+    ];
+    printDone(flags, { imported, kept, ...(replaced > 0 && { replaced }) }, parts.join(', '));
+  });
+}
+
+/** Whether an entry must be skipped if its key already exists. */
+type PreservesExisting = (entry: EntryLine) => boolean;
+
+/**
+ * Returns the rule for which existing keys are not overwritten: all with `--keep`, otherwise only Kvorum's internal
+ * keys, which every full export includes. Internal keys are overwritten if the file contains no other keys.
+ */
+function preservationRule(entries: readonly EntryLine[], { keep = false }: ImportFlags): PreservesExisting {
+  const hasOnlyInternalKeys = entries.every(isInternalKey);
+  return (entry) => keep || (isInternalKey(entry) && !hasOnlyInternalKeys);
+}
+
+function isInternalKey({ key }: EntryLine): boolean {
+  return typeof key === 'string' && key.startsWith(INTERNAL_KEY_PREFIX);
+}
+
+/** Builds the confirmation prompt that lists the existing keys whose values the import would change, if any. */
+async function lossOf(
+  { client, call }: CliContext,
+  entries: readonly EntryLine[],
+  keeps: PreservesExisting,
+): Promise<ConfirmationPrompt | undefined> {
+  const gone: string[] = [];
+  const { error } = await writeSteps(entries, IN_FLIGHT, async (entry) => {
+    if (keeps(entry)) return;
+    const found = await ifAllowed(client.kv.get(fromJsonBytes(entry.key), call));
+    const value = toValue(fromJsonBytes(entry.value));
+    if (found === undefined || Buffer.compare(found.value, value) === 0) return;
+    const [before, after] = [found.value, value].map((each) => shorten(toLine(each), SHOWN_LENGTH));
+    gone.push(`${toWord(found.keyBytes)}: ${before} ${signs().arrow} ${after}`);
+  });
+  if (error !== undefined) throw error;
+  if (gone.length === 0) return undefined;
+  const values = gone.length === 1 ? 'this value' : `these ${gone.length} values`;
+  return {
+    question: `Overwrite ${values}? With --keep, existing keys are left unchanged.`,
+    gone: gone.toSorted(),
+  };
+}
+
+interface Imported {
+  /** Number of existing keys that were left unchanged. */
+  readonly kept: number;
+  /** Number of existing keys that were overwritten with the file's value. */
+  readonly replaced: number;
+}
+
+/** Puts the keys in the order in which they were created. */
+async function putAll(
+  work: CliContext,
+  entries: readonly ReadEntry[],
+  keeps: PreservesExisting,
+): Promise<Imported> {
+  // Skips the size check for a single entry, since its rejection cannot leave a partial import.
+  if (entries.length > 1) await checkLargestValue(work, entries);
+  const ordered = [...entries].sort((one, other) => one.created - other.created);
+  await grantLeases(work, ordered);
+  const kept = new Set<ReadEntry>();
+  let replaced = 0;
+  const { written, unknown, error } = await writeSteps(ordered, IN_FLIGHT, async (entry) => {
+    const version = await putOne(work, entry, keeps(entry));
+    if (version === undefined) kept.add(entry);
+    else if (version > 1) replaced++;
+  });
+  if (error !== undefined) {
+    const imported = written.filter((entry) => !kept.has(entry));
+    throw withImportProgress(error, imported, unknown);
+  }
+  return { kept: kept.size, replaced };
+}
+
+/**
+ * Checks before any write that the cluster accepts the largest value, since nodes may have their own size limit. The
+ * check is a compare-and-swap that expects an impossible version, so it changes nothing. It is skipped if the user may
+ * not read that key.
+ */
+async function checkLargestValue({ client, call }: CliContext, entries: readonly ReadEntry[]): Promise<void> {
+  let largest: { readonly entry: ReadEntry; readonly value: Uint8Array } | undefined;
+  for (const entry of entries) {
+    const value = toValue(fromJsonBytes(entry.value));
+    if (largest === undefined || value.length > largest.value.length) largest = { entry, value };
+  }
+  if (largest === undefined) return;
+  const { entry, value } = largest;
+  try {
+    const never = { version: Number.MAX_SAFE_INTEGER };
+    await ifAllowed(client.kv.compareAndSet(fromJsonBytes(entry.key), never, value, call));
+  } catch (error) {
+    if (!(error instanceof StoreError && TOO_LARGE.includes(error.code))) throw error;
+    throw new StoreError(error.code, `nothing was imported. line ${entry.line}: ${error.message}`, {
+      cause: error,
+    });
+  }
+}
+
+/** Adds to an error message which lines of the file were imported before the error occurred. */
+function withImportProgress(
+  error: unknown,
+  written: readonly ReadEntry[],
+  unknown: readonly ReadEntry[],
+): unknown {
+  if (!(error instanceof StoreError)) return error;
+  const { code, message, advice } = error;
+  const parts = [
+    message,
+    written.length === 0 ? 'no line was imported' : `only these lines were imported: ${linesOf(written)}`,
+    ...(unknown.length === 0 ? [] : [`these may have been imported: ${linesOf(unknown)}`]),
+  ];
+  const known = written.length === 0 ? 'not-applied' : 'applied';
+  const outcome = unknown.length === 0 ? known : 'unknown';
+  return new StoreError(code, parts.join('; '), { cause: error, advice, outcome });
+}
+
+/** Puts one key. Returns its new version, or undefined if it already existed and was left unchanged. */
+async function putOne(
+  { client, call }: CliContext,
+  entry: EntryLine,
+  keeps: boolean,
+): Promise<number | undefined> {
+  const key = fromJsonBytes(entry.key);
+  const value = fromJsonBytes(entry.value);
+  const options = {
+    ...call,
+    ...(entry.leftMs !== undefined && { ttlMs: Math.max(1, entry.leftMs) }),
+    ...(entry.lease !== undefined && { lease: parseLeaseId(entry.lease) }),
+  };
+  const result = keeps
+    ? await client.kv.compareAndSet(key, { modRevision: 0 }, value, options)
+    : await client.kv.put(key, value, options);
+  return result.kind === 'put' ? result.version : undefined;
+}
+
+async function grantLeases({ client, call }: CliContext, entries: readonly EntryLine[]): Promise<void> {
+  const ttls = new Map(
+    entries.flatMap(({ lease, leaseTtlMs }) =>
+      lease === undefined || leaseTtlMs === undefined ? [] : [[lease, leaseTtlMs] as const],
+    ),
+  );
+  for (const [text, ttlMs] of ttls) {
+    const id = parseLeaseId(text);
+    if ((await client.leases.timeToLive(id, call)) !== undefined) continue;
+    await client.leases.grant({ id, ttlMs, ...call });
+  }
+}

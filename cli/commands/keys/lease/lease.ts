@@ -1,0 +1,144 @@
+import type { Command } from 'commander';
+import type { LeaseId } from '../../../../src/client/lease/lease-id.ts';
+import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
+import { sleep } from '../../../../src/lib/process/retry.ts';
+import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../../input/confirm.ts';
+import { addLimitFlag, type LimitFlag, parseTime } from '../../../input/parsers.ts';
+import { toLine, toWord } from '../../../output/bytes-text.ts';
+import { formatTime } from '../../../output/format-time.ts';
+import { print, printResult, printDone, printJson, printTable } from '../../../output/output.ts';
+import { formatLeaseId, leaseNotFound, parseLeaseId } from './lease-id.ts';
+
+/** Adds `kvorum lease`, the commands for leases. */
+export function addLeaseCommand(program: Command): void {
+  const lease = program.command('lease').description('Manage leases: keys that expire unless renewed');
+  addGrantCommand(lease);
+  addKeepAliveCommand(lease);
+  addRevokeCommand(lease);
+  addShowLeaseCommand(lease);
+  addListLeasesCommand(lease);
+}
+
+interface GrantFlags extends DataFlags {
+  readonly id?: LeaseId;
+}
+
+function addGrantCommand(parent: Command): void {
+  const command = dataCommand(parent, 'grant', 'Grant a lease, and print its id', [
+    'npx kvorum lease grant 30s',
+    'npx kvorum put workers/ada busy --lease $(npx kvorum lease grant 30s)',
+  ])
+    .aliases(['add', 'create'])
+    .argument('<ttl>', 'time until it expires unless renewed, such as 30s or 5m', parseTime)
+    .option('--id <id>', 'id to use (default: generated)', parseLeaseId);
+  onCluster(command, async ({ client, call }, ttlMs: number, flags: GrantFlags) => {
+    const { id } = await client.leases.grant({
+      ttlMs,
+      ...(flags.id !== undefined && { id: flags.id }),
+      ...call,
+    });
+    printResult(flags, { id: formatLeaseId(id), ttlMs }, formatLeaseId(id));
+  });
+}
+
+interface KeepAliveFlags extends DataFlags {
+  readonly once?: boolean;
+}
+
+function addKeepAliveCommand(parent: Command): void {
+  const command = dataCommand(parent, 'keep-alive', 'Keep renewing a lease until Ctrl-C', [
+    'npx kvorum lease keep-alive 694d77aa9e38260f',
+    'npx kvorum lease keep-alive 694d77aa9e38260f --once',
+  ])
+    .argument('<id>', 'id of the lease', parseLeaseId)
+    .option('--once', 'renew it only once');
+  onCluster(command, (work, id: LeaseId, flags: KeepAliveFlags) => keepAlive(work, id, flags));
+}
+
+/** Renews a lease. Each renewal after the first has the TTL as its timeout, so the command survives a leader failover. */
+async function keepAlive(
+  { client, call, signal }: CliContext,
+  id: LeaseId,
+  flags: KeepAliveFlags,
+): Promise<void> {
+  let ttlMs = await client.leases.keepAlive(id, call);
+  if (ttlMs !== undefined) {
+    const words = flags.once === true ? 'the lease is renewed' : 'renewing the lease until Ctrl-C';
+    printDone(flags, { id: formatLeaseId(id), ttlMs }, words);
+  }
+  while (ttlMs !== undefined && flags.once !== true) {
+    await sleep(Math.min(ttlMs / 3, TIMER_MS_MAX), { signal });
+    ttlMs = await client.leases.keepAlive(id, { timeoutMs: ttlMs, signal });
+  }
+  if (ttlMs === undefined) throw leaseNotFound(id);
+}
+
+function addRevokeCommand(parent: Command): void {
+  const command = dataCommand(parent, 'revoke', 'Revoke a lease, and delete its keys', [
+    'npx kvorum lease revoke 694d77aa9e38260f',
+  ])
+    .aliases(['delete', 'remove', 'rm'])
+    .argument('<id>', 'id of the lease', parseLeaseId);
+  addConfirmFlags(command);
+  onCluster(command, async ({ client, call }, id: LeaseId, flags: DataFlags & ConfirmFlags) => {
+    const look = async (): Promise<ConfirmationPrompt> => {
+      if ((await client.leases.timeToLive(id, call)) === undefined) throw leaseNotFound(id);
+      const keys = (await client.leases.keys(id, call)).map((key) => toWord(Buffer.from(key)));
+      const lost =
+        keys.length === 0 ? '' : `, and delete its ${keys.length === 1 ? 'key' : `${keys.length} keys`}`;
+      return { question: `Revoke this lease${lost}?`, gone: keys };
+    };
+    if (!(await isConfirmed(flags, look))) return;
+    const { existed, keys } = await client.leases.revoke(id, call);
+    if (!existed) throw leaseNotFound(id);
+    printResult(flags, { id: formatLeaseId(id), keys }, `deleted ${plural(keys, 'key')}`);
+  });
+}
+
+function addShowLeaseCommand(parent: Command): void {
+  const command = dataCommand(parent, 'show', 'Print the remaining TTL of a lease, and its keys', [
+    'npx kvorum lease show 694d77aa9e38260f',
+  ])
+    .alias('timetolive')
+    .argument('<id>', 'id of the lease', parseLeaseId);
+  onCluster(command, async ({ client, call }, id: LeaseId, flags: DataFlags) => {
+    const found = await client.leases.timeToLive(id, call);
+    if (found === undefined) throw leaseNotFound(id);
+    const keys = await client.leases.keys(id, call);
+    const { ttlMs, leftMs } = found;
+    if (flags.json === true) return printJson({ id: formatLeaseId(id), ttlMs, leftMs, keys });
+    print(`${formatTime(leftMs)} of ${formatTime(ttlMs)} left`);
+    for (const key of keys) print(toLine(Buffer.from(key)));
+  });
+}
+
+function addListLeasesCommand(parent: Command): void {
+  const command = dataCommand(parent, 'list', 'List all leases', ['npx kvorum lease list']).alias('ls');
+  addReadFlags(addLimitFlag(command));
+  onCluster(command, async ({ client, call }, flags: DataFlags & ReadFlags & LimitFlag) => {
+    const found = await client.leases.list({ ...call, ...readOptions(flags) });
+    const leases = found.slice(0, flags.limit).map(({ id, ttlMs, keys, grantedWallMs }) => ({
+      id: formatLeaseId(id),
+      ttlMs,
+      keys,
+      granted: new Date(grantedWallMs).toISOString(),
+    }));
+    if (flags.json === true) return printJson({ leases });
+    const rows = leases.map(({ id, ttlMs, keys, granted }) => [
+      id,
+      formatTime(ttlMs),
+      String(keys),
+      formatTimestamp(Date.parse(granted)),
+    ]);
+    printTable(['ID', 'TTL', 'KEYS', 'GRANTED'], rows);
+  });
+}

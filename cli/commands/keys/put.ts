@@ -1,0 +1,77 @@
+import type { Command } from 'commander';
+import type { PutOptions } from '../../../src/client/kv/key-types.ts';
+import type { LeaseId } from '../../../src/client/lease/lease-id.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
+import { parseTime, parseWhole } from '../../input/parsers.ts';
+import { readValue } from '../../input/read-value.ts';
+import { badUsage, conditionFalse } from '../../output/failure.ts';
+import { printResult } from '../../output/output.ts';
+import { printPrevious } from '../../output/print-value.ts';
+import { IF_REV_HELP } from '../../shared/if-unchanged.ts';
+import { addIfLockedFlag, enclosingLockFence, type IfLockedFlag } from '../apps/lock/enclosing-lock.ts';
+import { parseLeaseId } from './lease/lease-id.ts';
+
+interface PutFlags extends DataFlags, IfLockedFlag {
+  readonly ifRev?: number;
+  /** Time to live, in ms. */
+  readonly ttl?: number;
+  readonly lease?: LeaseId;
+  readonly keepTtl?: boolean;
+  readonly previous?: boolean;
+}
+
+const DESCRIPTION = `Set a key, and print the revision of the change.
+The value - reads standard input, and @file reads a file. A value after -- is stored literally.`;
+
+/** Adds `kvorum put`, which sets a key. */
+export function addPutCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'put <key> <value>',
+    'Set a key, and print the revision of the change',
+    [
+      'npx kvorum put greeting hi',
+      'npx kvorum put config @config.json',
+      'date | npx kvorum put now -',
+      'npx kvorum put author -- @ann              # stores @ann itself',
+      'npx kvorum put greeting hi --if-rev 0      # only if the key does not exist',
+      'npx kvorum put code 4711 --ttl 30s         # expires after 30 seconds',
+    ],
+  )
+    .alias('set')
+    .option('--if-rev <revision>', IF_REV_HELP, parseWhole)
+    .option('--ttl <time>', 'delete the key after this time, such as 30s or 5m', parseTime)
+    .option('--lease <id>', 'attach the key to this lease, so that they expire together', parseLeaseId)
+    .option('--keep-ttl', "keep the key's current TTL or lease")
+    .option('--previous', 'print the value that the key had, instead of the revision')
+    .description(DESCRIPTION);
+  addIfLockedFlag(command);
+  onCluster(command, async ({ client, call }, key: string, word: string, flags: PutFlags) => {
+    const value = await readValue(word);
+    const options = {
+      ...call,
+      ...expiryOptionsOf(flags),
+      ...enclosingLockFence(flags),
+      ...(flags.previous === true && { previous: true }),
+    };
+    const result =
+      flags.ifRev === undefined
+        ? await client.kv.put(key, value, options)
+        : await client.kv.compareAndSet(key, { modRevision: flags.ifRev }, value, options);
+    if (result.kind === 'condition-failed') throw conditionFalse(key, result.current?.modRevision);
+    const { revision, createRevision, version } = result;
+    const put = { key, revision, createRevision, version };
+    if (flags.previous === true) printPrevious(flags, put, result.previous);
+    else printResult(flags, put, `revision ${revision}`);
+  });
+}
+
+function expiryOptionsOf({ ttl, lease, keepTtl }: PutFlags): Pick<PutOptions, 'ttlMs' | 'lease' | 'keepTtl'> {
+  const given = [ttl, lease, keepTtl].filter((flag) => flag !== undefined);
+  if (given.length > 1) throw badUsage('give only one of --ttl, --lease and --keep-ttl');
+  return {
+    ...(ttl !== undefined && { ttlMs: ttl }),
+    ...(lease !== undefined && { lease }),
+    ...(keepTtl !== undefined && { keepTtl }),
+  };
+}

@@ -1,0 +1,130 @@
+import { readFile } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
+import { buffer } from 'node:stream/consumers';
+import type { Command } from 'commander';
+import type { Client } from '../../../../src/client/client.ts';
+import type { Txn, TxnRefused } from '../../../../src/client/txn/txn.ts';
+import { decodeText, firstNonUtf8Line } from '../../../../src/lib/text/decode-text.ts';
+import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import {
+  addConfirmFlags,
+  type ConfirmationPrompt,
+  type ConfirmFlags,
+  isConfirmed,
+} from '../../../input/confirm.ts';
+import { toWord } from '../../../output/bytes-text.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
+import { note, print, printJson, printStderr } from '../../../output/output.ts';
+import { keysToDelete } from '../delete.ts';
+import { readTxn, type TypedTxn } from './read-txn.ts';
+
+const DESCRIPTION = `Change several keys atomically, in a transaction.
+
+The file has three parts, separated by empty lines: comparisons, operations to run if all of them
+are true, and operations to run otherwise. Without a file, or for -, they come from standard input:
+
+  mod("greeting") = 17
+  exists("user/ann")
+
+  put greeting "good morning"
+  put code 4711 --ttl 30s
+  delete old --prefix
+
+  get greeting`;
+
+/** Adds `kvorum txn`, which runs a transaction from a file or from interactive input. */
+export function addTxnCommand(parent: Command): void {
+  const command = dataCommand(parent, 'txn [file]', 'Change several keys atomically, in a transaction', [
+    'npx kvorum txn change.txt',
+    String.raw`printf 'missing(a)\n\nput a 1\n\nget a\n' | npx kvorum txn -`,
+  ]).description(DESCRIPTION);
+  addConfirmFlags(command);
+  onCluster(command, async (work, file: string | undefined, flags: DataFlags & ConfirmFlags) => {
+    const { client, call } = work;
+    const typed = readTxn(await linesOf(file ?? '-'));
+    if (!(await isConfirmed(flags, () => lossOf(work, typed, flags)))) return;
+    const outcome = await toTxn(client, typed).commit(call);
+    if (outcome.kind === 'refused') throw refused(outcome);
+    const steps = typed[outcome.kind];
+    const results: readonly unknown[] = outcome.results;
+    if (flags.json === true) {
+      const shown = steps.map(({ json }, at) => json(results[at]));
+      printJson({ outcome: outcome.kind, revision: outcome.revision, results: shown });
+    } else {
+      print(outcome.kind);
+      steps.forEach(({ line }, at) => print(line(results[at])));
+      for (const [at, { lack }] of steps.entries()) {
+        const lacking = lack?.(results[at]);
+        if (lacking !== undefined) printStderr(lacking);
+      }
+    }
+    if (outcome.kind === 'failure') context().setExitStatus(EXIT.notFoundOrFalse);
+  });
+}
+
+/** Lists the keys that either branch would delete. The prompt is only for ranges, whose keys the user has not named. */
+async function lossOf(
+  work: CliContext,
+  { success, failure }: TypedTxn,
+  { dryRun = false }: ConfirmFlags,
+): Promise<ConfirmationPrompt | undefined> {
+  const deleted = [...success, ...failure].flatMap(({ deletes }) => deletes ?? []);
+  const named = deleted.filter((each) => typeof each === 'string').map((key) => toWord(Buffer.from(key)));
+  const inRanges = await keysToDelete(
+    work,
+    deleted.filter((each) => typeof each !== 'string'),
+  );
+  if (inRanges.length === 0 && !dryRun) return undefined;
+  return {
+    question: 'Run the transaction, which may delete these keys?',
+    gone: [...new Set([...named, ...inRanges])],
+  };
+}
+
+function toTxn(
+  client: Client,
+  { conditions, success, failure }: TypedTxn,
+): Txn<readonly Operations[], readonly Operations[]> {
+  const begun = conditions.reduce<Txn>((txn, add) => add(txn), client.txn());
+  return begun
+    .do(...success.map(({ operation }) => operation))
+    .else(...failure.map(({ operation }) => operation));
+}
+
+type Operations = TypedTxn['success'][number]['operation'];
+
+function refused({ message, result }: TxnRefused): CommandFailure {
+  const why = result === undefined ? '' : `: ${JSON.stringify(result)}`;
+  return new CommandFailure('TXN_REFUSED', EXIT.conflict, `${message}${why}; nothing was changed`);
+}
+
+async function linesOf(file: string): Promise<readonly string[]> {
+  if (file === '-' && context().stdin.isTTY) return typedLines();
+  const bytes = file === '-' ? await buffer(context().stdin) : await readFile(file);
+  const text = decodeText(bytes);
+  if (text === undefined)
+    throw badUsage(`line ${firstNonUtf8Line(bytes).line}: is neither UTF-8 nor UTF-16 text`);
+  return text.split(/\r\n|\r|\n/);
+}
+
+const PARTS = ['comparisons', 'operations if all of them hold', 'operations if not'] as const;
+
+function ask(part: number): void {
+  note(`${PARTS[part]}, then an empty line:`);
+}
+
+/** Prompts for the three parts in turn. An empty line ends each part. */
+async function typedLines(): Promise<readonly string[]> {
+  const lines: string[] = [];
+  let part = 0;
+  ask(part);
+  for await (const line of createInterface({ input: context().stdin })) {
+    lines.push(line);
+    if (line.trim() !== '') continue;
+    if (++part === PARTS.length) break;
+    ask(part);
+  }
+  return lines;
+}

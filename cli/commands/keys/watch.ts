@@ -1,0 +1,110 @@
+import { type Command, Option } from 'commander';
+import type { Client } from '../../../src/client/client.ts';
+import type { KvEvent } from '../../../src/client/kv/key-value.ts';
+import { dataCommand } from '../../connection/data-command.ts';
+import type { DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
+import { addRangeFlags, type RangeFlags } from '../../input/key-range.ts';
+import { parseWhole } from '../../input/parsers.ts';
+import { toLine, toWord } from '../../output/bytes-text.ts';
+import { badUsage, reportFailure } from '../../output/failure.ts';
+import { print, printJson } from '../../output/output.ts';
+import { eventJson } from '../../shared/event-json.ts';
+import { runForEvent } from '../../shared/run-for-event.ts';
+import { streamEvents, type WatchEventHandler } from '../../shared/watch-stream.ts';
+
+interface WatchFlags extends DataFlags, RangeFlags {
+  readonly fromRev?: number;
+  readonly only?: 'put' | 'delete';
+  readonly previous?: boolean;
+  readonly withState?: boolean;
+  readonly exec?: string;
+}
+
+/** Adds `kvorum watch`, which prints every change of a key, or of all keys with a prefix. */
+export function addWatchCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'watch [key]',
+    'Print every change of a key or a prefix as it happens',
+    [
+      'npx kvorum watch greeting',
+      "npx kvorum watch --prefix '' --json",
+      'npx kvorum watch --prefix user/ --from-rev 17',
+      'npx kvorum watch config --with-state --exec ./reload.sh',
+    ],
+  );
+  addRangeFlags(command)
+    .addOption(new Option('--only <kind>', 'print only these changes').choices(['put', 'delete']))
+    .option('--previous', 'print the value before each change, too')
+    .option('--with-state', 'first print the current state of the keys')
+    .option(
+      '--exec <program>',
+      'run this program for each change: its value on stdin, the rest in KVORUM_...',
+    )
+    .option(
+      '--from-rev <revision>',
+      'start with the changes of this revision (default: with the next change)',
+      parseWhole,
+    )
+    .action((key: string | undefined, flags: WatchFlags) => {
+      const wrong = usageError(key, flags);
+      if (wrong !== undefined) {
+        context().setExitStatus(reportFailure(badUsage(wrong), { json: flags.json === true }));
+        return Promise.resolve();
+      }
+      const { exec } = flags;
+      const show = flags.json === true ? printEventJson : printEvent;
+      return streamEvents(
+        flags,
+        (client, signal) => openWatch(client, key, flags, signal),
+        exec === undefined ? show : runForEach(exec),
+      );
+    });
+}
+
+function usageError(key: string | undefined, flags: WatchFlags): string | undefined {
+  if ((key === undefined) === (flags.prefix === undefined)) return 'give either a key or --prefix';
+  if (flags.to !== undefined && key === undefined) return '--to needs a key';
+  return flags.withState === true && flags.fromRev !== undefined
+    ? '--with-state and --from-rev are mutually exclusive'
+    : undefined;
+}
+
+function openWatch(
+  client: Client,
+  key: string | undefined,
+  flags: WatchFlags,
+  signal: AbortSignal,
+): AsyncIterable<KvEvent> {
+  const { prefix = '', to, fromRev, only, previous = false, withState } = flags;
+  const range = { from: key ?? '', ...(to !== '' && to !== undefined && { to }) };
+  const keys = key === undefined ? { prefix } : to === undefined ? { key } : range;
+  const from = fromRev === undefined ? {} : { fromRevision: fromRev };
+  const options = { ...keys, ...from, ...(only && { only }), previous, signal };
+  return withState === true ? client.watch({ ...options, withState }) : client.watch(options);
+}
+
+/**
+ * Returns a handler that runs an executable for each event. The watch stops if the executable cannot be started for
+ * the first event. Later failures are tolerated, since the file may be missing briefly while it is replaced.
+ */
+function runForEach(program: string): WatchEventHandler<KvEvent> {
+  let hasStarted = false;
+  return async (event, signal) => {
+    const fault = await runForEvent(program, event, signal);
+    hasStarted ||= fault === undefined;
+    return hasStarted ? undefined : fault;
+  };
+}
+
+function printEvent(event: KvEvent): void {
+  const { kind, keyBytes, revision, value, expired, previous } = event;
+  const before = previous === undefined ? '' : ` before=${toWord(previous.value)}`;
+  const start = `${expired ? 'EXPIRE' : kind.toUpperCase()} ${toWord(keyBytes)} rev=${revision}${before}`;
+  print(value === undefined ? start : `${start} ${toLine(value)}`);
+}
+
+function printEventJson(event: KvEvent): void {
+  printJson(eventJson(event));
+}

@@ -1,0 +1,57 @@
+import type { Command } from 'commander';
+import { dashboardOptions } from '../../connection/dashboard-options.ts';
+import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
+import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
+import { parseListenPort } from '../../input/parsers.ts';
+import { reportFailure } from '../../output/failure.ts';
+import { note, print, printJson } from '../../output/output.ts';
+
+interface DashboardFlags extends DataFlags {
+  readonly port: number;
+  readonly host: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+}
+
+const PORT = 7_490;
+
+const HELP = `
+With authentication off, it serves only browsers on this host. With it on, each viewer logs in as a user of the
+cluster, and has the permissions of that user's roles. Each change shows its command first.`;
+
+/** Adds `kvorum dashboard`, which serves a page about the cluster until it receives a signal. */
+export function addDashboardCommand(program: Command): void {
+  const command = dataCommand(program, 'dashboard', 'Show nodes and services in a browser', [
+    'npx kvorum dashboard',
+    'npx kvorum dashboard --port 8000 --endpoints 10.0.0.1:7401',
+    'npx kvorum dashboard --host 0.0.0.0 --tls-cert dashboard.pem --tls-key dashboard-key.pem',
+  ])
+    .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, PORT)
+    .option('--host <host>', 'address to listen on', '127.0.0.1')
+    .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
+    .option('--tls-key <file>', 'its private key')
+    .addHelpText('after', HELP)
+    .action(serve);
+  bindEnvironmentVariables(command, 'KVORUM_DASHBOARD_');
+}
+
+async function serve(flags: DashboardFlags): Promise<void> {
+  const { host, port, tlsCert: cert, tlsKey: key, json = false } = flags;
+  try {
+    const { serveDashboard } = await import('../../../src/apps/dashboard/serve-dashboard.ts');
+    const { url, closed } = await serveDashboard({
+      ...(await dashboardOptions(flags)),
+      host,
+      port,
+      ...((cert ?? key) !== undefined && { certificate: { cert, key } }),
+      onCertificateFault: note,
+      onWait: note,
+    });
+    if (json) printJson({ url });
+    else print(`dashboard: open ${url} in a browser`);
+    await closed;
+  } catch (error) {
+    context().setExitStatus(reportFailure(error, { json }));
+  }
+}

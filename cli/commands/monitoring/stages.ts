@@ -1,0 +1,59 @@
+import type { Command } from 'commander';
+import { fetchStages } from '../../../cluster/node-stages.ts';
+import { evaluateCluster, noResponseError } from '../../../src/client/cluster/evaluate-cluster.ts';
+import type { StageReport } from '../../../src/node/metrics/stage-histograms.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
+import { note, printJson, printTable } from '../../output/output.ts';
+import { signs } from '../../output/signs.ts';
+
+interface NodeStages {
+  readonly nodeId: number;
+  readonly endpoint: string;
+  readonly role: string;
+  readonly stages: readonly StageReport[];
+}
+
+const HEADINGS = [
+  'NODE',
+  'ROLE',
+  'STAGE',
+  'COUNT',
+  ...['P50', 'P99', 'MAX'].map((name) => `${name} ${signs().us}`),
+];
+
+/** Adds `kvorum stages`, which shows how long each stage of a put takes on every node. */
+export function addStagesCommand(parent: Command): void {
+  const command = dataCommand(parent, 'stages', 'Show the latency of each stage of a put on every node', [
+    'npx kvorum stages',
+    'npx kvorum stages --json',
+    'npx kvorum stages --endpoints 127.0.0.1:7401',
+  ]);
+  onCluster(command, async ({ client, call, http }, flags: DataFlags) => {
+    const nodes: NodeStages[] = [];
+    const reports = await client.statusAll(call);
+    for (const report of reports) {
+      const stages = 'status' in report ? await fetchStages(await http(), report.endpoint) : undefined;
+      if ('error' in report || stages === undefined) note(`${report.endpoint}: does not respond`);
+      else {
+        const { nodeId, role } = report.status;
+        nodes.push({ nodeId, endpoint: report.endpoint, role, stages });
+      }
+    }
+    if (flags.json === true) printJson({ nodes });
+    else printTable(HEADINGS, nodes.flatMap(toRows));
+    if (nodes.length === 0) throw noResponseError(evaluateCluster({ reports }));
+  });
+}
+
+/** Returns one table row for each stage of a put that the node has executed since it started. */
+function toRows({ nodeId, role, stages }: NodeStages): readonly (readonly string[])[] {
+  return stages
+    .filter(({ count }) => count > 0)
+    .map(({ stage, count, p50Us, p99Us, maxUs }) => [
+      `n${nodeId}`,
+      role,
+      stage,
+      String(count),
+      ...[p50Us, p99Us, maxUs].map((us) => Math.round(us).toLocaleString('en')),
+    ]);
+}

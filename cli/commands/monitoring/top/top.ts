@@ -1,0 +1,77 @@
+import { performance } from 'node:perf_hooks';
+import type { Command } from 'commander';
+import { onAbort } from '../../../../src/client/calls/on-abort.ts';
+import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
+import { sleep } from '../../../../src/lib/process/retry.ts';
+import {
+  dataCommand,
+  type DataFlags,
+  withClient,
+  type CliContext,
+} from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { drawTables } from '../../../output/draw-tables.ts';
+import { printJson } from '../../../output/output.ts';
+
+interface TopFlags extends DataFlags {
+  readonly once?: boolean;
+}
+
+/** Minimum interval between readings, in ms. */
+const INTERVAL_MS = 2_000;
+/** Delay after a reading, as a multiple of the reading's duration. Large clusters take longer to read. */
+const REST_FACTOR = 4;
+
+const HELP = `
+Rates, errors and latencies cover the last 30 seconds, and the sparklines show the last hour. P is the share of requests
+in the last hour that succeeded within a second. A is the availability, derived from the
+instances that responded. WHOLE is the availability of a request, which needs the service and all services that it calls.`;
+
+/** Adds `kvorum top`, which shows the traffic of the whole cluster until Ctrl-C. */
+export function addTopCommand(program: Command): void {
+  dataCommand(program, 'top', 'Show an hour of node, service and gateway traffic', [
+    'npx kvorum top',
+    'npx kvorum top --once --json',
+  ])
+    .option('--once', 'show the metrics once, and exit')
+    .addHelpText('after', HELP)
+    .action((flags: TopFlags) => withClient(flags, (work) => showTraffic(flags, work)));
+}
+
+async function showTraffic(
+  { once = false, json = false }: TopFlags,
+  { client, call, signal }: CliContext,
+): Promise<void> {
+  const [{ ClusterView }, { DASHBOARD_LIMITS }, { MetricsCollector }, { viewOfCluster }] = await Promise.all([
+    import('../../../../src/apps/dashboard/view/cluster-view.ts'),
+    import('../../../../src/apps/dashboard/dashboard-limits.ts'),
+    import('../../../../src/service/metrics/metrics-collector.ts'),
+    import('./cluster-tables.ts'),
+  ]);
+  const state = evaluateCluster({ reports: await client.statusAll(call) });
+  if (state.answering === 0) throw noResponseError(state);
+  const aborted = new Promise<undefined>((resolve) => onAbort(signal, () => resolve(undefined)));
+  const view = new ClusterView(client, DASHBOARD_LIMITS);
+  const reader = new MetricsCollector(client);
+  try {
+    await Promise.race([view.untilKnown(call.timeoutMs), aborted]);
+    for (let drawn = 0; !signal.aborted;) {
+      const startMs = performance.now();
+      const report = await Promise.race([reader.read(), aborted]);
+      if (report === undefined) return;
+      const { summary, nodes } = view;
+      if (json) printJson({ summary: summary?.text, health: summary?.health, ...report });
+      else
+        drawn = drawTables(
+          viewOfCluster(summary?.text ?? '', nodes, report, context().stdout.columns),
+          drawn,
+        );
+      if (once) return;
+      const restMs = Math.max(INTERVAL_MS, REST_FACTOR * (performance.now() - startMs));
+      await sleep(restMs, { signal });
+    }
+  } finally {
+    reader.close();
+    await view.close();
+  }
+}

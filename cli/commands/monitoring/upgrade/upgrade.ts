@@ -1,0 +1,50 @@
+import type { Command } from 'commander';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure } from '../../../output/failure.ts';
+import { printJson, printTable } from '../../../output/output.ts';
+import { checkGateway, checkPermissions, checkSiteFiles } from './operator-tasks.ts';
+import { type UpgradeCheck, upgradeChecks } from './upgrade-checks.ts';
+
+/** Adds `kvorum upgrade check`, which reports whether a cluster is ready for the next release. */
+export function addUpgradeCommand(program: Command): void {
+  const upgrade = program
+    .command('upgrade')
+    .description('Check whether a cluster is ready for the next release');
+  const command = dataCommand(
+    upgrade,
+    'check',
+    'Check members, clients, roles and generated files for an upgrade',
+    ['npx kvorum upgrade check'],
+  );
+  onCluster(command, async (work, flags: DataFlags) => {
+    const { client, call } = work;
+    const [reports, { members }] = await Promise.all([client.statusAll(call), client.members.list(call)]);
+    const tasks = await Promise.all([
+      checkPermissions(work).catch(unsupported('permissions')),
+      checkGateway(work).catch(unsupported('gateway')),
+      checkSiteFiles(),
+    ]);
+    const checks = [...upgradeChecks(reports, members), ...tasks];
+    if (flags.json === true) printJson(checks);
+    else
+      printTable(
+        ['CHECK', 'STATE', 'DETAIL'],
+        checks.map(({ check, state, detail }) => [check, state, detail]),
+      );
+    const waits = checks.filter(({ state }) => state === 'wait').map(({ check }) => check);
+    if (waits.length === 0) return;
+    const advice =
+      'Fix this first. Restarting a node now may stop the cluster, or leave the upgrade incomplete.';
+    throw new CommandFailure('NOT_READY', EXIT.notFoundOrFalse, `not ready: ${waits.join(', ')}`, advice);
+  });
+}
+
+/** A cluster whose release lacks a feature has nothing of it to bring up to date. */
+function unsupported(check: string): (error: unknown) => UpgradeCheck {
+  return (error) => {
+    if (!(error instanceof StoreError) || error.code !== 'VERSION_UNSUPPORTED') throw error;
+    return { check, state: 'ready', detail: "not in the cluster's release" };
+  };
+}

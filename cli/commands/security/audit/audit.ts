@@ -1,0 +1,104 @@
+import type { Command } from 'commander';
+import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import type { AuditFilter } from '../../../../src/node/audit/audit-filter.ts';
+import type { AuditedKey, AuditEntry } from '../../../../src/node/audit/audit-line.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { parseEnd, parseStart } from '../../../input/moment.ts';
+import { parseWhole } from '../../../input/parsers.ts';
+import { shorten, toWord } from '../../../output/bytes-text.ts';
+import { note, printJson, printTable } from '../../../output/output.ts';
+import { readAuditEntries } from './read-audit-entries.ts';
+
+interface AuditFlags extends DataFlags {
+  readonly since?: number;
+  readonly until?: number;
+  readonly user?: string;
+  readonly address?: string;
+  readonly machine?: string;
+  readonly prefix?: string;
+  readonly limit?: number;
+}
+
+/** Number of changes that the table shows unless `--limit` is given. */
+const DEFAULT_TABLE_LIMIT = 1_000;
+
+/** Adds `kvorum audit`, which queries the audit log: who changed what. */
+export function addAuditCommand(parent: Command): void {
+  const command = dataCommand(parent, 'audit [key]', 'Show the audit log: who changed what and when', [
+    'npx kvorum audit --since 2h',
+    'npx kvorum audit orders/7',
+    'npx kvorum audit --user ann --prefix orders/',
+    'npx kvorum audit --since 2026-01-01 --until 2026-01-31 --json > january.jsonl',
+  ])
+    .option('--since <time>', 'from this time on: 2h, 2026-01-31 or 2026-01-31T12:00Z', parseStart)
+    .option('--until <time>', 'up to this time, or to the end of this day', parseEnd)
+    .option('--user <name>', 'only changes by this user')
+    .option('--address <address>', 'only changes from this address')
+    .option('--machine <name>', 'only changes to this state machine, such as kv, shop or kvorum-collection')
+    .option('--prefix <prefix>', 'only changes of keys with this prefix')
+    .option('--limit <count>', `print only the newest changes (a table: ${DEFAULT_TABLE_LIMIT})`, parseWhole);
+  onCluster(command, async (work, key: string | undefined, flags: AuditFlags) => {
+    const changes = readAuditEntries(work, filterOf(key, flags), note);
+    const { json = false, limit = json ? Infinity : DEFAULT_TABLE_LIMIT } = flags;
+    if (json && limit === Infinity) {
+      for await (const change of changes) printJson(change);
+      return;
+    }
+    const { newest, total } = await lastOf(changes, limit);
+    if (json) return newest.forEach(printJson);
+    if (newest.length > 0) printTable(['TIME', 'USER', 'ADDRESS', 'CHANGE'], newest.flatMap(rowsOf));
+    if (newest.length < total) note(`${total - newest.length} earlier changes: add --limit ${total}`);
+    if (total === 0) note(await explainEmptyResult(work));
+  });
+}
+
+function filterOf(
+  key: string | undefined,
+  { since, until, user, address, machine, prefix }: AuditFlags,
+): AuditFilter {
+  const given = { sinceMs: since, untilMs: until, user, address, machine, key, prefix };
+  return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
+}
+
+async function lastOf<T>(
+  items: AsyncIterable<T>,
+  limit: number,
+): Promise<{ readonly newest: readonly T[]; readonly total: number }> {
+  let newest: T[] = [];
+  let total = 0;
+  for await (const item of items) {
+    total++;
+    newest.push(item);
+    if (newest.length >= 2 * limit + DEFAULT_TABLE_LIMIT) newest = newest.slice(newest.length - limit);
+  }
+  return { newest: limit === 0 ? [] : newest.slice(-limit), total };
+}
+
+/** Returns one table row for each key that a command changed. */
+function rowsOf({
+  time,
+  user,
+  actor,
+  address,
+  command,
+  changes,
+  more,
+}: AuditEntry): readonly (readonly string[])[] {
+  const texts = changes.length === 0 ? [command] : changes.map(describeChange);
+  if (more !== undefined) texts.push(`and ${more} more`);
+  const who = actor === undefined ? user : `${actor} by ${user}`;
+  return texts.map((text, n) =>
+    n === 0 ? [formatTimestamp(Date.parse(time)), who, address, text] : ['', '', '', text],
+  );
+}
+
+function describeChange({ machine, kind, key }: AuditedKey): string {
+  return `${machine} ${kind} ${shorten(toWord(Buffer.from(key)))}`;
+}
+
+async function explainEmptyResult({ client, call }: CliContext): Promise<string> {
+  const mode = await client.auth.mode(call);
+  return mode === 'off'
+    ? 'The audit log records changes only in auth mode observe or on: `npx kvorum auth observe`.'
+    : 'There is no such change.';
+}

@@ -1,0 +1,105 @@
+import type { Command } from 'commander';
+import type { NodeReport } from '../../../../src/client/fetch-all-statuses.ts';
+import type { AuthMode } from '../../../../src/core/machine/auth/auth-types.ts';
+import { accepted } from '../../../connection/auth-refusal.ts';
+import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword } from '../../../input/password.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure } from '../../../output/failure.ts';
+import { note, print, printDone, printJson } from '../../../output/output.ts';
+import { addObserveCommand } from './observe.ts';
+
+/** Adds `kvorum auth`, which controls whether the cluster enforces permissions (RBAC). */
+export function addAuthCommand(program: Command): void {
+  const auth = program.command('auth').description('Manage authentication and access control');
+  addAuthStatusCommand(auth);
+  addObserveCommand(auth);
+  addEnableAuthCommand(auth);
+  addDisableAuthCommand(auth);
+}
+
+/** Describes what each mode means for callers. */
+export const AUTH_MODE_DESCRIPTIONS: Readonly<Record<AuthMode, string>> = {
+  off: 'Any client that can reach a node has full access. `npx kvorum auth enable` changes that.',
+  observe: 'All clients have full access. `npx kvorum auth observe` lists those that would be denied.',
+  on: 'Clients have only the permissions of their roles.',
+};
+
+function addAuthStatusCommand(parent: Command): void {
+  const command = dataCommand(parent, 'status', 'Show the authentication mode: off, observe or on', [
+    'npx kvorum auth status',
+  ]).alias('show');
+  onCluster(command, async ({ client, call }, flags: DataFlags) => {
+    const mode = await client.auth.mode(call);
+    if (flags.json === true) return printJson({ mode });
+    print(mode);
+    note(AUTH_MODE_DESCRIPTIONS[mode]);
+  });
+}
+
+interface EnableFlags extends DataFlags {
+  readonly admin?: string;
+  readonly passwordFile?: string;
+  readonly trustedNetwork?: boolean;
+}
+
+const ENABLE_HELP = `
+Afterwards, a client has only the permissions of its roles, and an unauthenticated client has none. So first give
+every application a token, and use \`npx kvorum auth observe\` to list the clients that would be denied.
+
+Nodes have full access, regardless of permissions. So this command fails while nodes on other hosts can join without a
+certificate: start all nodes with TLS first. On a network that only you can reach, --trusted-network accepts the risk.`;
+
+function addEnableAuthCommand(parent: Command): void {
+  const command = dataCommand(parent, 'enable', 'Enable authentication and enforce permissions', [
+    'npx kvorum auth enable --admin ann',
+    'npx kvorum auth enable',
+  ])
+    .option('--admin <name>', 'first add this user as an administrator')
+    .option(PASSWORD_FLAG, PASSWORD_HELP)
+    .option('--trusted-network', 'accept that nodes on other hosts can join without a certificate')
+    .addHelpText('after', ENABLE_HELP);
+  onCluster(command, async ({ client, call }, flags: EnableFlags) => {
+    const { admin, passwordFile, json, trustedNetwork = false } = flags;
+    if (!trustedNetwork) refuseOpenPorts(await client.statusAll(call));
+    if (admin !== undefined) {
+      const password = await readNewPassword(passwordFile, `password for ${admin}: `);
+      accepted(await client.auth.addUser(admin, { password, roles: ['admin'] }, call));
+    }
+    accepted(await client.auth.setMode('on', call));
+    if (json === true) return printJson({ mode: 'on' });
+    note('Clients now have only the permissions of their roles. Next:');
+    note(`  npx kvorum login ${admin ?? 'NAME'}`);
+    note('  npx kvorum user add billing --role service --no-password    # per application');
+    note('  npx kvorum token add billing > billing.token');
+  });
+}
+
+/** Fails if any node accepts peers without a certificate, since anyone could then join as a node and bypass RBAC. */
+function refuseOpenPorts(reports: readonly NodeReport[]): void {
+  const open = reports.flatMap((report) =>
+    'status' in report && (report.status.counts['openPorts'] ?? 0) > 0 ? [report.endpoint] : [],
+  );
+  if (open.length === 0) return;
+  const message = `any host could join as a node, with full access, without a certificate at ${open.join(', ')}`;
+  const advice =
+    'Start all nodes with TLS: `npx kvorum cert --help`. On a network that only you can reach, add --trusted-network.';
+  throw new CommandFailure('UNPROTECTED', EXIT.conflict, message, advice);
+}
+
+function addDisableAuthCommand(parent: Command): void {
+  const command = dataCommand(parent, 'disable', 'Disable authentication and give all clients full access', [
+    'npx kvorum auth disable',
+  ]).addHelpText(
+    'after',
+    '\nUsers, roles and tokens are kept. They apply again after `npx kvorum auth enable`.',
+  );
+  addConfirmFlags(command);
+  onCluster(command, async ({ client, call }, flags: DataFlags & ConfirmFlags) => {
+    const gone = ['the protection of the whole cluster against unauthenticated clients'];
+    if (!(await isConfirmed(flags, () => ({ question: 'Give all clients full access?', gone })))) return;
+    accepted(await client.auth.setMode('off', call));
+    printDone(flags, { mode: 'off' }, 'Any client that can reach a node now has full access.');
+  });
+}

@@ -1,0 +1,85 @@
+import { text } from 'node:stream/consumers';
+import type { Command } from 'commander';
+import { expectOk as answered } from '../../../../src/client/access/request-node.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { accepted } from '../../../connection/auth-refusal.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure } from '../../../output/failure.ts';
+import { note, printJson, printTable } from '../../../output/output.ts';
+import { storedCell } from '../../../output/stored-cell.ts';
+
+/** A request that a node would reject, as reported by its `/observed` route. */
+interface Refusal {
+  readonly user: string;
+  readonly address: string;
+  readonly message: string;
+  readonly count: number;
+  readonly lack: { readonly from: string };
+}
+
+/** The administrative resource that auth commands such as this one read. Denials for it are omitted from the output. */
+const AUTH_COMMANDS_RESOURCE = 'kvorum-auth';
+
+const HELP = `
+The first run makes the nodes record the requests they would deny. Run it again after a day of normal traffic. No request
+is denied meanwhile. A node loses these records when it restarts.`;
+
+/** Adds `kvorum auth observe`. */
+export function addObserveCommand(parent: Command): void {
+  const command = dataCommand(parent, 'observe', 'List the clients that authentication would deny', [
+    'npx kvorum auth observe',
+  ]).addHelpText('after', HELP);
+  onCluster(command, async (work, flags: DataFlags) => {
+    const { client, call } = work;
+    const mode = await client.auth.mode(call);
+    if (mode === 'on') {
+      const advice =
+        'Each node logs the requests it denies. `npx kvorum auth disable` gives all clients full access.';
+      throw new CommandFailure('AUTH_IS_ON', EXIT.conflict, 'authentication is already enabled', advice);
+    }
+    if (mode === 'off') {
+      accepted(await client.auth.setMode('observe', call));
+      return note('The nodes now record the requests they would deny. Run this again later.');
+    }
+    const refusals = await readRefusals(work);
+    if (flags.json === true) return refusals.forEach(printJson);
+    if (refusals.length > 0)
+      printTable(
+        ['USER', 'ADDRESS', 'TIMES', 'REASON'],
+        refusals.map(({ user, address, count, message }) => [
+          user,
+          address,
+          String(count),
+          storedCell(message),
+        ]),
+      );
+    else note('No client would have been denied so far.');
+  });
+}
+
+/** Collects the requests that would be denied. Queries every node, because each knows only the requests it checked. */
+async function readRefusals({ client, call, http }: CliContext): Promise<readonly Refusal[]> {
+  const nodes = await http();
+  // Connects with `ready`, which needs no permission, so that this command does not appear in its own output.
+  await client.ready(call);
+  const all = await Promise.all(
+    client.endpoints.map(async (endpoint) => {
+      try {
+        const answer = await nodes.request(endpoint, {
+          method: 'GET',
+          path: '/observed',
+          signal: call.signal,
+        });
+        return await text(await answered(answer));
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+        note(`cannot query ${endpoint}: ${error.message}`);
+        return '[]';
+      }
+    }),
+  );
+  // Removes identical responses, because one node may be reachable at two endpoints.
+  const refusals = [...new Set(all)].flatMap((answer) => JSON.parse(answer) as readonly Refusal[]);
+  return refusals.filter(({ lack }) => lack.from !== AUTH_COMMANDS_RESOURCE);
+}

@@ -1,0 +1,58 @@
+import type { Command } from 'commander';
+import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { accessOf } from '../../connection/access-flags.ts';
+import { connectNamed } from '../../connection/connect-named.ts';
+import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { saveLogin, loginsFile, type SavedLogin } from '../../connection/saved-logins.ts';
+import { context, withCommandEnvironment } from '../../context.ts';
+import { parseTime, timeOption } from '../../input/parsers.ts';
+import { askName, PASSWORD_FLAG, PASSWORD_HELP, readPassword } from '../../input/password.ts';
+import { reportFailure } from '../../output/failure.ts';
+import { note, printJson } from '../../output/output.ts';
+
+interface Flags extends DataFlags {
+  readonly passwordFile?: string;
+  readonly ttl: number;
+}
+
+const HELP = `
+Later commands then need no --endpoints, --ca or --token-file. If you log in to several clusters, --endpoints
+selects one; without it, the newest login is used. Applications need their own token: see npx kvorum token.`;
+
+/** Adds `kvorum login`, which saves the endpoints, the CA and a token for later commands. */
+export function addLoginCommand(program: Command): void {
+  dataCommand(program, 'login [name]', 'Log in to a cluster, for all later commands', [
+    'npx kvorum login ann --endpoints 10.0.0.1:7401 --ca ca.pem',
+    'npx kvorum login',
+  ])
+    .option(PASSWORD_FLAG, PASSWORD_HELP)
+    .addOption(timeOption('--ttl <time>', 'time until the login expires', { parse: parseTime, usual: '12h' }))
+    .addHelpText('after', HELP)
+    .action(async (name: string | undefined, flags: Flags) => {
+      try {
+        const login = await logIn(name ?? (await askName('name: ')), flags);
+        await saveLogin(login);
+        const { user, endsAt } = login;
+        if (flags.json === true) return printJson({ user, endsAt });
+        note(
+          `Logged in as ${user} until ${formatTimestamp(Date.parse(endsAt))}. The login is saved in ${loginsFile()}.`,
+        );
+      } catch (error) {
+        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
+      }
+    });
+}
+
+async function logIn(user: string, flags: Flags): Promise<SavedLogin> {
+  // Ignores the token of the previous login, which may have expired.
+  const { token: _, tokenFile: _file, ...access } = accessOf(flags);
+  const { NodeHttp } = await import('../../../src/client/access/node-http.ts');
+  using http = withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...access }));
+  const password = await readPassword(flags.passwordFile, `password for ${user}: `);
+  const { token, endsAt } = await http.logIn({ user, password, ttlMs: flags.ttl });
+  const options = { ...access, token, name: 'kvorum-cli', operator: true, timeoutMs: flags.timeout };
+  await using client = await connectNamed(flags.endpointsName, flags.endpoints, options);
+  await client.ready();
+  const { authorities } = http;
+  return { endpoints: client.endpoints, user, token, endsAt, ...(authorities && { authorities }) };
+}

@@ -1,0 +1,303 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import type {
+  CollectionLimits,
+  CollectionQuota,
+} from '../../../src/core/machine/collection/collection-types.ts';
+import type { KeyQuota } from '../../../src/core/machine/quota/quota-requests.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
+import { sizeText } from '../../../src/lib/text/size.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import { parseBytes } from '../../input/byte-size.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../input/confirm.ts';
+import { addLimitFlag, type LimitFlag, parseWhole } from '../../input/parsers.ts';
+import { badUsage, type CommandFailure, notFound } from '../../output/failure.ts';
+import { note, print, printDone, printJson, printTable } from '../../output/output.ts';
+
+/** Adds `kvorum quota`, the commands for the quotas of keys and collections, and request rate limits. */
+export function addQuotaCommand(program: Command): void {
+  const quota = program.command('quota').description('Manage storage quotas and request rate limits');
+  addQuotaSetCommand(quota);
+  addQuotaRequestsCommands(quota);
+  addQuotaListCommand(quota);
+  addQuotaShowCommand(quota);
+  addQuotaDeleteCommand(quota);
+}
+
+interface CollectionFlags extends DataFlags {
+  readonly collection?: string;
+}
+
+interface SetFlags extends CollectionFlags {
+  readonly documents?: number;
+  readonly bytes?: number;
+  readonly keys?: number;
+}
+
+const SET_HELP = `
+A write that would exceed the quota is rejected with NO_SPACE. Deletes and smaller values are always accepted. The new limits replace
+the previous limits of the prefix or collection. \`npx kvorum quota list\` shows the usage.`;
+
+function addQuotaSetCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'set [prefix]',
+    'Set the quota of all keys with a prefix, or of a collection',
+    [
+      'npx kvorum quota set app/ --bytes 100MiB --keys 50000',
+      "npx kvorum quota set '' --keys 1000000",
+      'npx kvorum quota set --collection tickets --documents 100000 --bytes 1GiB',
+    ],
+  )
+    .alias('add')
+    .option(
+      '--bytes <size>',
+      'maximum total size of keys and values, or of documents, such as 100MiB',
+      parseBytes,
+    )
+    .option('--keys <number>', 'maximum number of keys', parseWhole)
+    .option('--collection <name>', 'set the quota of this collection, which need not exist yet')
+    .option('--documents <number>', 'maximum number of documents', parseWhole)
+    .addHelpText('after', SET_HELP);
+  onCluster(command, async (work, prefix: string | undefined, flags: SetFlags) => {
+    const { client, call } = work;
+    requirePrefixOrCollection(prefix, flags);
+    if (prefix === undefined) return setCollectionQuota(work, flags);
+    if (flags.documents !== undefined) throw badUsage('--documents needs --collection; a prefix has --keys');
+    const { bytes: bytesMax, keys: keysMax, json } = flags;
+    if (bytesMax === undefined && keysMax === undefined)
+      throw badUsage('a quota needs --bytes, --keys or both');
+    const limits = {
+      ...(keysMax !== undefined && { keysMax }),
+      ...(bytesMax !== undefined && { bytesMax }),
+    };
+    await client.quotas.set(prefix, limits, call);
+    printDone(flags, { prefix, ...limits }, `${nameOf(prefix)} may have ${limitsText(limits)}`);
+    if (json === true) return;
+    const { keys } = await client.quotas.list(call);
+    if (keys.find((quota) => quota.prefix === prefix)?.counting === true)
+      note(
+        'The keys are being counted. The quota is enforced once `npx kvorum quota list` no longer shows `counting`.',
+      );
+  });
+}
+
+function requirePrefixOrCollection(prefix: string | undefined, { collection }: CollectionFlags): void {
+  if ((prefix === undefined) === (collection === undefined))
+    throw badUsage('give either a prefix or --collection');
+}
+
+async function setCollectionQuota({ client, call }: CliContext, flags: SetFlags): Promise<void> {
+  const { collection = '', documents: documentsMax, bytes: bytesMax, keys } = flags;
+  if (keys !== undefined || (documentsMax ?? bytesMax) === undefined)
+    throw badUsage('the quota of a collection needs --bytes, --documents or both, and has no --keys');
+  const limits = { documentsMax, bytesMax };
+  await client.collections.limit(collection, limits, call);
+  printDone(flags, { collection, ...limits }, `the collection ${collection} may have ${limitsText(limits)}`);
+}
+
+/** Lists the quotas of collections. A cluster whose nodes do not all support collections has none. */
+async function collectionQuotas({ client, call }: CliContext): Promise<readonly CollectionQuota[]> {
+  try {
+    return await client.collections.quotas(call);
+  } catch (error) {
+    if (error instanceof StoreError && ['UNKNOWN_MACHINE', 'VERSION_UNSUPPORTED'].includes(error.code))
+      return [];
+    throw error;
+  }
+}
+
+async function collectionQuotaOf(work: CliContext, collection: string): Promise<CollectionQuota> {
+  const quota = (await collectionQuotas(work)).find((each) => each.collection === collection);
+  if (quota === undefined) throw noQuota(collection);
+  return quota;
+}
+
+interface RequestFlags extends DataFlags {
+  readonly requests: number;
+}
+
+const REQUESTS_HELP = `
+Each node counts the requests that it serves. Requests over the rate limit are rejected with TOO_BUSY, and clients retry them later.
+Heartbeats, keep-alives, lock releases and administrative requests are never counted.`;
+
+function addQuotaRequestsCommands(parent: Command): void {
+  addRequestsCommand(parent, 'user', 'Set a rate limit for a user, or for `anonymous`', 'ann');
+  addRequestsCommand(parent, 'role', 'Set a rate limit shared by all users with a role', 'service');
+}
+
+function addRequestsCommand(parent: Command, of: 'user' | 'role', summary: string, name: string): void {
+  const command = dataCommand(parent, `${of} <name>`, summary, [
+    `npx kvorum quota ${of} ${name} --requests 500/s`,
+  ])
+    .requiredOption('--requests <rate>', 'maximum requests per second, such as 500/s', parseRate)
+    .addHelpText('after', REQUESTS_HELP);
+  onCluster(command, async ({ client, call }, given: string, flags: RequestFlags) => {
+    const { requests } = flags;
+    await client.quotas.setRequests(of === 'user' ? { user: given } : { role: given }, requests, call);
+    printDone(
+      flags,
+      { of, name: given, perSecond: requests },
+      `the ${of} ${given} may send ${requests} requests per second to each node`,
+    );
+  });
+}
+
+/** Parses a rate such as `500/s`, or a bare number. */
+function parseRate(text: string): number {
+  const [, digits] = /^([1-9]\d{0,8}) ?(?:\/ ?s(?:ec)?)?$/.exec(text.trim()) ?? [];
+  if (digits === undefined) throw new InvalidArgumentError('It must be a rate such as 500/s.');
+  return Number(digits);
+}
+
+const HEADINGS = ['PREFIX', 'KEYS', 'MOST', 'BYTES', 'MOST', 'USED'];
+const COLLECTION_HEADINGS = ['COLLECTION', 'DOCUMENTS', ...HEADINGS.slice(2)];
+
+function addQuotaListCommand(parent: Command): void {
+  const command = dataCommand(parent, 'list', 'Show all quotas and their usage', [
+    'npx kvorum quota list',
+  ]).alias('ls');
+  addLimitFlag(command);
+  onCluster(command, async (work, flags: DataFlags & LimitFlag) => {
+    const all = await work.client.quotas.list(work.call);
+    const collections = (await collectionQuotas(work)).slice(0, flags.limit);
+    const [keys, requests] = [all.keys.slice(0, flags.limit), all.requests.slice(0, flags.limit)];
+    if (flags.json === true) return printJson({ keys, collections, requests });
+    if (keys.length + collections.length + requests.length === 0)
+      return note('There are no quotas. `npx kvorum quota set --help` shows how to set one.');
+    const rates = requests.map(({ of, name, perSecond }) => [of, name, `${perSecond}/s`]);
+    const tables = [
+      { headings: HEADINGS, rows: keys.map(toRow) },
+      { headings: COLLECTION_HEADINGS, rows: collections.map(toCollectionRow) },
+      { headings: ['OF', 'NAME', 'REQUESTS'], rows: rates },
+    ].filter(({ rows }) => rows.length > 0);
+    for (const [at, { headings, rows }] of tables.entries()) {
+      if (at > 0) print('');
+      printTable(headings, rows);
+    }
+  });
+}
+
+function addQuotaShowCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'show [prefix]',
+    'Show the quota of a prefix or a collection, and its usage',
+    ['npx kvorum quota show app/', 'npx kvorum quota show --collection tickets'],
+  ).option('--collection <name>', 'show the quota of this collection');
+  onCluster(command, async (work, prefix: string | undefined, flags: CollectionFlags) => {
+    requirePrefixOrCollection(prefix, flags);
+    if (prefix === undefined) {
+      const quota = await collectionQuotaOf(work, flags.collection ?? '');
+      return flags.json === true
+        ? printJson(quota)
+        : printTable(COLLECTION_HEADINGS, [toCollectionRow(quota)]);
+    }
+    const quota = (await work.client.quotas.list(work.call)).keys.find((each) => each.prefix === prefix);
+    if (quota === undefined) throw noQuota(prefix);
+    if (flags.json === true) printJson(quota);
+    else printTable(HEADINGS, [toRow(quota)]);
+  });
+}
+
+function noQuota(of: string): CommandFailure {
+  return notFound(`there is no quota for ${JSON.stringify(of)}`);
+}
+
+/** Describes the keys that a prefix selects, for messages. The empty prefix selects all keys. */
+function nameOf(prefix: string): string {
+  return prefix === '' ? 'all keys' : `keys with the prefix ${prefix}`;
+}
+
+/** Describes the limits of a quota, such as `at most 5 keys and 1.0 MiB`. */
+export function limitsText({
+  keysMax,
+  documentsMax,
+  bytesMax,
+}: Pick<KeyQuota, 'keysMax'> & CollectionLimits): string {
+  const parts = [
+    ...(keysMax === undefined ? [] : [`${keysMax} keys`]),
+    ...(documentsMax === undefined ? [] : [`${documentsMax} documents`]),
+    ...(bytesMax === undefined ? [] : [sizeText(bytesMax)]),
+  ];
+  return `at most ${parts.join(' and ')}`;
+}
+
+function toRow({ prefix, keys, keysMax, bytes, bytesMax, counting }: KeyQuota): readonly string[] {
+  return [
+    prefix === '' ? "''" : prefix,
+    String(keys),
+    keysMax === undefined ? '-' : String(keysMax),
+    sizeText(bytes),
+    bytesMax === undefined ? '-' : sizeText(bytesMax),
+    counting ? 'counting' : `${Math.floor(100 * Math.max(part(keys, keysMax), part(bytes, bytesMax)))} %`,
+  ];
+}
+
+function toCollectionRow(quota: CollectionQuota): readonly string[] {
+  const { collection: prefix, documents: keys, documentsMax: keysMax, bytes, bytesMax } = quota;
+  const limits = { ...(keysMax !== undefined && { keysMax }), ...(bytesMax !== undefined && { bytesMax }) };
+  return toRow({ prefix, keys, bytes, counting: false, ...limits });
+}
+
+function part(used: number, max: number | undefined): number {
+  if (max === undefined) return 0;
+  return max === 0 ? 1 : used / max;
+}
+
+interface DeleteFlags extends CollectionFlags, ConfirmFlags {
+  readonly user?: string;
+  readonly role?: string;
+}
+
+function addQuotaDeleteCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'delete [prefix]',
+    'Remove the quota of a prefix, collection, user or role',
+    ['npx kvorum quota delete app/', 'npx kvorum quota delete --user ann'],
+  )
+    .aliases(['remove', 'rm'])
+    .option('--collection <name>', 'remove the quota of this collection')
+    .option('--user <name>', 'remove the quota of this user')
+    .option('--role <name>', 'remove the quota of this role');
+  addConfirmFlags(command);
+  onCluster(command, async (work, prefix: string | undefined, flags: DeleteFlags) => {
+    const { client, call } = work;
+    const { collection, user, role } = flags;
+    if ([prefix, collection, user, role].filter((word) => word !== undefined).length !== 1)
+      throw badUsage('give exactly one of a prefix, --collection, --user and --role');
+    if (!(await isConfirmed(flags, () => lossOf(work, prefix, flags)))) return;
+    const remove = (): Promise<boolean> => {
+      if (prefix !== undefined) return client.quotas.delete(prefix, call);
+      if (collection !== undefined) return client.collections.limit(collection, {}, call);
+      return client.quotas.deleteRequests(user === undefined ? { role: role ?? '' } : { user }, call);
+    };
+    const deleted = prefix ?? collection ?? user ?? role ?? '';
+    if (!(await remove())) throw noQuota(deleted);
+    printDone(flags, { deleted }, `${prefix === undefined ? deleted : nameOf(prefix)} has no quota any more`);
+  });
+}
+
+async function lossOf(
+  work: CliContext,
+  prefix: string | undefined,
+  { collection, user, role }: DeleteFlags,
+): Promise<ConfirmationPrompt> {
+  const question = 'Remove this quota?';
+  if (collection !== undefined) {
+    const limits = limitsText(await collectionQuotaOf(work, collection));
+    return { question, gone: [`collection ${collection}: ${limits}`] };
+  }
+  const { keys, requests } = await work.client.quotas.list(work.call);
+  const limit = keys.find((each) => each.prefix === prefix);
+  if (limit !== undefined) return { question, gone: [`${nameOf(limit.prefix)}: ${limitsText(limit)}`] };
+  const of = user === undefined ? 'role' : 'user';
+  const rate = requests.find((each) => each.of === of && each.name === (user ?? role));
+  if (prefix !== undefined || rate === undefined) throw noQuota(prefix ?? user ?? role ?? '');
+  return { question, gone: [`${of} ${rate.name}: at most ${rate.perSecond} requests per second`] };
+}

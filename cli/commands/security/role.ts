@@ -1,0 +1,156 @@
+import type { Command } from 'commander';
+import type { ListedRole, RolePermissions } from '../../../src/client/auth/auth-client.ts';
+import { accepted } from '../../connection/auth-refusal.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
+import {
+  addConfirmFlags,
+  type ConfirmFlags,
+  isConfirmed,
+  type ConfirmationPrompt,
+} from '../../input/confirm.ts';
+import { addLimitFlag, collect, type LimitFlag } from '../../input/parsers.ts';
+import { badUsage, notFound } from '../../output/failure.ts';
+import { note, printDone, printJson, printTable } from '../../output/output.ts';
+
+/** Adds `kvorum role`, the commands for RBAC roles: lists of permissions that can be granted to users. */
+export function addRoleCommand(program: Command): void {
+  const role = program.command('role').description('Manage roles: sets of permissions for users');
+  addAddRoleCommand(role);
+  addListRolesCommand(role);
+  addShowRoleCommand(role);
+  addDeleteRoleCommand(role);
+}
+
+interface AddFlags extends DataFlags, ConfirmFlags {
+  readonly read?: readonly string[];
+  readonly write?: readonly string[];
+  readonly own?: readonly string[];
+  readonly include?: readonly string[];
+  readonly replace?: boolean;
+}
+
+const ADD_HELP = `
+A permission names a resource:
+  kv:orders/          all keys with the prefix orders/; any name that ends
+                      in / or * is a prefix
+  kv:greeting         only this key
+  kv                  all keys
+  registry:billing    a service
+  collection:tickets  a collection; only an owner may drop it or an index
+  lock:... queue:...  locks and queues, by name
+  lease               the list of all leases
+  shop:orders         a part of the shop: users, passwords, sessions,
+                      products, orders, archives, settings
+  gateway             the gateway configuration
+  machine:counter     a custom state machine
+  cluster:members     an area of administration: alerts, audit, auth,
+                      backup, members, metrics, past, quota, sessions, status
+  everything
+
+Write permission does not include read permission. An owner has both, and can grant them to others.`;
+
+function addAddRoleCommand(parent: Command): void {
+  const command = dataCommand(parent, 'add <name>', 'Add a role', [
+    'npx kvorum role add orders --read kv:orders/ --write kv:orders/',
+    'npx kvorum role add billing --write registry:billing --read registry --include orders',
+  ])
+    .option('--read <resource>', 'allow reading this resource; may be given more than once', collect)
+    .option('--write <resource>', 'allow writing this resource; may be given more than once', collect)
+    .option('--own <resource>', 'allow reading and writing this resource, and granting access to it', collect)
+    .option('--include <role>', 'include all permissions of this role', collect)
+    .option('--replace', 'replace all permissions of an existing role')
+    .addHelpText('after', ADD_HELP);
+  addConfirmFlags(command);
+  onCluster(command, async (work, name: string, flags: AddFlags) => {
+    const { read = [], write = [], own = [], include: roles = [], replace } = flags;
+    const rights = { read, write, own, roles };
+    if (Object.values(rights).every((each) => each.length === 0))
+      throw badUsage('a role needs --read, --write, --own or --include');
+    if (!(await isConfirmed(flags, () => lostBy(work, name, rights, flags)))) return;
+    const { call } = work;
+    const { auth } = work.client;
+    accepted(await (replace === true ? auth.setRole(name, rights, call) : auth.addRole(name, rights, call)));
+    if (flags.json === true) return printJson({ name, ...rights });
+    note(`${replace === true ? 'replaced' : 'added'} the role ${name}`);
+    if (replace !== true) note(`Next, grant it to a user: npx kvorum user grant NAME ${name}`);
+  });
+}
+
+/** Builds the confirmation prompt that lists the permissions that a role would lose with `--replace`, if any. */
+async function lostBy(
+  work: CliContext,
+  name: string,
+  rights: Required<RolePermissions>,
+  { replace = false }: AddFlags,
+): Promise<ConfirmationPrompt | undefined> {
+  const former = replace && (await findRole(work, name));
+  if (!former) return undefined;
+  const retained = new Set(permissionsOf(rights).map((right) => right.join(' ')));
+  const gone = permissionsOf(former)
+    .map((right) => right.join(' '))
+    .filter((right) => !retained.has(right));
+  return gone.length === 0
+    ? undefined
+    : { question: `Revoke these permissions from the role ${name}?`, gone };
+}
+
+function addListRolesCommand(parent: Command): void {
+  const command = dataCommand(parent, 'list', 'List the roles, including the built-in ones', [
+    'npx kvorum role list',
+  ]).alias('ls');
+  addLimitFlag(command);
+  onCluster(command, async ({ client, call }, flags: DataFlags & LimitFlag) => {
+    const roles = (await client.auth.roles(call)).slice(0, flags.limit);
+    if (flags.json === true) return roles.forEach((role) => printJson(role));
+    printTable(
+      ['ROLE', 'RIGHTS'],
+      roles.map((role) => [
+        role.name,
+        permissionsOf(role)
+          .map((right) => right.join(' '))
+          .join(', '),
+      ]),
+    );
+  });
+}
+
+function addShowRoleCommand(parent: Command): void {
+  const command = dataCommand(parent, 'show <name>', 'Show the permissions of a role', [
+    'npx kvorum role show service',
+  ]);
+  onCluster(command, async (work, name: string, flags: DataFlags) => {
+    const role = await findRole(work, name);
+    if (role === undefined) throw notFound(`there is no role ${name}`);
+    if (flags.json === true) printJson(role);
+    else printTable(['MAY', 'THING'], permissionsOf(role));
+  });
+}
+
+async function findRole({ client, call }: CliContext, name: string): Promise<ListedRole | undefined> {
+  return (await client.auth.roles(call)).find((each) => each.name === name);
+}
+
+type Pair = readonly [verb: string, thing: string];
+
+function permissionsOf({ read, write, own, roles }: Required<RolePermissions>): readonly Pair[] {
+  const things = { read, write, own, include: roles };
+  return Object.entries(things).flatMap(([verb, all]) => all.map((thing): Pair => [verb, thing]));
+}
+
+function addDeleteRoleCommand(parent: Command): void {
+  const command = dataCommand(parent, 'delete <name>', 'Delete a role that no user has', [
+    'npx kvorum role delete orders',
+  ]).aliases(['remove', 'rm']);
+  addConfirmFlags(command);
+  onCluster(command, async (work, name: string, flags: DataFlags & ConfirmFlags) => {
+    const { client, call } = work;
+    const findLoss = async (): Promise<ConfirmationPrompt | undefined> => {
+      const role = await findRole(work, name);
+      const question = `Delete the role ${name} with these permissions?`;
+      return role && { question, gone: permissionsOf(role).map((right) => right.join(' ')) };
+    };
+    if (!(await isConfirmed(flags, findLoss))) return;
+    accepted(await client.auth.deleteRole(name, call));
+    printDone(flags, { deleted: name }, `deleted the role ${name}`);
+  });
+}

@@ -1,0 +1,177 @@
+import { spawn } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Command } from 'commander';
+import { exitStatusOfSignal } from '../../../cluster/programs/user-program.ts';
+import { programPath } from '../../../cluster/spawn-process.ts';
+import { errorMessage } from '../../../src/lib/base/errors.ts';
+import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
+import { splitLine } from '../../../src/lib/text/split-line.ts';
+import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { context } from '../../context.ts';
+import { EXIT } from '../../output/exit-status.ts';
+import { note } from '../../output/output.ts';
+import { candidatesFor, type CreateProgram } from './completion/candidates.ts';
+
+/** Maximum number of history lines that persist between sessions. */
+const HISTORY_MAX = 1_000;
+const PROMPT = 'kvorum> ';
+const END = /^(?:exit|quit|q)$/;
+
+const HELP = `
+Type commands without the word kvorum. Tab completes them, and the names of keys and services. Quotes and backslashes
+work as in a shell. The arrow keys recall earlier lines, except those that started with a space. Ctrl-C interrupts a
+command, and Ctrl-D or exit quits the shell. If the lines come from a file, the exit status is that of the last command
+that failed.`;
+
+/** Adds `kvorum shell`, an interactive shell that runs one command after another. */
+export function addShellCommand(parent: Command, create: CreateProgram): void {
+  dataCommand(parent, 'shell', 'Type commands, with history and completion', [
+    'npx kvorum shell',
+    'npx kvorum shell --endpoints 10.0.0.1:7401',
+  ])
+    .addHelpText('after', HELP)
+    .action(async ({ endpoints, timeout, ca, cert, key, tokenFile }: DataFlags) => {
+      // Each command runs in its own process, so that Ctrl-C stops only that command.
+      const environment = {
+        ...context().env,
+        KVORUM_ENDPOINTS: endpoints,
+        KVORUM_TIMEOUT: `${timeout}ms`,
+        ...(ca !== undefined && { KVORUM_CA: ca }),
+        ...(cert !== undefined && { KVORUM_CERT: cert }),
+        ...(key !== undefined && { KVORUM_KEY: key }),
+        ...(tokenFile !== undefined && { KVORUM_TOKEN_FILE: tokenFile }),
+      };
+      context().env['KVORUM_ENDPOINTS'] = environment.KVORUM_ENDPOINTS;
+      if (context().stdin.isTTY) await runInteractive(environment, create);
+      else
+        for await (const line of createInterface({ input: context().stdin })) {
+          const status = await runLine(line, environment);
+          if (status !== 0) context().setExitStatus(status);
+        }
+    });
+}
+
+/** Runs the interactive loop: reads a line, then runs its command. */
+async function runInteractive(environment: NodeJS.ProcessEnv, create: CreateProgram): Promise<void> {
+  process.on('SIGINT', () => undefined);
+  let history = readHistory();
+  for (;;) {
+    const asked = await ask(history, create);
+    history = asked.history;
+    if (asked.line === undefined || END.test(asked.line.trim())) break;
+    await runLine(asked.line, environment);
+  }
+  writeHistory(history);
+}
+
+/** Runs the command of a line, and resolves to its exit status. A line that begins with # is a comment. */
+async function runLine(line: string, environment: NodeJS.ProcessEnv): Promise<number> {
+  const { words, isQuoted } = splitLine(line);
+  if (isQuoted) {
+    note('a closing quote is missing');
+    return EXIT.badUsage;
+  }
+  if (words.length === 0 || line.startsWith('#')) return 0;
+  return run(words[0] === 'kvorum' ? words.slice(1) : words, environment);
+}
+
+interface PromptResult {
+  /** The line that the user typed. Undefined at the end of the input. */
+  readonly line: string | undefined;
+  /** Command history, latest line first. */
+  readonly history: readonly string[];
+}
+
+/** Reads one line. Each prompt has its own reader, so that the running command can use the terminal in between. */
+function ask(before: readonly string[], create: CreateProgram): Promise<PromptResult> {
+  return new Promise((resolve) => {
+    let history = before;
+    let line: string | undefined;
+    const reader = createInterface({
+      input: context().stdin,
+      output: context().stdout,
+      prompt: PROMPT,
+      history: [...before],
+      historySize: HISTORY_MAX,
+      removeHistoryDuplicates: true,
+      completer: (typed: string, done: Completed) => void complete(typed, done, create),
+    });
+    reader.on('history', (lines) => {
+      if (lines[0]?.startsWith(' ') !== true) history = [...lines];
+    });
+    reader.on('SIGINT', () => {
+      context().stdout.write('\n');
+      reader.write(null, { ctrl: true, name: 'u' });
+      reader.prompt();
+    });
+    reader.on('line', (typed) => {
+      line = typed;
+      reader.close();
+    });
+    reader.on('close', () => resolve({ line, history }));
+    reader.prompt();
+  });
+}
+
+type Completed = (error: null, result: [words: string[], replaced: string]) => void;
+
+/** Finds the completions, and the part of the line that they replace. */
+async function complete(line: string, done: Completed, create: CreateProgram): Promise<void> {
+  const { words, isNew } = splitLine(line);
+  const typed = isNew ? '' : line.slice(startOfLast(line));
+  const all = [...words, ...(isNew ? [''] : [])];
+  const found = await candidatesFor(create, all);
+  done(null, [found.map((word) => `${shellQuote(word)}${word.endsWith('/') ? '' : ' '}`), typed]);
+}
+
+/** Index at which the last word of a line begins. */
+function startOfLast(line: string): number {
+  const { length } = splitLine(line).words;
+  let start = line.length;
+  while (start > 0 && splitLine(line.slice(0, start - 1)).words.length === length) start--;
+  return start - 1;
+}
+
+function run(words: readonly string[], environment: NodeJS.ProcessEnv): Promise<number> {
+  const input = context().stdin.isTTY ? 'inherit' : 'ignore';
+  const child = spawn(process.execPath, [programPath(), ...words], {
+    stdio: [input, 'inherit', 'inherit'],
+    env: environment,
+  });
+  return new Promise((resolve) => {
+    child.on('error', (error) => {
+      note(error.message);
+      resolve(EXIT.badUsage);
+    });
+    child.on('exit', (status, signal) => resolve(status ?? exitStatusOfSignal(signal, false)));
+  });
+}
+
+/** Returns the path of the history file, in the XDG state directory. */
+function historyFile(): string {
+  const { XDG_STATE_HOME: state = '' } = context().env;
+  return join(state === '' ? join(homedir(), '.local', 'state') : state, 'kvorum', 'history');
+}
+
+function readHistory(): readonly string[] {
+  try {
+    return readFileSync(historyFile(), 'utf8')
+      .split('\n')
+      .filter((line) => line !== '');
+  } catch {
+    return [];
+  }
+}
+
+/** Saves the command history. Only the file's owner may read it, since lines may contain secrets. */
+function writeHistory(history: readonly string[]): void {
+  try {
+    mkdirSync(dirname(historyFile()), { recursive: true, mode: 0o700 });
+    writeFileSync(historyFile(), `${history.join('\n')}\n`, { mode: 0o600 });
+  } catch (error) {
+    note(`the history was not saved: ${errorMessage(error)}`);
+  }
+}

@@ -1,0 +1,176 @@
+import type { StoreEvent } from '../../../core/machine/command.ts';
+import type { Principal } from '../../../core/machine/requests.ts';
+import type { Input, WatchId } from '../../../core/replica/input.ts';
+import type { WatchOutput } from '../../../core/replica/output.ts';
+import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
+import type { WatchTarget } from '../../../lib/base/key-selection.ts';
+import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
+import type { WatchRecord } from '../checkers/watch-events.ts';
+import type { EventQueue } from '../event-queue.ts';
+import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import { claim } from '../violation.ts';
+
+export interface WatcherDependencies {
+  readonly events: EventQueue;
+  readonly marks: CoverageMarks;
+  /** Nodes that clients can send requests to. The list changes with the cluster. */
+  readonly endpoints: readonly NodeId[];
+  /** Sends the input to a node. Returns false if the node is down. */
+  tell(node: NodeId, input: Input): boolean;
+  newWatchId(watcher: Watcher): WatchId;
+  /** Returns the newest revision that any node may have compacted out of its history by now. */
+  compactedRevision(): Revision;
+  /** Whether the faults have stopped. Watchers do not pause after that. */
+  calmed(): boolean;
+}
+
+/** Maximum duration of a connection, after which the client reconnects to another node. */
+const CONNECTION_MAX_MS = 8000;
+const RECONNECT_MAX_MS = 300;
+
+/** Receives what nodes send to a watch. */
+export interface WatchReader {
+  take(watch: WatchId, output: WatchOutput): void;
+  /** Reports that a node went down. */
+  nodeDown(node: NodeId): void;
+  /** Checks everything that the reader has received, at the end of the run. */
+  check?(truth: readonly StoreEvent[]): void;
+}
+
+/** A client with a watch. It keeps reconnecting to random nodes, and resumes after the last revision it received. */
+export class Watcher implements WatchReader {
+  readonly name: string;
+  readonly #selection: WatchTarget;
+  readonly #dependencies: WatcherDependencies;
+  readonly #random: SeededRandom;
+  readonly #by: Principal | undefined;
+  #seen: StoreEvent[] = [];
+  #watch: WatchId | undefined;
+  #node: NodeId = 0;
+  /** First revision of the watch. Undefined until a node has reported it. */
+  #fromRevision: Revision | undefined;
+  #receivedRevision: Revision = 0;
+  #connections = 0;
+  /** Events received before each restart of the watch. The watch restarts when its next revision has been compacted. */
+  readonly #ended: WatchRecord[] = [];
+
+  /** @param by - the watching user; undefined for an internal watch of the node, which needs no permission */
+  constructor(
+    name: string,
+    selection: WatchTarget,
+    around: WatcherDependencies,
+    random: SeededRandom,
+    by?: Principal,
+  ) {
+    this.#by = by;
+    this.name = name;
+    this.#selection = selection;
+    this.#dependencies = around;
+    this.#random = random;
+  }
+
+  /** Opens the watch at a random node, and moves it to another node after a while. */
+  connect(): void {
+    const { events, endpoints, marks } = this.#dependencies;
+    this.#unwatch();
+    this.#node = this.#random.pick(endpoints);
+    this.#watch = this.#dependencies.newWatchId(this);
+    const connection = ++this.#connections;
+    const resumes = this.#fromRevision !== undefined;
+    const fromRevision = resumes ? this.#receivedRevision + 1 : undefined;
+    const input: Input = {
+      kind: 'watch',
+      watch: this.#watch,
+      selection: this.#selection,
+      fromRevision,
+      ...(this.#by !== undefined && { by: this.#by }),
+    };
+    const connected = this.#dependencies.tell(this.#node, input);
+    if (connected && resumes) marks.count('watch resumed');
+    const lastsMs = connected
+      ? this.#random.integer(1, CONNECTION_MAX_MS)
+      : this.#random.integer(1, RECONNECT_MAX_MS);
+    events.after(lastsMs * 1000, () => {
+      if (connection === this.#connections) this.connect();
+    });
+    if (connected && this.#random.chance(0.2) && !this.#dependencies.calmed())
+      this.#pauseForAWhile(this.#watch);
+  }
+
+  /** Reports that a node went down. If the watch was on that node, it reconnects. */
+  nodeDown(node: NodeId): void {
+    if (node !== this.#node || this.#watch === undefined) return;
+    this.#watch = undefined;
+    const connection = ++this.#connections;
+    this.#dependencies.events.after(this.#random.integer(1, RECONNECT_MAX_MS) * 1000, () => {
+      if (connection === this.#connections) this.connect();
+    });
+  }
+
+  take(watch: WatchId, output: WatchOutput): void {
+    if (watch !== this.#watch) return;
+    switch (output.kind) {
+      case 'started': {
+        if (this.#fromRevision === undefined) {
+          this.#fromRevision = output.fromRevision;
+          this.#receivedRevision = output.fromRevision - 1;
+        }
+        const expected = this.#receivedRevision + 1;
+        claim(
+          output.fromRevision === expected,
+          'watch',
+          () => `${this.name} was started at ${output.fromRevision} instead of ${expected}`,
+        );
+        return;
+      }
+      case 'events':
+        this.#seen.push(...output.events);
+        this.#receivedRevision = output.revision;
+        return;
+      case 'ended':
+        if (output.code === 'REVISION_COMPACTED') this.#restart(output.message);
+        this.nodeDown(this.#node);
+        return;
+    }
+  }
+
+  /** Returns all received events, with a separate record for each restart of the watch. For `reached`, see `#record`. */
+  records(reached: Revision): readonly WatchRecord[] {
+    return [...this.#ended, this.#record(reached)];
+  }
+
+  /** Restarts the watch after a node reported its next revision as compacted, and verifies that report. */
+  #restart(message: string): void {
+    const compacted = this.#dependencies.compactedRevision();
+    claim(this.#receivedRevision + 1 <= compacted, 'watch', () => `${this.name}: ${message}, but it is not`);
+    this.#dependencies.marks.count('history compacted under a watch');
+    this.#ended.push(this.#record(this.#receivedRevision));
+    this.#fromRevision = undefined;
+    this.#seen = [];
+  }
+
+  /** @param reached - all events up to this revision must have arrived */
+  #record(reached: Revision): WatchRecord {
+    return {
+      name: this.name,
+      selection: this.#selection,
+      fromRevision: this.#fromRevision ?? this.#receivedRevision + 1,
+      toRevision:
+        this.#fromRevision === undefined ? this.#receivedRevision : Math.max(reached, this.#receivedRevision),
+      events: this.#seen,
+    };
+  }
+
+  #unwatch(): void {
+    if (this.#watch !== undefined)
+      this.#dependencies.tell(this.#node, { kind: 'unwatch', watch: this.#watch });
+    this.#watch = undefined;
+  }
+
+  #pauseForAWhile(watch: WatchId): void {
+    this.#dependencies.tell(this.#node, { kind: 'watch-pause', watch });
+    this.#dependencies.events.after(this.#random.integer(1, 2000) * 1000, () => {
+      if (this.#watch === watch) this.#dependencies.tell(this.#node, { kind: 'watch-resume', watch });
+    });
+  }
+}

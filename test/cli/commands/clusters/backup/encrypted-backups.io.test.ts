@@ -1,0 +1,103 @@
+import { copyFileSync, existsSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { expect, test } from 'vitest';
+import { findNewestInDirectory } from '../../../../../src/operations/backup/find-backup.ts';
+import { FolderTarget } from '../../../../../src/operations/backup/plan/folder-target.ts';
+import {
+  backupsIn,
+  BERLIN,
+  createScheduler,
+  FastForwardClock,
+  openCluster,
+} from '../../../../operations/backup/scheduler-fixture.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { type Ended, PROGRAM, run } from '../../../run-cli.ts';
+
+const [KEY, OTHER_KEY] = [await generateIdentity(), await generateIdentity()];
+const PUBLIC = await identityToRecipient(KEY);
+const SECRET = 'ann@example.org';
+
+async function expectAll(
+  cases: readonly (readonly [Promise<Ended>, status: number, text: string])[],
+): Promise<void> {
+  for (const [ended, status, text] of cases)
+    expect(await ended).toMatchObject({ status, stderr: expect.stringContaining(text) });
+}
+
+test('every backup command works with encrypted backups, and explains a missing or wrong key', async () => {
+  const { cluster, client } = await openCluster(1);
+  await client.kv.put('user/ann', SECRET.repeat(20_000));
+  const cwd = temporaryDirectory();
+  const backup = (line: string, ...more: string[]): Promise<Ended> =>
+    run(['backup', ...line.split(' '), ...more], { endpoints: [cluster.address(1)], cwd });
+  for (const [name, text] of Object.entries({ key: KEY, other: OTHER_KEY, public: PUBLIC }))
+    writeFileSync(join(cwd, name), text);
+
+  await expectAll([
+    [backup(`save a.backup.age --recipient ${PUBLIC}`), 0, 'saved and encrypted'],
+    [backup('run --once --to . --recipients-file public'), 0, '.backup.age, '],
+    [backup('run --once --plan b --recipients-file public --pipe', 'dd status=none of=piped'), 0, 'good'],
+    [backup(`save never --recipient ${KEY}`), 2, '--recipient is a private key'],
+  ]);
+  expect(existsSync(join(cwd, 'never'))).toBe(false);
+  for (const name of readdirSync(cwd)) expect(readFileSync(join(cwd, name)).includes(SECRET)).toBe(false);
+
+  copyFileSync(join(cwd, 'piped'), join(cwd, 'cut'));
+  truncateSync(join(cwd, 'cut'), 200_000);
+  await client.kv.delete('user/ann');
+  await expectAll([
+    [backup('verify piped --identity other --identity key'), 0, 'whole'],
+    [backup('drill --to . --check --identity key'), 0, '.backup.age works'],
+    [backup('restore a.backup.age new --identity key'), 0, 'restored revision'],
+    [backup('restore a.backup.age --prefix user/ --identity key'), 0, 'restored 1 key'],
+    [backup('drill --to . --check'), 2, 'is encrypted (IDENTITY_MISSING)'],
+    [backup('verify piped --identity other'), 5, 'piped is encrypted to other keys (IDENTITY_MISMATCH)'],
+    [backup('restore cut half --identity key'), 5, 'truncated or corrupt (BACKUP_CORRUPT)'],
+  ]);
+  expect(await client.kv.count({ prefix: 'user/' })).toBe(1);
+  expect(readdirSync(join(cwd, 'half'))).not.toContain('state');
+
+  await expectAll([[backup('save a.backup.age'), 2, 'add --force']]);
+  await expectAll([[backup('save a.backup.age --recipients-file public'), 0, 'saved and encrypted']]);
+});
+
+test('without a private key, a plan prunes its own backups, encrypted or not, and no other file', async () => {
+  const folder = temporaryDirectory();
+  const [own, other] = await Promise.all([openCluster(1), openCluster(1)]);
+  const clock = new FastForwardClock('2026-03-09T12:00Z');
+  const take = async ({ client }: typeof own, recipients: readonly string[]): Promise<string> => {
+    const rules = { last: 2, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+    const { scheduler, events } = createScheduler(
+      client,
+      new FolderTarget(folder, rules, BERLIN, recipients),
+      clock,
+    );
+    clock.set(clock.nowMs() + 3_600_000);
+    const report = await scheduler.runOnce(new AbortController().signal);
+    expect(events).toMatchObject([{ kind: 'good' }]);
+    return report?.file ?? '';
+  };
+  const foreign = await take(other, [PUBLIC]);
+  expect(await take(own, [])).toMatch(/Z\.backup$/);
+  const first = await take(own, [PUBLIC]);
+  const noBackup = first.replace('2026', '2020');
+  writeFileSync(join(folder, noBackup), 'mine');
+  const unrecorded = 'kvorum-test-main-20200101T020000Z.backup.age';
+  copyFileSync(join(folder, first), join(folder, unrecorded));
+  const kept = [await take(own, [PUBLIC]), await take(own, [PUBLIC])];
+  expect(new Set(backupsIn(folder))).toEqual(new Set([foreign, noBackup, unrecorded, ...kept]));
+  expect(await findNewestInDirectory(folder, [KEY])).toMatchObject({ file: join(folder, kept[1] ?? '') });
+});
+
+test('the encryption library is a separate file of the package, and its licences are included', () => {
+  const folder = dirname(PROGRAM);
+  const files = readdirSync(folder).filter((name) => /\.c?js$/.test(name));
+  const texts = files.map((name) => readFileSync(join(folder, name), 'utf8'));
+  const library = files.filter((_, at) => texts[at]?.includes('invalid header HMAC'));
+  expect(library).toHaveLength(1);
+  expect(texts.filter((text) => text.includes(`from "./${library[0]}"`))).toEqual([]);
+  const licences = readFileSync(join(folder, 'LICENSES.txt'), 'utf8');
+  for (const name of ['age-encryption', '@noble/ciphers', '@scure/base'])
+    expect(licences).toContain(`${name} `);
+});

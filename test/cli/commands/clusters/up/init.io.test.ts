@@ -1,0 +1,89 @@
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { loadSite } from '../../../../../cli/commands/clusters/up/load-site.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { runAtTerminal } from '../../../at-terminal.ts';
+import { run } from '../../../run-cli.ts';
+
+test('`kvorum init` creates one directory for all hosts, and only its owner can read the secrets', async () => {
+  const cwd = temporaryDirectory();
+  const words = [
+    'init',
+    '--hosts',
+    '10.0.0.1 kv2',
+    '--names',
+    'shop.example.org',
+    '--backups',
+    '/mnt/backups',
+    '--json',
+  ];
+  const { status, stdout } = await run(words, { cwd });
+  expect(status).toBe(0);
+  const { files } = JSON.parse(stdout) as { readonly files: readonly string[] };
+  const open = files.filter((file) => (statSync(join(cwd, file)).mode & 0o077) !== 0);
+  expect(open.map((file) => file.split('/')[1])).toEqual([
+    'kvorum.yaml',
+    'ca.pem',
+    'clusters.json',
+    'kvorum.service',
+    'install.sh',
+  ]);
+  const { programs, certificates } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv2' });
+  expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'shop', 'backups', 'alerts']);
+  expect(programs.at(-2)?.words).toContain('--to=/mnt/backups');
+  expect(certificates?.hosts).toEqual(['shop.example.org', 'kv2', 'localhost', '127.0.0.1']);
+  // `install.sh` does not replace a good file with one that fails this check.
+  const check = ['config', 'check', '--all-hosts', '--config', 'kvorum-site/kvorum.yaml'];
+  expect(await run(check, { cwd })).toMatchObject({ status: 0, stdout: expect.stringContaining('kv2') });
+  // Uncommenting these lines is enough to enable the Consul-compatible agent and the etcd API.
+  const settings = join(cwd, 'kvorum-site/kvorum.yaml');
+  writeFileSync(settings, readFileSync(settings, 'utf8').replaceAll(/^# (?=consul:$|etcd:$|  )/gm, ''));
+  const { programs: enabled } = await loadSite(settings, { host: 'kv2' });
+  const etcd = enabled.find(({ name }) => name === 'etcd');
+  expect(etcd?.words).toEqual(
+    expect.arrayContaining(['--client-cert-auth', expect.stringMatching(/^--tls-cert=/)]),
+  );
+  const agent = enabled.find(({ name }) => name === 'consul');
+  expect(agent?.words).toEqual(
+    expect.arrayContaining(['consul', '--http=127.0.0.1:8500', '--dns=127.0.0.1:8600']),
+  );
+  // Every command on the host finds the cluster through this file.
+  const known = JSON.parse(readFileSync(join(cwd, 'kvorum-site/clusters.json'), 'utf8'));
+  expect(known.logins[0].endpoints).toEqual(['10.0.0.1:7401', 'kv2:7401']);
+  expect(await run(words, { cwd })).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('already exists, and is never overwritten'),
+  });
+});
+
+test('`kvorum init` accepts only an absolute path for backups, which is the same on all hosts', async () => {
+  const words = ['init', '--hosts', 'this', '--names', '', '--backups', '~/backups'];
+  expect(await run(words, { cwd: temporaryDirectory() })).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('--backups ~/backups: give an absolute path, such as /mnt/backups'),
+  });
+});
+
+test('`kvorum init` reports that a file exists where its directory should be', async () => {
+  const cwd = temporaryDirectory();
+  writeFileSync(join(cwd, 'site'), 'mine');
+  const words = ['init', '--hosts', 'this', '--names', '', '--backups', '', '--out', 'site'];
+  expect(await run(words, { cwd })).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('--out site: this is a file'),
+  });
+});
+
+test('without a terminal, kvorum init names the flag that is missing', async () => {
+  expect(await run(['init', '--hosts', 'this'], { cwd: temporaryDirectory() })).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('without a terminal, --names is required'),
+  });
+});
+
+test('a user who aborts `kvorum init` at a prompt gets no files', async () => {
+  const cwd = temporaryDirectory();
+  expect(await runAtTerminal(['init'], '', { cwd })).toMatchObject({ status: 130, stdout: '' });
+  expect(readdirSync(cwd)).toEqual([]);
+});
