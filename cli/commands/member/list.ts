@@ -47,6 +47,8 @@ async function listMembers({ client, call }: CliContext): Promise<MemberList> {
     return await client.members.list({ ...call, timeoutMs: call.timeoutMs * LEADER_TIMEOUT_FRACTION });
   } catch (error) {
     if (!(error instanceof StoreError) || error.code === 'ABORTED') throw error;
+    // A stale read could come from either cluster.
+    if (error.code === 'CLUSTER_MISMATCH') throw error;
     const timeoutMs = call.timeoutMs * (1 - LEADER_TIMEOUT_FRACTION);
     const list = await client.members.list({ ...call, timeoutMs, consistency: 'stale' });
     note(`no leader responds (${error.code}): this list comes from node ${list.nodeId} and may be stale`);
