@@ -1,10 +1,54 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createProgram } from '../../../../cli/program.ts';
-import { CLI_ENTRY_POINTS } from './cli-entry-points.ts';
+import { runAsProcess } from '../../../cli/run-cli.ts';
+import { GuardedCluster } from '../../../node/guarded-cluster.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { notes } from '../world.ts';
+import { CLI_ENTRY_POINTS, FILES, PORT } from './cli-entry-points.ts';
+import { GUEST } from './guest.ts';
+
+/** Number of commands that run concurrently. */
+const CONCURRENCY = 4;
+
+let guarded: GuardedCluster;
+const folder = temporaryDirectory();
+beforeAll(async () => {
+  guarded = await GuardedCluster.start(1, GUEST, {}, [notes]);
+  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
+});
+afterAll(async () => {
+  await guarded[Symbol.asyncDispose]();
+});
 
 test('every command is in the list of entry points', async () => {
   expect(Object.keys(CLI_ENTRY_POINTS).toSorted()).toEqual(leavesOf(await createProgram(''), '').toSorted());
+});
+
+// This is also the one case of each of these commands that runs as a process.
+test('a command is denied without its required permission, and the error names the permission', async () => {
+  const left = Object.entries(CLI_ENTRY_POINTS).flatMap(([name, entryPoint]) =>
+    typeof entryPoint === 'string' ? [] : [[...name.split(' '), ...entryPoint]],
+  );
+  const address = guarded.cluster.address(1);
+  const port = address.slice(address.lastIndexOf(':') + 1);
+  const open: string[] = [];
+  const work = async (): Promise<void> => {
+    for (let words = left.shift(); words !== undefined; words = left.shift()) {
+      const typed = words.map((word) => (word === PORT ? port : word));
+      const { status, stdout, stderr } = await runAsProcess(typed, {
+        cwd: folder,
+        endpoints: [address],
+        env: { KVORUM_PASSWORD: 'a long password' },
+      });
+      if (status !== 5 || !stderr.includes('anonymous may not'))
+        open.push(`${words.join(' ')}: ${status} ${stdout}${stderr}`);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
+  expect(open).toEqual([]);
 });
 
 /** Returns the names of the commands that have no subcommands. */
