@@ -85,9 +85,9 @@ function splitArguments(
   words: readonly string[],
   { every }: ScheduleFlags,
 ): { readonly cron: string; readonly command: readonly string[] } {
-  const { argv } = process;
-  const end = argv.indexOf('--');
-  const times = end === -1 ? (every === undefined ? 1 : 0) : words.length - (argv.length - end - 1);
+  const { args } = context();
+  const end = args.indexOf('--');
+  const times = end === -1 ? (every === undefined ? 1 : 0) : words.length - (args.length - end - 1);
   return { cron: words.slice(0, times).join(' '), command: words.slice(times) };
 }
 

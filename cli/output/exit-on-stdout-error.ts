@@ -1,5 +1,6 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import { diskAdvice, diskError } from '../../src/lib/files/disk-error.ts';
+import { context } from '../context.ts';
 import { wantsJson } from '../input/argument-aliases.ts';
 import { EXIT } from './exit-status.ts';
 import { CommandFailure, reportFailure } from './failure.ts';
@@ -27,7 +28,7 @@ export function exitOnStdoutError(): void {
     const { code, message } = diskError(error, 'the output cannot be written');
     // The outcome is `applied`, because commands print their results after acting.
     const failure = new CommandFailure(code, EXIT.denied, message, diskAdvice(error) ?? ADVICE, 'applied');
-    process.exit(reportFailure(failure, { json: wantsJson(process.argv) }));
+    process.exit(reportFailure(failure, { json: wantsJson(context().args) }));
   });
   process.stderr.on('error', () => undefined);
 }

@@ -1,5 +1,6 @@
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { diskAdvice } from '../../src/lib/files/disk-error.ts';
+import { context } from '../context.ts';
 import { wantsJson } from '../input/argument-aliases.ts';
 import { EXIT } from './exit-status.ts';
 import { CommandFailure, reportFailure } from './failure.ts';
@@ -15,7 +16,7 @@ export function exitOnUncaughtFailure(): void {
   process.on('uncaughtExceptionMonitor', (error) => {
     const failure = externalFailure(error);
     if (failure === undefined || process.listenerCount('uncaughtException') > 0) return;
-    process.exit(reportFailure(failure, { json: wantsJson(process.argv) }));
+    process.exit(reportFailure(failure, { json: wantsJson(context().args) }));
   });
 }
 

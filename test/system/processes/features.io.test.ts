@@ -26,7 +26,7 @@ async function post(url: string, body: object, token?: string): Promise<Record<s
   const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
   const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });
   const text = await response.text();
-  expect(response.ok, text).toBe(true);
+  expect(response.ok, `${url}: ${text}`).toBe(true);
   return JSON.parse(text);
 }
 
@@ -39,7 +39,7 @@ test.each([3, 5])('%i nodes serve every feature, and keep its data through a fai
   const options = { endpoints, env: { KVORUM_TIMEOUT: '60s' } };
   const kvorum = async (...args: readonly string[]): Promise<string> => {
     const { status, stdout, stderr } = await runAsProcess(args, options);
-    expect(status, stderr).toBe(0);
+    expect(status, `${args.join(' ')}: ${stderr}`).toBe(0);
     return stdout;
   };
   const client = clientOf(endpoints, { timeoutMs: 60_000 });
