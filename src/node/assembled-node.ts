@@ -257,7 +257,7 @@ export class AssembledNode implements RunningNode {
     this.#view.core = this.#startCore();
     for (const [peer, version] of this.#peers.versions)
       this.#view.core.loop.push({ kind: 'peer-version', peer, version });
-    this.#view.core.loop.push({ kind: 'room', room: this.#space.level });
+    this.#view.core.loop.push({ kind: 'disk-space', diskSpace: this.#space.level });
     const { diskReserveBytes: reserveBytes } = this.#config.limits;
     this.#view.core.loop.push({ kind: 'free-space', bytes: this.#space.freeBytes, reserveBytes });
     for (const { message } of this.#view.exposure) this.#log.warn('unprotected', { message });
@@ -277,7 +277,7 @@ export class AssembledNode implements RunningNode {
       storages: this.#storages,
       restored: { ...restored, configuration: this.#peers.founding },
       gate: this.#gate,
-      witness: this.#audit.witness,
+      onChange: this.#audit.onChange,
       onOutput: (output) => this.#executeOutput(output, core.replica),
       onRefused: (replies) => this.#hub.deliver(replies, []),
       onDiskFailure: (error) => this.#stopping.fail(failureOf(error)),

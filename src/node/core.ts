@@ -32,7 +32,7 @@ export interface CoreOptions {
   readonly restored: Restored;
   readonly gate: AcceptGate;
   /** Called for each change, with the user who made it. */
-  readonly witness: ChangeObserver;
+  readonly onChange: ChangeObserver;
   /** Executes the replica's output for one batch of inputs, except its disk writes. */
   readonly onOutput: (output: Output) => void;
   /** Sends the responses to commands that never reached the replica. */
@@ -44,7 +44,7 @@ export interface CoreOptions {
 
 /** Creates the replica, its disk writer, and the loop that runs both. Called once the cluster is formed. */
 export function startCore(options: CoreOptions): Core {
-  const { config, root, metrics, storages, restored, witness, onOutput, onRefused, onDiskFailure } = options;
+  const { config, root, metrics, storages, restored, onChange, onOutput, onRefused, onDiskFailure } = options;
   const replica = new Replica({
     config: replicaConfig(config),
     root,
@@ -54,7 +54,7 @@ export function startCore(options: CoreOptions): Core {
     restored: { ...restored, purged: storages.state.purgedIndex },
     stages: metrics.stages,
     queryTimer: metrics.slowQueries,
-    witness,
+    onChange,
     ...(config.machines.length > 0 && { overrunNotes: new OverrunFile(config.directory, options.log) }),
   });
   const disk = new DiskWriter({

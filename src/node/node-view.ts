@@ -4,8 +4,8 @@ import { backupAges, type BackupAges } from '../core/machine/backup/backup-recor
 import { membersInMaintenance } from '../core/machine/maintenance/maintenance-records.ts';
 import { isExpirySuspended } from '../core/machine/time-limit/entry-progress.ts';
 import type { RecordTree } from '../core/records/record-tree.ts';
-import type { ReplicaStatus } from '../core/replica/input.ts';
 import { describeStall } from '../core/replica/overruns/overruns.ts';
+import type { ReplicaStatus } from '../core/replica/status.ts';
 import { present } from '../lib/base/assert.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
 import type { Alarm, MemberAddress, NodeStatus } from '../wire/client-frames.ts';

@@ -1,5 +1,4 @@
-import type { ReplicaStatus } from '../core/replica/input.ts';
-import type { RaftStatus } from '../core/replica/raft-status.ts';
+import type { RaftStatus, ReplicaStatus } from '../core/replica/status.ts';
 import type { PendingPromotion } from './running-node.ts';
 
 /**

@@ -14,7 +14,7 @@ const trailIn = (directory: string, limits: object = {}): AuditTrail =>
 
 function note(trail: AuditTrail, index: number): void {
   const by = { user: 'ann', address: '127.0.0.1' };
-  trail.witness({
+  trail.onChange({
     by,
     index,
     revision: index,

@@ -38,7 +38,7 @@ async function startLoop(): Promise<(...inputs: readonly Input[]) => Promise<rea
       configuration: bootstrapConfiguration(members.map((member) => ({ ...member, incarnation: '' }))),
     },
     gate: new AcceptGate(),
-    witness: () => undefined,
+    onChange: () => undefined,
     onOutput: () => undefined,
     onRefused: () => undefined,
     onInterrupted: () => expect.fail('there is no time limit'),

@@ -1,7 +1,8 @@
 import { SINCE } from '../../lib/base/version.ts';
 import type { RecordTree } from '../records/record-tree.ts';
+import { AppliedAt } from './applied-at.ts';
+import type { AppliedEntry, Rules } from './applied-entry.ts';
 import { isBuiltIn } from './built-in-requests.ts';
-import type { Rules } from './deadlines.ts';
 import { continueErasure } from './erasure/erasure.ts';
 import { ageHistory, appendHistory, type EventHistoryLimits, skipRevisions } from './history/history.ts';
 import { newRevision } from './history/revision-record.ts';
@@ -17,20 +18,14 @@ import {
   writeVersion,
 } from './root-records.ts';
 import type { MachineStep } from './run-machine.ts';
-import { COMMAND_STEP, type EntryProgress } from './time-limit/entry-progress.ts';
 import { stageChunk } from './txn/txn-chunks.ts';
 import { activeMachine } from './versions/active-machine.ts';
 import { activate, migrateRecords, stopMigration } from './versions/migration.ts';
 
 /** Applies an internal command, and then continues the root's own background work: history retention and erasure. */
-export function applyInternal(
-  rules: Rules,
-  tree: RecordTree,
-  before: RootState,
-  command: InternalCommand,
-  at: At,
-  progress: EntryProgress | undefined,
-): MachineStep {
+export function applyInternal(entry: AppliedEntry, before: RootState, command: InternalCommand): MachineStep {
+  const { rules, tree, logged, place, progress } = entry;
+  const at = new AppliedAt(tree, before, logged, place);
   switch (command.kind) {
     case 'upgrade':
       raiseVersion(rules, tree, command, at);
@@ -38,8 +33,8 @@ export function applyInternal(
       for (const activation of command.activate ?? []) activate(tree, activation);
       break;
     case 'migrate':
-      if (progress?.skipped.includes(COMMAND_STEP) === true) stopMigration(tree, command);
-      else migrateRecords(rules.machines, tree, before, command, at, rules.history);
+      if (progress?.isCommandSkipped === true) stopMigration(tree, command);
+      else migrateRecords(entry, before, command, at);
       break;
     case 'state-limit':
       writeStateLimit(tree, command.stateLimit);
@@ -58,7 +53,7 @@ export function applyInternal(
     case 'tick':
       break;
   }
-  const aged = continueErasure(rules, tree, withEpochs(tree, before, rules.history), at.wallMs);
+  const aged = continueErasure(entry, withEpochs(tree, before, rules.history));
   const skip = command.kind === 'upgrade' ? (command.skip ?? 0) : 0;
   const state = skip === 0 ? aged : skipRevisions(tree, aged, skip);
   const outcome = { kind: 'applied', result: null, revision: state.revision, index: at.index } as const;

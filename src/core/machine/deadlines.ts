@@ -3,41 +3,25 @@
 import { SINCE } from '../../lib/base/version.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { AppliedAt } from './applied-at.ts';
-import type { BuiltInMachines } from './built-in-machine.ts';
+import type { AppliedEntry, Rules } from './applied-entry.ts';
 import { isBuiltIn } from './built-in-requests.ts';
-import type { LoggedCommand } from './command.ts';
 import { readPendingErasure } from './erasure/erasure-records.ts';
-import { type EventHistoryLimits, hasOutdated, MVCC_LIMITS } from './history/history.ts';
-import type { AnyMachine, At } from './machine.ts';
+import { hasOutdated, MVCC_LIMITS } from './history/history.ts';
+import type { AnyMachine } from './machine.ts';
 import { nextAgeMs } from './mvcc/epochs.ts';
 import { MVCC } from './mvcc/mvcc-requests.ts';
 import { readEnabledMachines, readRootState, readVersion, type RootState } from './root-records.ts';
 import { deadlineOf, hasPassed, isDue, runExpire } from './run-machine.ts';
-import { type EntryProgress, isExpirySuspended } from './time-limit/entry-progress.ts';
+import { isExpirySuspended } from './time-limit/entry-progress.ts';
 import { activeMachine } from './versions/active-machine.ts';
-
-/** Configuration that is identical on all nodes of a cluster. */
-export interface Rules {
-  readonly machines: ReadonlyMap<string, AnyMachine>;
-  readonly builtIn: BuiltInMachines;
-  /** State machines with deadlines, which are checked before every command. */
-  readonly expiring: readonly AnyMachine[];
-  readonly history: EventHistoryLimits;
-}
 
 /**
  * Lets each state machine process its due deadlines. Runs only when log time has moved, that is, once for a batch of
  * commands with the same log time. Otherwise a batch could do the maximum expiry work once per command.
  */
-export function expireDue(
-  { expiring, history }: Rules,
-  tree: RecordTree,
-  state: RootState,
-  logged: LoggedCommand,
-  place: Pick<At, 'index' | 'term'>,
-  hasTimeMoved: boolean,
-  progress: EntryProgress | undefined,
-): RootState {
+export function expireDue(entry: AppliedEntry, state: RootState, hasTimeMoved: boolean): RootState {
+  const { tree, logged, place, progress } = entry;
+  const { expiring, history } = entry.rules;
   if (!hasTimeMoved && readVersion(tree) >= SINCE.expiryOnlyAsTimeMoves) return state;
   let reached = state;
   for (const each of expiring) {

@@ -90,7 +90,7 @@ export class OpenQuery {
    * Continues the query for about `work` units of work. Returns undefined if the query is unfinished. Otherwise
    * returns the outcome, and must not be called again.
    */
-  goOn(work: number): QueryOutcome | undefined {
+  advance(work: number): QueryOutcome | undefined {
     const end = this.work + work;
     try {
       do {

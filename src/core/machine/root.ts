@@ -1,25 +1,26 @@
 import { assert, present } from '../../lib/base/assert.ts';
 import type { Codec } from '../../lib/base/codec.ts';
-import type { Index, Term } from '../../lib/base/flavor.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import type { Index } from '../../lib/base/flavor.ts';
 import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ReadSpaces } from '../records/spaces.ts';
 import { AppliedAt } from './applied-at.ts';
 import type { ChangeObserver } from './applied-change.ts';
+import type { AppliedEntry, EntryPosition } from './applied-entry.ts';
 import { applyInternal } from './apply-internal.ts';
 import { parseBatch } from './batch/admit-batch.ts';
 import type { BuiltInMachines } from './built-in-machine.ts';
 import { isBatch, isBuiltIn } from './built-in-requests.ts';
 import { CLOCK, type Command, type CommandOutcome, type LoggedCommand } from './command.ts';
 import { checkedCommand } from './custom-value-limits.ts';
-import { expireDue, firstDeadlineMs, type Rules } from './deadlines.ts';
+import { expireDue, firstDeadlineMs } from './deadlines.ts';
 import { executeQuery, executeShortQuery, OpenQuery, type QueryOutcome } from './execute-query.ts';
 import { DEFAULT_HISTORY_LIMITS, type EventHistoryLimits } from './history/history.ts';
 import { decodeInternal } from './internal-command.ts';
 import { isolateMachine } from './isolation/isolate-machine.ts';
 import { type MachineMonitor, NO_MONITOR } from './isolation/machine-monitor.ts';
-import type { AnyMachine, At, Parsed, Tracker } from './machine.ts';
-import { machinesByName } from './machines-by-name.ts';
+import type { AnyMachine, Parsed, Tracker } from './machine.ts';
 import { reclaimSpace } from './reclaim-space.ts';
 import { readRootState, type RootState, writeRootState } from './root-records.ts';
 import { pastRevisionMax, runInSession } from './run-in-session.ts';
@@ -28,14 +29,8 @@ import { sessions } from './sessions/sessions.ts';
 import { COMMAND_STEP, type EntryProgress } from './time-limit/entry-progress.ts';
 import { createTxn } from './txn/txn.ts';
 import { activeMachine, withVersions } from './versions/active-machine.ts';
-import { chainOf } from './versions/definitions.ts';
+import { chainOf, checkDefinitions } from './versions/definitions.ts';
 import { createMachines } from './versions/machines.ts';
-
-/** The position of a command in the log. */
-export interface EntryPosition {
-  readonly index: Index;
-  readonly term: Term;
-}
 
 /** The result when the node runs no state machine of the requested name. */
 export interface UnknownMachine {
@@ -165,7 +160,7 @@ export function createRoot(
     parseQuery: (name, body) => parseFor(named, name, (machine) => machine.parseQuery(body)),
     lookAhead: (tree, commands) => lookAhead(named, tree, commands),
     apply: (tree, logged, place, observer, progress) =>
-      applyLogged(rules, tree, logged, place, observer, progress),
+      applyEntry({ rules, tree, logged, place, observer, progress }),
     query: (spaces, name, body) => {
       const machine = named.get(name);
       return machine === undefined ? notRun(name) : executeQuery(machine, spaces, body);
@@ -191,6 +186,36 @@ export function createRoot(
     timerFailures: (tree) =>
       expiring.flatMap((machine) => timerFailure(activeMachine(machine, tree), tree) ?? []),
   };
+}
+
+const NAME = /^[a-z][a-z0-9-]{0,31}$/;
+const RESERVED_NAMES: readonly string[] = ['clock', 'root', 'history'];
+
+/**
+ * Sorts the state machines by name, so that all nodes process their deadlines in the same order.
+ *
+ * @throws StoreError CONFIG_INVALID if a name is malformed, reserved or used twice, or the versions are invalid
+ */
+function machinesByName(machines: readonly AnyMachine[]): Machines {
+  const named = new Map<string, AnyMachine>();
+  for (const machine of [...machines].sort((left, right) => (left.name < right.name ? -1 : 1))) {
+    const { name } = machine;
+    if (!NAME.test(name)) {
+      throw new StoreError(
+        'CONFIG_INVALID',
+        `${JSON.stringify(name)} is no machine name: it must match ${NAME.source}`,
+      );
+    }
+    if (RESERVED_NAMES.includes(name))
+      throw new StoreError('CONFIG_INVALID', `the machine name ${name} is reserved`);
+    if (named.has(name)) {
+      const advice = isBuiltIn(name) ? 'A built-in state machine has this name. Rename yours.' : undefined;
+      throw new StoreError('CONFIG_INVALID', `there are two machines named ${name}`, { advice });
+    }
+    checkDefinitions(machine);
+    named.set(name, machine);
+  }
+  return named;
 }
 
 function lookAhead(
@@ -222,14 +247,8 @@ function keyOf(machine: AnyMachine, body: unknown): string | undefined {
   }
 }
 
-function applyLogged(
-  rules: Rules,
-  tree: RecordTree,
-  logged: LoggedCommand,
-  place: EntryPosition,
-  observer: ChangeObserver | undefined,
-  progress: EntryProgress | undefined,
-): CommandOutcome {
+function applyEntry(entry: AppliedEntry): CommandOutcome {
+  const { tree, logged, place, progress } = entry;
   const before = readRootState(tree);
   assert(place.index > before.index, 'an entry is applied once');
   assert(logged.timeMs >= before.timeMs, 'log time never goes back');
@@ -238,19 +257,10 @@ function applyLogged(
   const internal = decodeInternal(logged);
   const reclaims = internal?.kind === 'reclaim-space' && (progress?.beginsReclaiming() ?? true);
   const reclaimed = reclaims ? reclaimSpace(tree, moved, internal) : moved;
-  const expired = expireDue(rules, tree, reclaimed, logged, place, timeMs > before.timeMs, progress);
+  const expired = expireDue(entry, reclaimed, timeMs > before.timeMs);
   let step: MachineStep;
   if (progress?.begins(COMMAND_STEP, expired) === false) step = pastRevisionMax(expired);
-  else if (internal === undefined) step = applyOne(rules, tree, expired, logged, place, observer, progress);
-  else
-    step = applyInternal(
-      rules,
-      tree,
-      expired,
-      internal,
-      new AppliedAt(tree, expired, logged, place),
-      progress,
-    );
+  else step = internal === undefined ? applyCommand(entry, expired) : applyInternal(entry, expired, internal);
   writeRootState(tree, step.state);
   return step.outcome;
 }
@@ -263,42 +273,22 @@ function movedTo(before: RootState, index: Index, timeMs: number): RootState {
     : { index, timeMs, revision, compactedRevision, historyBytes, epoch };
 }
 
-function applyOne(
-  rules: Rules,
-  tree: RecordTree,
-  state: RootState,
-  logged: LoggedCommand,
-  place: EntryPosition,
-  observer: ChangeObserver | undefined,
-  progress: EntryProgress | undefined,
-): MachineStep {
+function applyCommand(entry: AppliedEntry, state: RootState): MachineStep {
+  const { rules, tree, logged, place } = entry;
   const machine = rules.machines.get(logged.machine);
   // Stops the node if it lacks the machine: rejecting a command that other nodes apply would make its state diverge.
   assert(machine !== undefined, `the machine ${logged.machine}, which the log names, runs on this node`);
-  const isSkipped = progress?.skipped.includes(COMMAND_STEP) === true;
-  if (machine !== sessions)
-    return runInSession(tree, state, {
-      machine: activeMachine(machine, tree),
-      logged,
-      place,
-      rules,
-      observer,
-      isSkipped,
-      revisionMax: progress?.revisionMax,
-    });
-  return applyToSessions(tree, state, logged, new AppliedAt(tree, state, logged, place), rules.history);
-}
-
-/** Applies a `sessions` command. A `refused` result from this machine becomes a store-level refusal. */
-function applyToSessions(
-  tree: RecordTree,
-  state: RootState,
-  logged: LoggedCommand,
-  at: At,
-  history: EventHistoryLimits,
-): MachineStep {
-  const step = runCommand(sessions, tree, state, logged.body, at, history);
+  if (machine !== sessions) return runInSession(entry, state, activeMachine(machine, tree));
+  const step = runCommand(
+    sessions,
+    tree,
+    state,
+    logged.body,
+    new AppliedAt(tree, state, logged, place),
+    rules.history,
+  );
   if (step.outcome.kind !== 'applied') return step;
+  // A `refused` result of `sessions` becomes a refusal of the store.
   const result = step.outcome.result as ReturnType<typeof sessions.apply>['result'];
   return result.kind === 'refused' ? refused(step.state, result.code, result.message) : step;
 }

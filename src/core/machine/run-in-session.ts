@@ -1,18 +1,16 @@
-import type { Revision } from '../../lib/base/flavor.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { AppliedAt } from './applied-at.ts';
-import { notifyChange, type ChangeObserver } from './applied-change.ts';
+import { notifyChange } from './applied-change.ts';
+import type { AppliedEntry } from './applied-entry.ts';
 import { AUTH } from './auth/auth-requests.ts';
 import { authMode, describeDenial, missingPermission } from './auth/authorize.ts';
 import { applyBatch } from './batch/apply-batch.ts';
 import { isBatch } from './built-in-requests.ts';
-import type { LoggedCommand } from './command.ts';
-import type { Rules } from './deadlines.ts';
 import { requestPurge } from './erasure/erasure-records.ts';
 import { advanceHistory, compactHistory } from './history/history.ts';
 import type { KvPut } from './kv/kv-types.ts';
 import type { PlainPuts } from './kv/plain-put.ts';
-import type { AnyMachine, At } from './machine.ts';
+import type { AnyMachine } from './machine.ts';
 import { readFloor } from './mvcc/epochs.ts';
 import { MVCC, type MvccCommand, type MvccResult } from './mvcc/mvcc-requests.ts';
 import type { RootState } from './root-records.ts';
@@ -21,22 +19,9 @@ import { admit, storeOutcome } from './sessions/exactly-once.ts';
 import { sessions } from './sessions/sessions.ts';
 import { SKIPPED_MESSAGE } from './time-limit/entry-progress.ts';
 
-/** A client's command or batch at its position in the log. */
-interface SessionEntry {
-  readonly machine: AnyMachine;
-  readonly logged: LoggedCommand;
-  readonly place: Pick<At, 'index' | 'term'>;
-  readonly rules: Rules;
-  readonly observer: ChangeObserver | undefined;
-  /** Whether the cluster has decided to skip the command, because it exceeds the time limit. */
-  readonly isSkipped: boolean;
-  /** See `EntryProgress.revisionMax`. */
-  readonly revisionMax: Revision | undefined;
-}
-
 /** Applies a command or a batch as the user who owns its session, and stores the outcome. A retry gets that outcome. */
-export function runInSession(tree: RecordTree, before: RootState, entry: SessionEntry): MachineStep {
-  const { machine, logged, place, rules, observer } = entry;
+export function runInSession(entry: AppliedEntry, before: RootState, machine: AnyMachine): MachineStep {
+  const { rules, tree, logged, place, observer, progress } = entry;
   const { history } = rules;
   if (logged.session === undefined) {
     return refused(before, 'SESSION_EXPIRED', `a command of ${machine.name} needs a session`);
@@ -46,15 +31,15 @@ export function runInSession(tree: RecordTree, before: RootState, entry: Session
   if (admission.kind === 'answered') return { state: before, outcome: admission.outcome, added: undefined };
   const mode = authMode(tree);
   const run = (state: RootState, body: unknown, plain?: PlainPuts): MachineStep => {
-    if (entry.revisionMax !== undefined && state.revision >= entry.revisionMax) return pastRevisionMax(state);
+    if (progress !== undefined && state.revision >= progress.revisionMax) return pastRevisionMax(state);
     const denial = mode === 'on' ? deniedTo(admission.by.user, tree, machine.name, body) : undefined;
     if (denial !== undefined) return refused(state, 'DENIED', denial);
-    if (entry.isSkipped) return refused(state, 'MACHINE_FAILED', SKIPPED_MESSAGE);
+    if (progress?.isCommandSkipped === true) return refused(state, 'MACHINE_FAILED', SKIPPED_MESSAGE);
     const put = body as KvPut;
     const ran =
       plain?.apply(state, put.key, put.value) ??
       runCommand(machine, tree, state, body, new AppliedAt(tree, state, logged, place), history);
-    const step = machine.name === MVCC ? withHistoryChange(rules, tree, body as MvccCommand, ran) : ran;
+    const step = machine.name === MVCC ? withHistoryChange(entry, body as MvccCommand, ran) : ran;
     // Turning authorization on or off is reported as a change too.
     if (observer !== undefined && (mode !== 'off' || machine.name === AUTH))
       notifyChange(observer, admission.by, machine, body, logged.wallMs, step);
@@ -70,15 +55,14 @@ export function runInSession(tree: RecordTree, before: RootState, entry: Session
 
 /** Completes a command of `kvorum-past` with its changes to the history, which only the root state machine can make. */
 function withHistoryChange(
-  { builtIn, history }: Rules,
-  tree: RecordTree,
+  { rules, tree }: AppliedEntry,
   command: MvccCommand,
   step: MachineStep,
 ): MachineStep {
   if (step.outcome.kind !== 'applied') return step;
   const result = step.outcome.result as MvccResult;
   if (result.kind === 'imported') {
-    const state = advanceHistory(tree, step.state, result.revision, history);
+    const state = advanceHistory(tree, step.state, result.revision, rules.history);
     return { ...step, state, outcome: { ...step.outcome, revision: state.revision } };
   }
   if (command.kind !== 'compact' || result.kind !== 'compacted') return step;
@@ -86,7 +70,7 @@ function withHistoryChange(
   const after = Math.max(step.state.compactedRevision, readFloor(records));
   // An operator who discards the history of a deleted user expects the data to leave the disks too. With `keepEvents`,
   // the floor has already reached the command's revision, so nothing is purged.
-  for (const [name, machine] of builtIn) {
+  for (const [name, machine] of rules.builtIn) {
     const deleted = machine.lastPersonalDeletion?.(tree.space(name)) ?? 0;
     if (deleted > after && deleted <= command.revision) requestPurge(records, step.outcome.index);
   }

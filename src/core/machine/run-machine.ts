@@ -43,7 +43,12 @@ export function runCommand(
   at: At,
   history: EventHistoryLimits,
 ): MachineStep {
-  const fast = runPlainPuts(machine, tree, state, command, at, history);
+  // The fast paths: a put without options, and a transaction that runs only such puts.
+  const put = command as KvCommand;
+  let fast: MachineStep | undefined;
+  if (machine.name === KV && isPlainPut(put))
+    fast = applyPlainPut(tree, state, put.key, put.value, at, history);
+  else if (machine.name === TXN) fast = runTxnOfPuts(machine, tree, state, command as Txn, at, history);
   if (fast !== undefined) return fast;
   const records = tree.space(machine.name);
   records.settle();
@@ -83,22 +88,6 @@ export function runCommand(
 /** Returns the step of a command that had no effect. */
 export function refused(state: RootState, code: CommandRefusal, message: string): MachineStep {
   return { state, outcome: { kind: 'refused', code, message }, added: undefined };
-}
-
-/** The fast path for a put without options, and for a transaction that runs only such puts. Undefined for the rest. */
-function runPlainPuts(
-  machine: AnyMachine,
-  tree: RecordTree,
-  state: RootState,
-  command: unknown,
-  at: At,
-  history: EventHistoryLimits,
-): MachineStep | undefined {
-  if (machine.name === KV) {
-    const put = command as KvCommand;
-    return isPlainPut(put) ? applyPlainPut(tree, state, put.key, put.value, at, history) : undefined;
-  }
-  return machine.name === TXN ? runTxnOfPuts(machine, tree, state, command as Txn, at, history) : undefined;
 }
 
 /**

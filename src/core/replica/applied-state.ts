@@ -1,22 +1,19 @@
 import { assert, present } from '../../lib/base/assert.ts';
 import type { Codec } from '../../lib/base/codec.ts';
-import type { NodeId } from '../../lib/base/flavor.ts';
 import type { ChangeObserver } from '../machine/applied-change.ts';
 import { CLOCK, type LoggedCommand } from '../machine/command.ts';
 import { decodeInternal } from '../machine/internal-command.ts';
 import { readMembers, readRootState, writeMembers } from '../machine/root-records.ts';
-import type { Root } from '../machine/root.ts';
 import type { EntryProgress } from '../machine/time-limit/entry-progress.ts';
 import { decodeToApply } from '../machine/txn/txn-chunks.ts';
 import { decodeConfiguration } from '../raft/configuration-codec.ts';
 import { type Configuration, wasRemoved } from '../raft/configuration.ts';
 import type { Entry, Position } from '../raft/entry.ts';
-import type { Raft } from '../raft/raft.ts';
 import type { Packing } from '../records/record-packer.ts';
 import { RecordTree } from '../records/record-tree.ts';
 import type { ClusterMaintenance } from './cluster-maintenance.ts';
+import type { ReplicaContext } from './context.ts';
 import type { Now } from './input.ts';
-import type { Leadership } from './leadership.ts';
 import type { ReplicaReply, StateReplacement } from './output.ts';
 import { isSkipEntry } from './overruns/skip-entries.ts';
 import type { PendingChanges } from './pending-changes.ts';
@@ -27,15 +24,9 @@ import type { StateWrites } from './state-writes.ts';
 import type { WatchHub } from './watch-hub.ts';
 
 /** The components that an applied entry or a snapshot affects. */
-export interface AppliedStateDependencies {
-  /** Id of this node. */
-  readonly id: NodeId;
-  readonly root: Root;
-  readonly codec: Codec;
+export interface AppliedStateDependencies extends ReplicaContext {
   readonly packing: Packing;
-  readonly witness: ChangeObserver | undefined;
-  readonly raft: Raft;
-  readonly leadership: Leadership;
+  readonly onChange: ChangeObserver | undefined;
   readonly maintenance: ClusterMaintenance;
   readonly proposals: Proposals;
   readonly changes: PendingChanges;
@@ -93,8 +84,8 @@ export class AppliedState {
 
   /** Whether the cluster has removed this node. A removed leader leads until another node takes over. */
   get isRemoved(): boolean {
-    const { id, raft } = this.#parts;
-    return raft.role !== 'leader' && wasRemoved(this.#committed, id);
+    const { config, raft } = this.#parts;
+    return raft.role !== 'leader' && wasRemoved(this.#committed, config.raft.id);
   }
 
   /**
@@ -146,13 +137,13 @@ export class AppliedState {
     const place = { index: entry.index, term: entry.term };
     const isCommand = logged !== undefined && !isSkipEntry(logged);
     if (!isCommand) this.#applied = place;
-    const { root, codec, witness, leadership, maintenance, proposals } = this.#parts;
+    const { root, codec, onChange, leadership, maintenance, proposals } = this.#parts;
     if (entry.kind === 'noop')
       return leadership.noopApplied(entry.term, readRootState(this.#tree).timeMs, now);
     if (entry.kind === 'configuration') return this.#applyConfiguration(entry, replies);
     assert(logged !== undefined, 'commands are read before they are applied');
     if (!isCommand) return;
-    const outcome = root.apply(this.#tree, logged, place, witness, progress);
+    const outcome = root.apply(this.#tree, logged, place, onChange, progress);
     this.#applied = place;
     const reply = proposals.applied(entry, outcome);
     if (reply !== undefined) replies.push(reply);

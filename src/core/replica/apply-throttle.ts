@@ -1,21 +1,14 @@
-import type { StageClock } from '../../lib/metrics/stages.ts';
 import type { AnyBuiltInMachine } from '../machine/built-in-machine.ts';
 import { readRootState } from '../machine/root-records.ts';
 import { deadlineOf } from '../machine/run-machine.ts';
 import type { Ready } from '../raft/ready.ts';
 import type { AppliedState, AppliedStateDependencies } from './applied-state.ts';
-import type { ReplicaConfig } from './config.ts';
 import type { Now } from './input.ts';
 import type { ReplicaReply } from './output.ts';
 import type { TimedApply } from './overruns/timed-apply.ts';
 
-interface ApplyThrottleDependencies extends Pick<
-  AppliedStateDependencies,
-  'root' | 'raft' | 'reads' | 'watches' | 'proposals'
-> {
-  readonly config: ReplicaConfig;
+interface ApplyThrottleDependencies extends AppliedStateDependencies {
   readonly state: AppliedState;
-  readonly stages: StageClock;
   /** Applies entries under the time limit; undefined without custom state machines. */
   readonly timed: TimedApply | undefined;
 }

@@ -10,7 +10,8 @@ import type { RecordTree } from '../records/record-tree.ts';
 import { decodePayload, encodePayload } from './audit-payload.ts';
 import type { ReplicaConfig } from './config.ts';
 import { KeySearch, type PeerHashes } from './key-search.ts';
-import { type Divergence, StateAudit, type StateHash } from './state-audit.ts';
+import { StateAudit, type StateHash } from './state-audit.ts';
+import type { Divergence } from './status.ts';
 
 /**
  * The minimum interval between audits (state hash comparisons) is `INTERVAL_FACTOR` × the last audit's duration, so

@@ -1,14 +1,13 @@
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { SINCE } from '../../lib/base/version.ts';
-import type { AnyMachine } from '../machine/machine.ts';
 import type { MaintenanceMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { Audits } from './audits.ts';
 import { ClusterClock } from './cluster-clock.ts';
-import type { ReplicaConfig } from './config.ts';
+import type { ReplicaContext } from './context.ts';
 import { DiskReclaimer } from './disk-reclaimer.ts';
-import type { Now, ReplicaStatus } from './input.ts';
+import type { Now } from './input.ts';
 import { LocalModules } from './local-modules.ts';
 import { Migrations } from './migrations.ts';
 import { PreferredLeaders } from './preferred-leaders.ts';
@@ -16,6 +15,7 @@ import { Rollout } from './rollout.ts';
 import { SpaceReclaimer } from './space-reclaimer.ts';
 import { SpareMonitor } from './spare-monitor.ts';
 import { StateLimit } from './state-limit.ts';
+import type { ReplicaStatus } from './status.ts';
 import { Versions } from './versions.ts';
 
 /**
@@ -37,15 +37,15 @@ export class ClusterMaintenance {
   readonly #id: NodeId;
   readonly #raft: Raft;
 
-  /** @param own - the custom state machines that this node runs */
-  constructor(config: ReplicaConfig, raft: Raft, own: readonly AnyMachine[], tree: RecordTree) {
+  constructor(context: ReplicaContext, tree: RecordTree) {
+    const { config, raft, root } = context;
     const versions = new Versions(config.raft.id, config.protocol, raft, tree);
     this.versions = versions;
-    const modules = new LocalModules(own, tree);
+    const modules = new LocalModules(root.customMachines, tree);
     const migrations = new Migrations(config, raft, modules);
     this.modules = modules;
     this.migrations = migrations;
-    this.rollout = new Rollout({ config, raft, versions, modules, migrations, tree });
+    this.rollout = new Rollout({ ...context, versions, modules, migrations, tree });
     this.stateLimit = new StateLimit(config, raft, versions, tree);
     this.spaceReclaimer = new SpaceReclaimer(this.stateLimit, raft, versions);
     this.diskReclaimer = new DiskReclaimer(config, raft);
@@ -53,7 +53,7 @@ export class ClusterMaintenance {
     this.#id = config.raft.id;
     this.#raft = raft;
     this.audits = new Audits(config, raft);
-    this.spares = new SpareMonitor({ config, raft, versions, rollout: this.rollout });
+    this.spares = new SpareMonitor({ ...context, versions, rollout: this.rollout });
     this.preferredLeaders = new PreferredLeaders(config, raft);
   }
 

@@ -7,20 +7,17 @@ import { refuseWrites, wholeRefusal } from '../machine/batch/admit-batch.ts';
 import type { RequestRefusal, WriteRefusal } from '../machine/batch/batch-requests.ts';
 import { isBatch } from '../machine/built-in-requests.ts';
 import type { Command } from '../machine/command.ts';
-import type { Root } from '../machine/root.ts';
 import { isSessionOwner } from '../machine/sessions/exactly-once.ts';
 import { sessions, type SessionsCommand } from '../machine/sessions/sessions.ts';
 import { freesSpace, whyOverBudget } from '../machine/txn/txn-budget.ts';
 import { commandsIn } from '../machine/txn/txn.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ClusterMaintenance } from './cluster-maintenance.ts';
+import type { ReplicaContext } from './context.ts';
 import type { CommandInput } from './input.ts';
-import type { Permissions } from './permissions.ts';
 
-interface Parts {
-  readonly root: Root;
+interface Parts extends ReplicaContext {
   readonly maintenance: ClusterMaintenance;
-  readonly permissions: Permissions;
 }
 
 /** The turn in which commands are appended to the log. */

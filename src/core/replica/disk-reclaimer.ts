@@ -5,7 +5,6 @@ import type { RecordTree } from '../records/record-tree.ts';
 import type { ReplicaConfig } from './config.ts';
 import { type DiskCapacity, type FreeSpaceChanged, isDiskSpaceLow, needsFullCollection } from './input.ts';
 import { compactableBytes, historyBytesOnLowDisk } from './space-reclaimer.ts';
-import type { StateWrites } from './state-writes.ts';
 
 /** Fraction of the free disk space that one state write may fill with history, or deleted values on a tight disk. */
 const HISTORY_SHARE = 1 / 4;
@@ -81,7 +80,7 @@ export class DiskReclaimer {
   }
 
   /** Whether state writes must wait until the history is compacted. */
-  postpones(tree: RecordTree, { writtenIndex }: StateWrites): boolean {
+  postpones(tree: RecordTree, writtenIndex: Index): boolean {
     if (this.#fits(tree)) {
       this.#postponed = undefined;
       return false;

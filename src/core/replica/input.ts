@@ -2,14 +2,9 @@ import type { Codec } from '../../lib/base/codec.ts';
 import type { NodeId, Index, Revision } from '../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import type { Command } from '../machine/command.ts';
-import type { KeyQuota } from '../machine/quota/quota-requests.ts';
 import type { Principal } from '../machine/requests.ts';
-import type { FailedMigration, MachineStatus } from '../machine/versions/machines-requests.ts';
 import type { ConfigurationChange } from '../raft/configuration.ts';
-import type { RaftMemberStatus } from '../raft/member-status.ts';
 import type { Message } from '../raft/message.ts';
-import type { SnapshotProgress } from './snapshots/snapshot-chunk.ts';
-import type { Divergence } from './state-audit.ts';
 
 /** Identifies a request in its reply. The I/O layer assigns it and never reuses it. */
 export type CallerId = number;
@@ -169,18 +164,22 @@ export interface Staged {
 export type DiskCapacity = 'ample' | 'tight' | 'low' | 'full';
 
 /** Whether disk space is so low that only commands that free space are accepted. */
-export function isDiskSpaceLow(room: DiskCapacity): boolean {
-  return room === 'low' || room === 'full';
+export function isDiskSpaceLow(diskSpace: DiskCapacity): boolean {
+  return diskSpace === 'low' || diskSpace === 'full';
 }
 
 /** Whether a disk is so close to its reserve that the storage collects all garbage, before writes are rejected. */
-export function needsFullCollection(room: DiskCapacity, freeBytes: number, reserveBytes: number): boolean {
-  return isDiskSpaceLow(room) || freeBytes < 2 * reserveBytes;
+export function needsFullCollection(
+  diskSpace: DiskCapacity,
+  freeBytes: number,
+  reserveBytes: number,
+): boolean {
+  return isDiskSpaceLow(diskSpace) || freeBytes < 2 * reserveBytes;
 }
 
 export interface DiskSpaceChanged {
-  readonly kind: 'room';
-  readonly room: DiskCapacity;
+  readonly kind: 'disk-space';
+  readonly diskSpace: DiskCapacity;
 }
 
 /** Free space on this node's disk. It is reported again whenever it has changed noticeably. */
@@ -225,76 +224,4 @@ export interface Now {
   readonly monotonicMs: number;
   /** Wall clock in ms since 1970. It may jump. */
   readonly wallMs: number;
-}
-
-/** Status of a member, for operators. */
-export interface MemberStatus extends RaftMemberStatus {
-  /** Progress of the snapshot that the leader is sending to this member. Only on the leader. */
-  readonly snapshot?: SnapshotProgress;
-}
-
-/** A follower that responds, but does not catch up with the leader. */
-export interface Straggler {
-  readonly node: NodeId;
-  /** Last index at which the follower's log is known to match the leader's. */
-  readonly matchIndex: Index;
-}
-
-/** Status of a node, for operators and for health checks. */
-export interface ReplicaStatus {
-  readonly id: NodeId;
-  /** The latest protocol version that this node supports. */
-  readonly protocol: number;
-  /** Protocol version that the cluster runs at, as of the entries applied here. */
-  readonly clusterVersion: number;
-  readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader';
-  readonly term: number;
-  readonly leader: NodeId | undefined;
-  readonly commitIndex: Index;
-  readonly appliedIndex: Index;
-  readonly firstIndex: Index;
-  readonly lastIndex: Index;
-  /** Log entries up to this index may be lost; the node asks its peers for them. Undefined if the stored log is complete. */
-  readonly damagedTo: Index | undefined;
-  /** Nodes whose state differs from that of a majority. This node may be one of them. */
-  readonly divergences: readonly Divergence[];
-  /** See `Root.timerFailures`. */
-  readonly timerFailures: readonly string[];
-  /** Bytes of data in the log's entries. */
-  readonly logBytes: number;
-  readonly revision: Revision;
-  readonly compactedRevision: Revision;
-  readonly sessions: number;
-  /** Number of items of each kind in the store, such as `leases`. */
-  readonly counts: Readonly<Record<string, number>>;
-  /** Quotas of keys, and how much of them is used. */
-  readonly quotas: readonly KeyQuota[];
-  /** The custom state machines of this node. */
-  readonly machines: readonly MachineStatus[];
-  /** Migrations that cannot continue. Only the leader knows them. */
-  readonly failedMigrations: readonly FailedMigration[];
-  /** Why this node lacks the code to apply further entries; undefined if it has the code. */
-  readonly outdatedModule: string | undefined;
-  readonly watches: number;
-  readonly stateBytes: number;
-  /**
-   * Fraction of `stateBytesMax` in use, excluding the event history. Above 1, commands that may need more space are
-   * rejected.
-   */
-  readonly stateShare: number;
-  /** For each state machine that has a budget of its own, the fraction that is in use. */
-  readonly budgetShares: ReadonlyMap<string, number>;
-  /**
-   * Size limit of the store in bytes. `member` is the node whose memory determines the limit; undefined if the limit
-   * comes from this node's configuration.
-   */
-  readonly stateLimit: { readonly bytes: number; readonly member: NodeId | undefined };
-  /** Whether this node serves commands: it leads, and has applied an entry of its own term. */
-  readonly serving: boolean;
-  /** Progress of the snapshot that this node is receiving; undefined if there is none. */
-  readonly receiving: SnapshotProgress | undefined;
-  /** Members of the cluster, as far as this node knows. Only the leader knows their progress. */
-  readonly members: readonly MemberStatus[];
-  /** Followers that do not catch up. Only the leader knows them. */
-  readonly stragglers: readonly Straggler[];
 }

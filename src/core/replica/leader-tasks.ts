@@ -1,13 +1,12 @@
 import type { Index, Term } from '../../lib/base/flavor.ts';
-import type { Random } from '../../lib/base/random.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import type { SetStateLimit, TxnChunk, Upgrade } from '../machine/internal-command.ts';
 import { readRootState } from '../machine/root-records.ts';
-import type { Root } from '../machine/root.ts';
 import { DISCARD_CHUNKS, hasStagedChunks } from '../machine/txn/txn-chunks.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ClusterMaintenance } from './cluster-maintenance.ts';
+import type { ReplicaContext } from './context.ts';
 import { isDiskSpaceLow, type Now } from './input.ts';
 import type { TxnStaging } from './txn-staging.ts';
 
@@ -48,10 +47,7 @@ export interface DueTask {
   readonly body: unknown;
 }
 
-export interface LeaderTasksOptions {
-  readonly root: Root;
-  readonly raft: Raft;
-  readonly random: Random;
+export interface LeaderTasksOptions extends ReplicaContext {
   readonly maintenance: ClusterMaintenance;
   readonly staging: TxnStaging;
 }

@@ -183,7 +183,7 @@ export class LongQueries {
     const sinceMs = this.#timer.nowMs();
     const outcome =
       limit === undefined
-        ? open.goOn(SLICE * queryWorkPerTurn)
+        ? open.advance(SLICE * queryWorkPerTurn)
         : goOnInTime(query, SLICE * queryWorkPerTurn, limit);
     this.#timer.worked(due.query, sinceMs);
     const work = 1 + open.work - before;
@@ -204,7 +204,7 @@ export class LongQueries {
 /** Continues a custom query, and fails it if it yields forever. */
 function goOnInTime(query: RunningQuery, work: number, limit: TimeLimit): QueryOutcome | undefined {
   const sinceMs = limit.nowMs();
-  const outcome = query.open.goOn(work);
+  const outcome = query.open.advance(work);
   query.tookMs += limit.nowMs() - sinceMs;
   const limitMs = TOTAL_FACTOR * limit.limitMs;
   if (outcome !== undefined || query.tookMs <= limitMs) return outcome;

@@ -9,7 +9,7 @@ import type { LogWrite } from '../raft/log-writer.ts';
 import type { Message } from '../raft/message.ts';
 import type { HeldChanges, RecordChange } from '../records/records.ts';
 import type { CallerId, WatchId } from './input.ts';
-import type { Divergence } from './state-audit.ts';
+import type { Divergence } from './status.ts';
 
 export type ReplicaReply =
   | {
@@ -141,4 +141,19 @@ export function errorReply(
   leader: NodeId | undefined,
 ): ReplicaReply {
   return { kind: 'error', caller, code, message, leader, ...(writes && { writes }) };
+}
+
+export const NO_REPLIES: readonly ReplicaReply[] = [];
+
+/** Reply to a caller whose entry was not applied before this node lost the leadership. */
+export function leadershipLost(caller: CallerId, leader: NodeId | undefined): ReplicaReply {
+  const message = 'this node lost leadership before the command was applied';
+  return { kind: 'error', caller, code: 'LEADERSHIP_LOST', message, leader };
+}
+
+/** Returns the rejection by a node that is not the leader: NOT_LEADER, or NO_LEADER if it knows no leader. */
+export function notLeader(caller: CallerId, leader: NodeId | undefined): ReplicaReply {
+  return leader === undefined
+    ? { kind: 'error', caller, code: 'NO_LEADER', message: 'this node knows no leader now', leader }
+    : { kind: 'error', caller, code: 'NOT_LEADER', message: `node ${leader} is the leader`, leader };
 }

@@ -3,8 +3,7 @@ import { type Configuration, type ConfigurationChange, isJoint } from '../raft/c
 import type { Entry } from '../raft/entry.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { CallerId } from './input.ts';
-import type { ReplicaReply } from './output.ts';
-import { leadershipLost, notLeader } from './pending-commands.ts';
+import { leadershipLost, notLeader, type ReplicaReply } from './output.ts';
 
 interface WaitingChange {
   readonly caller: CallerId;

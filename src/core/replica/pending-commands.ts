@@ -5,7 +5,7 @@ import { commandCount } from '../machine/built-in-requests.ts';
 import type { CommandOutcome, LoggedCommand } from '../machine/command.ts';
 import type { Entry, Position } from '../raft/entry.ts';
 import type { CallerId, CommandInput } from './input.ts';
-import { errorReply, type ReplicaReply } from './output.ts';
+import { errorReply, leadershipLost, NO_REPLIES, notLeader, type ReplicaReply } from './output.ts';
 
 /** A command that has passed the checks, from its encoding until it is applied. */
 export interface Proposal {
@@ -98,19 +98,4 @@ export class PendingCommands {
     if (this.#queue.length === 0) return NO_REPLIES;
     return this.takeQueue().map(({ caller }) => notLeader(caller, leader));
   }
-}
-
-export const NO_REPLIES: readonly ReplicaReply[] = [];
-
-/** Reply to a caller whose entry was not applied before this node lost the leadership. */
-export function leadershipLost(caller: CallerId, leader: NodeId | undefined): ReplicaReply {
-  const message = 'this node lost leadership before the command was applied';
-  return { kind: 'error', caller, code: 'LEADERSHIP_LOST', message, leader };
-}
-
-/** Returns the rejection by a node that is not the leader: NOT_LEADER, or NO_LEADER if it knows no leader. */
-export function notLeader(caller: CallerId, leader: NodeId | undefined): ReplicaReply {
-  return leader === undefined
-    ? { kind: 'error', caller, code: 'NO_LEADER', message: 'this node knows no leader now', leader }
-    : { kind: 'error', caller, code: 'NOT_LEADER', message: `node ${leader} is the leader`, leader };
 }

@@ -1,41 +1,26 @@
 import { InvariantError } from '../../lib/base/assert.ts';
-import type { Codec } from '../../lib/base/codec.ts';
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
-import type { Random } from '../../lib/base/random.ts';
 import { SINCE } from '../../lib/base/version.ts';
-import type { StageClock } from '../../lib/metrics/stages.ts';
 import type { RequestRefusal } from '../machine/batch/batch-requests.ts';
 import { bodyForLog } from '../machine/body-for-log.ts';
 import { commandCount, isBatch } from '../machine/built-in-requests.ts';
 import { CLOCK, type Command, type CommandOutcome, type LoggedCommand } from '../machine/command.ts';
 import { KV } from '../machine/kv/kv-types.ts';
 import { encodeLogged } from '../machine/logged-command.ts';
-import type { TimedRoot } from '../machine/time-limit/timed-root.ts';
 import type { Entry } from '../raft/entry.ts';
-import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ClusterMaintenance } from './cluster-maintenance.ts';
 import { checkCommand, CHECKS } from './command-checks.ts';
-import type { ReplicaConfig } from './config.ts';
+import type { ReplicaContext } from './context.ts';
 import { type CallerId, type CommandInput, type DiskCapacity, isDiskSpaceLow, type Now } from './input.ts';
 import { type DueTask, LeaderTasks, NO_TASKS, type TaskTurn } from './leader-tasks.ts';
-import type { Leadership } from './leadership.ts';
-import { errorReply, type ReplicaReply } from './output.ts';
+import { errorReply, NO_REPLIES, notLeader, type ReplicaReply } from './output.ts';
 import { DryRuns } from './overruns/dry-runs.ts';
-import { NO_REPLIES, notLeader, PendingCommands, type Proposal } from './pending-commands.ts';
-import type { Permissions } from './permissions.ts';
+import { PendingCommands, type Proposal } from './pending-commands.ts';
 import { NOTHING_RELEASED, type Released, type StagedTxn, TxnStaging } from './txn-staging.ts';
 
-export interface ProposalsOptions {
-  readonly config: ReplicaConfig;
-  readonly root: TimedRoot;
-  readonly codec: Codec;
-  readonly random: Random;
-  readonly raft: Raft;
-  readonly leadership: Leadership;
+export interface ProposalsOptions extends ReplicaContext {
   readonly maintenance: ClusterMaintenance;
-  readonly permissions: Permissions;
-  readonly stages: StageClock;
 }
 
 /**

@@ -1,18 +1,15 @@
 import type { Index } from '../../lib/base/flavor.ts';
 import { readPurgeIndex } from '../machine/erasure/erasure-records.ts';
 import { MVCC } from '../machine/mvcc/mvcc-requests.ts';
-import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
-import type { ReplicaConfig } from './config.ts';
+import type { ReplicaContext } from './context.ts';
 import type { DiskReclaimer } from './disk-reclaimer.ts';
 import type { Purged } from './input.ts';
 import type { LogCompactor } from './log-compactor.ts';
 import type { PurgeStep } from './output.ts';
 
 /** The components that a purge depends on. */
-export interface PurgerDependencies {
-  readonly config: ReplicaConfig;
-  readonly raft: Raft;
+export interface PurgerDependencies extends ReplicaContext {
   readonly logCompactor: LogCompactor;
   readonly diskReclaimer: DiskReclaimer;
   /** Whether a snapshot is arriving, whose files may hold erased data too. */

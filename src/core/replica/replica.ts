@@ -1,6 +1,8 @@
 import { unreachable } from '../../lib/base/assert.ts';
+import type { Digest } from '../../lib/base/digest.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { NO_STAGES } from '../../lib/metrics/stages.ts';
+import { NO_STAGES, type StageClock } from '../../lib/metrics/stages.ts';
+import type { ChangeObserver } from '../machine/applied-change.ts';
 import { keyQuotas } from '../machine/quota/quota-records.ts';
 import { readRootState } from '../machine/root-records.ts';
 import { budgetShares, openSessions, stateCounts } from '../machine/state-metrics.ts';
@@ -16,26 +18,40 @@ import type { RecordTree } from '../records/record-tree.ts';
 import { AppliedState, type AppliedStateDependencies } from './applied-state.ts';
 import { ApplyThrottle } from './apply-throttle.ts';
 import { ClusterMaintenance } from './cluster-maintenance.ts';
+import type { ReplicaContext } from './context.ts';
 import { historySource } from './history-source.ts';
-import type { Input, MemberStatus, Now, ReplicaStatus } from './input.ts';
+import type { Input, Now } from './input.ts';
 import { Leadership } from './leadership.ts';
 import type { Contradicted, Output, ReplicaReply, StateWrite } from './output.ts';
 import { nothingToSkip, Overruns } from './overruns/overruns.ts';
-import type { Stall } from './overruns/timed-apply.ts';
+import type { OverrunNotes, Stall } from './overruns/timed-apply.ts';
 import { PendingChanges } from './pending-changes.ts';
 import { Permissions } from './permissions.ts';
 import { Persistence } from './persistence.ts';
 import { Proposals } from './proposals.ts';
-import { NO_TIMER } from './query-timer.ts';
-import { type RaftStatus, raftStatus } from './raft-status.ts';
+import { NO_TIMER, type QueryTimer } from './query-timer.ts';
 import { Reads } from './reads.ts';
-import type { ReplicaOptions } from './replica-options.ts';
-import { lastRestored, restoredLog } from './restored.ts';
+import { lastRestored, type Restored, restoredLog } from './restored.ts';
 import { receivedBytesMax, SnapshotReceiver } from './snapshots/snapshot-receiver.ts';
 import { SnapshotTraffic, type SnapshotHost } from './snapshots/snapshot-traffic.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
+import type { MemberStatus, RaftStatus, ReplicaStatus } from './status.ts';
 import { Stragglers } from './stragglers.ts';
 import { type HistorySource, WatchHub } from './watch-hub.ts';
+
+/** Everything that a replica depends on. */
+export interface ReplicaOptions extends Pick<ReplicaContext, 'config' | 'root' | 'codec' | 'random'> {
+  readonly digest: Digest;
+  readonly restored: Restored;
+  /** Measures the stages of a command. By default nothing is measured. */
+  readonly stages?: StageClock;
+  /** Called for each change, with the user who made it. Changes that are replayed after a restart are reported again. */
+  readonly onChange?: ChangeObserver;
+  /** Measures queries of custom state machines. By default nothing is measured. */
+  readonly queryTimer?: QueryTimer;
+  /** By default, an entry that exceeded the time limit is not remembered across restarts. */
+  readonly overrunNotes?: OverrunNotes;
+}
 
 /**
  * A whole node without its I/O: Raft, the state machines, and the callers that wait for a reply.
@@ -86,21 +102,11 @@ export class Replica {
     this.#raft = raft;
     const leadership = new Leadership(raft, config.raft.electionTicksMin);
     this.#leadership = leadership;
-    const maintenance = new ClusterMaintenance(config, raft, root.customMachines, restored.tree);
+    const context = { config, root, codec, random, raft, leadership, permissions: this.permissions, stages };
+    const maintenance = new ClusterMaintenance(context, restored.tree);
     this.#maintenance = maintenance;
     this.#changes = new PendingChanges(raft, config.raft.electionTicksMax);
-    const { permissions } = this;
-    this.#proposals = new Proposals({
-      config,
-      root,
-      codec,
-      random,
-      raft,
-      leadership,
-      maintenance,
-      permissions,
-      stages,
-    });
+    this.#proposals = new Proposals({ ...context, maintenance });
     this.#reads = new Reads(config, raft, this.permissions, queryTimer);
     this.#watches = new WatchHub(config, root.builtIn);
     this.#snapshots = new Snapshots(config, codec, digest);
@@ -116,17 +122,13 @@ export class Replica {
         this.#overruns?.stateReplaced();
       },
     };
-    const storing = { config, raft, root, snapshots: this.#snapshots, receiver: this.#receiver };
+    const storing = { ...context, snapshots: this.#snapshots, receiver: this.#receiver };
     const tree = (): RecordTree => this.#state.tree;
     this.#disk = new Persistence({ ...storing, diskReclaimer: maintenance.diskReclaimer, tree }, restored);
     const parts: AppliedStateDependencies = {
-      id: config.raft.id,
-      root,
-      codec,
+      ...context,
       packing,
-      witness: options.witness,
-      raft,
-      leadership,
+      onChange: options.onChange,
       maintenance,
       proposals: this.#proposals,
       changes: this.#changes,
@@ -135,15 +137,11 @@ export class Replica {
       stateWrites: this.#disk.stateWrites,
     };
     this.#state = new AppliedState(parts, restored, log.configuration);
-    const more = {
-      config,
-      state: this.#state,
-      notes: options.overrunNotes,
-      lastRestored: lastRestored(restored).index,
-    };
-    this.#overruns = root.timed && new Overruns(root.timed, { ...parts, ...more });
-    this.#history = historySource(() => this.#state.tree, this.permissions);
-    this.#applyThrottle = new ApplyThrottle({ ...parts, ...more, stages, timed: this.#overruns?.apply });
+    const applying = { ...parts, state: this.#state };
+    const restart = { notes: options.overrunNotes, lastRestored: lastRestored(restored).index };
+    this.#overruns = root.timed && new Overruns(root.timed, { ...applying, ...restart });
+    this.#history = historySource(tree, this.permissions);
+    this.#applyThrottle = new ApplyThrottle({ ...applying, timed: this.#overruns?.apply });
     this.#stragglers = new Stragglers(() => this.#raft.lagLimit(config.logEntriesKept));
   }
 
@@ -235,7 +233,7 @@ export class Replica {
       receiving: this.#receiver.progress,
       members: this.#members,
       stragglers: this.#stragglers.found,
-      ...raftStatus(this.#raft),
+      ...this.raftStatus(),
     };
   }
 
@@ -245,7 +243,11 @@ export class Replica {
   }
 
   /** The part of the status that Raft knows. It costs less than `status`. */
-  readonly raftStatus = (): RaftStatus => raftStatus(this.#raft);
+  readonly raftStatus = (): RaftStatus => {
+    const { role, term, leader, commitIndex, firstIndex, lastIndex, damagedTo, logBytes } = this.#raft;
+    const { id } = this.#raft.inspect();
+    return { id, role, term, leader, commitIndex, firstIndex, lastIndex, damagedTo, logBytes };
+  };
 
   /** Members of the cluster, by the newest configuration in this node's log, committed or not. */
   get configuration(): Configuration {
@@ -335,10 +337,10 @@ export class Replica {
         return this.#traffic.stored(input.id);
       case 'peer-version':
         return this.#maintenance.peerStarted(input.peer, input.version);
-      case 'room':
-        this.#disk.logCompactor.diskSpaceChanged(input.room);
-        this.#maintenance.diskReclaimer.diskSpaceChanged(input.room);
-        return this.#proposals.diskSpaceChanged(input.room);
+      case 'disk-space':
+        this.#disk.logCompactor.diskSpaceChanged(input.diskSpace);
+        this.#maintenance.diskReclaimer.diskSpaceChanged(input.diskSpace);
+        return this.#proposals.diskSpaceChanged(input.diskSpace);
       case 'free-space':
         return this.#maintenance.diskReclaimer.freeSpaceChanged(input);
       case 'peer-lost':

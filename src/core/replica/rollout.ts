@@ -11,13 +11,12 @@ import type { MachinesMessage, Message } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ReplicaConfig } from './config.ts';
+import type { ReplicaContext } from './context.ts';
 import type { LocalModule, LocalModules } from './local-modules.ts';
 import type { Migrations } from './migrations.ts';
 import type { Versions } from './versions.ts';
 
-export interface RolloutOptions {
-  readonly config: ReplicaConfig;
-  readonly raft: Raft;
+export interface RolloutOptions extends ReplicaContext {
   readonly versions: Versions;
   readonly modules: LocalModules;
   readonly migrations: Migrations;

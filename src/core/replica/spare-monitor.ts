@@ -14,6 +14,7 @@ import type { RaftMemberStatus } from '../raft/member-status.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import type { ReplicaConfig } from './config.ts';
+import type { ReplicaContext } from './context.ts';
 import type { Now } from './input.ts';
 import type { Rollout } from './rollout.ts';
 import {
@@ -29,9 +30,7 @@ import {
 } from './spare-rules.ts';
 import type { Versions } from './versions.ts';
 
-export interface SpareMonitorOptions {
-  readonly config: ReplicaConfig;
-  readonly raft: Raft;
+export interface SpareMonitorOptions extends ReplicaContext {
   readonly versions: Versions;
   readonly rollout: Rollout;
 }

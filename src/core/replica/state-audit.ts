@@ -4,23 +4,12 @@ import type { Index, NodeId } from '../../lib/base/flavor.ts';
 import { isBuiltIn } from '../machine/built-in-requests.ts';
 import type { RecordSweep } from '../records/record-sweep.ts';
 import { decodePayload, encodePayload } from './audit-payload.ts';
+import type { Divergence } from './status.ts';
 
 /** Hash of a node's state as of the entry at `index`. All nodes hash their state at that same index. */
 export interface StateHash {
   readonly index: Index;
   readonly hash: Uint8Array;
-}
-
-/** A node whose state differs from that of a majority, or from that of other nodes if no majority agrees. */
-export interface Divergence {
-  readonly node: NodeId;
-  readonly index: Index;
-  /** The nodes from which it differs. Set only if no majority agrees. */
-  readonly others?: readonly NodeId[];
-  /** The record space that differs; one of a custom state machine, if any. Unknown before cluster version 13. */
-  readonly space?: string | undefined;
-  /** The first key that differs in that space, once `KeySearch` has found it. */
-  readonly key?: string | undefined;
 }
 
 interface Hashing {

@@ -1,5 +1,5 @@
 import type { Index, NodeId } from '../../lib/base/flavor.ts';
-import type { MemberStatus, Straggler } from './input.ts';
+import type { MemberStatus, Straggler } from './status.ts';
 
 /** A lagging follower, with the best progress that it has reached since it fell behind. */
 interface LaggingFollower extends Straggler {

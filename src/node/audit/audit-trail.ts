@@ -61,7 +61,7 @@ export class AuditTrail {
   }
 
   /** Records an applied change, unless it is already recorded. */
-  readonly witness = (change: AppliedChange): void => {
+  readonly onChange = (change: AppliedChange): void => {
     const { index, revision } = this.#last;
     if (change.index < index || (change.index === index && change.revision <= revision)) return;
     this.#last = change;

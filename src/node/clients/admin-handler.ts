@@ -3,8 +3,9 @@ import type { AuthCommand, AuthResult } from '../../core/machine/auth/auth-types
 import type { SessionStamp } from '../../core/machine/command.ts';
 import type { SessionsCommand, SessionsResult } from '../../core/machine/sessions/sessions.ts';
 import type { Configuration, MemberChange } from '../../core/raft/configuration.ts';
-import type { CallerId, Input, MemberStatus, ReplicaStatus } from '../../core/replica/input.ts';
+import type { CallerId, Input } from '../../core/replica/input.ts';
 import type { ReplicaReply } from '../../core/replica/output.ts';
+import type { MemberStatus, ReplicaStatus } from '../../core/replica/status.ts';
 import { unreachable } from '../../lib/base/assert.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';

@@ -192,7 +192,7 @@ export function watchDiskSpace(
     reserveBytes,
     pollMs,
     events,
-    onChange: (room) => onInput({ kind: 'room', room }),
+    onChange: (diskSpace) => onInput({ kind: 'disk-space', diskSpace }),
     onFreeBytes: (bytes) => onInput({ kind: 'free-space', bytes, reserveBytes }),
   });
 }

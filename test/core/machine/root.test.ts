@@ -266,9 +266,9 @@ test('a query that runs in steps returns its result, or fails with an error', ()
   const outcomeOf = (query: unknown): unknown => {
     expect(store.root.shortQuery(store.tree, 'user', query)).toBeUndefined();
     const open = store.root.openQuery(store.tree, 'user', query);
-    expect(open.goOn(1)).toBeUndefined();
+    expect(open.advance(1)).toBeUndefined();
     store.tree.put('user/d', 1);
-    const outcome = open.goOn(Infinity);
+    const outcome = open.advance(Infinity);
     open.close();
     store.tree.delete('user/d');
     return outcome;

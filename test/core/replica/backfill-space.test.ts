@@ -71,8 +71,8 @@ test('a backfill that fills the store fails on every node, and frees its space f
 
 test('a backfill fails once the disks are below their reserve, and can be repeated later', () => {
   const { cluster, send } = backfilling(600, '');
-  const setSpace = (room: 'low' | 'ample'): void => {
-    for (const node of cluster.nodes.values()) cluster.give(node, { kind: 'room', room });
+  const setSpace = (diskSpace: 'low' | 'ample'): void => {
+    for (const node of cluster.nodes.values()) cluster.give(node, { kind: 'disk-space', diskSpace });
   };
   setSpace('low');
   cluster.tick(100);

@@ -18,8 +18,8 @@ function sender(cluster: ReplicaCluster): Send {
   };
 }
 
-function setSpace(cluster: ReplicaCluster, node: TestNode, room: DiskCapacity, bytes: number): void {
-  cluster.give(node, { kind: 'free-space', bytes, reserveBytes: 50_000 }, { kind: 'room', room });
+function setSpace(cluster: ReplicaCluster, node: TestNode, diskSpace: DiskCapacity, bytes: number): void {
+  cluster.give(node, { kind: 'free-space', bytes, reserveBytes: 50_000 }, { kind: 'disk-space', diskSpace });
 }
 
 const follower = (cluster: ReplicaCluster): TestNode =>
@@ -64,7 +64,7 @@ test.for([
   ['tight', 390_000],
 ] as const)(
   'deleted values stay in the history while they fit, and leave it once any disk is %s with %i bytes free',
-  ([room, bytes]) => {
+  ([diskSpace, bytes]) => {
     const cluster = started();
     const send = sender(cluster);
     for (const key of KEYS.slice(0, 5)) send('kv', { kind: 'put', key, value: VALUE });
@@ -72,7 +72,7 @@ test.for([
     setSpace(cluster, node, 'tight', 1_000_000);
     send('kv', { kind: 'delete-prefix', prefix: 'file/' });
     expect(mostDeletedValues(cluster, node)).toBe(5);
-    setSpace(cluster, node, room, bytes);
+    setSpace(cluster, node, diskSpace, bytes);
     cluster.tick(100);
     expect(storedKeys(node, DELETED_RECORDS)).toBe(0);
   },

@@ -100,11 +100,11 @@ test('a member in maintenance mode takes over only after its maintenance', () =>
 test('a preferred leader that is low on disk space declines until it has space again', () => {
   const { cluster, first, preferred, prefer, leaderAfter } = setUp();
   prefer(preferred);
-  cluster.give(cluster.node(preferred), { kind: 'room', room: 'low' });
+  cluster.give(cluster.node(preferred), { kind: 'disk-space', diskSpace: 'low' });
   const { term } = cluster.leader.replica.status();
   cluster.tick(2 * DELAY);
   expect(cluster.leader.replica.status()).toMatchObject({ id: first, term });
-  cluster.give(cluster.node(preferred), { kind: 'room', room: 'ample' });
+  cluster.give(cluster.node(preferred), { kind: 'disk-space', diskSpace: 'ample' });
   expect(leaderAfter(2 * DELAY)).toBe(preferred);
 });
 

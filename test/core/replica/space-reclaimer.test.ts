@@ -3,8 +3,8 @@ import { builtInMachines } from '../../../src/core/machine/built-in-machines.ts'
 import { command, defineMachine } from '../../../src/core/machine/define-machine.ts';
 import { readRootState } from '../../../src/core/machine/root-records.ts';
 import type { Raft } from '../../../src/core/raft/raft.ts';
-import type { ReplicaStatus } from '../../../src/core/replica/input.ts';
 import { SpaceReclaimer } from '../../../src/core/replica/space-reclaimer.ts';
+import type { ReplicaStatus } from '../../../src/core/replica/status.ts';
 import type { Versions } from '../../../src/core/replica/versions.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { Store } from '../machine/store.ts';
@@ -95,7 +95,7 @@ test('nodes with low disk space compact old events, and still accept deletions',
   const cluster = started();
   const send = sender(cluster);
   for (let at = 0; at < 30; at++) expect(send(put('k'))).toBeUndefined();
-  for (const node of cluster.nodes.values()) cluster.give(node, { kind: 'room', room: 'low' });
+  for (const node of cluster.nodes.values()) cluster.give(node, { kind: 'disk-space', diskSpace: 'low' });
   cluster.tick(100);
   const cleaner = sender(cluster);
   expect([cleaner(put('k')), cleaner({ kind: 'delete', key: 'k' })]).toEqual(['NO_SPACE', undefined]);
@@ -136,7 +136,11 @@ test('a low disk accepts what maintains existing work, and keeps the rest of its
   const cluster = started();
   const results = [30, 20].map((bytes) => {
     for (const node of cluster.nodes.values())
-      cluster.give(node, { kind: 'free-space', bytes, reserveBytes: 100 }, { kind: 'room', room: 'low' });
+      cluster.give(
+        node,
+        { kind: 'free-space', bytes, reserveBytes: 100 },
+        { kind: 'disk-space', diskSpace: 'low' },
+      );
     cluster.tick(100);
     return [put('k'), put('kvorum/gateway/k'), { kind: 'delete', key: 'k' }].map(sender(cluster));
   });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ReplicaStatus } from '../../../src/core/replica/input.ts';
 import { storeCapacity } from '../../../src/core/replica/state-limit.ts';
+import type { ReplicaStatus } from '../../../src/core/replica/status.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
 import { members, ReplicaCluster } from './replica-cluster.ts';
 

@@ -65,7 +65,7 @@ test('on a nearly full disk the state is synced early, so that the log can be co
   const entries = (): number => replica.status().lastIndex - replica.status().firstIndex;
   expect(run(replica, 0, 900)).toBe(0);
   expect(entries()).toBeGreaterThan(40);
-  expect(run(replica, 900, 1_100, [{ kind: 'room', room: 'low' }])).toBeGreaterThan(0);
+  expect(run(replica, 900, 1_100, [{ kind: 'disk-space', diskSpace: 'low' }])).toBeGreaterThan(0);
   expect(entries()).toBeLessThan(15);
 });
 
@@ -73,7 +73,7 @@ test('on a nearly full disk the state is synced early, so that the log can be co
 function stepsAt(diskSpace: DiskCapacity): number {
   const replica = replicaWith(REPLICA_LIMITS);
   run(replica, 0, 100);
-  let next: readonly Input[] = [{ kind: 'room', room: diskSpace }];
+  let next: readonly Input[] = [{ kind: 'disk-space', diskSpace }];
   let session: { readonly id: number } | undefined;
   let steps = 0;
   for (let turn = 100; turn < 200; turn++) {

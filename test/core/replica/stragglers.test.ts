@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemberStatus } from '../../../src/core/replica/input.ts';
+import type { MemberStatus } from '../../../src/core/replica/status.ts';
 import { Stragglers } from '../../../src/core/replica/stragglers.ts';
 
 interface Seen {

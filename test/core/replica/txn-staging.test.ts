@@ -254,7 +254,7 @@ test('the waiting commands are refused if the disk fills up meanwhile', () => {
     writers.send(writers.bulk, 'kv', put('later')),
   ];
   writers.roundTrips(2);
-  writers.cluster.turn(writers.leader, { kind: 'room', room: 'full' });
+  writers.cluster.turn(writers.leader, { kind: 'disk-space', diskSpace: 'full' });
   writers.roundTrips(10);
   expect(inputs.map((input) => writers.replyTo(input))).toMatchObject([
     { code: 'NO_SPACE' },

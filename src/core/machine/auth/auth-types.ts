@@ -164,3 +164,6 @@ export type AuthQueryResult =
   | { readonly kind: 'users'; readonly users: readonly AuthUser[]; readonly more: boolean }
   | { readonly kind: 'roles'; readonly roles: readonly AuthRole[]; readonly more: boolean }
   | { readonly kind: 'tokens'; readonly tokens: readonly AuthToken[]; readonly more: boolean };
+
+/** The machine name in permissions for cluster administration. Its keys are administration areas, such as `members`. */
+export const CLUSTER = 'cluster';

@@ -11,8 +11,7 @@ import { queryAuth } from './auth-query.ts';
 import * as table from './auth-records.ts';
 import type { TokenRecord, UserRecord } from './auth-records.ts';
 import { AUTH, AUTH_REQUESTS } from './auth-requests.ts';
-import { ANONYMOUS, type AuthCommand, type AuthRefusal, type AuthResult } from './auth-types.ts';
-import { CLUSTER } from './user-permission-check.ts';
+import { ANONYMOUS, type AuthCommand, type AuthRefusal, type AuthResult, CLUSTER } from './auth-types.ts';
 
 type CommandOf<Kind extends AuthCommand['kind']> = Extract<AuthCommand, { readonly kind: Kind }>;
 

@@ -6,8 +6,8 @@ import type { RecordTree } from '../../records/record-tree.ts';
 import type { Permission } from '../requests.ts';
 import { getUser, readAuth } from './auth-records.ts';
 import { AUTH, MAY_NOT } from './auth-requests.ts';
-import { ANONYMOUS, type AuthMode } from './auth-types.ts';
-import { UserPermissionCheck, CLUSTER } from './user-permission-check.ts';
+import { ANONYMOUS, type AuthMode, CLUSTER } from './auth-types.ts';
+import { UserPermissionCheck } from './user-permission-check.ts';
 
 /** A request to authorize. Commands and queries are already parsed. */
 export type AccessRequest =

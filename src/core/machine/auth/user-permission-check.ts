@@ -10,11 +10,8 @@ import { LOCKS } from '../lock/lock-requests.ts';
 import type { Permission, PermissionCheck, RequestDeclaration, Verb, WithKind } from '../requests.ts';
 import { type AuthState, getUser, permissionsOfRoles } from './auth-records.ts';
 import { AUTH } from './auth-requests.ts';
-import { EVERYTHING } from './auth-types.ts';
+import { CLUSTER, EVERYTHING } from './auth-types.ts';
 import type { PermissionSet } from './permission-set.ts';
-
-/** The machine name in permissions for cluster administration. Its keys are administration areas, such as `members`. */
-export const CLUSTER = 'cluster';
 
 /** Checks each permission that a request requires, and records the first one that its user lacks. */
 export class UserPermissionCheck implements PermissionCheck {

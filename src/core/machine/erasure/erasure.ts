@@ -10,9 +10,8 @@
  */
 
 import { unreachable } from '../../../lib/base/assert.ts';
-import type { RecordTree } from '../../records/record-tree.ts';
-import type { Rules } from '../deadlines.ts';
-import { appendHistory, eraseHistory, type EventHistoryLimits } from '../history/history.ts';
+import type { AppliedEntry } from '../applied-entry.ts';
+import { appendHistory, eraseHistory } from '../history/history.ts';
 import { newRevision } from '../history/revision-record.ts';
 import { ERASURE_GRACE_MS, MVCC } from '../mvcc/mvcc-requests.ts';
 import type { RootState } from '../root-records.ts';
@@ -30,12 +29,8 @@ import {
 const ERASURE_REVISION = newRevision('root', [{ kind: 'erasure', key: '', value: null }]);
 
 /** Runs the next step of the erasure in progress, if one is due. */
-export function continueErasure(
-  { builtIn, history }: Rules,
-  tree: RecordTree,
-  state: RootState,
-  wallMs: number,
-): RootState {
+export function continueErasure(entry: AppliedEntry, state: RootState): RootState {
+  const { rules, tree } = entry;
   const records = tree.space(MVCC);
   const pending = readPendingErasure(records);
   const { index, timeMs, revision } = state;
@@ -44,7 +39,7 @@ export function continueErasure(
   switch (pending.step) {
     case 'orders':
     case 'collections': {
-      const steps = [...builtIn].flatMap(
+      const steps = [...rules.builtIn].flatMap(
         ([name, each]) => each.pendingRemoval?.(tree.space(name), timeMs) ?? [],
       );
       // An erasure begins in this step, and never returns to it.
@@ -60,19 +55,14 @@ export function continueErasure(
       putPendingErasure(records, { ...pending, step: 'results', dueMs, upTo: index });
       return eraseHistory(tree, state, pending.upTo);
     case 'results':
-      return eraseResults(tree, state, pending, wallMs, history);
+      return eraseResults(entry, state, pending);
     default:
       return unreachable(pending.step);
   }
 }
 
-function eraseResults(
-  tree: RecordTree,
-  state: RootState,
-  pending: PendingErasure,
-  wallMs: number,
-  history: EventHistoryLimits,
-): RootState {
+function eraseResults(entry: AppliedEntry, state: RootState, pending: PendingErasure): RootState {
+  const { rules, tree, logged } = entry;
   const records = tree.space(MVCC);
   const from = eraseReplies(tree.space(SESSION_REQUESTS.name), pending.upTo, pending.from);
   if (from !== undefined) {
@@ -80,7 +70,8 @@ function eraseResults(
     return state;
   }
   const { requestIndex, latestIndex } = pending;
-  completeErasure(records, { requestIndex, index: state.index, revision: state.revision + 1, wallMs });
+  const { index, revision } = state;
+  completeErasure(records, { requestIndex, index, revision: revision + 1, wallMs: logged.wallMs });
   if (latestIndex > requestIndex) requestErasure(records, latestIndex, state.timeMs);
-  return appendHistory(tree, state, ERASURE_REVISION, history);
+  return appendHistory(tree, state, ERASURE_REVISION, rules.history);
 }

@@ -2,7 +2,7 @@ import { unreachable } from '../../../lib/base/assert.ts';
 import { byteOrder } from '../../../lib/base/binary-string.ts';
 import type { Steps } from '../steps.ts';
 import { RANGE_BYTES_MAX } from './kv-limits.ts';
-import { entryOf, type RangeScan } from './kv-records.ts';
+import { compareBytes, entryOf, type RangeScan } from './kv-records.ts';
 import type { KvQueryResult, KvEntry, KvOrder, KvRange } from './kv-types.ts';
 
 type SortedRange = Pick<KvRange, 'limit' | 'reverse' | 'keysOnly'> & { readonly sortBy: KvOrder };
@@ -58,13 +58,4 @@ function comparison(sortBy: KvOrder): (left: KvEntry, right: KvEntry) => number 
     default:
       return unreachable(sortBy);
   }
-}
-
-function compareBytes(left: Uint8Array, right: Uint8Array): number {
-  const length = Math.min(left.length, right.length);
-  for (let at = 0; at < length; at++) {
-    const difference = (left[at] ?? 0) - (right[at] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return left.length - right.length;
 }

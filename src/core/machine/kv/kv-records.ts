@@ -71,3 +71,13 @@ export function toKvRow({ createRevision, modRevision, version, value, life }: K
     ? [createRevision, modRevision, version, value]
     : [createRevision, modRevision, -version, value, life];
 }
+
+/** Orders values bytewise: negative if `left` comes first, 0 if both are equal. */
+export function compareBytes(left: Uint8Array, right: Uint8Array): number {
+  const length = Math.min(left.length, right.length);
+  for (let at = 0; at < length; at++) {
+    const difference = (left[at] ?? 0) - (right[at] ?? 0);
+    if (difference !== 0) return difference;
+  }
+  return left.length - right.length;
+}

@@ -31,6 +31,11 @@ export class EntryProgress {
   revisionMax: Revision = Infinity;
   #state: RootState | undefined;
 
+  /** Whether the cluster has decided to skip the command, because it exceeds the time limit. */
+  get isCommandSkipped(): boolean {
+    return this.skipped.includes(COMMAND_STEP);
+  }
+
   /** Records that the entry reclaims space before its first step. Returns false if an earlier attempt has done so. */
   beginsReclaiming(): boolean {
     this.hasChanged = true;

@@ -1,6 +1,6 @@
 import { unreachable } from '../../../lib/base/assert.ts';
 import type { CountedRecords } from '../../records/records.ts';
-import { getKv, rangeKv } from '../kv/kv-records.ts';
+import { compareBytes, getKv, rangeKv } from '../kv/kv-records.ts';
 import type { KvRecord } from '../kv/kv-types.ts';
 import type { Comparator, KeyComparison } from './txn-requests.ts';
 
@@ -34,7 +34,7 @@ function meets(comparison: KeyComparison, record: KvRecord | undefined): boolean
   const { is } = comparison;
   switch (comparison.target) {
     case 'value':
-      return record !== undefined && isOrdered(is, orderOfBytes(record.value, comparison.than));
+      return record !== undefined && isOrdered(is, compareBytes(record.value, comparison.than));
     case 'version':
     case 'createRevision':
     case 'modRevision':
@@ -68,15 +68,6 @@ function isOrdered(is: Comparator, order: number): boolean {
     default:
       return unreachable(is);
   }
-}
-
-function orderOfBytes(left: Uint8Array, right: Uint8Array): number {
-  const length = Math.min(left.length, right.length);
-  for (let at = 0; at < length; at++) {
-    const order = (left[at] ?? 0) - (right[at] ?? 0);
-    if (order !== 0) return order;
-  }
-  return left.length - right.length;
 }
 
 /** Compares lease ids as signed integers: ids with the high bit set come first. */

@@ -8,8 +8,8 @@ import { present } from '../../../lib/base/assert.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReadRecords, Records } from '../../records/records.ts';
 import { sizeOf } from '../../records/size-of.ts';
+import type { AppliedEntry } from '../applied-entry.ts';
 import { executeQuery } from '../execute-query.ts';
-import type { EventHistoryLimits } from '../history/history.ts';
 import type { Activation, MigrateRecords } from '../internal-command.ts';
 import { clearExpireBackoff } from '../isolation/expire-backoff.ts';
 import type { AnyMachine, At } from '../machine.ts';
@@ -49,15 +49,10 @@ export function activate(tree: RecordTree, { name, version, migrations, known }:
 }
 
 /** Migrates the next records. The step runs like a command, so a migration is held to the same rules as `apply`. */
-export function migrateRecords(
-  machines: ReadonlyMap<string, AnyMachine>,
-  tree: RecordTree,
-  root: RootState,
-  { migrate: name, records: limit }: MigrateRecords,
-  at: At,
-  history: EventHistoryLimits,
-): void {
-  const machine = present(machines.get(name), 'a migration is of a machine that runs here');
+export function migrateRecords(entry: AppliedEntry, root: RootState, command: MigrateRecords, at: At): void {
+  const { migrate: name, records: limit } = command;
+  const { tree, rules } = entry;
+  const machine = present(rules.machines.get(name), 'a migration is of a machine that runs here');
   const state = tree.space(MACHINES);
   const { version, migration } = readActive(state, name);
   if (migration === undefined || migration.failure !== undefined) return;
@@ -71,7 +66,7 @@ export function migrateRecords(
       records.put(reached, migrated(definition, migration.versions, reached, records.get(reached)));
     }
   };
-  const { outcome } = runCommand(asMachine(machine, version, step), tree, root, MIGRATION, at, history);
+  const { outcome } = runCommand(asMachine(machine, version, step), tree, root, MIGRATION, at, rules.history);
   if (outcome.kind === 'refused') {
     const failure = { key: reached, message: outcome.message };
     writeActive(state, name, { version, migration: { ...migration, failure } });

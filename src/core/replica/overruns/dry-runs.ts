@@ -1,8 +1,8 @@
 import type { Codec } from '../../../lib/base/codec.ts';
+import type { EntryPosition } from '../../machine/applied-entry.ts';
 import type { RequestRefusal } from '../../machine/batch/batch-requests.ts';
 import type { Command, LoggedCommand } from '../../machine/command.ts';
 import { decodeLogged } from '../../machine/logged-command.ts';
-import type { EntryPosition } from '../../machine/root.ts';
 import { sessionDraft } from '../../machine/sessions/session-draft.ts';
 import { hasCustomCommand, type TimedMachines } from '../../machine/time-limit/timed-root.ts';
 import type { RecordTree } from '../../records/record-tree.ts';

@@ -1,24 +1,18 @@
-import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { describeOverrun, StateInterruptedError } from '../../machine/time-limit/time-limit.ts';
 import type { TimedMachines } from '../../machine/time-limit/timed-root.ts';
-import type { Raft } from '../../raft/raft.ts';
 import type { AppliedState } from '../applied-state.ts';
-import type { ReplicaConfig } from '../config.ts';
+import type { ClusterMaintenance } from '../cluster-maintenance.ts';
+import type { ReplicaContext } from '../context.ts';
 import type { Now, SkipInput } from '../input.ts';
 import type { ReplicaReply } from '../output.ts';
 import type { Proposals } from '../proposals.ts';
-import type { Versions } from '../versions.ts';
 import { SkipEntries } from './skip-entries.ts';
 import { SkipVote } from './skip-vote.ts';
 import { type OverrunNotes, type Stall, TimedApply } from './timed-apply.ts';
 
-export interface OverrunsOptions {
-  readonly config: ReplicaConfig;
-  readonly root: { readonly ownMachines: readonly string[] };
-  readonly codec: Codec;
-  readonly raft: Raft;
-  readonly maintenance: { readonly versions: Versions };
+export interface OverrunsOptions extends ReplicaContext {
+  readonly maintenance: ClusterMaintenance;
   readonly proposals: Proposals;
   readonly state: AppliedState;
   /** By default, nothing is remembered across restarts. */
@@ -43,14 +37,7 @@ export class Overruns {
     this.#options = options;
     this.#skips = skips;
     this.apply = new TimedApply({ timed, state, skips, notes, codec, known, tickMs, lastRestored });
-    this.vote = new SkipVote({
-      config,
-      raft,
-      versions: maintenance.versions,
-      state,
-      skips,
-      apply: this.apply,
-    });
+    this.vote = new SkipVote({ ...options, versions: maintenance.versions, skips, apply: this.apply });
     this.#sortRecords();
   }
 

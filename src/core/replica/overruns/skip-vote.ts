@@ -15,19 +15,15 @@ import { SINCE } from '../../../lib/base/version.ts';
 import { readRootState } from '../../machine/root-records.ts';
 import { stepOf } from '../../machine/time-limit/entry-progress.ts';
 import type { Message, OverrunMessage } from '../../raft/message.ts';
-import type { Raft } from '../../raft/raft.ts';
 import type { AppliedState } from '../applied-state.ts';
-import type { ReplicaConfig } from '../config.ts';
+import type { ReplicaContext } from '../context.ts';
 import type { CallerId, SkipInput } from '../input.ts';
-import type { ReplicaReply } from '../output.ts';
-import { leadershipLost, notLeader } from '../pending-commands.ts';
+import { leadershipLost, notLeader, type ReplicaReply } from '../output.ts';
 import type { Versions } from '../versions.ts';
 import type { FoundSkipEntry, SkipEntries, SkipEntry } from './skip-entries.ts';
 import type { TimedApply } from './timed-apply.ts';
 
-export interface SkipVoteOptions {
-  readonly config: ReplicaConfig;
-  readonly raft: Raft;
+export interface SkipVoteOptions extends ReplicaContext {
   readonly versions: Versions;
   readonly state: AppliedState;
   readonly skips: SkipEntries;

@@ -3,6 +3,7 @@ import type { Codec } from '../../../lib/base/codec.ts';
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import type { RecordView } from '../../records/record-view.ts';
+import type { StateSize } from '../status.ts';
 import {
   type DigestedRange,
   digestRange,
@@ -10,7 +11,6 @@ import {
   encodeRecords,
   isBeyond,
   keyAfter,
-  type StateSize,
 } from './snapshot-chunk.ts';
 
 export interface RangeReaderOptions {

@@ -2,7 +2,7 @@ import { isBinary } from '../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
-import type { Position } from '../../raft/entry.ts';
+import type { StateSize } from '../status.ts';
 
 /** Key range from `after` (exclusive) to `upTo` (inclusive). If `upTo` is undefined, the range has no upper bound. */
 export interface ChunkRange {
@@ -16,21 +16,6 @@ export interface DigestedRange extends ChunkRange {
 }
 
 export type EncodedRecord = readonly [key: string, value: Uint8Array];
-
-/** Size of a state. */
-export interface StateSize {
-  readonly records: number;
-  /** See `RecordTree.bytes`. */
-  readonly bytes: number;
-}
-
-/** Progress of a snapshot. */
-export interface SnapshotProgress {
-  /** The last entry that the snapshot reflects. */
-  readonly position: Position;
-  readonly done: StateSize;
-  readonly total: StateSize;
-}
 
 /**
  * One part of a snapshot, as it is sent to a follower.

@@ -8,6 +8,7 @@ import type { Packing } from '../../records/record-packer.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../config.ts';
 import type { StagedChange, StageStep } from '../output.ts';
+import type { SnapshotProgress, StateSize } from '../status.ts';
 import {
   chainDigest,
   decodeChunk,
@@ -17,8 +18,6 @@ import {
   encodeAck,
   type SnapshotAck,
   type SnapshotChunk,
-  type SnapshotProgress,
-  type StateSize,
 } from './snapshot-chunk.ts';
 import { StagedState } from './staged-state.ts';
 

@@ -6,7 +6,7 @@ import type { RaftMemberStatus } from '../../raft/member-status.ts';
 import type { Message, SnapshotResponse } from '../../raft/message.ts';
 import type { RecordView } from '../../records/record-view.ts';
 import type { ReplicaConfig } from '../config.ts';
-import type { MemberStatus } from '../input.ts';
+import type { MemberStatus } from '../status.ts';
 import { CommitLatency, type LogEnds } from './commit-latency.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import { SnapshotThrottle } from './snapshot-throttle.ts';

@@ -110,7 +110,7 @@ const RESERVE_BYTES = 1_000;
 export function spaceInputs(room: DiskCapacity): readonly Input[] {
   return [
     { kind: 'free-space', bytes: FREE_BYTES[room], reserveBytes: RESERVE_BYTES },
-    { kind: 'room', room },
+    { kind: 'disk-space', diskSpace: room },
   ];
 }
 

@@ -62,7 +62,7 @@ test('a pre-encoded range result equals the ordinary result, despite concurrent 
         for (const change of during) store.run('kv', change);
         for (const [at, query] of open.entries()) {
           let outcome: QueryOutcome | undefined;
-          while (outcome === undefined) outcome = query.goOn(1);
+          while (outcome === undefined) outcome = query.advance(1);
           query.close();
           expect(sent(outcome)).toEqual(sent(expected[at]));
         }

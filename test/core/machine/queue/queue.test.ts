@@ -196,7 +196,7 @@ test('messages in one state are listed without scanning the other states', () =>
     const query = store.root.parseQuery(QUEUE, { kind: 'messages', queue: 'q', state, limit: 3 });
     if (query.kind !== 'parsed') throw new Error(query.message);
     const open = store.root.openQuery(store.tree, QUEUE, query.value);
-    expect(open.goOn(Infinity)).toMatchObject({ result: { messages: [{ state }, { state }, { state }] } });
+    expect(open.advance(Infinity)).toMatchObject({ result: { messages: [{ state }, { state }, { state }] } });
     return open.work;
   };
   for (let at = 0; at < 4; at++) send(store, 'later', { delayMs: 50 });

@@ -57,10 +57,10 @@ test('a long query keeps its snapshot while the migration passes it', () => {
   const store = filled(walletV2);
   activate(store, 2, [1, 2]);
   const open = store.root.openQuery(store.tree, 'wallet', { kind: 'total' });
-  expect(open.goOn(1)).toBeUndefined();
+  expect(open.advance(1)).toBeUndefined();
   store.run('wallet', { kind: 'pay', who: 'e', euros: 1 });
   step(store, 10);
-  expect(open.goOn(1000)).toMatchObject({ result: 15 });
+  expect(open.advance(1000)).toMatchObject({ result: 15 });
   open.close();
 });
 
