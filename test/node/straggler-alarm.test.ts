@@ -9,6 +9,7 @@ test('the leader raises an alarm for a follower that cannot catch up', () => {
   const replica = {
     lastIndex: 90_000,
     stateShare: 0,
+    budgetShares: new Map(),
     stateLimit: { bytes: 1 },
     divergences: [],
     timerFailures: [],

@@ -14,3 +14,12 @@ export const TOKEN_HASH_BYTES = 32;
 /** Size in bytes of the secret with which nodes sign logins. */
 export const SECRET_BYTES = 32;
 export const PAGE_MAX = 1_000;
+
+export const PASSWORD_BYTES_MAX = 64;
+export const SALT_BYTES_MIN = 16;
+export const HASH_BYTES_MIN = 32;
+export const SCRYPT_COST_MIN = 1024;
+/** Maximum of the scrypt parameters N × r (`cost` × `blockSize`). At this value, a password check needs 128 MiB. */
+export const SCRYPT_MEMORY_BLOCKS_MAX: number = 2 ** 20;
+export const SCRYPT_BLOCK_SIZE_MAX = 32;
+export const SCRYPT_PARALLELIZATION_MAX = 16;
