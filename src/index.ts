@@ -47,7 +47,7 @@ export type {
   KvOrder,
   KvRangeDetails,
   KvRecord,
-} from './core/machine/kv/kv-types.ts';
+} from './core/machine/store/keys/kv-types.ts';
 export {
   HistoryClient,
   /** @deprecated Use `HistoryClient`. */
@@ -61,7 +61,7 @@ export type {
   HistoryLimits,
   /** @deprecated Use `HistoryLimits`. */
   HistoryLimits as PastLimits,
-} from './core/machine/mvcc/mvcc-requests.ts';
+} from './core/machine/store/history/mvcc-requests.ts';
 
 export { Lease } from './client/lease/lease.ts';
 export type { LeaseHost, LeaseTime } from './client/lease/lease.ts';
@@ -136,7 +136,7 @@ export type {
   IndexDefinition,
   IndexStatus,
   IndexViolation,
-} from './core/machine/collection/collection-types.ts';
+} from './core/machine/features/collection/collection-types.ts';
 export { defineJob } from './client/jobs/define-job.ts';
 export type { DefinedJob, JobOptions, ResultOf as JobResultOf } from './client/jobs/define-job.ts';
 export type { JobSchema, JobValueOf, Shape as JobShape } from './client/jobs/job-shape.ts';
@@ -150,7 +150,7 @@ export type {
 export type { JobLimit } from './client/jobs/job-limit.ts';
 export { JobRun } from './client/jobs/job-run.ts';
 export type { StepOptions } from './client/jobs/job-run.ts';
-export type { JobStep, StepState } from './core/machine/queue/step-types.ts';
+export type { JobStep, StepState } from './core/machine/features/queue/step-types.ts';
 export { JobWorker } from './client/jobs/job-worker.ts';
 export type { JobHandler, WorkOptions } from './client/jobs/job-worker.ts';
 export type { Schedule, ScheduleOptions } from './lib/calendar/schedule.ts';
@@ -167,16 +167,16 @@ export type {
   QueueRate,
   QueueSummary,
   ReceivedMessage,
-} from './core/machine/queue/queue-types.ts';
-export type { Fence } from './core/machine/kv/kv-types.ts';
-export type { LeaseSummary } from './core/machine/lease/lease-requests.ts';
+} from './core/machine/features/queue/queue-types.ts';
+export type { Fence } from './core/machine/store/keys/kv-types.ts';
+export type { LeaseSummary } from './core/machine/store/keys/lease-requests.ts';
 export { op } from './client/txn/operations.ts';
 export type { Operation, RangeResult, ResultsOf } from './client/txn/operations.ts';
 export { Transaction } from './client/txn/transact.ts';
 export type { TransactOptions } from './client/txn/transact.ts';
 export { Txn } from './client/txn/txn.ts';
 export type { Comparable, TxnOutcome, TxnRefused } from './client/txn/txn.ts';
-export type { Comparator, TxnRefusal } from './core/machine/txn/txn-requests.ts';
+export type { Comparator, TxnRefusal } from './core/machine/root/txn/txn-requests.ts';
 
 export { Watch } from './client/watch.ts';
 export type { Subscriber, TakenEvents, WatchHost } from './client/watch.ts';
@@ -205,7 +205,7 @@ export type {
   Condition,
   PendingAlert,
   Severity,
-} from './core/machine/alerts/alerts-requests.ts';
+} from './core/machine/features/alerts/alerts-requests.ts';
 export { LeaderClient, MembersClient } from './client/members-client.ts';
 export type {
   Candidate,
@@ -220,7 +220,7 @@ export type {
   SkippedEntry,
 } from './client/members-client.ts';
 
-export type { LeaderPreference } from './core/machine/leader/leader-requests.ts';
+export type { LeaderPreference } from './core/machine/features/leader/leader-requests.ts';
 export { SparesClient } from './client/spares-client.ts';
 export type { SpareReport, SpareTerms } from './client/spares-client.ts';
 
@@ -241,7 +241,7 @@ export type {
   AuthResult,
   AuthToken,
   AuthUser,
-} from './core/machine/auth/auth-types.ts';
+} from './core/machine/store/auth/auth-types.ts';
 export { QuotasClient } from './client/quota/quotas-client.ts';
 export type { QuotaList, RequestSource } from './client/quota/quotas-client.ts';
 export type {
@@ -250,7 +250,7 @@ export type {
   KeyUse,
   RequestQuota,
   RequestsOf,
-} from './core/machine/quota/quota-requests.ts';
+} from './core/machine/store/quota/quota-requests.ts';
 export { RegistryClient } from './client/registry-client.ts';
 export type {
   HeartbeatOptions,
@@ -273,7 +273,7 @@ export type {
   RegistryEventKind,
   ServiceInstance,
   ServiceSummary,
-} from './core/machine/registry/registry-types.ts';
+} from './core/machine/features/registry/registry-types.ts';
 
 export { hashPassword, verifyPassword } from './lib/passwords/password.ts';
 export { GatewayClient } from './client/gateway-client.ts';
@@ -282,7 +282,7 @@ export type {
   GatewayResult,
   SettingsRevision,
   StoredSettings,
-} from './core/machine/gateway/gateway-requests.ts';
+} from './core/machine/features/gateway/gateway-requests.ts';
 export { ShopClient } from './client/shop/shop-client.ts';
 export type { ShopChanges, ShopChangesOptions } from './client/shop/shop-changes.ts';
 export type { ShopEventPage } from './client/shop/shop-client.ts';
@@ -302,7 +302,7 @@ export type {
   ArchiveTotals,
   NewArchiveFile,
   OrderVersion,
-} from './core/machine/shop/archive/archive-types.ts';
+} from './core/machine/features/shop/archive/archive-types.ts';
 export type {
   CheckoutDetails,
   DeliveryAddress,
@@ -321,14 +321,14 @@ export type {
   PaymentState,
   Refund,
   WantedLine,
-} from './core/machine/shop/order-types.ts';
+} from './core/machine/features/shop/order-types.ts';
 export type {
   NewProduct,
   Product,
   ProductChange,
   ProductCommand,
   ProductFilter,
-} from './core/machine/shop/product-types.ts';
+} from './core/machine/features/shop/product-types.ts';
 export type {
   Conditional,
   OnBehalf,
@@ -343,9 +343,15 @@ export type {
   ShopSettings,
   ShortLine,
   UnsoldLine,
-} from './core/machine/shop/shop-types.ts';
+} from './core/machine/features/shop/shop-types.ts';
 export type { PasswordHash } from './lib/base/password-hash.ts';
-export type { Role, SessionCommand, ShopSession, User, UserCommand } from './core/machine/shop/user-types.ts';
+export type {
+  Role,
+  SessionCommand,
+  ShopSession,
+  User,
+  UserCommand,
+} from './core/machine/features/shop/user-types.ts';
 
 export { MachineClient } from './client/machine-client.ts';
 export type {
@@ -354,7 +360,7 @@ export type {
   TypedReply,
   WatchKeys,
 } from './client/machine-client.ts';
-export { command, defineMachine, event, query } from './core/machine/define-machine.ts';
+export { command, defineMachine, event, query } from './core/machine/framework/define-machine.ts';
 export type {
   AnswerOf,
   Bodies,
@@ -370,11 +376,11 @@ export type {
   ResultOf,
   TypedCommand,
   TypedQuery,
-} from './core/machine/define-machine.ts';
-export type { CompleteAnswer, Steps } from './core/machine/steps.ts';
-export { field } from './core/machine/field.ts';
-export type { BodyOf, Field, FieldMaker, FieldMap } from './core/machine/field.ts';
-export type { Fields, ListLimits, NumberLimits, TextLimits } from './core/machine/parse.ts';
+} from './core/machine/framework/define-machine.ts';
+export type { CompleteAnswer, Steps } from './core/machine/framework/steps.ts';
+export { field } from './core/machine/framework/field.ts';
+export type { BodyOf, Field, FieldMaker, FieldMap } from './core/machine/framework/field.ts';
+export type { Fields, ListLimits, NumberLimits, TextLimits } from './core/machine/framework/parse.ts';
 export type {
   AnyMachine,
   Applied,
@@ -385,9 +391,9 @@ export type {
   Parsed,
   ParseCode,
   VersionedAt,
-} from './core/machine/machine.ts';
-export type { MachineStatus } from './core/machine/versions/machines-requests.ts';
-export type { SessionStamp, StoreEvent } from './core/machine/command.ts';
+} from './core/machine/framework/machine.ts';
+export type { MachineStatus } from './core/machine/root/versions/machines-requests.ts';
+export type { SessionStamp, StoreEvent } from './core/machine/framework/command.ts';
 export type {
   CountedRecords,
   ReadRecords,
@@ -406,7 +412,7 @@ export type { AuditLimits } from './node/audit/audit-limits.ts';
 export type { DiskLimits } from './node/disk/disk-limits.ts';
 export type { RaftConfig, RaftLimits } from './core/raft/raft-config.ts';
 export type { ConfigurationChange, Member, MemberChange } from './core/raft/configuration.ts';
-export type { ReplicaConfig, ReplicaLimits } from './core/replica/config.ts';
+export type { ReplicaConfig, ReplicaLimits } from './core/replica/shared/config.ts';
 export type { PeerLimits } from './node/transport/peer-limits.ts';
 export { lineLog } from './node/event-log.ts';
 export type { EventLog, LogFields, LogFormat } from './node/event-log.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../src/client/client.ts';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
-import { field } from '../../src/core/machine/field.ts';
+import { field } from '../../src/core/machine/framework/field.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { median } from '../measure/statistics.ts';
 import { measureTarget } from '../measure/target-load.ts';

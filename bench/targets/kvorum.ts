@@ -6,7 +6,7 @@ import { waitUntil } from '../../cluster/wait-until.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
 import { op } from '../../src/client/txn/operations.ts';
-import { field } from '../../src/core/machine/field.ts';
+import { field } from '../../src/core/machine/framework/field.ts';
 import type { NodeId } from '../../src/lib/base/flavor.ts';
 import { Connections } from './connections.ts';
 import type {

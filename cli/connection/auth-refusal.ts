@@ -1,4 +1,4 @@
-import type { AuthRefusal, AuthResult } from '../../src/core/machine/auth/auth-types.ts';
+import type { AuthRefusal, AuthResult } from '../../src/core/machine/store/auth/auth-types.ts';
 import { EXIT, type ExitStatus } from '../output/exit-status.ts';
 import { CommandFailure } from '../output/failure.ts';
 

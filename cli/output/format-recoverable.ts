@@ -1,4 +1,4 @@
-import type { Recoverable } from '../../src/core/machine/backup/backup-requests.ts';
+import type { Recoverable } from '../../src/core/machine/features/backup/backup-requests.ts';
 import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
 
 /** Formats a recoverable range. Its times are rounded inwards, so that `--time` accepts both. */

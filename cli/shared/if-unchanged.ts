@@ -1,7 +1,7 @@
 import { binaryText, fromBinary } from '../../src/client/bytes.ts';
 import { refusal } from '../../src/client/kv/key-results.ts';
 import { type Operation, op } from '../../src/client/txn/operations.ts';
-import type { KvCommand, KvRefusal, KvResult } from '../../src/core/machine/kv/kv-types.ts';
+import type { KvCommand, KvRefusal, KvResult } from '../../src/core/machine/store/keys/kv-types.ts';
 import type { CliContext } from '../connection/data-command.ts';
 import { conditionFalse } from '../output/failure.ts';
 

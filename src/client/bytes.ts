@@ -1,4 +1,4 @@
-import { KEY_BYTES_MAX } from '../core/machine/kv/kv-limits.ts';
+import { KEY_BYTES_MAX } from '../core/machine/store/keys/kv-limits.ts';
 import { bytesOf } from '../lib/base/bytes-of.ts';
 import { StoreError } from '../lib/base/errors.ts';
 

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http';
-import type { StoreEvent } from '../core/machine/command.ts';
-import type { DefinedMachine } from '../core/machine/define-machine.ts';
-import type { QueueSummary } from '../core/machine/queue/queue-types.ts';
-import type { Requests, WithKind } from '../core/machine/requests.ts';
-import type { CompleteAnswer } from '../core/machine/steps.ts';
+import type { QueueSummary } from '../core/machine/features/queue/queue-types.ts';
+import type { StoreEvent } from '../core/machine/framework/command.ts';
+import type { DefinedMachine } from '../core/machine/framework/define-machine.ts';
+import type { Requests, WithKind } from '../core/machine/framework/requests.ts';
+import type { CompleteAnswer } from '../core/machine/framework/steps.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { RecentMetrics } from '../lib/metrics/recent-metrics.ts';
 import type { NodeStatus } from '../wire/client-frames.ts';

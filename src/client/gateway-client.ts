@@ -1,11 +1,11 @@
-import type { StoreEvent } from '../core/machine/command.ts';
 import {
   GATEWAY_REQUESTS,
   type GatewayResult,
   type SettingsRevision,
   type StoredSettings,
-} from '../core/machine/gateway/gateway-requests.ts';
-import type { ServiceInstance } from '../core/machine/registry/registry-types.ts';
+} from '../core/machine/features/gateway/gateway-requests.ts';
+import type { ServiceInstance } from '../core/machine/features/registry/registry-types.ts';
+import type { StoreEvent } from '../core/machine/framework/command.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { SINCE } from '../lib/base/version.ts';

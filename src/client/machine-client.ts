@@ -1,7 +1,13 @@
-import type { StoreEvent } from '../core/machine/command.ts';
-import type { AnswerOf, CommandsOf, EventsOf, QueriesOf, ResultOf } from '../core/machine/define-machine.ts';
-import type { OfKind, Requests, WithKind } from '../core/machine/requests.ts';
-import type { CompleteAnswer } from '../core/machine/steps.ts';
+import type { StoreEvent } from '../core/machine/framework/command.ts';
+import type {
+  AnswerOf,
+  CommandsOf,
+  EventsOf,
+  QueriesOf,
+  ResultOf,
+} from '../core/machine/framework/define-machine.ts';
+import type { OfKind, Requests, WithKind } from '../core/machine/framework/requests.ts';
+import type { CompleteAnswer } from '../core/machine/framework/steps.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
 import { binaryText, toBinary } from './bytes.ts';

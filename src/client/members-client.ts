@@ -1,8 +1,8 @@
-import { LEADER_REQUESTS, type LeaderPreference } from '../core/machine/leader/leader-requests.ts';
+import { LEADER_REQUESTS, type LeaderPreference } from '../core/machine/features/leader/leader-requests.ts';
 import {
   MAINTENANCE_MODE_REQUESTS,
   type MaintenanceRecord as StoredHold,
-} from '../core/machine/maintenance/maintenance-requests.ts';
+} from '../core/machine/features/maintenance/maintenance-requests.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
 import type {

@@ -2,7 +2,7 @@ import type {
   InstanceCheck,
   InstanceStatus,
   RegisterRequest,
-} from '../core/machine/registry/registry-types.ts';
+} from '../core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { clearInterval, setInterval } from '../lib/process/node-globals.ts';
 import type { CallOptions } from './options.ts';

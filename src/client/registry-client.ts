@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import type { StoreEvent } from '../core/machine/command.ts';
 import type {
   DeregisterEvent,
   InstanceCheck,
@@ -12,7 +11,8 @@ import type {
   RegistryResult,
   ServiceInstance,
   ServiceSummary,
-} from '../core/machine/registry/registry-types.ts';
+} from '../core/machine/features/registry/registry-types.ts';
+import type { StoreEvent } from '../core/machine/framework/command.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
 import { toBinary } from './bytes.ts';

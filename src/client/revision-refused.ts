@@ -1,4 +1,4 @@
-import type { KvRevisionRefused } from '../core/machine/kv/kv-types.ts';
+import type { KvRevisionRefused } from '../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../lib/base/errors.ts';
 
 /** Converts a "revision cannot be read" result to an error. */

@@ -1,4 +1,4 @@
-import { SPARE_REQUESTS, type SpareState } from '../core/machine/spare/spare-requests.ts';
+import { SPARE_REQUESTS, type SpareState } from '../core/machine/features/spare/spare-requests.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
 import type { ClusterChannel } from './cluster-channel.ts';

@@ -1,10 +1,10 @@
-import { authMode } from '../core/machine/auth/authorize.ts';
-import type { Principal } from '../core/machine/requests.ts';
-import { readRootState } from '../core/machine/root-records.ts';
-import type { Root } from '../core/machine/root.ts';
-import type { Output } from '../core/replica/output.ts';
+import type { Principal } from '../core/machine/framework/requests.ts';
+import { readRootState } from '../core/machine/framework/root-records.ts';
+import { authMode } from '../core/machine/root/auth/authorize.ts';
+import type { Root } from '../core/machine/root/root.ts';
 import type { Replica } from '../core/replica/replica.ts';
-import type { Restored } from '../core/replica/restored.ts';
+import type { Output } from '../core/replica/shared/output.ts';
+import type { Restored } from '../core/replica/shared/restored.ts';
 import { FIRST_VERSION } from '../lib/base/version.ts';
 import { MetricsSampler } from '../lib/process/metrics-sampler.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';

@@ -1,9 +1,9 @@
-import { VALUE_BYTES_MAX } from '../core/machine/kv/kv-limits.ts';
-import { RECORD_BYTES_MAX, RESULT_BYTES_MAX } from '../core/machine/limits.ts';
-import type { AnyMachine } from '../core/machine/machine.ts';
-import { REPLIES_PER_RECORD } from '../core/machine/sessions/session-records.ts';
+import { RECORD_BYTES_MAX, RESULT_BYTES_MAX } from '../core/machine/framework/limits.ts';
+import type { AnyMachine } from '../core/machine/framework/machine.ts';
+import { VALUE_BYTES_MAX } from '../core/machine/store/keys/kv-limits.ts';
+import { REPLIES_PER_RECORD } from '../core/machine/store/sessions/session-records.ts';
 import { RAFT_LIMITS, type RaftLimits } from '../core/raft/raft-config.ts';
-import { REPLICA_LIMITS, type ReplicaConfig, type ReplicaLimits } from '../core/replica/config.ts';
+import { REPLICA_LIMITS, type ReplicaConfig, type ReplicaLimits } from '../core/replica/shared/config.ts';
 import { TIMER_MS_MAX, capTimerDelays } from '../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';

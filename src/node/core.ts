@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto';
-import type { ChangeObserver } from '../core/machine/applied-change.ts';
-import type { Root } from '../core/machine/root.ts';
-import type { Output, ReplicaReply } from '../core/replica/output.ts';
+import type { ChangeObserver } from '../core/machine/root/applied-change.ts';
+import type { Root } from '../core/machine/root/root.ts';
 import { Replica } from '../core/replica/replica.ts';
-import type { Restored } from '../core/replica/restored.ts';
+import type { Output, ReplicaReply } from '../core/replica/shared/output.ts';
+import type { Restored } from '../core/replica/shared/restored.ts';
 import { SeededRandom } from '../lib/base/seeded-random.ts';
 import { msgpackCodec } from '../lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../lib/codec/sha256-digest.ts';

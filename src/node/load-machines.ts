@@ -1,5 +1,5 @@
-import type { AnyMachine } from '../core/machine/machine.ts';
-import { chainOf } from '../core/machine/versions/definitions.ts';
+import type { AnyMachine } from '../core/machine/framework/machine.ts';
+import { chainOf } from '../core/machine/root/versions/definitions.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { importModule } from '../lib/files/import-module.ts';

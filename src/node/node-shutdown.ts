@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
-import { isDiskSpaceLow } from '../core/replica/input.ts';
-import type { ReplicaReply } from '../core/replica/output.ts';
 import type { Replica } from '../core/replica/replica.ts';
+import { isDiskSpaceLow } from '../core/replica/shared/input.ts';
+import type { ReplicaReply } from '../core/replica/shared/output.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
 import type { AuditTrail } from './audit/audit-trail.ts';
 import type { ClientHub } from './clients/client-hub.ts';

@@ -1,8 +1,8 @@
-import { STORE_FULL_SHARE } from '../core/machine/limits.ts';
-import { QUEUES } from '../core/machine/queue/queue-requests.ts';
-import type { FailedMigration } from '../core/machine/versions/machines-requests.ts';
-import { describeDivergence } from '../core/replica/state-audit.ts';
-import type { RaftStatus, ReplicaStatus } from '../core/replica/status.ts';
+import { QUEUES } from '../core/machine/features/queue/queue-requests.ts';
+import { STORE_FULL_SHARE } from '../core/machine/framework/limits.ts';
+import type { FailedMigration } from '../core/machine/root/versions/machines-requests.ts';
+import { describeDivergence } from '../core/replica/audits/state-audit.ts';
+import type { RaftStatus, ReplicaStatus } from '../core/replica/shared/status.ts';
 import type { Index, NodeId } from '../lib/base/flavor.ts';
 import { PROTOCOL_VERSION } from '../lib/base/version.ts';
 import { sizeText } from '../lib/text/size.ts';

@@ -1,11 +1,11 @@
 import { performance } from 'node:perf_hooks';
-import { authMode } from '../core/machine/auth/authorize.ts';
-import { backupAges, type BackupAges } from '../core/machine/backup/backup-records.ts';
-import { membersInMaintenance } from '../core/machine/maintenance/maintenance-records.ts';
-import { isExpirySuspended } from '../core/machine/time-limit/entry-progress.ts';
+import { backupAges, type BackupAges } from '../core/machine/features/backup/backup-records.ts';
+import { membersInMaintenance } from '../core/machine/features/maintenance/maintenance-records.ts';
+import { authMode } from '../core/machine/root/auth/authorize.ts';
+import { isExpirySuspended } from '../core/machine/root/time-limit/entry-progress.ts';
 import type { RecordTree } from '../core/records/record-tree.ts';
-import { describeStall } from '../core/replica/overruns/overruns.ts';
-import type { ReplicaStatus } from '../core/replica/status.ts';
+import { describeStall } from '../core/replica/apply/overruns/overruns.ts';
+import type { ReplicaStatus } from '../core/replica/shared/status.ts';
 import { present } from '../lib/base/assert.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
 import type { Alarm, MemberAddress, NodeStatus } from '../wire/client-frames.ts';

@@ -1,12 +1,12 @@
-import { builtInMachines } from '../core/machine/built-in-machines.ts';
-import { describeOverrun, TimeLimit } from '../core/machine/time-limit/time-limit.ts';
-import { createTimedRoot } from '../core/machine/time-limit/timed-root.ts';
+import { describeOverrun, TimeLimit } from '../core/machine/root/time-limit/time-limit.ts';
+import { createTimedRoot } from '../core/machine/root/time-limit/timed-root.ts';
 import { NO_CONFIGURATION } from '../core/raft/configuration.ts';
 import { requireNodeJs } from '../lib/process/require-node-js.ts';
 import { systemLimits } from '../lib/process/system-limits.ts';
 import { VmWatchdog } from '../lib/process/vm-watchdog.ts';
 import { parseAddress } from './address.ts';
 import { AssembledNode } from './assembled-node.ts';
+import { builtInMachines } from './built-in-machines.ts';
 import { capClientLimits } from './clients/cap-client-limits.ts';
 import type { NodeConfig } from './config.ts';
 import { forceNewCluster } from './disk/force-new-cluster.ts';

@@ -1,6 +1,6 @@
 /** Reports quota usage to operators. */
 
-import type { KeyQuota } from '../core/machine/quota/quota-requests.ts';
+import type { KeyQuota } from '../core/machine/store/quota/quota-requests.ts';
 import { displayText } from '../lib/base/binary-string.ts';
 import type { Metric } from '../lib/metrics/metrics-text.ts';
 import type { Alarm } from '../wire/client-frames.ts';

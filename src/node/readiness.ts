@@ -1,4 +1,4 @@
-import type { RaftStatus, ReplicaStatus } from '../core/replica/status.ts';
+import type { RaftStatus, ReplicaStatus } from '../core/replica/shared/status.ts';
 import type { PendingPromotion } from './running-node.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { commandCount } from '../core/machine/built-in-requests.ts';
-import type { Input } from '../core/replica/input.ts';
+import { commandCount } from '../core/machine/root/built-in-requests.ts';
+import type { Input } from '../core/replica/shared/input.ts';
 
 /** Number of consecutive turns (see `TurnLoop`) with exactly one request after which the load counts as serial. */
 const TURNS_MIN = 4;

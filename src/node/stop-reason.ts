@@ -1,4 +1,4 @@
-import type { ReplicaStatus } from '../core/replica/status.ts';
+import type { ReplicaStatus } from '../core/replica/shared/status.ts';
 import { ERROR_FACTS, type ErrorCode, StoreError } from '../lib/base/errors.ts';
 
 /** Why a node is no longer running. */

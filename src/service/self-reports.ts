@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../core/machine/features/registry/registry-types.ts';
 /**
  * An instance serves reports about itself to internal callers at `/_kvorum/NAME`, and advertises the report names in
  * its metadata. Instances of earlier releases, and applications that do not use `join`, advertise no reports, so they

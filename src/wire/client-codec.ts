@@ -1,7 +1,7 @@
 /** Encodes and decodes the frames that clients send. The kind numbers and the field order are part of the protocol. */
 
-import { BATCH_WRITES_MAX } from '../core/machine/batch/batch-requests.ts';
-import type { SessionStamp } from '../core/machine/command.ts';
+import type { SessionStamp } from '../core/machine/framework/command.ts';
+import { BATCH_WRITES_MAX } from '../core/machine/root/batch/batch-requests.ts';
 import { unreachable } from '../lib/base/assert.ts';
 import type { BufferAllocator } from '../lib/base/buffer-pool.ts';
 import { msgpackViewCodec } from '../lib/codec/msgpack-codec.ts';

@@ -1,8 +1,8 @@
 /** Frames that clients and nodes exchange on `/client`. For the layout of a WebSocket message see message-bytes.ts. */
 
-import type { WriteRefusal } from '../core/machine/batch/batch-requests.ts';
-import type { SessionStamp, StoreEvent } from '../core/machine/command.ts';
-import type { MachineStatus } from '../core/machine/versions/machines-requests.ts';
+import type { SessionStamp, StoreEvent } from '../core/machine/framework/command.ts';
+import type { WriteRefusal } from '../core/machine/root/batch/batch-requests.ts';
+import type { MachineStatus } from '../core/machine/root/versions/machines-requests.ts';
 import type { ErrorCode, Outcome } from '../lib/base/errors.ts';
 import type { Index, NodeId, Revision } from '../lib/base/flavor.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';

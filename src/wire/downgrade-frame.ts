@@ -1,6 +1,6 @@
-import { BUILT_IN_REQUESTS, isBatch } from '../core/machine/built-in-requests.ts';
-import { type Requests, versionNeeded, withoutNewerFields } from '../core/machine/requests.ts';
-import { TXN } from '../core/machine/txn/txn-requests.ts';
+import { type Requests, versionNeeded, withoutNewerFields } from '../core/machine/framework/requests.ts';
+import { BUILT_IN_REQUESTS, isBatch } from '../core/machine/root/built-in-requests.ts';
+import { TXN } from '../core/machine/root/txn/txn-requests.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { FIRST_VERSION, SINCE } from '../lib/base/version.ts';
 import { hasExtendedWatchOptions, withoutExtendedWatchOptions } from './extended-watch-options.ts';

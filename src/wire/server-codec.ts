@@ -1,9 +1,9 @@
 /** Encodes and decodes the frames that nodes send to clients. Kind numbers and field order are part of the protocol. */
 
-import { BATCH_WRITES_MAX, type WriteRefusal } from '../core/machine/batch/batch-requests.ts';
-import type { StoreEvent } from '../core/machine/command.ts';
-import type { KvEntry } from '../core/machine/kv/kv-types.ts';
-import type { MachineStatus } from '../core/machine/versions/machines-requests.ts';
+import type { StoreEvent } from '../core/machine/framework/command.ts';
+import { BATCH_WRITES_MAX, type WriteRefusal } from '../core/machine/root/batch/batch-requests.ts';
+import type { MachineStatus } from '../core/machine/root/versions/machines-requests.ts';
+import type { KvEntry } from '../core/machine/store/keys/kv-types.ts';
 import { unreachable } from '../lib/base/assert.ts';
 import type { BufferAllocator } from '../lib/base/buffer-pool.ts';
 import { KnownShape } from '../lib/codec/known-shape.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { checkRows } from '../../cli/commands/apps/service/list.ts';
-import type { ServiceInstance } from '../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../src/core/machine/features/registry/registry-types.ts';
 
 const INSTANCE: ServiceInstance = {
   service: 'api',

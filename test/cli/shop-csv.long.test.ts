@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { linesOf } from '../../cli/connection/write-steps.ts';
 import type { Client } from '../../src/client/client.ts';
-import type { Product } from '../../src/core/machine/shop/shop-types.ts';
+import type { Product } from '../../src/core/machine/features/shop/shop-types.ts';
 import { present } from '../../src/lib/base/assert.ts';
 import { setUp } from '../client/fixture.ts';
 import type { ScriptedCluster } from '../client/scripted-cluster.ts';

@@ -12,7 +12,7 @@ import type { Alert } from '../../src/client/alerts/alerts-client.ts';
 import type { NodeReport } from '../../src/client/client.ts';
 import type { EvaluatedNode } from '../../src/client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../src/client/cluster/evaluate-cluster.ts';
-import type { ServiceInstance } from '../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../src/core/machine/features/registry/registry-types.ts';
 import { present } from '../../src/lib/base/assert.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import type { NodeStatus } from '../../src/wire/client-frames.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Client } from '../../src/client/client.ts';
 import { op } from '../../src/client/txn/operations.ts';
-import { type Batch, unpackBatch } from '../../src/core/machine/batch/batch-requests.ts';
-import { isBatch } from '../../src/core/machine/built-in-requests.ts';
+import { type Batch, unpackBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
+import { isBatch } from '../../src/core/machine/root/built-in-requests.ts';
 import type { CommandFrame } from '../../src/wire/client-frames.ts';
 import type { ClientFrame } from '../../src/wire/frames.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';

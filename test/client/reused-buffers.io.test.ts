@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Client } from '../../src/client/client.ts';
 import { op } from '../../src/client/txn/operations.ts';
-import { command, defineMachine, query } from '../../src/core/machine/define-machine.ts';
-import { field } from '../../src/core/machine/field.ts';
+import { command, defineMachine, query } from '../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../src/core/machine/framework/field.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { clientOf } from './fixture.ts';
 

@@ -2,20 +2,20 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { WebSocket } from 'ws';
-import { bodyForLog } from '../../src/core/machine/body-for-log.ts';
-import { builtInMachines } from '../../src/core/machine/built-in-machines.ts';
-import { CLOCK, type StoreEvent } from '../../src/core/machine/command.ts';
-import { eventsFrom } from '../../src/core/machine/history/read-events.ts';
-import type { Upgrade } from '../../src/core/machine/internal-command.ts';
-import { readRootState } from '../../src/core/machine/root-records.ts';
-import { createRoot } from '../../src/core/machine/root.ts';
-import { openSessions } from '../../src/core/machine/state-metrics.ts';
+import { CLOCK, type StoreEvent } from '../../src/core/machine/framework/command.ts';
+import type { Upgrade } from '../../src/core/machine/framework/internal-command.ts';
+import { readRootState } from '../../src/core/machine/framework/root-records.ts';
+import { bodyForLog } from '../../src/core/machine/root/body-for-log.ts';
+import { createRoot } from '../../src/core/machine/root/root.ts';
+import { openSessions } from '../../src/core/machine/root/state-metrics.ts';
+import { eventsFrom } from '../../src/core/machine/store/history/read-events.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
 import { ERROR_FACTS } from '../../src/lib/base/errors.ts';
 import type { ErrorCode } from '../../src/lib/base/errors.ts';
 import { selectsKey } from '../../src/lib/base/key-selection.ts';
 import { SeededRandom } from '../../src/lib/base/seeded-random.ts';
 import { PROTOCOL_VERSION } from '../../src/lib/base/version.ts';
+import { builtInMachines } from '../../src/node/built-in-machines.ts';
 import { decodeClientFrames } from '../../src/wire/client-codec.ts';
 import type {
   CommandFrame,

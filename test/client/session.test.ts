@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Reply } from '../../src/client/calls/call.ts';
 import { SessionSupervisor } from '../../src/client/calls/session-supervisor.ts';
 import { Session } from '../../src/client/calls/session.ts';
-import type { SessionsCommand } from '../../src/core/machine/sessions/sessions.ts';
+import type { SessionsCommand } from '../../src/core/machine/store/sessions/sessions.ts';
 import { Queue } from '../../src/lib/base/queue.ts';
 import { until } from '../support/until.ts';
 

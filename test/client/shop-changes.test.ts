@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EVENTS_RETENTION_MS } from '../../src/core/machine/shop/shop-limits.ts';
+import { EVENTS_RETENTION_MS } from '../../src/core/machine/features/shop/shop-limits.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
 
 const MUG = { name: 'Mug', priceMinor: 100, stock: 1 };

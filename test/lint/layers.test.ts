@@ -47,7 +47,7 @@ test.each([
   ['src/core/raft/raft.ts', "import { now } from 'node:perf_hooks';"],
   ['src/core/raft/raft.ts', "import { WebSocket } from 'ws';"],
   ['src/core/raft/raft.ts', "import type { Replica } from '../replica/replica.ts';"],
-  ['src/core/machine/kv/kv.ts', "import { Raft } from '../../raft/raft.ts';"],
+  ['src/core/machine/store/kv/kv.ts', "import { Raft } from '../../../raft/raft.ts';"],
   ['src/wire/frames.ts', "import {\n  type Machine,\n  createRoot,\n} from '../core/machine/root.ts';"],
   ['src/client/client.ts', "export { startNode } from '../node/node.ts';"],
   ['src/client/client.ts', "const { startNode } = await import('../node/node.ts');"],

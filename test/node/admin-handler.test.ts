@@ -4,7 +4,7 @@ import {
   bootstrapConfiguration,
   type Configuration,
 } from '../../src/core/raft/configuration.ts';
-import type { ReplicaStatus } from '../../src/core/replica/status.ts';
+import type { ReplicaStatus } from '../../src/core/replica/shared/status.ts';
 import { AdminHandler, type MembershipView } from '../../src/node/clients/admin-handler.ts';
 import { joinChanges } from '../../src/node/clients/join-change.ts';
 import type { ServerFrame } from '../../src/wire/frames.ts';

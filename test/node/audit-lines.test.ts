@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { AppliedChange } from '../../src/core/machine/applied-change.ts';
+import type { AppliedChange } from '../../src/core/machine/root/applied-change.ts';
 import { auditLine } from '../../src/node/audit/audit-line.ts';
 import { AuditLines } from '../../src/node/audit/audit-lines.ts';
 

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { builtInMachines } from '../../src/core/machine/built-in-machines.ts';
 import type { RecordTree } from '../../src/core/records/record-tree.ts';
-import { Permissions } from '../../src/core/replica/permissions.ts';
+import { Permissions } from '../../src/core/replica/shared/permissions.ts';
 import { type CheckedCertificate, Authenticator } from '../../src/node/auth/authenticator.ts';
 import { knownCertificate } from '../../src/node/auth/known-certificate.ts';
+import { builtInMachines } from '../../src/node/built-in-machines.ts';
 import { Store } from '../core/machine/store.ts';
 import { GuardedCluster, headersOf } from './guarded-cluster.ts';
 import { refusalOf } from './raw-client.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Client } from '../../src/client/client.ts';
 import type { PutResult } from '../../src/client/kv/key-types.ts';
-import { packBatch } from '../../src/core/machine/batch/batch-requests.ts';
+import { packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
 import type { AuditEntry } from '../../src/node/audit/audit-line.ts';
 import type { ResultFrame } from '../../src/wire/client-frames.ts';
 import { ticket, tickets } from '../client/collection/fixture.ts';

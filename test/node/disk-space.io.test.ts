@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { DiskCapacity } from '../../src/core/replica/input.ts';
+import type { DiskCapacity } from '../../src/core/replica/shared/input.ts';
 import { DiskSpace } from '../../src/node/disk/disk-space.ts';
 import { SILENT_LOG } from '../../src/node/event-log.ts';
 import { until } from '../support/until.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Position } from '../../src/core/raft/entry.ts';
 import type { RecordChange } from '../../src/core/records/records.ts';
-import type { Purged, Staged, StateSynced, Written } from '../../src/core/replica/input.ts';
-import type { Output } from '../../src/core/replica/output.ts';
+import type { Purged, Staged, StateSynced, Written } from '../../src/core/replica/shared/input.ts';
+import type { Output } from '../../src/core/replica/shared/output.ts';
 import { DiskWriter } from '../../src/node/disk/disk-writer.ts';
 import type { LogStorage } from '../../src/node/storage/log-storage.ts';
 import type { StateStorage } from '../../src/node/storage/state-storage.ts';

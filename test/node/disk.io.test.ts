@@ -3,7 +3,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { getKv } from '../../src/core/machine/kv/kv-records.ts';
+import { getKv } from '../../src/core/machine/store/keys/kv-records.ts';
 import { msgpackCodec } from '../../src/lib/codec/msgpack-codec.ts';
 import { LogStore } from '../../src/node/storage/log/log-store.ts';
 import { LevelState } from '../../src/node/storage/state/level-state.ts';

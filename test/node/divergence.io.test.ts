@@ -1,8 +1,8 @@
 /** Nodes whose states must be equal, and one node whose state diverges. */
 
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../src/core/machine/define-machine.ts';
-import type { AnyMachine } from '../../src/core/machine/machine.ts';
+import { defineMachine } from '../../src/core/machine/framework/define-machine.ts';
+import type { AnyMachine } from '../../src/core/machine/framework/machine.ts';
 import { connect } from '../../src/index.ts';
 import { until } from '../support/until.ts';
 import { Disks, leaderOf, putAndClose } from './disks.ts';

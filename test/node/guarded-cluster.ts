@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { AuthResult } from '../../src/core/machine/auth/auth-types.ts';
-import type { AnyMachine } from '../../src/core/machine/machine.ts';
-import type { Permission } from '../../src/core/machine/requests.ts';
+import type { AnyMachine } from '../../src/core/machine/framework/machine.ts';
+import type { Permission } from '../../src/core/machine/framework/requests.ts';
+import type { AuthResult } from '../../src/core/machine/store/auth/auth-types.ts';
 import type { NodeLimits } from '../../src/node/config.ts';
 import { InProcessCluster, TestSession } from './in-process-cluster.ts';
 import type { RawClient } from './raw-client.ts';

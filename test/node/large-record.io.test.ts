@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { RECORD_BYTES_MAX } from '../../src/core/machine/limits.ts';
-import type { AnyMachine } from '../../src/core/machine/machine.ts';
+import { RECORD_BYTES_MAX } from '../../src/core/machine/framework/limits.ts';
+import type { AnyMachine } from '../../src/core/machine/framework/machine.ts';
 import { PEER_LIMITS } from '../../src/node/transport/peer-limits.ts';
 import { until } from '../support/until.ts';
 import { InProcessCluster, TestSession } from './in-process-cluster.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
-import { defineMachine, query } from '../../src/core/machine/define-machine.ts';
-import { isSteps } from '../../src/core/machine/steps.ts';
-import type { QueryInput } from '../../src/core/replica/input.ts';
+import { defineMachine, query } from '../../src/core/machine/framework/define-machine.ts';
+import { isSteps } from '../../src/core/machine/framework/steps.ts';
+import type { QueryInput } from '../../src/core/replica/shared/input.ts';
 import { SlowQueries } from '../../src/node/metrics/slow-queries.ts';
 import { InProcessCluster } from './in-process-cluster.ts';
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { AUTH } from '../../src/core/machine/auth/auth-requests.ts';
+import { AUTH } from '../../src/core/machine/store/auth/auth-requests.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
 import { operatorToken } from '../../src/node/auth/login-tokens.ts';
 import { OperatorFile } from '../../src/node/auth/node-auth.ts';

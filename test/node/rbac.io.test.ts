@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { AuthQueryResult, AuthResult } from '../../src/core/machine/auth/auth-types.ts';
+import type { AuthQueryResult, AuthResult } from '../../src/core/machine/store/auth/auth-types.ts';
 import { hashPassword } from '../../src/lib/passwords/password.ts';
 import { searchToken } from '../../src/node/auth/login-tokens.ts';
 import { until } from '../support/until.ts';

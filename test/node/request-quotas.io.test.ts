@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { builtInMachines } from '../../src/core/machine/built-in-machines.ts';
-import { countsTowardsQuota } from '../../src/core/machine/built-in-requests.ts';
+import { countsTowardsQuota } from '../../src/core/machine/root/built-in-requests.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
+import { builtInMachines } from '../../src/node/built-in-machines.ts';
 import { RequestQuotas } from '../../src/node/clients/request-quotas.ts';
 import { QuotaRefusals } from '../../src/node/metrics/quota-refusals.ts';
 import { PROTOCOL_HEADER } from '../../src/wire/wire-limits.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
-import { command, defineMachine } from '../../src/core/machine/define-machine.ts';
-import { field } from '../../src/core/machine/field.ts';
+import { command, defineMachine } from '../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../src/core/machine/framework/field.ts';
 import { InProcessCluster } from './in-process-cluster.ts';
 
 const counter = defineMachine({

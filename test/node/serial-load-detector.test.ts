@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Input } from '../../src/core/replica/input.ts';
+import type { Input } from '../../src/core/replica/shared/input.ts';
 import { SerialLoadDetector } from '../../src/node/serial-load-detector.ts';
 
 const TICK: Input = { kind: 'tick' };

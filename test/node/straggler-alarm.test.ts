@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ReplicaStatus } from '../../src/core/replica/status.ts';
+import type { ReplicaStatus } from '../../src/core/replica/shared/status.ts';
 import type { NodeConfig } from '../../src/node/config.ts';
 import { nodeStatus } from '../../src/node/node-status.ts';
 

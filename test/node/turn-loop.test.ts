@@ -1,10 +1,10 @@
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createKv } from '../../src/core/machine/kv/kv.ts';
-import { createRoot } from '../../src/core/machine/root.ts';
+import { createRoot } from '../../src/core/machine/root/root.ts';
+import { createKv } from '../../src/core/machine/store/kv/kv.ts';
 import { bootstrapConfiguration } from '../../src/core/raft/configuration.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
-import type { Input } from '../../src/core/replica/input.ts';
+import type { Input } from '../../src/core/replica/shared/input.ts';
 import { nodeConfig } from '../../src/node/config.ts';
 import { startCore } from '../../src/node/core.ts';
 import { DiskWriter } from '../../src/node/disk/disk-writer.ts';

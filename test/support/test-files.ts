@@ -51,7 +51,7 @@ export const NODES: readonly string[] = [
   'test/apps/gateway/proxy/uploads.io.test.ts',
   'test/lib/tls/tls-port.io.test.ts',
   'test/client/access.io.test.ts',
-  'test/core/machine/collection/index-keys.test.ts',
+  'test/core/machine/features/collection/index-keys.test.ts',
   'test/node/ignored-upgrade.io.test.ts',
   'test/node/tls.io.test.ts',
   'test/node/tls-peers.io.test.ts',

@@ -1,7 +1,7 @@
 /** Pins the wire protocol. Other releases could not read frames that differ from these. */
 
 import { expect, test } from 'vitest';
-import { packBatch } from '../../src/core/machine/batch/batch-requests.ts';
+import { packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
 import type { StoreError } from '../../src/lib/base/errors.ts';
 import { msgpackCodec } from '../../src/lib/codec/msgpack-codec.ts';
 import { CLIENT_KINDS, decodeClientFrames, encodeClientFrames } from '../../src/wire/client-codec.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { JOB_ATTEMPTS_DEFAULT, defineJob } from '../../../src/client/jobs/define-job.ts';
-import { ATTEMPTS_MAX } from '../../../src/core/machine/queue/queue-limits.ts';
+import { ATTEMPTS_MAX } from '../../../src/core/machine/features/queue/queue-limits.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { context } from '../../context.ts';
 import { timeParser, wholeParser } from '../../input/parsers.ts';

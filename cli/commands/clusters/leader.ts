@@ -1,5 +1,8 @@
 import type { Command } from 'commander';
-import { type LeaderPreference, PREFER_AFTER_MS } from '../../../src/core/machine/leader/leader-requests.ts';
+import {
+  type LeaderPreference,
+  PREFER_AFTER_MS,
+} from '../../../src/core/machine/features/leader/leader-requests.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { findMember } from '../../connection/find-member.ts';
 import { NODE_FORMS, parseNode } from '../../input/node-name.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { HistoryLimits } from '../../../src/core/machine/mvcc/mvcc-requests.ts';
+import type { HistoryLimits } from '../../../src/core/machine/store/history/mvcc-requests.ts';
 import { durationText } from '../../../src/lib/text/duration.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';

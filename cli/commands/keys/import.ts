@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { toValue } from '../../../src/client/bytes.ts';
-import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/kv/kv-limits.ts';
+import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { type ErrorCode, StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';

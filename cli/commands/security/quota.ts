@@ -2,8 +2,8 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type {
   CollectionLimits,
   CollectionQuota,
-} from '../../../src/core/machine/collection/collection-types.ts';
-import type { KeyQuota } from '../../../src/core/machine/quota/quota-requests.ts';
+} from '../../../src/core/machine/features/collection/collection-types.ts';
+import type { KeyQuota } from '../../../src/core/machine/store/quota/quota-requests.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';

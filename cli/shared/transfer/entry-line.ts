@@ -1,5 +1,5 @@
 import { toKey } from '../../../src/client/bytes.ts';
-import { TTL_MAX_MS } from '../../../src/core/machine/kv/kv-limits.ts';
+import { TTL_MAX_MS } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { isRecord } from '../../../src/lib/base/is-object.ts';
 import type { JsonBytes } from '../../output/bytes-text.ts';
 

@@ -3,7 +3,7 @@ import { SERVICE_DISMISSED, SERVICE_DOWN } from '../../client/alerts/dismissal-n
 import type { Client } from '../../client/client.ts';
 import { evaluateCluster } from '../../client/cluster/evaluate-cluster.ts';
 import type { MemberList } from '../../client/members-client.ts';
-import { CONDITIONS_MAX } from '../../core/machine/alerts/alerts-requests.ts';
+import { CONDITIONS_MAX } from '../../core/machine/features/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { sleep } from '../../lib/process/retry.ts';
 import { MetricsCollector } from '../../service/metrics/metrics-collector.ts';

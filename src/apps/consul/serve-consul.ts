@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Client } from '../../client/client.ts';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { stopOnSignals } from '../../lib/process/stop-signals.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { AdvertisedAddress } from '../../service/registry/advertised-address.ts';

@@ -1,4 +1,4 @@
-import type { ShopRefusal } from '../../core/machine/shop/shop-types.ts';
+import type { ShopRefusal } from '../../core/machine/features/shop/shop-types.ts';
 
 type ServerProblem =
   | 'malformed-request'

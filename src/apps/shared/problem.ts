@@ -1,4 +1,4 @@
-import type { ShortLine, UnsoldLine } from '../../core/machine/shop/shop-types.ts';
+import type { ShortLine, UnsoldLine } from '../../core/machine/features/shop/shop-types.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import { type ProblemCode, PROBLEMS } from './problem-codes.ts';
 

@@ -2,7 +2,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { CallOptions } from '../../client/options.ts';
 import type { ShopSessionCache } from '../../client/shop/shop-session-cache.ts';
-import type { User } from '../../core/machine/shop/shop-types.ts';
+import type { User } from '../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { CALLER_HEADER, callerOf } from '../../service/caller.ts';
 import { Problem } from '../shared/problem.ts';

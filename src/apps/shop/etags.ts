@@ -1,6 +1,6 @@
 /** ETags of records. Each ETag identifies a revision, which enables conditional requests (RFC 9110, section 13.1). */
 
-import type { Conditional } from '../../core/machine/shop/shop-types.ts';
+import type { Conditional } from '../../core/machine/features/shop/shop-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';

@@ -19,7 +19,7 @@ import {
   SKU_LENGTH_MAX,
   TOTAL_MINOR_MAX,
   USER_NAME_LENGTH_MAX,
-} from '../../core/machine/shop/shop-limits.ts';
+} from '../../core/machine/features/shop/shop-limits.ts';
 
 const PAGE_DEFAULT = 20;
 const PAGE_MAX = 100;

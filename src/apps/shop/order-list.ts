@@ -1,6 +1,6 @@
 import type { CallOptions } from '../../client/options.ts';
 import type { OrderPage, ShopOrders } from '../../client/shop/shop-orders.ts';
-import type { Order, OrderFilter } from '../../core/machine/shop/shop-types.ts';
+import type { Order, OrderFilter } from '../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 
 export interface OrderListPage {

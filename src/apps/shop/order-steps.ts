@@ -2,8 +2,8 @@
 
 import type { CallOptions } from '../../client/options.ts';
 import type { ShopCallOptions, ShopReply } from '../../client/shop/shop-channel.ts';
-import { archivedMessage, isInRange } from '../../core/machine/shop/archive/archive-requests.ts';
-import type { Order, WantedLine } from '../../core/machine/shop/shop-types.ts';
+import { archivedMessage, isInRange } from '../../core/machine/features/shop/archive/archive-requests.ts';
+import type { Order, WantedLine } from '../../core/machine/features/shop/shop-types.ts';
 import { invalidBodyField } from '../shared/input-validator.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';

@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import type { ShopCallOptions } from '../../client/shop/shop-channel.ts';
 import type { ShopSessionCache } from '../../client/shop/shop-session-cache.ts';
-import type { ShopRefusal, ShortLine, UnsoldLine } from '../../core/machine/shop/shop-types.ts';
+import type { ShopRefusal, ShortLine, UnsoldLine } from '../../core/machine/features/shop/shop-types.ts';
 import { Problem } from '../shared/problem.ts';
 import type { Caller, Gates } from './callers.ts';
 import type { PasswordHashQueue } from './password-hash-queue.ts';

@@ -2,7 +2,7 @@
 
 import type { CallOptions } from '../../client/options.ts';
 import type { UserChange } from '../../client/shop/shop-users.ts';
-import type { User } from '../../core/machine/shop/shop-types.ts';
+import type { User } from '../../core/machine/features/shop/shop-types.ts';
 import { Problem } from '../shared/problem.ts';
 import type { RouteResponse } from '../shared/route.ts';
 import { conditionOf, type MatchHeaders, etagHeader } from './etags.ts';

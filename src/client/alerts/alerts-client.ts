@@ -10,7 +10,7 @@ import {
   type PendingAlert,
   type RecordedAction,
   type Silence as StoredSilence,
-} from '../../core/machine/alerts/alerts-requests.ts';
+} from '../../core/machine/features/alerts/alerts-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';

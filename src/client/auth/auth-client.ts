@@ -1,6 +1,7 @@
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
-import { PAGE_MAX, TOKEN_LABEL_LENGTH_MAX } from '../../core/machine/auth/auth-limits.ts';
-import { AUTH_REQUESTS } from '../../core/machine/auth/auth-requests.ts';
+import type { Verb } from '../../core/machine/framework/requests.ts';
+import { PAGE_MAX, TOKEN_LABEL_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
+import { AUTH_REQUESTS } from '../../core/machine/store/auth/auth-requests.ts';
 import type {
   AuthCommand,
   AuthMode,
@@ -8,8 +9,7 @@ import type {
   AuthRole,
   AuthToken,
   AuthUser,
-} from '../../core/machine/auth/auth-types.ts';
-import type { Verb } from '../../core/machine/requests.ts';
+} from '../../core/machine/store/auth/auth-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { hashPassword } from '../../lib/passwords/password.ts';
 import { subjectHashOf } from '../../lib/tls/certificate-parts.ts';

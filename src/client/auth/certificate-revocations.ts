@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import { PAGE_MAX, USER_NAME_LENGTH_MAX } from '../../core/machine/auth/auth-limits.ts';
-import { AUTH_REQUESTS } from '../../core/machine/auth/auth-requests.ts';
-import type { CertificateClaims, CertificateStatus } from '../../core/machine/auth/auth-types.ts';
+import { PAGE_MAX, USER_NAME_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
+import { AUTH_REQUESTS } from '../../core/machine/store/auth/auth-requests.ts';
+import type { CertificateClaims, CertificateStatus } from '../../core/machine/store/auth/auth-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, setInterval } from '../../lib/process/node-globals.ts';
 import type { PresentedCertificate } from '../../lib/tls/presented-certificate.ts';

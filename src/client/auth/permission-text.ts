@@ -1,4 +1,4 @@
-import type { Permission, Verb } from '../../core/machine/requests.ts';
+import type { Permission, Verb } from '../../core/machine/framework/requests.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { binaryText, toBinary } from '../bytes.ts';

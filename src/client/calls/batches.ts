@@ -1,14 +1,14 @@
+import type { WriteDocument } from '../../core/machine/features/collection/collection-types.ts';
 import {
   type BatchResult,
   type BatchWrite,
   packBatch,
   unpackOutcomes,
   type WriteOutcome,
-} from '../../core/machine/batch/batch-requests.ts';
-import type { WriteDocument } from '../../core/machine/collection/collection-types.ts';
-import type { KvDelete, KvPut } from '../../core/machine/kv/kv-types.ts';
-import { packTxn, unpackTxnResult } from '../../core/machine/txn/txn-batch-requests.ts';
-import { TXN } from '../../core/machine/txn/txn-requests.ts';
+} from '../../core/machine/root/batch/batch-requests.ts';
+import { packTxn, unpackTxnResult } from '../../core/machine/root/txn/txn-batch-requests.ts';
+import { TXN } from '../../core/machine/root/txn/txn-requests.ts';
+import type { KvDelete, KvPut } from '../../core/machine/store/keys/kv-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { ERROR_FACTS } from '../../lib/base/errors.ts';
 import type { Queue } from '../../lib/base/queue.ts';

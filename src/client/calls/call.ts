@@ -1,8 +1,8 @@
-import type { Batch } from '../../core/machine/batch/batch-requests.ts';
-import { COLLECTIONS, isSmallInsert } from '../../core/machine/collection/collection-requests.ts';
-import { isBatchWrite } from '../../core/machine/kv/kv-requests.ts';
-import { LEASE_ID_LENGTH } from '../../core/machine/lease/lease-requests.ts';
-import type { SessionsCommand } from '../../core/machine/sessions/sessions-requests.ts';
+import { COLLECTIONS, isSmallInsert } from '../../core/machine/features/collection/collection-requests.ts';
+import type { Batch } from '../../core/machine/root/batch/batch-requests.ts';
+import { LEASE_ID_LENGTH } from '../../core/machine/store/keys/lease-requests.ts';
+import { isBatchWrite } from '../../core/machine/store/kv/kv-requests.ts';
+import type { SessionsCommand } from '../../core/machine/store/sessions/sessions-requests.ts';
 import { isBinary } from '../../lib/base/binary-string.ts';
 import type { StoreError } from '../../lib/base/errors.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';

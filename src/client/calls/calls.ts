@@ -1,4 +1,4 @@
-import { SESSION_WINDOW } from '../../core/machine/limits.ts';
+import { SESSION_WINDOW } from '../../core/machine/framework/limits.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import type { StoreError } from '../../lib/base/errors.ts';
 import { Queue } from '../../lib/base/queue.ts';

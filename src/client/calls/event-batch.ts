@@ -1,4 +1,4 @@
-import type { StoreEvent } from '../../core/machine/command.ts';
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
 import { type KeySelection, selectsKey } from '../../lib/base/key-selection.ts';
 
 /** Converts a store event to the event that a watch's reader receives. */

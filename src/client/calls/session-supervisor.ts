@@ -1,4 +1,4 @@
-import type { SessionsCommand } from '../../core/machine/sessions/sessions.ts';
+import type { SessionsCommand } from '../../core/machine/store/sessions/sessions.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { clearInterval, performance, setInterval } from '../../lib/process/node-globals.ts';

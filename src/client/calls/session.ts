@@ -1,4 +1,4 @@
-import type { SessionStamp } from '../../core/machine/command.ts';
+import type { SessionStamp } from '../../core/machine/framework/command.ts';
 import { assert } from '../../lib/base/assert.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { NodeId, Revision } from '../../lib/base/flavor.ts';

@@ -1,6 +1,6 @@
-import { isDocumentKey } from '../../core/machine/collection/collection-fields.ts';
-import { DOCUMENT_KEY_BYTES_MAX } from '../../core/machine/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import { isDocumentKey } from '../../core/machine/features/collection/collection-fields.ts';
+import { DOCUMENT_KEY_BYTES_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
   CollectionDefinition,
@@ -10,8 +10,8 @@ import type {
   DefineCollection,
   DocumentKey,
   WriteDocument,
-} from '../../core/machine/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/collection/document-json.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Reply } from '../calls/call.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';

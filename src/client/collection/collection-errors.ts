@@ -5,13 +5,13 @@ import {
   INDEX_VALUES_BYTES_MAX,
   INDEXES_MAX,
   TXN_COLLECTION_WORK_MAX,
-} from '../../core/machine/collection/collection-limits.ts';
+} from '../../core/machine/features/collection/collection-limits.ts';
 import type {
   CollectionRefused,
   IndexDefinition,
   IndexStatus,
   IndexViolation,
-} from '../../core/machine/collection/collection-types.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
 import { unreachable } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';

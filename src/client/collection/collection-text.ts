@@ -1,7 +1,7 @@
 /** Describes indexes and documents for people. The command line and the dashboard share these texts. */
 
-import type { IndexStatus } from '../../core/machine/collection/collection-types.ts';
-import { type JsonObject, valueAt } from '../../core/machine/collection/document-json.ts';
+import type { IndexStatus } from '../../core/machine/features/collection/collection-types.ts';
+import { type JsonObject, valueAt } from '../../core/machine/features/collection/document-json.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import { plural } from '../../lib/text/plural.ts';

@@ -1,11 +1,11 @@
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
   CollectionResult,
   DocumentKey,
   WriteDocument,
-} from '../../core/machine/collection/collection-types.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { performance } from '../../lib/process/node-globals.ts';

@@ -3,7 +3,7 @@ import type {
   CollectionQuota,
   CollectionStatus,
   DocumentKey,
-} from '../../core/machine/collection/collection-types.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';

@@ -2,13 +2,13 @@ import {
   collectionDefinition,
   collectionName,
   INDEX_FIELDS,
-} from '../../core/machine/collection/collection-fields.ts';
+} from '../../core/machine/features/collection/collection-fields.ts';
 import type {
   Collation,
   CollectionDefinition,
   DocumentKey,
-} from '../../core/machine/collection/collection-types.ts';
-import type { BodyOf, FieldMap } from '../../core/machine/field.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
+import type { BodyOf, FieldMap } from '../../core/machine/framework/field.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import type { StandardSchema } from '../../lib/codec/standard-schema.ts';

@@ -1,8 +1,11 @@
 import { types } from 'node:util';
-import { DOCUMENT_BYTES_MAX, DOCUMENT_DEPTH_MAX } from '../../core/machine/collection/collection-limits.ts';
-import { type FieldMap, readFields } from '../../core/machine/field.ts';
-import { TTL_MAX_MS } from '../../core/machine/kv/kv-limits.ts';
-import { Fields, parse } from '../../core/machine/parse.ts';
+import {
+  DOCUMENT_BYTES_MAX,
+  DOCUMENT_DEPTH_MAX,
+} from '../../core/machine/features/collection/collection-limits.ts';
+import { type FieldMap, readFields } from '../../core/machine/framework/field.ts';
+import { Fields, parse } from '../../core/machine/framework/parse.ts';
+import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject, isRecord } from '../../lib/base/is-object.ts';
 import {

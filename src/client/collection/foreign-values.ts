@@ -4,7 +4,7 @@
  * output for `stored`, or undefined if the stored document does not fit the schema.
  */
 
-import type { FieldMap } from '../../core/machine/field.ts';
+import type { FieldMap } from '../../core/machine/framework/field.ts';
 import { byteOrder } from '../../lib/base/binary-string.ts';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import { isPlain, own } from './plain-objects.ts';

@@ -3,13 +3,13 @@
 import {
   INDEX_VALUES_BYTES_MAX,
   PAGE_DOCUMENTS_MAX,
-} from '../../core/machine/collection/collection-limits.ts';
+} from '../../core/machine/features/collection/collection-limits.ts';
 import type {
   DocumentKey,
   IndexDefinition,
   IndexSpan,
-} from '../../core/machine/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/collection/document-json.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
 import {
   encodeKey,
   encodeTextPrefix,
@@ -17,7 +17,7 @@ import {
   INDEX_END,
   indexValues,
   primaryIndex,
-} from '../../core/machine/collection/index-keys.ts';
+} from '../../core/machine/features/collection/index-keys.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { orderedKey } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';

@@ -1,13 +1,13 @@
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   DocumentChange,
   DocumentKey,
   IndexSpan,
-} from '../../core/machine/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/collection/document-json.ts';
-import { LiveQueryFilter } from '../../core/machine/collection/live-query-filter.ts';
-import type { StoreEvent } from '../../core/machine/command.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { LiveQueryFilter } from '../../core/machine/features/collection/live-query-filter.ts';
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
 import { present } from '../../lib/base/assert.ts';
 import { byteOrder } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';

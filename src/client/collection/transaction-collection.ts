@@ -1,14 +1,14 @@
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
   DocumentKey,
   DocumentsComparison,
   IndexSpan,
   WriteDocument,
-} from '../../core/machine/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/collection/document-json.ts';
-import { encodeKey, primaryIndex } from '../../core/machine/collection/index-keys.ts';
+} from '../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { encodeKey, primaryIndex } from '../../core/machine/features/collection/index-keys.ts';
 import { byteOrder } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isRecord } from '../../lib/base/is-object.ts';

@@ -1,5 +1,5 @@
-import { RECEIVE_MAX } from '../../core/machine/queue/queue-limits.ts';
-import { QUEUE_REQUESTS } from '../../core/machine/queue/queue-requests.ts';
+import { RECEIVE_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient } from '../machine-client.ts';

@@ -1,6 +1,6 @@
-import { field, type FieldMap } from '../../core/machine/field.ts';
-import { count, rate } from '../../core/machine/queue/queue-requests.ts';
-import type { QueueRate } from '../../core/machine/queue/queue-types.ts';
+import { count, rate } from '../../core/machine/features/queue/queue-requests.ts';
+import type { QueueRate } from '../../core/machine/features/queue/queue-types.ts';
+import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { makeSchedule, type Schedule, type ScheduleOptions } from '../../lib/calendar/schedule.ts';

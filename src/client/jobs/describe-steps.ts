@@ -1,4 +1,4 @@
-import type { JobStep } from '../../core/machine/queue/step-types.ts';
+import type { JobStep } from '../../core/machine/features/queue/step-types.ts';
 
 /** Describes what a job has done, such as `charge (undone)`, oldest entry first. Omits the signal that it waits for. */
 export function describeSteps(steps: readonly JobStep[] = []): readonly string[] {

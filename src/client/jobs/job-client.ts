@@ -1,5 +1,5 @@
-import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/queue/queue-requests.ts';
-import type { QueueResult, QueueSend } from '../../core/machine/queue/queue-types.ts';
+import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import type { QueueResult, QueueSend } from '../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { type Bytes, toBinary, toValue } from '../bytes.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { TTL_MAX_MS } from '../../core/machine/kv/kv-limits.ts';
+import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { backoffMs } from '../../lib/base/backoff-ms.ts';
 import { toNote } from '../queue/queue-message.ts';
 

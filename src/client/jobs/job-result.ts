@@ -1,4 +1,4 @@
-import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/queue/queue-requests.ts';
+import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';

@@ -1,5 +1,5 @@
-import { type BodyOf, type FieldMap, readFields } from '../../core/machine/field.ts';
-import { Fields, parse } from '../../core/machine/parse.ts';
+import { type BodyOf, type FieldMap, readFields } from '../../core/machine/framework/field.ts';
+import { Fields, parse } from '../../core/machine/framework/parse.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';

@@ -1,7 +1,7 @@
-import { STEP_BYTES_MAX, STEPS_MAX } from '../../core/machine/queue/queue-limits.ts';
-import { QUEUE_REQUESTS } from '../../core/machine/queue/queue-requests.ts';
-import type { QueueResult } from '../../core/machine/queue/queue-types.ts';
-import type { SendSignal } from '../../core/machine/queue/step-types.ts';
+import { STEP_BYTES_MAX, STEPS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
+import type { QueueResult } from '../../core/machine/features/queue/queue-types.ts';
+import type { SendSignal } from '../../core/machine/features/queue/step-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { toBinary, toValue } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';

@@ -1,4 +1,4 @@
-import { QUEUE_REQUESTS, SCHEDULE_GROUP } from '../../core/machine/queue/queue-requests.ts';
+import { QUEUE_REQUESTS, SCHEDULE_GROUP } from '../../core/machine/features/queue/queue-requests.ts';
 import type { Schedule } from '../../lib/calendar/schedule.ts';
 import { toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';

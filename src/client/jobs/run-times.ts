@@ -1,4 +1,4 @@
-import type { QueueSummary } from '../../core/machine/queue/queue-types.ts';
+import type { QueueSummary } from '../../core/machine/features/queue/queue-types.ts';
 import { setWithEviction } from '../../lib/base/set-with-eviction.ts';
 import { readSchedule, type Schedule } from '../../lib/calendar/schedule.ts';
 

@@ -1,7 +1,7 @@
-import { STEP_NAME_LENGTH_MAX, STEPS_MAX } from '../../core/machine/queue/queue-limits.ts';
-import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/queue/queue-requests.ts';
-import type { QueueReceipt } from '../../core/machine/queue/queue-types.ts';
-import type { RecordStep, StoredStep } from '../../core/machine/queue/step-types.ts';
+import { STEP_NAME_LENGTH_MAX, STEPS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import type { QueueReceipt } from '../../core/machine/features/queue/queue-types.ts';
+import type { RecordStep, StoredStep } from '../../core/machine/features/queue/step-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';

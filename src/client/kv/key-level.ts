@@ -1,4 +1,4 @@
-import type { KvEntry } from '../../core/machine/kv/kv-types.ts';
+import type { KvEntry } from '../../core/machine/store/keys/kv-types.ts';
 import { binaryText, fromBinary } from '../bytes.ts';
 import { KeyValue } from './key-value.ts';
 

@@ -1,5 +1,6 @@
 /** Builds key-value commands and queries in the form that nodes expect. */
 
+import { BATCH_FIELD_BYTES_MAX } from '../../core/machine/framework/limits.ts';
 import type {
   KvCommand,
   KvExpectation,
@@ -7,8 +8,7 @@ import type {
   KvExpiryOptions,
   KvQueryRequest,
   KvRangeDetails,
-} from '../../core/machine/kv/kv-types.ts';
-import { BATCH_FIELD_BYTES_MAX } from '../../core/machine/limits.ts';
+} from '../../core/machine/store/keys/kv-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';

@@ -1,6 +1,6 @@
 /** Converts the nodes' replies to the results of key-value calls. */
 
-import type { KvQueryResult, KvRecord, KvRefusal, KvResult } from '../../core/machine/kv/kv-types.ts';
+import type { KvQueryResult, KvRecord, KvRefusal, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { unreachable } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';

@@ -1,4 +1,4 @@
-import type { Fence, KvFilter, KvRangeDetails } from '../../core/machine/kv/kv-types.ts';
+import type { Fence, KvFilter, KvRangeDetails } from '../../core/machine/store/keys/kv-types.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';
 import type { Bytes } from '../bytes.ts';
 import type { LeaseId } from '../lease/lease-id.ts';

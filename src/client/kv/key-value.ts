@@ -1,5 +1,11 @@
-import type { StoreEvent } from '../../core/machine/command.ts';
-import type { KvDeleteEvent, KvEntry, KvLife, KvPutEvent, KvRecord } from '../../core/machine/kv/kv-types.ts';
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
+import type {
+  KvDeleteEvent,
+  KvEntry,
+  KvLife,
+  KvPutEvent,
+  KvRecord,
+} from '../../core/machine/store/keys/kv-types.ts';
 import { binaryText, bytesText, fromBinary } from '../bytes.ts';
 import { fromLeaseId, type LeaseId } from '../lease/lease-id.ts';
 

@@ -1,4 +1,4 @@
-import type { KvCommand, KvEntry, KvFilter, KvQueryRequest } from '../../core/machine/kv/kv-types.ts';
+import type { KvCommand, KvEntry, KvFilter, KvQueryRequest } from '../../core/machine/store/keys/kv-types.ts';
 import { type Bytes, toBinary, toKey } from '../bytes.ts';
 import type { LazyBody, Reply } from '../calls/call.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';

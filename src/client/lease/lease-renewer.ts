@@ -1,4 +1,4 @@
-import { KEEP_ALIVES_MAX } from '../../core/machine/lease/lease-requests.ts';
+import { KEEP_ALIVES_MAX } from '../../core/machine/store/keys/lease-requests.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { clearTimeout, performance, setTimeout } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';

@@ -5,7 +5,7 @@ import {
   type LeaseResult,
   type LeaseSummary,
   LIST_MAX,
-} from '../../core/machine/lease/lease-requests.ts';
+} from '../../core/machine/store/keys/lease-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';

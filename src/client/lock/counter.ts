@@ -1,5 +1,5 @@
-import { TTL_MAX_MS, TTL_MIN_MS } from '../../core/machine/kv/kv-limits.ts';
-import type { KvQueryResult, KvCommand, KvResult } from '../../core/machine/kv/kv-types.ts';
+import { TTL_MAX_MS, TTL_MIN_MS } from '../../core/machine/store/keys/kv-limits.ts';
+import type { KvQueryResult, KvCommand, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { bytesText, toKey } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';

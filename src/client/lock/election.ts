@@ -1,4 +1,4 @@
-import { LOCK_REQUESTS, type LockHolder, LOCKS } from '../../core/machine/lock/lock-requests.ts';
+import { LOCK_REQUESTS, type LockHolder, LOCKS } from '../../core/machine/store/lock/lock-requests.ts';
 import { bytesText, toBinary, type Bytes } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';

@@ -1,4 +1,4 @@
-import type { Fence } from '../../core/machine/kv/kv-types.ts';
+import type { Fence } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Lease } from '../lease/lease.ts';
 

@@ -1,4 +1,4 @@
-import type { LockRefusal, LockResult } from '../../core/machine/lock/lock-requests.ts';
+import type { LockRefusal, LockResult } from '../../core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';

@@ -7,7 +7,7 @@ import {
   type LockEvent,
   type LockResult,
   LOCKS,
-} from '../../core/machine/lock/lock-requests.ts';
+} from '../../core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';

@@ -1,4 +1,8 @@
-import { LOCK_LIST_MAX, LOCK_REQUESTS, type LockSummary } from '../../core/machine/lock/lock-requests.ts';
+import {
+  LOCK_LIST_MAX,
+  LOCK_REQUESTS,
+  type LockSummary,
+} from '../../core/machine/store/lock/lock-requests.ts';
 import { binaryText, bytesText, toBinary, type Bytes } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';

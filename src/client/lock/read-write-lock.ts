@@ -1,4 +1,4 @@
-import { HOLDERS_MAX } from '../../core/machine/lock/lock-requests.ts';
+import { HOLDERS_MAX } from '../../core/machine/store/lock/lock-requests.ts';
 import type { HeldLock } from './held-lock.ts';
 import type { LockOptions, LockSource } from './lock-acquirer.ts';
 

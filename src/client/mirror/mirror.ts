@@ -1,5 +1,5 @@
-import type { StoreEvent } from '../../core/machine/command.ts';
-import type { KvDeleteEvent, KvPutEvent } from '../../core/machine/kv/kv-types.ts';
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
+import type { KvDeleteEvent, KvPutEvent } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { pause } from '../../lib/process/node-globals.ts';

@@ -1,5 +1,9 @@
-import type { KvQueryResult, KvQueryRequest } from '../../core/machine/kv/kv-types.ts';
-import { type Erasures, type HistoryLimits, MVCC_REQUESTS } from '../../core/machine/mvcc/mvcc-requests.ts';
+import {
+  type Erasures,
+  type HistoryLimits,
+  MVCC_REQUESTS,
+} from '../../core/machine/store/history/mvcc-requests.ts';
+import type { KvQueryResult, KvQueryRequest } from '../../core/machine/store/keys/kv-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';
 import { type Bytes, toKey } from '../bytes.ts';

@@ -1,5 +1,5 @@
-import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/queue/queue-requests.ts';
-import type { ListedMessage, QueueReport } from '../../core/machine/queue/queue-types.ts';
+import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import type { ListedMessage, QueueReport } from '../../core/machine/features/queue/queue-types.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { toBinary } from '../bytes.ts';

@@ -1,6 +1,10 @@
-import { NOTE_LENGTH_MAX } from '../../core/machine/queue/queue-limits.ts';
-import { mustRunAlone, QUEUE_REQUESTS, QUEUES } from '../../core/machine/queue/queue-requests.ts';
-import type { QueueCommand, QueueReceipt, ReceivedMessage } from '../../core/machine/queue/queue-types.ts';
+import { NOTE_LENGTH_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { mustRunAlone, QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import type {
+  QueueCommand,
+  QueueReceipt,
+  ReceivedMessage,
+} from '../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { binaryText, bytesText } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';

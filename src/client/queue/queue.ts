@@ -1,5 +1,5 @@
-import { QUEUE_LIST_MAX } from '../../core/machine/queue/queue-limits.ts';
-import { QUEUE_REQUESTS } from '../../core/machine/queue/queue-requests.ts';
+import { QUEUE_LIST_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
 import type {
   DeadLetterRange,
   ListedMessage,
@@ -8,7 +8,7 @@ import type {
   QueueRate,
   QueueSend,
   QueueSummary,
-} from '../../core/machine/queue/queue-types.ts';
+} from '../../core/machine/features/queue/queue-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';

@@ -1,5 +1,5 @@
-import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/queue/queue-requests.ts';
-import type { QueueReceive } from '../../core/machine/queue/queue-types.ts';
+import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import type { QueueReceive } from '../../core/machine/features/queue/queue-types.ts';
 import { orderedKey } from '../../lib/base/binary-string.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';

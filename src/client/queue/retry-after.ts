@@ -1,4 +1,4 @@
-import { TTL_MAX_MS } from '../../core/machine/kv/kv-limits.ts';
+import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 
 /**

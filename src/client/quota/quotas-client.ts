@@ -6,7 +6,7 @@ import {
   type QuotaRefusal,
   type RequestQuota,
   type RequestsOf,
-} from '../../core/machine/quota/quota-requests.ts';
+} from '../../core/machine/store/quota/quota-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { type Bytes, binaryText, toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';

@@ -1,5 +1,5 @@
-import { SHOP_REQUESTS } from '../../core/machine/shop/shop-requests.ts';
-import type { ShopEvent, ShopQuery } from '../../core/machine/shop/shop-types.ts';
+import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
+import type { ShopEvent, ShopQuery } from '../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';

@@ -1,5 +1,4 @@
-import type { OfKind } from '../../core/machine/requests.ts';
-import { SHOP_REQUESTS } from '../../core/machine/shop/shop-requests.ts';
+import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type {
   Conditional,
   OnBehalf,
@@ -10,7 +9,8 @@ import type {
   ShopQuery,
   ShopQueryRequest,
   ShopResult,
-} from '../../core/machine/shop/shop-types.ts';
+} from '../../core/machine/features/shop/shop-types.ts';
+import type { OfKind } from '../../core/machine/framework/requests.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';

@@ -1,4 +1,4 @@
-import type { ShopEvent, ShopSettings } from '../../core/machine/shop/shop-types.ts';
+import type { ShopEvent, ShopSettings } from '../../core/machine/features/shop/shop-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';

@@ -1,4 +1,4 @@
-import { isInRange } from '../../core/machine/shop/archive/archive-requests.ts';
+import { isInRange } from '../../core/machine/features/shop/archive/archive-requests.ts';
 import type {
   ArchivedRange,
   ArchiveFilter,
@@ -14,7 +14,7 @@ import type {
   OrderPosition,
   PaymentReport,
   WantedLine,
-} from '../../core/machine/shop/shop-types.ts';
+} from '../../core/machine/features/shop/shop-types.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';

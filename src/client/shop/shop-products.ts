@@ -3,7 +3,7 @@ import type {
   Product,
   ProductChange,
   ProductFilter,
-} from '../../core/machine/shop/shop-types.ts';
+} from '../../core/machine/features/shop/shop-types.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';

@@ -1,4 +1,4 @@
-import type { ShopSession, User } from '../../core/machine/shop/shop-types.ts';
+import type { ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
 import { setWithEviction } from '../../lib/base/set-with-eviction.ts';
 import { DAY_MS } from '../../lib/base/time-units.ts';
 import { performance } from '../../lib/process/node-globals.ts';

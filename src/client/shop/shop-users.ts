@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import type { Role, ShopSession, User } from '../../core/machine/shop/shop-types.ts';
+import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';

@@ -1,6 +1,6 @@
-import type { CommandsOf, DefinedMachine, ResultOf } from '../../core/machine/define-machine.ts';
-import type { KvQueryResult, KvResult } from '../../core/machine/kv/kv-types.ts';
-import type { ShopCommandRequest, ShopResult } from '../../core/machine/shop/shop-types.ts';
+import type { ShopCommandRequest, ShopResult } from '../../core/machine/features/shop/shop-types.ts';
+import type { CommandsOf, DefinedMachine, ResultOf } from '../../core/machine/framework/define-machine.ts';
+import type { KvQueryResult, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
 import { checkOptionNames } from '../calls/option-names.ts';

@@ -1,6 +1,6 @@
-import { RANGE_LIMIT_MAX } from '../../core/machine/kv/kv-limits.ts';
-import type { KvResult } from '../../core/machine/kv/kv-types.ts';
-import type { TxnComparison, TxnRequest, TxnResult } from '../../core/machine/txn/txn-requests.ts';
+import type { TxnComparison, TxnRequest, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
+import { RANGE_LIMIT_MAX } from '../../core/machine/store/keys/kv-limits.ts';
+import type { KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { pause, performance } from '../../lib/process/node-globals.ts';

@@ -2,7 +2,7 @@
  * Latest protocol version that this build understands, between nodes and in the log. Raise it whenever something new
  * may enter the log, or a message changes its meaning.
  *
- * Builds that have a version in common can form one cluster. The cluster stays on its version (see replica/versions.ts)
+ * Builds that have a version in common can form one cluster. The cluster stays on its version (see replica/maintenance/versions.ts)
  * until every member supports a later one.
  */
 export const PROTOCOL_VERSION: number = 13;

@@ -1,4 +1,4 @@
-import type { AppliedChange } from '../../core/machine/applied-change.ts';
+import type { AppliedChange } from '../../core/machine/root/applied-change.ts';
 
 /** An entry of the audit log, which records who changed what. It is stored as one line of JSON. */
 export interface AuditEntry {

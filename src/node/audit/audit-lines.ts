@@ -1,6 +1,6 @@
-import type { AppliedChange } from '../../core/machine/applied-change.ts';
-import type { EventRecord } from '../../core/machine/history/revision-record.ts';
-import type { Principal } from '../../core/machine/requests.ts';
+import type { Principal } from '../../core/machine/framework/requests.ts';
+import type { AppliedChange } from '../../core/machine/root/applied-change.ts';
+import type { EventRecord } from '../../core/machine/store/history/revision-record.ts';
 import { auditLine, KEY_LENGTH_MAX } from './audit-line.ts';
 
 /** Size of the buffer for unwritten lines, in bytes. The longest line needs a third of it. */

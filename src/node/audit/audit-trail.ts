@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { gunzipSync } from 'node:zlib';
-import type { AppliedChange } from '../../core/machine/applied-change.ts';
+import type { AppliedChange } from '../../core/machine/root/applied-change.ts';
 import type { EventLog } from '../event-log.ts';
 import { type AuditFile, fileName, listFiles, openFile, applyRetention } from './audit-files.ts';
 import { type AuditFilter, matchesFilter } from './audit-filter.ts';

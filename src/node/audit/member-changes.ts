@@ -1,5 +1,5 @@
-import type { AppliedChange } from '../../core/machine/applied-change.ts';
-import type { Principal } from '../../core/machine/requests.ts';
+import type { Principal } from '../../core/machine/framework/requests.ts';
+import type { AppliedChange } from '../../core/machine/root/applied-change.ts';
 import type { AdminFrame } from '../../wire/admin-frames.ts';
 
 /** Describes a membership or leadership change for the audit log, as a change of a pseudo state machine `cluster`. */

@@ -1,6 +1,6 @@
-import { certificateStatus } from '../../core/machine/auth/auth-records.ts';
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
-import type { CertificateStatus } from '../../core/machine/auth/auth-types.ts';
+import { certificateStatus } from '../../core/machine/store/auth/auth-records.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import type { CertificateStatus } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import { REVOKED } from '../../lib/tls/presented-certificate.ts';
 import type { CheckedCertificate } from './authenticator.ts';

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
-import { USER_NAME_LENGTH_MAX } from '../../core/machine/auth/auth-limits.ts';
-import { getSecret, getUser, type UserRecord } from '../../core/machine/auth/auth-records.ts';
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
+import { USER_NAME_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
+import { getSecret, getUser, type UserRecord } from '../../core/machine/store/auth/auth-records.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import { backoffMs } from '../../lib/base/backoff-ms.ts';
 import { StoreError } from '../../lib/base/errors.ts';

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
-import { getSecret, readAuth } from '../../core/machine/auth/auth-records.ts';
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
+import { getSecret, readAuth } from '../../core/machine/store/auth/auth-records.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { type EventLog, withoutRepeats } from '../event-log.ts';

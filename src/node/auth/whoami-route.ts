@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
-import { getUser, readAuth } from '../../core/machine/auth/auth-records.ts';
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
-import { ANONYMOUS, type AuthMode } from '../../core/machine/auth/auth-types.ts';
+import { getUser, readAuth } from '../../core/machine/store/auth/auth-records.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import { ANONYMOUS, type AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import { type HttpRoute, refusal } from '../http/http.ts';
 import { refusalBy, type AuthenticationResult } from './authenticator.ts';

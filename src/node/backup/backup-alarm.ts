@@ -1,4 +1,4 @@
-import type { BackupAges, LatePlan } from '../../core/machine/backup/backup-records.ts';
+import type { BackupAges, LatePlan } from '../../core/machine/features/backup/backup-records.ts';
 import type { Alarm } from '../../wire/client-frames.ts';
 
 /** Returns an alarm for each backup plan whose last successful backup is too old. */

@@ -2,9 +2,9 @@ import {
   COLLECTION_PREFIX,
   type Usage,
   USAGE_PREFIX,
-} from '../../core/machine/collection/collection-records.ts';
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
-import { fromKvRow, type KvRow } from '../../core/machine/kv/kv-records.ts';
+} from '../../core/machine/features/collection/collection-records.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
+import { fromKvRow, type KvRow } from '../../core/machine/store/keys/kv-records.ts';
 import { TRUST_STORE_KEYS } from '../../lib/base/gateway-store-keys.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { BackupRecord } from './backup-file.ts';

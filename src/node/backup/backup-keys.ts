@@ -1,4 +1,4 @@
-import { fromKvRow, type KvRow } from '../../core/machine/kv/kv-records.ts';
+import { fromKvRow, type KvRow } from '../../core/machine/store/keys/kv-records.ts';
 import { GATEWAY_KEY_PREFIX } from '../../lib/base/gateway-store-keys.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { Backup, BackupRecord } from './backup-file.ts';

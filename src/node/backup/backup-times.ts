@@ -1,5 +1,5 @@
-import { LEASES } from '../../core/machine/lease/lease-requests.ts';
-import { type RootState, STATE_KEY } from '../../core/machine/root-records.ts';
+import { type RootState, STATE_KEY } from '../../core/machine/framework/root-records.ts';
+import { LEASES } from '../../core/machine/store/keys/lease-requests.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { BackupRecord } from './backup-file.ts';
 

@@ -1,8 +1,8 @@
-import { BACKUPS } from '../../core/machine/backup/backup-requests.ts';
-import { CLOCK } from '../../core/machine/command.ts';
-import { LEASES } from '../../core/machine/lease/lease-requests.ts';
-import { decodeLogged } from '../../core/machine/logged-command.ts';
-import { isSkipEntry } from '../../core/replica/overruns/skip-entries.ts';
+import { BACKUPS } from '../../core/machine/features/backup/backup-requests.ts';
+import { CLOCK } from '../../core/machine/framework/command.ts';
+import { decodeLogged } from '../../core/machine/framework/logged-command.ts';
+import { LEASES } from '../../core/machine/store/keys/lease-requests.ts';
+import { isSkipEntry } from '../../core/replica/apply/overruns/skip-entries.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { LogChunk } from './log-chunk.ts';
 

@@ -3,7 +3,7 @@
  * CRC-32 of both. A log segment is a file of consecutive chunks. Entries stay the bytes that the leader encoded.
  */
 
-import type { Erasure } from '../../core/machine/mvcc/mvcc-requests.ts';
+import type { Erasure } from '../../core/machine/store/history/mvcc-requests.ts';
 import type { Entry, EntryKind } from '../../core/raft/entry.ts';
 import { isCount } from '../../core/replica/snapshots/snapshot-chunk.ts';
 import { StoreError } from '../../lib/base/errors.ts';

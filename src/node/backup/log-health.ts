@@ -3,9 +3,9 @@ import {
   type LogRange,
   type Recoverable,
   recoverable,
-} from '../../core/machine/backup/backup-requests.ts';
-import { logRangesIn } from '../../core/machine/backup/log-ranges.ts';
-import { readRootState } from '../../core/machine/root-records.ts';
+} from '../../core/machine/features/backup/backup-requests.ts';
+import { logRangesIn } from '../../core/machine/features/backup/log-ranges.ts';
+import { readRootState } from '../../core/machine/framework/root-records.ts';
 import type { ReadSpaces } from '../../core/records/spaces.ts';
 import { timestampText } from '../../lib/text/timestamp.ts';
 import type { Alarm, NodeStatus } from '../../wire/client-frames.ts';

@@ -1,24 +1,24 @@
-import { builtInMachines } from '../../core/machine/built-in-machines.ts';
-import { CLOCK, type LoggedCommand } from '../../core/machine/command.ts';
-import type { AnyMachine } from '../../core/machine/machine.ts';
+import { CLOCK, type LoggedCommand } from '../../core/machine/framework/command.ts';
+import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import {
   readEnabledMachines,
   readRootState,
   readVersion,
   writeMembers,
-} from '../../core/machine/root-records.ts';
-import { createRoot, type Root } from '../../core/machine/root.ts';
-import { EntryProgress } from '../../core/machine/time-limit/entry-progress.ts';
-import { decodeToApply } from '../../core/machine/txn/txn-chunks.ts';
+} from '../../core/machine/framework/root-records.ts';
+import { createRoot, type Root } from '../../core/machine/root/root.ts';
+import { EntryProgress } from '../../core/machine/root/time-limit/entry-progress.ts';
+import { decodeToApply } from '../../core/machine/root/txn/txn-chunks.ts';
 import type { Entry, Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
-import { REPLICA_LIMITS } from '../../core/replica/config.ts';
-import { LocalModules } from '../../core/replica/local-modules.ts';
-import { isSkipEntry } from '../../core/replica/overruns/skip-entries.ts';
+import { isSkipEntry } from '../../core/replica/apply/overruns/skip-entries.ts';
+import { LocalModules } from '../../core/replica/maintenance/local-modules.ts';
+import { REPLICA_LIMITS } from '../../core/replica/shared/config.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { PROTOCOL_VERSION } from '../../lib/base/version.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
+import { builtInMachines } from '../built-in-machines.ts';
 import { type Backup, type BackupHeader, encodeBackup } from './backup-file.ts';
 import type { LogChunk } from './log-chunk.ts';
 

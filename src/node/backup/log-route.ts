@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
-import { readErasures } from '../../core/machine/erasure/erasure-records.ts';
-import { MVCC } from '../../core/machine/mvcc/mvcc-requests.ts';
-import { readClusterNumber, readRootState } from '../../core/machine/root-records.ts';
+import { readClusterNumber, readRootState } from '../../core/machine/framework/root-records.ts';
+import { readErasures } from '../../core/machine/store/history/erasure-records.ts';
+import { MVCC } from '../../core/machine/store/history/mvcc-requests.ts';
 import type { Entry } from '../../core/raft/entry.ts';
-import { SkipEntries } from '../../core/replica/overruns/skip-entries.ts';
+import { SkipEntries } from '../../core/replica/apply/overruns/skip-entries.ts';
 import type { Replica } from '../../core/replica/replica.ts';
 import { present } from '../../lib/base/assert.ts';
 import type { Index } from '../../lib/base/flavor.ts';

@@ -1,4 +1,4 @@
-import { MEMBERS_KEY, VERSION_KEY } from '../../core/machine/root-records.ts';
+import { MEMBERS_KEY, VERSION_KEY } from '../../core/machine/framework/root-records.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration-codec.ts';
 import { type Configuration, idForNewCluster } from '../../core/raft/configuration.ts';
 import { sizeOf } from '../../core/records/size-of.ts';

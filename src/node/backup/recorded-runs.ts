@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { type BackupRun, BACKUPS } from '../../core/machine/backup/backup-requests.ts';
+import { type BackupRun, BACKUPS } from '../../core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { readBackup } from './backup-file.ts';

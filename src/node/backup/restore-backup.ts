@@ -1,7 +1,7 @@
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stampOf } from '../../core/records/stamp.ts';
-import type { StagedChange } from '../../core/replica/output.ts';
+import type { StagedChange } from '../../core/replica/shared/output.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import type { NewClusterIdentity } from '../disk/recover-directory.ts';

@@ -1,14 +1,14 @@
-import { builtInMachines } from '../../core/machine/built-in-machines.ts';
-import { createRoot } from '../../core/machine/root.ts';
+import { createRoot } from '../../core/machine/root/root.ts';
 import { NO_CONFIGURATION } from '../../core/raft/configuration.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
-import type { Input } from '../../core/replica/input.ts';
 import { Replica } from '../../core/replica/replica.ts';
-import type { Restored } from '../../core/replica/restored.ts';
+import type { Input } from '../../core/replica/shared/input.ts';
+import type { Restored } from '../../core/replica/shared/restored.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { SeededRandom } from '../../lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../lib/codec/sha256-digest.ts';
+import { builtInMachines } from '../built-in-machines.ts';
 import { nodeConfig, replicaConfig } from '../config.ts';
 import { forceNewCluster } from '../disk/force-new-cluster.ts';
 import type { BackupHeader, BackupRecord } from './backup-file.ts';

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
-import { getToken, type TokenRecord } from '../../core/machine/auth/auth-records.ts';
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
+import { getToken, type TokenRecord } from '../../core/machine/store/auth/auth-records.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { Member } from '../../core/raft/configuration.ts';
 import { binaryText } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';

@@ -1,11 +1,11 @@
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
-import type { AuthCommand, AuthResult } from '../../core/machine/auth/auth-types.ts';
-import type { SessionStamp } from '../../core/machine/command.ts';
-import type { SessionsCommand, SessionsResult } from '../../core/machine/sessions/sessions.ts';
+import type { SessionStamp } from '../../core/machine/framework/command.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import type { AuthCommand, AuthResult } from '../../core/machine/store/auth/auth-types.ts';
+import type { SessionsCommand, SessionsResult } from '../../core/machine/store/sessions/sessions.ts';
 import type { Configuration, MemberChange } from '../../core/raft/configuration.ts';
-import type { CallerId, Input } from '../../core/replica/input.ts';
-import type { ReplicaReply } from '../../core/replica/output.ts';
-import type { MemberStatus, ReplicaStatus } from '../../core/replica/status.ts';
+import type { CallerId, Input } from '../../core/replica/shared/input.ts';
+import type { ReplicaReply } from '../../core/replica/shared/output.ts';
+import type { MemberStatus, ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { unreachable } from '../../lib/base/assert.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import type { WatchId } from '../../core/replica/input.ts';
+import type { WatchId } from '../../core/replica/shared/input.ts';
 import { unreachable } from '../../lib/base/assert.ts';
 import { allocateBuffer } from '../../lib/base/buffer-pool.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';

@@ -1,19 +1,19 @@
 import { performance } from 'node:perf_hooks';
-import { refuseWrites, wholeRefusal } from '../../core/machine/batch/admit-batch.ts';
+import type { Parsed } from '../../core/machine/framework/machine.ts';
+import { refuseWrites, wholeRefusal } from '../../core/machine/root/batch/admit-batch.ts';
 import {
   type Batch,
   BATCH_WRITES_MAX,
   type BatchResult,
   fitsLimit,
   type RequestRefusal,
-} from '../../core/machine/batch/batch-requests.ts';
-import { isBatch } from '../../core/machine/built-in-requests.ts';
-import type { Parsed } from '../../core/machine/machine.ts';
-import type { UnknownMachine } from '../../core/machine/root.ts';
-import type { TimedRoot } from '../../core/machine/time-limit/timed-root.ts';
+} from '../../core/machine/root/batch/batch-requests.ts';
+import { isBatch } from '../../core/machine/root/built-in-requests.ts';
+import type { UnknownMachine } from '../../core/machine/root/root.ts';
+import type { TimedRoot } from '../../core/machine/root/time-limit/timed-root.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
-import type { CallerId, Input } from '../../core/replica/input.ts';
-import type { ReplicaReply } from '../../core/replica/output.ts';
+import type { CallerId, Input } from '../../core/replica/shared/input.ts';
+import type { ReplicaReply } from '../../core/replica/shared/output.ts';
 import { present } from '../../lib/base/assert.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { RisingMap } from '../../lib/base/rising-map.ts';

@@ -1,5 +1,5 @@
-import type { WatchId } from '../../core/replica/input.ts';
-import type { WatchEvents, WatchOutput } from '../../core/replica/output.ts';
+import type { WatchId } from '../../core/replica/shared/input.ts';
+import type { WatchEvents, WatchOutput } from '../../core/replica/shared/output.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import type { RequestId, WatchFrame } from '../../wire/client-frames.ts';

@@ -1,4 +1,4 @@
-import type { StoreEvent } from '../../core/machine/command.ts';
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
 import { batchesOf } from '../../lib/base/batches.ts';
 import type { ServerFrame } from '../../wire/frames.ts';
 

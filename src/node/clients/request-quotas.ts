@@ -1,8 +1,13 @@
-import { type AuthState, getUser, readAuth, rolesWithin } from '../../core/machine/auth/auth-records.ts';
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
-import { countsTowardsQuota } from '../../core/machine/built-in-requests.ts';
-import { type QuotaState, readQuotas } from '../../core/machine/quota/quota-records.ts';
-import { QUOTAS, type RequestQuota } from '../../core/machine/quota/quota-requests.ts';
+import { countsTowardsQuota } from '../../core/machine/root/built-in-requests.ts';
+import {
+  type AuthState,
+  getUser,
+  readAuth,
+  rolesWithin,
+} from '../../core/machine/store/auth/auth-records.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import { type QuotaState, readQuotas } from '../../core/machine/store/quota/quota-records.ts';
+import { QUOTAS, type RequestQuota } from '../../core/machine/store/quota/quota-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { QuotaRefusals } from '../metrics/quota-refusals.ts';
 

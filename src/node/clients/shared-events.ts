@@ -1,4 +1,4 @@
-import type { StoreEvent } from '../../core/machine/command.ts';
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
 import type { EncodedField } from '../../wire/message-bytes.ts';
 import { encodeEvents } from '../../wire/server-codec.ts';
 import type { SendBudget } from './send-budget.ts';

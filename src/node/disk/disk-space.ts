@@ -5,7 +5,7 @@ import {
   type FreeSpaceChanged,
   isDiskSpaceLow,
   needsFullCollection,
-} from '../../core/replica/input.ts';
+} from '../../core/replica/shared/input.ts';
 import { sizeText } from '../../lib/text/size.ts';
 import type { Alarm } from '../../wire/client-frames.ts';
 import type { NodeConfig } from '../config.ts';

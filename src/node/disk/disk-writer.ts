@@ -1,13 +1,13 @@
 import type { Position } from '../../core/raft/entry.ts';
 import type { LogWrite } from '../../core/raft/log-writer.ts';
-import type { Purged, Staged, StateSynced, Written } from '../../core/replica/input.ts';
+import type { Purged, Staged, StateSynced, Written } from '../../core/replica/shared/input.ts';
 import type {
   Output,
   PurgeStep,
   StageStep,
   StateReplacement,
   StateWrite,
-} from '../../core/replica/output.ts';
+} from '../../core/replica/shared/output.ts';
 import { assert } from '../../lib/base/assert.ts';
 import type { Index } from '../../lib/base/flavor.ts';
 import type { LogStorage } from '../storage/log-storage.ts';

@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describeDivergence } from '../../core/replica/state-audit.ts';
-import type { Divergence } from '../../core/replica/status.ts';
+import { describeDivergence } from '../../core/replica/audits/state-audit.ts';
+import type { Divergence } from '../../core/replica/shared/status.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { replaceFile, syncDirectory } from '../../lib/files/atomic-file.ts';
 import { diskError, systemCode } from '../../lib/files/disk-error.ts';

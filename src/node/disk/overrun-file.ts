@@ -1,7 +1,7 @@
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describeOverrun } from '../../core/machine/time-limit/time-limit.ts';
-import type { OverrunNote, OverrunNotes } from '../../core/replica/overruns/timed-apply.ts';
+import { describeOverrun } from '../../core/machine/root/time-limit/time-limit.ts';
+import type { OverrunNote, OverrunNotes } from '../../core/replica/apply/overruns/timed-apply.ts';
 import { systemCode } from '../../lib/files/disk-error.ts';
 import type { EventLog } from '../event-log.ts';
 

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { decodeLogged } from '../../core/machine/logged-command.ts';
+import { decodeLogged } from '../../core/machine/framework/logged-command.ts';
 import { idForNewCluster, NO_CONFIGURATION } from '../../core/raft/configuration.ts';
 import type { Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';

@@ -1,8 +1,8 @@
-import { readMembers } from '../../core/machine/root-records.ts';
+import { readMembers } from '../../core/machine/framework/root-records.ts';
 import { decodeConfiguration } from '../../core/raft/configuration-codec.ts';
 import type { Configuration } from '../../core/raft/configuration.ts';
 import type { HardState, Position } from '../../core/raft/entry.ts';
-import type { Restored } from '../../core/replica/restored.ts';
+import type { Restored } from '../../core/replica/shared/restored.ts';
 import { assert } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { EventLog } from '../event-log.ts';

@@ -1,6 +1,6 @@
 import { METHODS } from 'node:http';
-import { AUTH } from '../../core/machine/auth/auth-requests.ts';
-import type { ObservedDenial } from '../../core/replica/permissions.ts';
+import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import type { ObservedDenial } from '../../core/replica/shared/permissions.ts';
 import type { MetricsSampler } from '../../lib/process/metrics-sampler.ts';
 import type { ConnectedClient } from '../../wire/admin-frames.ts';
 import { auditRoute } from '../audit/audit-route.ts';

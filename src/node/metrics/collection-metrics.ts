@@ -2,8 +2,8 @@ import {
   COLLECTION_PREFIX,
   type CollectionRecord,
   readUsage,
-} from '../../core/machine/collection/collection-records.ts';
-import { COLLECTIONS } from '../../core/machine/collection/collection-requests.ts';
+} from '../../core/machine/features/collection/collection-records.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import type { ReadSpaces } from '../../core/records/spaces.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';

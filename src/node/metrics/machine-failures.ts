@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import type { MachineFailure, MachineMonitor } from '../../core/machine/isolation/machine-monitor.ts';
+import type { MachineFailure, MachineMonitor } from '../../core/machine/framework/machine-monitor.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 import { interceptSources, watchSources } from '../../lib/process/watch-sources.ts';
 import type { EventLog } from '../event-log.ts';

@@ -1,5 +1,5 @@
 import type { ReadSpaces } from '../../core/records/spaces.ts';
-import type { ReplicaStatus } from '../../core/replica/status.ts';
+import type { ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { type Metric, METRICS_TYPE, metricsText, single } from '../../lib/metrics/metrics-text.ts';
 import { processMetrics } from '../../lib/process/process-metrics.ts';
 import type { NodeStatus } from '../../wire/client-frames.ts';

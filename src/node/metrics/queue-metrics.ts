@@ -1,7 +1,7 @@
-import { summarizeQueues } from '../../core/machine/queue/query-queue.ts';
-import { QUEUE_LIST_MAX } from '../../core/machine/queue/queue-limits.ts';
-import { QUEUES, STATES } from '../../core/machine/queue/queue-requests.ts';
-import type { QueueSummary } from '../../core/machine/queue/queue-types.ts';
+import { summarizeQueues } from '../../core/machine/features/queue/query-queue.ts';
+import { QUEUE_LIST_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { QUEUES, STATES } from '../../core/machine/features/queue/queue-requests.ts';
+import type { QueueSummary } from '../../core/machine/features/queue/queue-types.ts';
 import type { ReadSpaces } from '../../core/records/spaces.ts';
 import { displayText } from '../../lib/base/binary-string.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';

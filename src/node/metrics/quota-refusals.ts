@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import type { RequestQuota } from '../../core/machine/quota/quota-requests.ts';
+import type { RequestQuota } from '../../core/machine/store/quota/quota-requests.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 import type { Alarm } from '../../wire/client-frames.ts';
 

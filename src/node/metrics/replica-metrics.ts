@@ -1,4 +1,4 @@
-import type { ReplicaStatus } from '../../core/replica/status.ts';
+import type { ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { type Metric, single } from '../../lib/metrics/metrics-text.ts';
 import { quotaMetrics } from '../quota-report.ts';
 

@@ -1,4 +1,4 @@
-import type { ReplicaStatus } from '../../core/replica/status.ts';
+import type { ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { ERROR_FACTS, type ErrorCode } from '../../lib/base/errors.ts';
 import type { MetricsRowSample } from '../../lib/metrics/recent-metrics.ts';
 import { memoryBytes } from '../../lib/process/metrics-sampler.ts';

@@ -1,8 +1,8 @@
 import { performance } from 'node:perf_hooks';
-import { isBuiltIn } from '../../core/machine/built-in-requests.ts';
-import { kindOf } from '../../core/machine/time-limit/time-limit.ts';
-import type { QueryInput } from '../../core/replica/input.ts';
-import type { QueryTimer } from '../../core/replica/query-timer.ts';
+import { isBuiltIn } from '../../core/machine/root/built-in-requests.ts';
+import { kindOf } from '../../core/machine/root/time-limit/time-limit.ts';
+import type { QueryInput } from '../../core/replica/shared/input.ts';
+import type { QueryTimer } from '../../core/replica/shared/query-timer.ts';
 import type { Alarm } from '../../wire/client-frames.ts';
 
 /** Slow query threshold: a query is slow if it blocks the node's event loop for this many ms. */

@@ -6,8 +6,8 @@ import {
   NO_CONFIGURATION,
 } from '../../core/raft/configuration.ts';
 import type { Message } from '../../core/raft/message.ts';
-import type { PeerLost, PeerMessage, PeerVersion } from '../../core/replica/input.ts';
-import type { Contradicted } from '../../core/replica/output.ts';
+import type { PeerLost, PeerMessage, PeerVersion } from '../../core/replica/shared/input.ts';
+import type { Contradicted } from '../../core/replica/shared/output.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { Alarm, MemberAddress } from '../../wire/client-frames.ts';

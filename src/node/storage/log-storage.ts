@@ -1,7 +1,7 @@
 import type { Entry, HardState, Position } from '../../core/raft/entry.ts';
 import type { DamagedLog } from '../../core/raft/log-gap.ts';
 import type { LogWrite } from '../../core/raft/log-writer.ts';
-import type { DiskCapacity, Purged } from '../../core/replica/input.ts';
+import type { DiskCapacity, Purged } from '../../core/replica/shared/input.ts';
 import type { Index } from '../../lib/base/flavor.ts';
 
 /** Entries that were on stable storage and can no longer be read. */

@@ -1,7 +1,7 @@
 import type { Position } from '../../core/raft/entry.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { RecordChanges } from '../../core/records/records.ts';
-import type { StagedChange } from '../../core/replica/output.ts';
+import type { StagedChange } from '../../core/replica/shared/output.ts';
 import type { Index } from '../../lib/base/flavor.ts';
 import type { PreallocatedFiles } from './log-storage.ts';
 

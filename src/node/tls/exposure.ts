@@ -1,4 +1,4 @@
-import type { AuthMode } from '../../core/machine/auth/auth-types.ts';
+import type { AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import type { Alarm } from '../../wire/client-frames.ts';
 import type { Address } from '../address.ts';

@@ -9,7 +9,7 @@ import {
   type BackupSchedule,
   type LogCommand,
   type LogRange,
-} from '../../core/machine/backup/backup-requests.ts';
+} from '../../core/machine/features/backup/backup-requests.ts';
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 

@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../client/kv/key-value.ts';
-import { INTERNAL_KEY_PREFIX } from '../../core/machine/kv/kv-limits.ts';
+import { INTERNAL_KEY_PREFIX } from '../../core/machine/store/keys/kv-limits.ts';
 import { GATEWAY_KEY_PREFIX } from '../../lib/base/gateway-store-keys.ts';
 import type { BackedUpKey } from '../../node/backup/backup-keys.ts';
 

@@ -7,7 +7,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/options.ts';
-import type { Erasure } from '../../core/machine/mvcc/mvcc-requests.ts';
+import type { Erasure } from '../../core/machine/store/history/mvcc-requests.ts';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { numberInId } from '../../lib/text/cluster-name.ts';
 import type { BackupHeader } from '../../node/backup/backup-file.ts';

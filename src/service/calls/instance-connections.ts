@@ -1,5 +1,5 @@
 import type { SecureContext } from 'node:tls';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 
 /** A connection pool (undici dispatcher) that can be passed to `fetch`. */
 export type FetchDispatcher = NonNullable<RequestInit['dispatcher']>;

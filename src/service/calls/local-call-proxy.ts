@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { ConnectionOptions, SecureContext } from 'node:tls';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { POOL_LIMITS, type PoolLimits } from '../../http/forwarding/instance-exchange.ts';
 import { InstancePools } from '../../http/forwarding/instance-pools.ts';
 import { ServerCall } from '../../http/forwarding/server-call.ts';

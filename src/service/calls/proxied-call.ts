@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { DEADLINE_FIELDS } from '../../http/forwarding/call-deadline.ts';
 import { ForwardedCall } from '../../http/forwarding/forwarded-call.ts';
 import type { CallFailure, CallUpstream } from '../../http/forwarding/forwarder.ts';

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContext } from 'node:tls';
 import type { RegistryClient } from '../../client/registry-client.ts';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { Balancer } from '../../http/balancing/balancer.ts';
 import type { Choice } from '../../http/balancing/choice.ts';
 import type { Refusal } from '../../http/balancing/refusal.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContext } from 'node:tls';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import type { Choice } from '../../http/balancing/choice.ts';
 import type { Result } from '../../http/balancing/result.ts';
 import { eitherSignal } from '../../lib/process/either-signal.ts';

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../client/client.ts';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { parseRecentMetrics } from '../../lib/metrics/parse-recent-metrics.ts';
 import type { RecentMetrics } from '../../lib/metrics/recent-metrics.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';

@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { isHostLost } from '../../http/sockets/is-host-lost.ts';
 import { discardConnections } from '../calls/instance-connections.ts';
 

@@ -1,6 +1,6 @@
 import type { ReadOptions } from '../../client/options.ts';
 import type { RegistryClient, RegistryEvent } from '../../client/registry-client.ts';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { watchWithRetry } from '../watch-with-retry.ts';
 import { ChangeCoalescer } from './change-coalescer.ts';
 import { type RegistryEventStream, watchMultiplexerOf } from './registry-watch-multiplexer.ts';

@@ -1,6 +1,6 @@
 import type { Registration } from '../../client/registration.ts';
 import type { InstanceDescription, RegistryClient } from '../../client/registry-client.ts';
-import type { InstanceStatus } from '../../core/machine/registry/registry-types.ts';
+import type { InstanceStatus } from '../../core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { HostPort } from './reachable-address.ts';
 

@@ -1,6 +1,6 @@
 import type { SecureContext } from 'node:tls';
 import type { RegistryClient } from '../../client/registry-client.ts';
-import type { ServiceInstance } from '../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
 import { connectionsTo } from '../calls/instance-connections.ts';
 import { noResponseReason } from '../calls/no-response-reason.ts';
 import { fetchJson } from '../fetch-json.ts';

@@ -15,11 +15,11 @@ import {
   type ReadOptions,
 } from '../../client/options.ts';
 import type { Watch } from '../../client/watch.ts';
-import type { SessionStamp } from '../../core/machine/command.ts';
-import type { AnyMachine, Parsed } from '../../core/machine/machine.ts';
-import type { UnknownMachine } from '../../core/machine/root.ts';
-import { REPLICA_LIMITS } from '../../core/replica/config.ts';
-import type { WatchOutput } from '../../core/replica/output.ts';
+import type { SessionStamp } from '../../core/machine/framework/command.ts';
+import type { AnyMachine, Parsed } from '../../core/machine/framework/machine.ts';
+import type { UnknownMachine } from '../../core/machine/root/root.ts';
+import { REPLICA_LIMITS } from '../../core/replica/shared/config.ts';
+import type { WatchOutput } from '../../core/replica/shared/output.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import type { MembersFrame } from '../../wire/admin-frames.ts';

@@ -1,24 +1,23 @@
-import { builtInMachines } from '../../core/machine/built-in-machines.ts';
-import type { AnyMachine } from '../../core/machine/machine.ts';
-import { readRootState } from '../../core/machine/root-records.ts';
-import type { Root } from '../../core/machine/root.ts';
-import { SKIPPED_MESSAGE } from '../../core/machine/time-limit/entry-progress.ts';
+import type { AnyMachine } from '../../core/machine/framework/machine.ts';
+import { readRootState } from '../../core/machine/framework/root-records.ts';
+import type { Root } from '../../core/machine/root/root.ts';
+import { SKIPPED_MESSAGE } from '../../core/machine/root/time-limit/entry-progress.ts';
 import {
   describeOverrun,
   StateInterruptedError,
   TimeLimit,
-} from '../../core/machine/time-limit/time-limit.ts';
-import { createTimedRoot } from '../../core/machine/time-limit/timed-root.ts';
-import { MACHINES } from '../../core/machine/versions/machines-requests.ts';
+} from '../../core/machine/root/time-limit/time-limit.ts';
+import { createTimedRoot } from '../../core/machine/root/time-limit/timed-root.ts';
+import { MACHINES } from '../../core/machine/root/versions/machines-requests.ts';
 import { bootstrapConfiguration } from '../../core/raft/configuration.ts';
 import type { Position } from '../../core/raft/entry.ts';
 import { RAFT_LIMITS } from '../../core/raft/raft-config.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
-import { REPLICA_LIMITS, type ReplicaConfig } from '../../core/replica/config.ts';
-import type { CallerId, Input } from '../../core/replica/input.ts';
-import type { Output, ReplicaReply, WatchOutput } from '../../core/replica/output.ts';
-import type { Stall } from '../../core/replica/overruns/timed-apply.ts';
+import type { Stall } from '../../core/replica/apply/overruns/timed-apply.ts';
 import { Replica } from '../../core/replica/replica.ts';
+import { REPLICA_LIMITS, type ReplicaConfig } from '../../core/replica/shared/config.ts';
+import type { CallerId, Input } from '../../core/replica/shared/input.ts';
+import type { Output, ReplicaReply, WatchOutput } from '../../core/replica/shared/output.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { SeededRandom } from '../../lib/base/seeded-random.ts';
 import { PROTOCOL_VERSION } from '../../lib/base/version.ts';
@@ -26,6 +25,7 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../../lib/codec/sha256-digest.ts';
 import { VmWatchdog } from '../../lib/process/vm-watchdog.ts';
 import { interceptSources } from '../../lib/process/watch-sources.ts';
+import { builtInMachines } from '../../node/built-in-machines.ts';
 import { MemoryClock, type MemoryTime } from './memory-clock.ts';
 import { MemoryMonitor } from './memory-monitor.ts';
 

@@ -1,4 +1,4 @@
-import type { MachineFailure, MachineMonitor } from '../../core/machine/isolation/machine-monitor.ts';
+import type { MachineFailure, MachineMonitor } from '../../core/machine/framework/machine-monitor.ts';
 import { watchSources } from '../../lib/process/watch-sources.ts';
 
 /**

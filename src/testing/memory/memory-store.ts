@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '../../client/client.ts';
-import type { AnyMachine } from '../../core/machine/machine.ts';
+import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { MemoryChannel } from './memory-channel.ts';
 import type { MemoryTime } from './memory-clock.ts';

@@ -1,5 +1,5 @@
-import type { SessionStamp } from '../../core/machine/command.ts';
-import type { Consistency } from '../../core/replica/input.ts';
+import type { SessionStamp } from '../../core/machine/framework/command.ts';
+import type { Consistency } from '../../core/replica/shared/input.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';
 

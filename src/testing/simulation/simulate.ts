@@ -10,7 +10,7 @@ export type {
   LinearizabilityViolation,
 } from './checkers/linearizability.ts';
 export type { SimulatedAnswer as Answer, SimulatedCall as Call, CallRecord } from './calls.ts';
-export type { Consistency } from '../../core/replica/input.ts';
+export type { Consistency } from '../../core/replica/shared/input.ts';
 export type { FaultAction, MemberAction, Target } from './faults/actions.ts';
 export type { NodeLink } from './faults/links.ts';
 export type { Reference } from './monitors/reference.ts';

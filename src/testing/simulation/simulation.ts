@@ -1,4 +1,4 @@
-import type { AnyMachine } from '../../core/machine/machine.ts';
+import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import type { Invariant, Subject } from './subject.ts';
 import { checkedWorkload } from './typed-calls.ts';
 import type { Workload } from './workloads/workload.ts';

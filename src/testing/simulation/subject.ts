@@ -1,4 +1,4 @@
-import type { AnyMachine } from '../../core/machine/machine.ts';
+import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import type { ReadRecords } from '../../core/records/records.ts';
 import type { SeededRandom } from '../../lib/base/seeded-random.ts';
 import type { Swarm } from './faults/swarm.ts';

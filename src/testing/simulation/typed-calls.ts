@@ -4,9 +4,9 @@ import type {
   DefinedMachine,
   QueriesOf,
   ResultOf,
-} from '../../core/machine/define-machine.ts';
-import type { AnyMachine } from '../../core/machine/machine.ts';
-import { UNKNOWN_KIND } from '../../core/machine/parse.ts';
+} from '../../core/machine/framework/define-machine.ts';
+import type { AnyMachine } from '../../core/machine/framework/machine.ts';
+import { UNKNOWN_KIND } from '../../core/machine/framework/parse.ts';
 import type { SimulatedAnswer, SimulatedCall } from './calls.ts';
 import { Violation } from './violation.ts';
 import type { Submit, Workload } from './workloads/workload.ts';

@@ -1,13 +1,13 @@
-import type { Root } from '../../core/machine/root.ts';
+import type { Root } from '../../core/machine/root/root.ts';
 import {
   bootstrapConfiguration,
   type Configuration,
   NO_CONFIGURATION,
 } from '../../core/raft/configuration.ts';
 import type { Message } from '../../core/raft/message.ts';
-import type { CallerId, Input, WatchId } from '../../core/replica/input.ts';
-import type { Output, ReplicaReply } from '../../core/replica/output.ts';
-import type { Restored } from '../../core/replica/restored.ts';
+import type { CallerId, Input, WatchId } from '../../core/replica/shared/input.ts';
+import type { Output, ReplicaReply } from '../../core/replica/shared/output.ts';
+import type { Restored } from '../../core/replica/shared/restored.ts';
 import { assert, present } from '../../lib/base/assert.ts';
 import type { Codec } from '../../lib/base/codec.ts';
 import type { NodeId, Revision } from '../../lib/base/flavor.ts';

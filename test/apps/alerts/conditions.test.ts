@@ -4,7 +4,7 @@ import { NodeConditions } from '../../../src/apps/alerts/conditions/node-conditi
 import { ServiceConditions } from '../../../src/apps/alerts/conditions/service-conditions.ts';
 import type { ClusterState, NodeStatus } from '../../../src/client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts';
-import type { ServiceInstance } from '../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../src/core/machine/features/registry/registry-types.ts';
 import { CA_EXPIRY_PREFIX } from '../../../src/lib/tls/certificate-problem.ts';
 
 /** Returns the result of a poll in which some nodes do not respond. */

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { type ConsulOptions, type ConsulServer, serveConsul } from '../../../src/apps/consul/serve-consul.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
-import type { Permission } from '../../../src/core/machine/requests.ts';
+import type { Permission } from '../../../src/core/machine/framework/requests.ts';
 import { GuardedCluster, tokenOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';

@@ -6,7 +6,7 @@ import { summarize } from '../../../src/apps/dashboard/view/summarize.ts';
 import type { NodeReport } from '../../../src/client/client.ts';
 import type { ClusterState } from '../../../src/client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts';
-import type { ServiceInstance } from '../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../src/core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 
 function answering(nodeId: number, more: object = {}): NodeReport {

@@ -2,7 +2,7 @@ import { scryptSync } from 'node:crypto';
 import type { OpenApi } from '../../../src/apps/shared/openapi.ts';
 import { serveShop, type ShopServer, type ShopServerOptions } from '../../../src/apps/shop/serve-shop.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
-import type { Role, User } from '../../../src/core/machine/shop/shop-types.ts';
+import type { Role, User } from '../../../src/core/machine/features/shop/shop-types.ts';
 import type { PasswordHash } from '../../../src/lib/base/password-hash.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';

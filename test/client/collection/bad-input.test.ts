@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import type { Collection } from '../../../src/client/collection/collection.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import type { MemoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { fill, open, plainTickets, ticket, tickets, ticketSchema } from './fixture.ts';

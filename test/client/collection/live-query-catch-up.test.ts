@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PAGE_DOCUMENTS_MAX } from '../../../src/core/machine/collection/collection-limits.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../../src/core/machine/features/collection/collection-limits.ts';
 import { fill, open, ticket, tickets } from './fixture.ts';
 
 const WRITES = 20;

@@ -10,7 +10,7 @@ import {
   defineCollection,
 } from '../../../src/client/collection/define-collection.ts';
 import type { TransactionCollection } from '../../../src/client/collection/transaction-collection.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { open } from './fixture.ts';
 
 interface Line {

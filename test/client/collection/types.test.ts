@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection, type DocumentOf } from '../../../src/client/collection/define-collection.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { open } from './fixture.ts';
 
 const schema = z.object({

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { RetryAfter } from '../../../src/client/queue/retry-after.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import type { MemoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { DAY_MS, mail, off, open } from './fixture.ts';
 

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { type DefinedJob, defineJob } from '../../../src/client/jobs/define-job.ts';
-import { field } from '../../../src/core/machine/field.ts';
-import type { ListedMessage } from '../../../src/core/machine/queue/queue-types.ts';
+import type { ListedMessage } from '../../../src/core/machine/features/queue/queue-types.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
 
 export const mail: DefinedJob<{ readonly to: string }, unknown> = defineJob('mail', {

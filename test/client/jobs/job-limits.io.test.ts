@@ -4,7 +4,7 @@ import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import type { DeadLetter } from '../../../src/client/queue/dead-letter-hook.ts';
 import { RetryAfter } from '../../../src/client/queue/retry-after.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';
 import { mail, off, open } from './fixture.ts';

@@ -5,7 +5,7 @@ import { Client } from '../../../src/client/client.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import { MemoryChannel } from '../../../src/testing/memory/memory-channel.ts';
 import type { MemoryStore } from '../../../src/testing/memory/memory-store.ts';

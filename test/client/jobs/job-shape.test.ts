@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import type { StandardSchema } from '../../../src/lib/codec/standard-schema.ts';
 import { fromTypedJson, toTypedJson } from '../../../src/lib/codec/typed-json.ts';
 import { off, open } from './fixture.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { listed, mail, off, open, sum } from './fixture.ts';
 
 const minute = defineJob('minute', { cron: '* * * * *' });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type DefinedJob, defineJob } from '../../../src/client/jobs/define-job.ts';
 import { PrefetchBuffer } from '../../../src/client/jobs/prefetch-buffer.ts';
 import type { QueueMessage } from '../../../src/client/queue/queue-message.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { until } from '../../support/until.ts';
 import { off, open } from './fixture.ts';
 

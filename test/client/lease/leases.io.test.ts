@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Lease } from '../../../src/client/lease/lease.ts';
-import { KEEP_ALIVES_MAX } from '../../../src/core/machine/lease/lease-requests.ts';
+import { KEEP_ALIVES_MAX } from '../../../src/core/machine/store/keys/lease-requests.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 import { clientOf, LEADERLESS, setUp, take } from '../fixture.ts';

@@ -2,8 +2,8 @@ import { expect, expectTypeOf, onTestFinished, test } from 'vitest';
 import type { PutResult } from '../../../src/client/kv/key-types.ts';
 import type { KeyValue } from '../../../src/client/kv/key-value.ts';
 import { op } from '../../../src/client/txn/operations.ts';
-import { command, defineMachine } from '../../../src/core/machine/define-machine.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { command, defineMachine } from '../../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
 import { clientOf, setUp } from '../fixture.ts';
 

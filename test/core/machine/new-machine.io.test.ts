@@ -10,9 +10,9 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 const ROOT = resolve(import.meta.dirname, '../../..');
 
 const REQUESTS = `
-import { PROTOCOL_11 } from '../../../lib/base/version.ts';
-import { field } from '../field.ts';
-import { part, type Requests } from '../requests.ts';
+import { PROTOCOL_11 } from '../../../../lib/base/version.ts';
+import { field } from '../../framework/field.ts';
+import { part, type Requests } from '../../framework/requests.ts';
 
 export type NoteCommand = { readonly kind: 'write'; readonly text: string };
 export type NoteQuery = { readonly kind: 'read' };
@@ -27,7 +27,7 @@ export const NOTE_REQUESTS: Requests<NoteCommand, { readonly kind: 'written' }, 
 `;
 
 const MACHINE = `
-import { defineBuiltInMachine, withoutEvents } from '../built-in-machine.ts';
+import { defineBuiltInMachine, withoutEvents } from '../../framework/built-in-machine.ts';
 import { NOTE_REQUESTS } from './note-requests.ts';
 
 export const note = defineBuiltInMachine(NOTE_REQUESTS, {
@@ -41,12 +41,15 @@ export const note = defineBuiltInMachine(NOTE_REQUESTS, {
 
 /** The files outside the machine's directory that must change, with their edits. */
 const CHANGES: Readonly<Record<string, readonly (readonly [before: string, after: string])[]>> = {
-  'src/core/machine/built-in-requests.ts': [
-    ['import { MVCC_', "import { NOTE_REQUESTS } from './note/note-requests.ts';\nimport { MVCC_"],
+  'src/core/machine/root/built-in-requests.ts': [
+    ['import { MVCC_', "import { NOTE_REQUESTS } from '../features/note/note-requests.ts';\nimport { MVCC_"],
     ['  MVCC_REQUESTS,', '  NOTE_REQUESTS,\n  MVCC_REQUESTS,'],
   ],
-  'src/core/machine/built-in-machines.ts': [
-    ['import { createMvcc }', "import { note } from './note/note.ts';\nimport { createMvcc }"],
+  'src/node/built-in-machines.ts': [
+    [
+      'import { createMvcc }',
+      "import { note } from '../core/machine/features/note/note.ts';\nimport { createMvcc }",
+    ],
     ['    createMvcc(limits),', '    note,\n    createMvcc(limits),'],
   ],
 };
@@ -60,8 +63,8 @@ function copyWithNotes(): string {
     writeFileSync(join(copy, path), text);
   };
   write('package.json', '{ "type": "module" }');
-  write('src/core/machine/note/note-requests.ts', REQUESTS);
-  write('src/core/machine/note/note.ts', MACHINE);
+  write('src/core/machine/features/note/note-requests.ts', REQUESTS);
+  write('src/core/machine/features/note/note.ts', MACHINE);
   for (const [path, changes] of Object.entries(CHANGES)) {
     let text = readFileSync(join(copy, path), 'utf8');
     for (const [before, after] of changes) {

@@ -1,11 +1,11 @@
 import { Packr } from 'msgpackr';
-import type { ChangeObserver } from '../../../src/core/machine/applied-change.ts';
-import type { CommandOutcome, SessionStamp } from '../../../src/core/machine/command.ts';
-import type { EventHistoryLimits } from '../../../src/core/machine/history/history.ts';
-import type { MachineMonitor } from '../../../src/core/machine/isolation/machine-monitor.ts';
-import type { AnyMachine } from '../../../src/core/machine/machine.ts';
-import { readRootState } from '../../../src/core/machine/root-records.ts';
-import { createRoot, type Root } from '../../../src/core/machine/root.ts';
+import type { CommandOutcome, SessionStamp } from '../../../src/core/machine/framework/command.ts';
+import type { MachineMonitor } from '../../../src/core/machine/framework/machine-monitor.ts';
+import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
+import { readRootState } from '../../../src/core/machine/framework/root-records.ts';
+import type { ChangeObserver } from '../../../src/core/machine/root/applied-change.ts';
+import { createRoot, type Root } from '../../../src/core/machine/root/root.ts';
+import type { EventHistoryLimits } from '../../../src/core/machine/store/history/history.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import type { RecordEntry } from '../../../src/core/records/records.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { eventsFrom } from '../../../src/core/machine/history/read-events.ts';
-import { createKv } from '../../../src/core/machine/kv/kv.ts';
-import { readRootState } from '../../../src/core/machine/root-records.ts';
+import { readRootState } from '../../../src/core/machine/framework/root-records.ts';
+import { eventsFrom } from '../../../src/core/machine/store/history/read-events.ts';
+import { createKv } from '../../../src/core/machine/store/kv/kv.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { all, Store } from '../machine/store.ts';
 

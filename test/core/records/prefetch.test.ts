@@ -1,9 +1,9 @@
 /** Prefetching memory must never change a result, whatever keys are announced. */
 
 import { expect, test } from 'vitest';
-import type { LoggedCommand } from '../../../src/core/machine/command.ts';
-import { createKv } from '../../../src/core/machine/kv/kv.ts';
-import { createRoot } from '../../../src/core/machine/root.ts';
+import type { LoggedCommand } from '../../../src/core/machine/framework/command.ts';
+import { createRoot } from '../../../src/core/machine/root/root.ts';
+import { createKv } from '../../../src/core/machine/store/kv/kv.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { all } from '../machine/store.ts';

@@ -1,4 +1,4 @@
-import type { Output } from '../../../src/core/replica/output.ts';
+import type { Output } from '../../../src/core/replica/shared/output.ts';
 
 /** Output of a turn in which there was nothing to do. */
 export const EMPTY_OUTPUT: Output = {

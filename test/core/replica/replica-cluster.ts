@@ -1,14 +1,14 @@
-import { alerts } from '../../../src/core/machine/alerts/alerts.ts';
-import { createKv } from '../../../src/core/machine/kv/kv.ts';
-import { leaderPreference } from '../../../src/core/machine/leader/leader-preference.ts';
-import { lease } from '../../../src/core/machine/lease/lease.ts';
-import type { AnyMachine } from '../../../src/core/machine/machine.ts';
-import { maintenanceMode } from '../../../src/core/machine/maintenance/maintenance-mode.ts';
-import { queue } from '../../../src/core/machine/queue/queue.ts';
-import { createRoot } from '../../../src/core/machine/root.ts';
-import { spare } from '../../../src/core/machine/spare/spare.ts';
-import type { TimeLimit } from '../../../src/core/machine/time-limit/time-limit.ts';
-import { createTimedRoot } from '../../../src/core/machine/time-limit/timed-root.ts';
+import { alerts } from '../../../src/core/machine/features/alerts/alerts.ts';
+import { leaderPreference } from '../../../src/core/machine/features/leader/leader-preference.ts';
+import { maintenanceMode } from '../../../src/core/machine/features/maintenance/maintenance-mode.ts';
+import { queue } from '../../../src/core/machine/features/queue/queue.ts';
+import { spare } from '../../../src/core/machine/features/spare/spare.ts';
+import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
+import { createRoot } from '../../../src/core/machine/root/root.ts';
+import type { TimeLimit } from '../../../src/core/machine/root/time-limit/time-limit.ts';
+import { createTimedRoot } from '../../../src/core/machine/root/time-limit/timed-root.ts';
+import { createKv } from '../../../src/core/machine/store/kv/kv.ts';
+import { lease } from '../../../src/core/machine/store/lease/lease.ts';
 import {
   bootstrapConfiguration,
   type Configuration,
@@ -18,11 +18,11 @@ import type { Entry, HardState, Position } from '../../../src/core/raft/entry.ts
 import type { LogWrite } from '../../../src/core/raft/log-writer.ts';
 import type { Message } from '../../../src/core/raft/message.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
-import type { ReplicaConfig } from '../../../src/core/replica/config.ts';
-import type { Consistency, Input, Now } from '../../../src/core/replica/input.ts';
-import type { Output, ReplicaReply, WatchOutput } from '../../../src/core/replica/output.ts';
-import type { OverrunNote } from '../../../src/core/replica/overruns/timed-apply.ts';
+import type { OverrunNote } from '../../../src/core/replica/apply/overruns/timed-apply.ts';
 import { Replica } from '../../../src/core/replica/replica.ts';
+import type { ReplicaConfig } from '../../../src/core/replica/shared/config.ts';
+import type { Consistency, Input, Now } from '../../../src/core/replica/shared/input.ts';
+import type { Output, ReplicaReply, WatchOutput } from '../../../src/core/replica/shared/output.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { PROTOCOL_2, PROTOCOL_VERSION, PROTOCOL_6 } from '../../../src/lib/base/version.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/core/raft/entry.ts';
-import type { ReplicaReply } from '../../../src/core/replica/output.ts';
+import type { ReplicaReply } from '../../../src/core/replica/shared/output.ts';
 import { members, put, started } from './replica-cluster.ts';
 
 test('a put returns its revision, and can be read and watched at every node', () => {

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import type {
   RegistryQueryResult,
   ServiceInstance,
-} from '../../../src/core/machine/registry/registry-types.ts';
-import { registry } from '../../../src/core/machine/registry/registry.ts';
+} from '../../../src/core/machine/features/registry/registry-types.ts';
+import { registry } from '../../../src/core/machine/features/registry/registry.ts';
 import { Balancer } from '../../../src/http/balancing/balancer.ts';
 import type { Instance } from '../../../src/http/balancing/instance.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';

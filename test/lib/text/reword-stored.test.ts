@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeDenial } from '../../../src/core/machine/auth/authorize.ts';
+import { describeDenial } from '../../../src/core/machine/root/auth/authorize.ts';
 import { rewordStored, STORED_PHRASES } from '../../../src/lib/text/reword-stored.ts';
 import { filesIn, readPage } from '../../system/manual/pages.ts';
 

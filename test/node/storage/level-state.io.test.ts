@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Position } from '../../../src/core/raft/entry.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import type { RecordEntry } from '../../../src/core/records/records.ts';
-import type { StagedChange } from '../../../src/core/replica/output.ts';
+import type { StagedChange } from '../../../src/core/replica/shared/output.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import type { StateContents } from '../../../src/node/storage/state-storage.ts';
 import { LevelState } from '../../../src/node/storage/state/level-state.ts';

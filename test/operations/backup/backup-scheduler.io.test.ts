@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { BACKUP_RUNS_MAX } from '../../../src/core/machine/backup/backup-requests.ts';
+import { BACKUP_RUNS_MAX } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { findNewestInDirectory } from '../../../src/operations/backup/find-backup.ts';
 import { Watchdog } from '../../../src/operations/backup/plan/backup-scheduler.ts';

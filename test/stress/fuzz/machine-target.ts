@@ -1,13 +1,13 @@
-import { bodyForLog } from '../../../src/core/machine/body-for-log.ts';
-import { builtInMachines } from '../../../src/core/machine/built-in-machines.ts';
-import { CLOCK } from '../../../src/core/machine/command.ts';
-import { encodeLogged } from '../../../src/core/machine/logged-command.ts';
-import { createRoot } from '../../../src/core/machine/root.ts';
+import { CLOCK } from '../../../src/core/machine/framework/command.ts';
+import { encodeLogged } from '../../../src/core/machine/framework/logged-command.ts';
+import { bodyForLog } from '../../../src/core/machine/root/body-for-log.ts';
+import { createRoot } from '../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
+import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import type { Target } from './fuzz.ts';
 import { mutate } from './mutate.ts';
 

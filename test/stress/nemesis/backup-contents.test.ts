@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Order, Product } from '../../../src/core/machine/shop/shop-types.ts';
+import type { Order, Product } from '../../../src/core/machine/features/shop/shop-types.ts';
 import { differences } from './backup-contents.ts';
 
 const KEY = { text: 'x', version: 1, modRevision: 4 };

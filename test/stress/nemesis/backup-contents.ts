@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { binaryText, bytesText } from '../../../src/client/bytes.ts';
-import { fromKvRow } from '../../../src/core/machine/kv/kv-records.ts';
-import type { KvRow } from '../../../src/core/machine/kv/kv-records.ts';
-import type { Order, Product } from '../../../src/core/machine/shop/shop-types.ts';
+import type { Order, Product } from '../../../src/core/machine/features/shop/shop-types.ts';
+import { fromKvRow } from '../../../src/core/machine/store/keys/kv-records.ts';
+import type { KvRow } from '../../../src/core/machine/store/keys/kv-records.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { readBackup } from '../../../src/node/backup/backup-file.ts';
 import { deepEqual } from '../../../src/testing/simulation/deep-equal.ts';

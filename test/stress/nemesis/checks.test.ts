@@ -1,7 +1,7 @@
 /** Each check accepts a correct run and detects the errors in incorrect runs. A check that cannot fail proves nothing. */
 
 import { expect, test } from 'vitest';
-import type { Order, Product } from '../../../src/core/machine/shop/shop-types.ts';
+import type { Order, Product } from '../../../src/core/machine/features/shop/shop-types.ts';
 import { CANARIES } from './canaries.ts';
 import { CHECKS } from './checks/all-checks.ts';
 import type { Evidence, FinalKey } from './checks/evidence.ts';

@@ -1,4 +1,4 @@
-import type { AuthCommand, AuthQuery } from '../../../src/core/machine/auth/auth-types.ts';
+import type { AuthCommand, AuthQuery } from '../../../src/core/machine/store/auth/auth-types.ts';
 import { type GeneratedRequest, type Draw, fixedRequest, type RequestGenerators } from './draw.ts';
 import { every, mayPassOn, type Need, only } from './rules.ts';
 import { drawPermission, PASSWORD } from './world.ts';

@@ -1,7 +1,7 @@
 import type {
   CollectionCommand,
   CollectionQuery,
-} from '../../../src/core/machine/collection/collection-types.ts';
+} from '../../../src/core/machine/features/collection/collection-types.ts';
 import { type Draw, fixedRequest, type GeneratedRequest, type RequestGenerators } from './draw.ts';
 import { SERVICES as NAMES } from './edges.ts';
 import { every, type Need, only } from './rules.ts';

@@ -2,7 +2,7 @@ import {
   type AccessRequest,
   missingPermission,
   describeDenial,
-} from '../../../src/core/machine/auth/authorize.ts';
+} from '../../../src/core/machine/root/auth/authorize.ts';
 import type { KeySelection } from '../../../src/lib/base/key-selection.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { Draw } from './draw.ts';

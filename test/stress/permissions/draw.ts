@@ -1,4 +1,4 @@
-import type { Permission } from '../../../src/core/machine/requests.ts';
+import type { Permission } from '../../../src/core/machine/framework/requests.ts';
 import type { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { BOUNDS, KEYS } from './edges.ts';
 import type { Need } from './rules.ts';

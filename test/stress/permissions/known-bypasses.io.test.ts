@@ -1,7 +1,7 @@
 /** Authorization bypasses that were found in other stores. */
 
 import { expect, test } from 'vitest';
-import type { Permission } from '../../../src/core/machine/requests.ts';
+import type { Permission } from '../../../src/core/machine/framework/requests.ts';
 import { GuardedCluster, headersOf } from '../../node/guarded-cluster.ts';
 import { TestSession } from '../../node/in-process-cluster.ts';
 import { type RawClient } from '../../node/raw-client.ts';

@@ -1,4 +1,4 @@
-import type { KvCommand, KvQuery } from '../../../src/core/machine/kv/kv-types.ts';
+import type { KvCommand, KvQuery } from '../../../src/core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../../src/core/records/records.ts';
 import { type GeneratedRequest, type Draw, type RequestGenerators, VALUE } from './draw.ts';
 import { BOUNDS } from './edges.ts';

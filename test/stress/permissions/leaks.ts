@@ -1,7 +1,7 @@
-import { bodyForLog } from '../../../src/core/machine/body-for-log.ts';
-import { LiveQueryFilter } from '../../../src/core/machine/collection/live-query-filter.ts';
-import type { StoreEvent } from '../../../src/core/machine/command.ts';
-import { eventsFrom } from '../../../src/core/machine/history/read-events.ts';
+import { LiveQueryFilter } from '../../../src/core/machine/features/collection/live-query-filter.ts';
+import type { StoreEvent } from '../../../src/core/machine/framework/command.ts';
+import { bodyForLog } from '../../../src/core/machine/root/body-for-log.ts';
+import { eventsFrom } from '../../../src/core/machine/store/history/read-events.ts';
 import { type KeySelection, selectsKey } from '../../../src/lib/base/key-selection.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import type { Store } from '../../core/machine/store.ts';

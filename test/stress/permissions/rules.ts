@@ -1,6 +1,6 @@
 /** The manual's authorization rules, implemented independently of the code that authorizes requests. */
 
-import type { Permission, Verb } from '../../../src/core/machine/requests.ts';
+import type { Permission, Verb } from '../../../src/core/machine/framework/requests.ts';
 import { EDGES } from './edges.ts';
 
 /** A set of keys, as a predicate. */

@@ -1,19 +1,34 @@
-import type { AlertsCommand, AlertsQuery } from '../../../src/core/machine/alerts/alerts-requests.ts';
-import type { BackupCommand, BackupQuery } from '../../../src/core/machine/backup/backup-requests.ts';
-import type { GatewayCommand, GatewayQuery } from '../../../src/core/machine/gateway/gateway-requests.ts';
-import type { LeaderCommand, LeaderQuery } from '../../../src/core/machine/leader/leader-requests.ts';
-import type { LeaseCommand, LeaseQuery } from '../../../src/core/machine/lease/lease-requests.ts';
-import type { LockCommand, LockQuery } from '../../../src/core/machine/lock/lock-requests.ts';
+import type {
+  AlertsCommand,
+  AlertsQuery,
+} from '../../../src/core/machine/features/alerts/alerts-requests.ts';
+import type {
+  BackupCommand,
+  BackupQuery,
+} from '../../../src/core/machine/features/backup/backup-requests.ts';
+import type {
+  GatewayCommand,
+  GatewayQuery,
+} from '../../../src/core/machine/features/gateway/gateway-requests.ts';
+import type {
+  LeaderCommand,
+  LeaderQuery,
+} from '../../../src/core/machine/features/leader/leader-requests.ts';
 import type {
   MaintenanceModeCommand,
   MaintenanceModeQuery,
-} from '../../../src/core/machine/maintenance/maintenance-requests.ts';
-import type { MvccCommand, MvccQuery } from '../../../src/core/machine/mvcc/mvcc-requests.ts';
-import type { QueueCommand, QueueQuery } from '../../../src/core/machine/queue/queue-types.ts';
-import type { QuotaCommand, QuotaQuery } from '../../../src/core/machine/quota/quota-requests.ts';
-import type { RegistryCommand, RegistryQuery } from '../../../src/core/machine/registry/registry-types.ts';
-import type { SessionsCommand, SessionsQuery } from '../../../src/core/machine/sessions/sessions.ts';
-import type { SpareCommand, SpareQuery } from '../../../src/core/machine/spare/spare-requests.ts';
+} from '../../../src/core/machine/features/maintenance/maintenance-requests.ts';
+import type { QueueCommand, QueueQuery } from '../../../src/core/machine/features/queue/queue-types.ts';
+import type {
+  RegistryCommand,
+  RegistryQuery,
+} from '../../../src/core/machine/features/registry/registry-types.ts';
+import type { SpareCommand, SpareQuery } from '../../../src/core/machine/features/spare/spare-requests.ts';
+import type { MvccCommand, MvccQuery } from '../../../src/core/machine/store/history/mvcc-requests.ts';
+import type { LeaseCommand, LeaseQuery } from '../../../src/core/machine/store/keys/lease-requests.ts';
+import type { LockCommand, LockQuery } from '../../../src/core/machine/store/lock/lock-requests.ts';
+import type { QuotaCommand, QuotaQuery } from '../../../src/core/machine/store/quota/quota-requests.ts';
+import type { SessionsCommand, SessionsQuery } from '../../../src/core/machine/store/sessions/sessions.ts';
 import { type GeneratedRequest, type Draw, fixedRequest, type RequestGenerators, VALUE } from './draw.ts';
 import { SERVICES } from './edges.ts';
 import { every, type Need, only } from './rules.ts';

@@ -1,4 +1,4 @@
-import type { ShopCommand, ShopQuery } from '../../../src/core/machine/shop/shop-types.ts';
+import type { ShopCommand, ShopQuery } from '../../../src/core/machine/features/shop/shop-types.ts';
 import { fixedRequest, type RequestGenerators } from './draw.ts';
 import { type Need, only } from './rules.ts';
 

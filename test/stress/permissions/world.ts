@@ -1,8 +1,8 @@
-import { builtInMachines } from '../../../src/core/machine/built-in-machines.ts';
-import { command, defineMachine, query } from '../../../src/core/machine/define-machine.ts';
-import type { AnyMachine } from '../../../src/core/machine/machine.ts';
-import type { Permission, Verb } from '../../../src/core/machine/requests.ts';
+import { command, defineMachine, query } from '../../../src/core/machine/framework/define-machine.ts';
+import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
+import type { Permission, Verb } from '../../../src/core/machine/framework/requests.ts';
 import type { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
+import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import { Store } from '../../core/machine/store.ts';
 import { type Content, VALUE } from './draw.ts';
 import { BOUNDS, CLUSTER_PARTS, KEYS, SHOP_PARTS } from './edges.ts';

@@ -1,6 +1,6 @@
-import { command, defineMachine, query } from '../../../src/core/machine/define-machine.ts';
-import { field } from '../../../src/core/machine/field.ts';
-import type { AnyMachine } from '../../../src/core/machine/machine.ts';
+import { command, defineMachine, query } from '../../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
+import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
 
 /** A custom state machine. A `note` creates no revision, and a `book` does. */
 export const ledger: AnyMachine = defineMachine({

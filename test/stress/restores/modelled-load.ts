@@ -1,7 +1,7 @@
 /** Load on keys, the shop, a queue and a custom state machine, with a model that knows their state at each revision. */
 
 import type { Client } from '../../../src/client/client.ts';
-import { QUEUE_REQUESTS } from '../../../src/core/machine/queue/queue-requests.ts';
+import { QUEUE_REQUESTS } from '../../../src/core/machine/features/queue/queue-requests.ts';
 import type { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
 

@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
-import { type LogRange, recoverable } from '../../../src/core/machine/backup/backup-requests.ts';
+import { type LogRange, recoverable } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { present } from '../../../src/lib/base/assert.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { archiveOrders } from '../../../src/apps/shop/archive/archive-run.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import type { ShopReply } from '../../../src/client/shop/shop-channel.ts';
-import type { Order, OrderPosition } from '../../../src/core/machine/shop/shop-types.ts';
+import type { Order, OrderPosition } from '../../../src/core/machine/features/shop/shop-types.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import type { NodeUsage, TimeLapseRequest, TimeLapseSettings } from './time-lapse-node.ts';
 

@@ -1,5 +1,5 @@
 import type { Client } from '../../../src/client/client.ts';
-import type { Order } from '../../../src/core/machine/shop/shop-types.ts';
+import type { Order } from '../../../src/core/machine/features/shop/shop-types.ts';
 import type { Purchase } from './shopper.ts';
 
 export interface Sales {

@@ -33,10 +33,14 @@ export async function gatewayLimits(): Promise<string> {
 export async function fixedLimits(): Promise<string> {
   const members = findDeclaration('MEMBERS_MAX', /^src\/core\//);
   const rows = new Map([['cluster', await constantRows(members.path, [members])]]);
-  for (const [path, source] of SOURCES) {
-    const match = /^src\/core\/machine\/(?:([\w-]+)\/)?[\w-]*(?:limits|requests)\.ts$/.exec(path);
-    if (match === null) continue;
-    const [, area = 'cluster'] = match;
+  const files = [...SOURCES].flatMap(([path, source]) => {
+    const match = /^src\/core\/machine\/\w+\/(?:(\w+)\/)?(\w*)[\w-]*(?:limits|requests)\.ts$/.exec(path);
+    if (match === null) return [];
+    // These directories hold files of several state machines, which the files' names tell apart.
+    const [, directory = 'cluster', prefix = ''] = match;
+    return [{ path, source, area: ['keys', 'history'].includes(directory) ? prefix : directory }];
+  });
+  for (const { path, source, area } of files.toSorted((one, other) => one.area.localeCompare(other.area))) {
     const found = await constantRows(path, declarationsIn(source));
     if (found.length > 0) rows.set(area, [...(rows.get(area) ?? []), ...found]);
   }

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { haproxyText } from '../../../src/apps/gateway/export/export-services.ts';
 import { nginxText } from '../../../src/apps/gateway/export/nginx-text.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
-import type { InstanceStatus } from '../../../src/core/machine/registry/registry-types.ts';
+import type { InstanceStatus } from '../../../src/core/machine/features/registry/registry-types.ts';
 import { join, type Service } from '../../../src/service/join.ts';
 import { run, type Running, start } from '../../cli/run-cli.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';

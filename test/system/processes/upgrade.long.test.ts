@@ -17,11 +17,7 @@ import { ProcessCluster } from './process-cluster.ts';
 /** Patches for the build: each file, the pattern to replace, and what the previous release has there. */
 const OLDER = [
   ['lib/base/version.js', /PROTOCOL_VERSION = \d+;/, 'PROTOCOL_VERSION = 1;'],
-  [
-    'core/machine/built-in-machines.js',
-    /\[\s*createKv[\s\S]*?\]/,
-    '[createKv(limits), auth, registry, shop]',
-  ],
+  ['node/built-in-machines.js', /\[\s*createKv[\s\S]*?\]/, '[createKv(limits), auth, registry, shop]'],
 ] as const;
 
 /**

@@ -7,8 +7,8 @@
 import { createHash } from 'node:crypto';
 import { Packr } from 'msgpackr';
 import { expect, test } from 'vitest';
-import { createRoot } from '../../../src/core/machine/root.ts';
-import { shop } from '../../../src/core/machine/shop/shop.ts';
+import { shop } from '../../../src/core/machine/features/shop/shop.ts';
+import { createRoot } from '../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { FIRST_VERSION, PROTOCOL_6, PROTOCOL_11, PROTOCOL_13 } from '../../../src/lib/base/version.ts';

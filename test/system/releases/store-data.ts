@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
-import type { LogRange } from '../../../src/core/machine/backup/backup-requests.ts';
+import type { LogRange } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import type * as kvorum from '../../../src/index.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';

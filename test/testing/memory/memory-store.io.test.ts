@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
-import { command, defineMachine, query } from '../../../src/core/machine/define-machine.ts';
-import { field } from '../../../src/core/machine/field.ts';
+import { command, defineMachine, query } from '../../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { command, defineMachine, query } from '../../../src/core/machine/define-machine.ts';
-import { field } from '../../../src/core/machine/field.ts';
-import type { AnyMachine } from '../../../src/core/machine/machine.ts';
-import type { Root } from '../../../src/core/machine/root.ts';
-import { TimeLimit } from '../../../src/core/machine/time-limit/time-limit.ts';
-import { createTimedRoot } from '../../../src/core/machine/time-limit/timed-root.ts';
+import { command, defineMachine, query } from '../../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
+import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
+import type { Root } from '../../../src/core/machine/root/root.ts';
+import { TimeLimit } from '../../../src/core/machine/root/time-limit/time-limit.ts';
+import { createTimedRoot } from '../../../src/core/machine/root/time-limit/timed-root.ts';
 import type { Records } from '../../../src/core/records/records.ts';
 import { VmWatchdog } from '../../../src/lib/process/vm-watchdog.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';

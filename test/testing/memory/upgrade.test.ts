@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MACHINES_REQUESTS } from '../../../src/core/machine/versions/machines-requests.ts';
+import { MACHINES_REQUESTS } from '../../../src/core/machine/root/versions/machines-requests.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { walletV0, walletV1, walletV2 } from '../simulation/faults/wallet-upgrade.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AnyMachine } from '../../../src/core/machine/machine.ts';
+import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
 import { machineRecords, simulate, type SimulateOptions } from '../../../src/testing/simulation/simulate.ts';
 
 /** Returns a bank that loses `leak` on every transfer of 7. */

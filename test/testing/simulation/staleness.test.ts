@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ReplicaReply } from '../../../src/core/replica/output.ts';
+import type { ReplicaReply } from '../../../src/core/replica/shared/output.ts';
 import type { SimulatedCall } from '../../../src/testing/simulation/calls.ts';
 import { Staleness } from '../../../src/testing/simulation/monitors/read-guarantees.ts';
 

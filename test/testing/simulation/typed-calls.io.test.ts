@@ -5,8 +5,8 @@ import {
   event,
   type EventsOf,
   query,
-} from '../../../src/core/machine/define-machine.ts';
-import { field } from '../../../src/core/machine/field.ts';
+} from '../../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../../src/core/machine/framework/field.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { callsTo, machineRecords, simulate } from '../../../src/testing/simulation/simulate.ts';
 import type { Submit } from '../../../src/testing/simulation/workloads/workload.ts';

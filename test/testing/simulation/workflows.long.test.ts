@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { builtInMachines } from '../../../src/core/machine/built-in-machines.ts';
+import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import { runSeed } from '../../../src/testing/simulation/run.ts';
 import { WorkflowWorkload } from '../../../src/testing/simulation/workloads/workflow-workload.ts';
 

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { describeIndex } from '../../../../src/client/collection/collection-errors.ts';
-import type { CollectionStatus } from '../../../../src/core/machine/collection/collection-types.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';

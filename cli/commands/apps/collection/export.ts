@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/collection/collection-limits.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';

@@ -4,7 +4,7 @@ import { collectionError } from '../../../../src/client/collection/collection-er
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
-import type { CollectionStatus } from '../../../../src/core/machine/collection/collection-types.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';

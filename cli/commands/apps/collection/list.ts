@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { describeViolation } from '../../../../src/client/collection/collection-errors.ts';
 import { indexStateText } from '../../../../src/client/collection/collection-text.ts';
-import type { CollectionStatus } from '../../../../src/core/machine/collection/collection-types.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';
 import { addLimitFlag, type LimitFlag } from '../../../input/parsers.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { CollectionStatus } from '../../../../src/core/machine/collection/collection-types.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { type CliContext, onCluster } from '../../../connection/data-command.ts';
 import { printable } from '../../../output/printable.ts';

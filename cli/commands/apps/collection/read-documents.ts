@@ -2,12 +2,12 @@
 
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
-import { isDocumentKey } from '../../../../src/core/machine/collection/collection-fields.ts';
+import { isDocumentKey } from '../../../../src/core/machine/features/collection/collection-fields.ts';
 import {
   DOCUMENT_DEPTH_MAX,
   DOCUMENT_KEY_BYTES_MAX,
-} from '../../../../src/core/machine/collection/collection-limits.ts';
-import type { DocumentKey } from '../../../../src/core/machine/collection/collection-types.ts';
+} from '../../../../src/core/machine/features/collection/collection-limits.ts';
+import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { isObject, isRecord } from '../../../../src/lib/base/is-object.ts';
 import { fromTaggedValue, toTypedJson } from '../../../../src/lib/codec/typed-json.ts';

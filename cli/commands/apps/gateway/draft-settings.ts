@@ -1,6 +1,6 @@
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { SettingsPlan } from '../../../../src/apps/gateway/plan/plan-settings.ts';
-import { DOCUMENT_LENGTH_MAX } from '../../../../src/core/machine/gateway/gateway-requests.ts';
+import { DOCUMENT_LENGTH_MAX } from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { GatewayRoute, RouteTable } from '../../../../src/apps/gateway/gateway-route.ts';
-import type { ServiceInstance } from '../../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { responseTimeoutsOf } from '../../../../src/service/gateway-metadata.ts';
 import { GATEWAY_NAME } from '../../../../src/service/gateway-name.ts';

@@ -3,7 +3,7 @@ import { Argument } from 'commander';
 import type { Command } from 'commander';
 import type { ExportedConfig, ProxyKind } from '../../../../src/apps/gateway/export/export-services.ts';
 import type { FileUpdate } from '../../../../src/apps/gateway/export/exported-file.ts';
-import type { ServiceInstance } from '../../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import type { DataFlags, CliContext } from '../../../connection/data-command.ts';

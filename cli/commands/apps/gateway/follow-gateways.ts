@@ -1,6 +1,6 @@
 import { followsStore } from '../../../../src/client/gateway-client.ts';
 import type { RegistryClient } from '../../../../src/client/registry-client.ts';
-import type { ServiceInstance } from '../../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { GATEWAY_NAME } from '../../../../src/service/gateway-name.ts';
 import { addressOf } from '../service/address.ts';
 

@@ -4,7 +4,7 @@ import type { SettingsPlan } from '../../../../src/apps/gateway/plan/plan-settin
 import {
   type GatewayResult,
   MESSAGE_LENGTH_MAX,
-} from '../../../../src/core/machine/gateway/gateway-requests.ts';
+} from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
 import type { DataFlags, CliContext } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';

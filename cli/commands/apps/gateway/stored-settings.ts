@@ -1,5 +1,5 @@
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
-import type { StoredSettings } from '../../../../src/core/machine/gateway/gateway-requests.ts';
+import type { StoredSettings } from '../../../../src/core/machine/features/gateway/gateway-requests.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { notFound } from '../../../output/failure.ts';
 import { note } from '../../../output/output.ts';

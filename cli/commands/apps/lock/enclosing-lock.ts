@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { toBinary } from '../../../../src/client/bytes.ts';
-import type { Fence } from '../../../../src/core/machine/kv/kv-types.ts';
+import type { Fence } from '../../../../src/core/machine/store/keys/kv-types.ts';
 import { context } from '../../../context.ts';
 import { badUsage } from '../../../output/failure.ts';
 

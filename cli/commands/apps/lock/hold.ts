@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
-import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/lock/lock-requests.ts';
+import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import type { DataFlags } from '../../../connection/data-command.ts';

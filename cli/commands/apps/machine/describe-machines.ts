@@ -1,4 +1,4 @@
-import type { MachineStatus } from '../../../../src/core/machine/versions/machines-requests.ts';
+import type { MachineStatus } from '../../../../src/core/machine/root/versions/machines-requests.ts';
 import { SINCE } from '../../../../src/lib/base/version.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';

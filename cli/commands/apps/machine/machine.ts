@@ -4,7 +4,7 @@ import {
   MACHINE_RECORDS_PAGE_MAX,
   type MachineRecord,
   MACHINES_REQUESTS,
-} from '../../../../src/core/machine/versions/machines-requests.ts';
+} from '../../../../src/core/machine/root/versions/machines-requests.ts';
 import { isRecord } from '../../../../src/lib/base/is-object.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ListedMessage } from '../../../../src/core/machine/queue/queue-types.ts';
+import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import { durationText } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';

@@ -6,7 +6,7 @@ import type {
   ListedMessage,
   MessageState,
   QueueSummary,
-} from '../../../../src/core/machine/queue/queue-types.ts';
+} from '../../../../src/core/machine/features/queue/queue-types.ts';
 import { durationText } from '../../../../src/lib/text/duration.ts';
 import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import type { SendOptions } from '../../../../src/client/queue/queue.ts';
-import type { QueueRate } from '../../../../src/core/machine/queue/queue-types.ts';
+import type { QueueRate } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { parseMoment } from '../../../input/moment.ts';
 import {

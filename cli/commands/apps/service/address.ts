@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import { badUsage } from '../../../output/failure.ts';
 

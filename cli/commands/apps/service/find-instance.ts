@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { notFound } from '../../../output/failure.ts';
 import { addressOf } from './address.ts';

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type {
   ServiceInstance,
   ServiceSummary,
-} from '../../../../src/core/machine/registry/registry-types.ts';
+} from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
 import { addLimitFlag, collect } from '../../../input/parsers.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ArchiveFile, ArchivePage } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { ArchiveFile, ArchivePage } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';

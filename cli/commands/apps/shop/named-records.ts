@@ -2,7 +2,7 @@
 
 import type { Client } from '../../../../src/client/client.ts';
 import type { ReadOptions } from '../../../../src/client/options.ts';
-import type { Product, User, WantedLine } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Product, User, WantedLine } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { Argument, type Command } from 'commander';
-import { archivedMessage } from '../../../../src/core/machine/shop/archive/archive-requests.ts';
+import { archivedMessage } from '../../../../src/core/machine/features/shop/archive/archive-requests.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { parseWhole } from '../../../input/parsers.ts';

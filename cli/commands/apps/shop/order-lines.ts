@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import type { WantedLine } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { WantedLine } from '../../../../src/core/machine/features/shop/shop-types.ts';
 
 /** An order line as the user types it. Its `sku` field may also hold a product id. */
 export type SkuLine = Extract<WantedLine, { readonly sku: string }>;

@@ -7,7 +7,7 @@ import type {
   OrderFilter,
   OrderPosition,
   OrderState,
-} from '../../../../src/core/machine/shop/shop-types.ts';
+} from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { parseWhole } from '../../../input/parsers.ts';
 import { addPeriodFlags, type PeriodFlags } from '../../../input/period.ts';

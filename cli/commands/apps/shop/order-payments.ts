@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { PaymentState } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { PaymentState } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { namedLines, parseId } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Product } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { addLimitFlag, parseSigned, parseWhole } from '../../../input/parsers.ts';

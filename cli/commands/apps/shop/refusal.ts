@@ -1,4 +1,4 @@
-import type { ShopRefusal } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { ShopRefusal } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import type { ExitStatus } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';

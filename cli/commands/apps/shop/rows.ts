@@ -1,4 +1,4 @@
-import type { Order, Product, User } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Order, Product, User } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import type { DataFlags, CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';

@@ -1,4 +1,4 @@
-import type { Product } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { SINCE } from '../../../../src/lib/base/version.ts';
 import { uniqueClusterId } from '../../../../src/lib/text/cluster-name.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';

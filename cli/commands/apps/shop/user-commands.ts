@@ -1,5 +1,5 @@
 import { Argument, type Command, Option } from 'commander';
-import type { Role, User } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Role, User } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';

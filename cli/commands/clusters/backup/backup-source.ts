@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Client } from '../../../../src/client/client.ts';
 import { DEFAULT_ENDPOINTS } from '../../../../src/client/default-endpoints.ts';
-import type { Erasure } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
+import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
 import type { LogReplay } from '../../../../src/node/backup/log-replay.ts';

@@ -4,7 +4,7 @@ import {
   type BackupRun,
   type LogRange,
   recoverable,
-} from '../../../../src/core/machine/backup/backup-requests.ts';
+} from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';

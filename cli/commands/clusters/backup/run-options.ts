@@ -3,7 +3,7 @@ import {
   BACKUP_EVERY_MS,
   type BackupSchedule,
   PLAN_NAME_LENGTH_MAX,
-} from '../../../../src/core/machine/backup/backup-requests.ts';
+} from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
 import { indexOfName, WEEKDAYS } from '../../../../src/lib/calendar/calendar-names.ts';
 import { TimeZone } from '../../../../src/lib/calendar/time-zone.ts';

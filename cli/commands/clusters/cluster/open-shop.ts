@@ -7,7 +7,7 @@ import { evaluateLocalCluster } from '../../../../cluster/node-report.ts';
 import { waitUntil } from '../../../../cluster/wait-until.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
-import type { NewProduct } from '../../../../src/core/machine/shop/product-types.ts';
+import type { NewProduct } from '../../../../src/core/machine/features/shop/product-types.ts';
 import { accepted } from '../../apps/shop/refusal.ts';
 
 const TIMEOUT_MS = 10_000;

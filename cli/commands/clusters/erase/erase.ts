@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Erasure, ErasureStep } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
+import type { Erasure, ErasureStep } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';

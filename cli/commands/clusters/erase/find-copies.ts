@@ -1,10 +1,14 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import type { BackupList, BackupRun, LogRange } from '../../../../src/core/machine/backup/backup-requests.ts';
-import type { Erasure } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
-import type { ArchiveFile } from '../../../../src/core/machine/shop/archive/archive-types.ts';
-import type { OrderPosition } from '../../../../src/core/machine/shop/order-types.ts';
+import type {
+  BackupList,
+  BackupRun,
+  LogRange,
+} from '../../../../src/core/machine/features/backup/backup-requests.ts';
+import type { ArchiveFile } from '../../../../src/core/machine/features/shop/archive/archive-types.ts';
+import type { OrderPosition } from '../../../../src/core/machine/features/shop/order-types.ts';
+import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { ifAllowed } from '../../../connection/if-allowed.ts';

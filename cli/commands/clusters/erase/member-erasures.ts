@@ -1,5 +1,5 @@
 import { type EvaluatedNode, PROBLEMS } from '../../../../src/client/cluster/cluster-state.ts';
-import type { Erasure } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
+import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import type { CliContext } from '../../../connection/data-command.ts';

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import type { Erasure } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
+import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { note, print, printJson, printStderr, printTable } from '../../../output/output.ts';

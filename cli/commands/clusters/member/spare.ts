@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { SPARE_AFTER_MS } from '../../../../src/core/machine/spare/spare-requests.ts';
+import { SPARE_AFTER_MS } from '../../../../src/core/machine/features/spare/spare-requests.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { findMember } from '../../../connection/find-member.ts';
 import { NODE_FORMS, parseNode } from '../../../input/node-name.ts';

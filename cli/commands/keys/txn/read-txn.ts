@@ -1,7 +1,7 @@
 import type { KeyValue } from '../../../../src/client/kv/key-value.ts';
 import { type Operation, op, type RangeResult } from '../../../../src/client/txn/operations.ts';
 import type { Txn } from '../../../../src/client/txn/txn.ts';
-import type { TxnDone } from '../../../../src/core/machine/txn/txn-requests.ts';
+import type { TxnDone } from '../../../../src/core/machine/root/txn/txn-requests.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { parseTime, parseWhole } from '../../../input/parsers.ts';
 import { toJsonBytes, toLine, toWord } from '../../../output/bytes-text.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Alert } from '../../../../src/client/alerts/alerts-client.ts';
 import type { ReadOptions } from '../../../../src/client/options.ts';
-import type { ServiceInstance } from '../../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { takesRequests } from '../../../../src/http/balancing/instance.ts';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
 import { type GatewayView, gatewayViews } from '../../../../src/service/gateway-views.ts';

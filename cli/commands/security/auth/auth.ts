@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { NodeReport } from '../../../../src/client/fetch-all-statuses.ts';
-import type { AuthMode } from '../../../../src/core/machine/auth/auth-types.ts';
+import type { AuthMode } from '../../../../src/core/machine/store/auth/auth-types.ts';
 import { accepted } from '../../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';

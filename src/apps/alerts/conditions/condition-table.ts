@@ -1,5 +1,8 @@
 import type { Condition } from '../../../client/alerts/alerts-client.ts';
-import { ALERT_TEXT_LENGTH_MAX, SUBJECT_LENGTH_MAX } from '../../../core/machine/alerts/alerts-requests.ts';
+import {
+  ALERT_TEXT_LENGTH_MAX,
+  SUBJECT_LENGTH_MAX,
+} from '../../../core/machine/features/alerts/alerts-requests.ts';
 import { MINUTE_MS } from '../../../lib/base/time-units.ts';
 import { shellQuote } from '../../../lib/text/shell-quote.ts';
 

@@ -1,6 +1,6 @@
 import type { Condition } from '../../../client/alerts/alerts-client.ts';
 import { runTimes } from '../../../client/jobs/run-times.ts';
-import type { QueueSummary } from '../../../core/machine/queue/queue-types.ts';
+import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import { timestampText } from '../../../lib/text/timestamp.ts';
 import { type ConditionName, conditionOf } from './condition-table.ts';

@@ -1,6 +1,6 @@
 import type { Condition } from '../../../client/alerts/alerts-client.ts';
 import type { RegistryEvent } from '../../../client/registry-client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
 import { conditionOf } from './condition-table.ts';
 

@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { poll } from '../../../lib/process/retry.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';

@@ -4,7 +4,7 @@ import type {
   InstanceCheck,
   InstanceStatus,
   ServiceInstance,
-} from '../../../core/machine/registry/registry-types.ts';
+} from '../../../core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';

@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { InstanceDescription } from '../../../client/registry-client.ts';
-import { INSTANCE_TTL_DEFAULT_MS } from '../../../core/machine/registry/registry-limits.ts';
-import type { InstanceCheck, InstanceWeights } from '../../../core/machine/registry/registry-types.ts';
+import { INSTANCE_TTL_DEFAULT_MS } from '../../../core/machine/features/registry/registry-limits.ts';
+import type {
+  InstanceCheck,
+  InstanceWeights,
+} from '../../../core/machine/features/registry/registry-types.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';
 import type { ExternalHost, HostNote, TaggedAddress } from '../catalog/host-note.ts';
 import { checksIn, type CheckDefinition, noteOfCheck } from '../checks/check-definition.ts';

@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 
 /**
  * The part of the catalog that a response depends on:

@@ -1,4 +1,7 @@
-import type { InstanceCheck, ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type {
+  InstanceCheck,
+  ServiceInstance,
+} from '../../../core/machine/features/registry/registry-types.ts';
 import { AGENT_SERVICE, nodeOf, serviceIdOf } from './catalog.ts';
 import { noteOf } from './host-note.ts';
 

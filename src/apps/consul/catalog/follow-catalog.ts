@@ -1,6 +1,6 @@
 import type { Client } from '../../../client/client.ts';
 import type { RegistryEvent } from '../../../client/registry-client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { readInstances } from '../../../service/registry/instance-feed.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import type { Catalog, CatalogChange } from './catalog.ts';

@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 
 /** An address for one kind of caller, such as those in the same network (`lan`). */
 export interface TaggedAddress {

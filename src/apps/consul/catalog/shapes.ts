@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { nodeOf, serviceIdOf } from './catalog.ts';
 import { hostChecksOf, serviceChecksOf } from './check-shapes.ts';
 import { hostAddressOf, noteOf } from './host-note.ts';

@@ -1,4 +1,4 @@
-import type { InstanceCheck } from '../../../core/machine/registry/registry-types.ts';
+import type { InstanceCheck } from '../../../core/machine/features/registry/registry-types.ts';
 import { readDuration } from '../../../lib/text/duration.ts';
 import type { CheckNote } from '../catalog/host-note.ts';
 import { ConsulError } from '../http/consul-error.ts';

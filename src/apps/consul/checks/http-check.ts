@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { CHECK_OUTPUT_LENGTH_MAX } from '../../../core/machine/registry/registry-limits.ts';
+import { CHECK_OUTPUT_LENGTH_MAX } from '../../../core/machine/features/registry/registry-limits.ts';
 import { readBounded } from '../../../lib/process/read-bounded.ts';
 import { sendRequest } from '../../../lib/process/send-request.ts';
 import type { CheckWork } from './check-definition.ts';

@@ -1,5 +1,5 @@
-import { CHECK_OUTPUT_LENGTH_MAX } from '../../../core/machine/registry/registry-limits.ts';
-import type { InstanceCheck } from '../../../core/machine/registry/registry-types.ts';
+import { CHECK_OUTPUT_LENGTH_MAX } from '../../../core/machine/features/registry/registry-limits.ts';
+import type { InstanceCheck } from '../../../core/machine/features/registry/registry-types.ts';
 import type { CheckStatus } from './check-definition.ts';
 
 /** Result of one run of a check. */

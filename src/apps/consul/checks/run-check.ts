@@ -1,4 +1,4 @@
-import { CHECK_OUTPUT_LENGTH_MAX } from '../../../core/machine/registry/registry-limits.ts';
+import { CHECK_OUTPUT_LENGTH_MAX } from '../../../core/machine/features/registry/registry-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { Subprocess } from '../../../lib/process/subprocess.ts';
 import type { CheckWork } from './check-definition.ts';

@@ -1,4 +1,4 @@
-import type { InstanceCheck } from '../../../core/machine/registry/registry-types.ts';
+import type { InstanceCheck } from '../../../core/machine/features/registry/registry-types.ts';
 import { TIMER_MS_MAX } from '../../../lib/base/cap-timer-delays.ts';
 import type { CheckDefinition, CheckStatus } from './check-definition.ts';
 import { outcome, type Outcome } from './outcome.ts';

@@ -1,5 +1,5 @@
 import { isIP, isIPv4 } from 'node:net';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { shuffled } from '../../../lib/base/shuffled.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';

@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { nodeOf, serviceIdOf } from '../catalog/catalog.ts';
 import { aggregatedStatusOf } from '../catalog/check-shapes.ts';

@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { nodeOf, serviceIdOf, tagsOf } from '../catalog/catalog.ts';
 import { byHostAndId, checksOn, serviceChecksOf } from '../catalog/check-shapes.ts';
 import { noteOf } from '../catalog/host-note.ts';

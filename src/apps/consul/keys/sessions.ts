@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Client } from '../../../client/client.ts';
 import { fromLeaseId } from '../../../client/lease/lease-id.ts';
 import type { Transaction } from '../../../client/txn/transact.ts';
-import type { LeaseResult } from '../../../core/machine/lease/lease-requests.ts';
+import type { LeaseResult } from '../../../core/machine/store/keys/lease-requests.ts';
 import { ConsulError } from '../http/consul-error.ts';
 import { sessionKey } from './internal-keys.ts';
 

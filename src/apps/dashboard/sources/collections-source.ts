@@ -1,6 +1,6 @@
 import { describeIndex, describeViolation } from '../../../client/collection/collection-errors.ts';
 import { documentCells, indexStateText } from '../../../client/collection/collection-text.ts';
-import type { CollectionStatus } from '../../../core/machine/collection/collection-types.ts';
+import type { CollectionStatus } from '../../../core/machine/features/collection/collection-types.ts';
 import { type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { truncateNote } from '../view/truncate-note.ts';

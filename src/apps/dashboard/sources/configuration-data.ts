@@ -1,4 +1,4 @@
-import type { SettingsRevision } from '../../../core/machine/gateway/gateway-requests.ts';
+import type { SettingsRevision } from '../../../core/machine/features/gateway/gateway-requests.ts';
 
 /** Diff between two revisions. */
 export interface SettingsDiff {

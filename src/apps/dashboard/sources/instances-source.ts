@@ -1,5 +1,5 @@
 import type { RegistryClient } from '../../../client/registry-client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { connectionsTo } from '../../../service/calls/instance-connections.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';

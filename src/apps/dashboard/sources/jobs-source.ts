@@ -2,7 +2,11 @@ import { isUtf8 } from 'node:buffer';
 import { awaitedSignal, describeSteps } from '../../../client/jobs/describe-steps.ts';
 import { runTimes } from '../../../client/jobs/run-times.ts';
 import type { Queue } from '../../../client/queue/queue.ts';
-import type { ListedMessage, MessageState, QueueSummary } from '../../../core/machine/queue/queue-types.ts';
+import type {
+  ListedMessage,
+  MessageState,
+  QueueSummary,
+} from '../../../core/machine/features/queue/queue-types.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { coarseDuration } from '../view/coarse-duration.ts';
 import { truncateNote } from '../view/truncate-note.ts';

@@ -1,4 +1,4 @@
-import type { Severity } from '../../../core/machine/alerts/alerts-requests.ts';
+import type { Severity } from '../../../core/machine/features/alerts/alerts-requests.ts';
 import type { NodeTraffic } from '../../../service/metrics/traffic-report.ts';
 
 /** An open alert. */

@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import type { Client } from '../../../client/client.ts';
-import type { SettingsRevision } from '../../../core/machine/gateway/gateway-requests.ts';
+import type { SettingsRevision } from '../../../core/machine/features/gateway/gateway-requests.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { MetricsCollector } from '../../../service/metrics/metrics-collector.ts';
 import type { NodeTraffic } from '../../../service/metrics/traffic-report.ts';

@@ -1,4 +1,4 @@
-import type { OrderState } from '../../../core/machine/shop/order-types.ts';
+import type { OrderState } from '../../../core/machine/features/shop/order-types.ts';
 
 export interface OrderRow {
   readonly orderId: number;

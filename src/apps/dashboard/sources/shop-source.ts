@@ -1,8 +1,8 @@
 import type { ReadOptions } from '../../../client/options.ts';
 import type { ShopClient } from '../../../client/shop/shop-client.ts';
 import type { ShopProducts } from '../../../client/shop/shop-products.ts';
-import type { Order, OrderFilter, OrderState } from '../../../core/machine/shop/order-types.ts';
-import type { Product } from '../../../core/machine/shop/product-types.ts';
+import type { Order, OrderFilter, OrderState } from '../../../core/machine/features/shop/order-types.ts';
+import type { Product } from '../../../core/machine/features/shop/product-types.ts';
 import { MINUTE_MS } from '../../../lib/base/time-units.ts';
 import type { LowProduct, OrderRow, ShopData, StateCount, StuckOrder } from './shop-data.ts';
 import { polled, type ViewSource } from './view-source.ts';

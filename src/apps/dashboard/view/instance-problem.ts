@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 
 /**
  * Describes why an instance takes no requests, or the problem in its `problem` or `lacks` metadata (set by gateways).

@@ -1,5 +1,5 @@
 import type { RegistryEvent } from '../../../client/registry-client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
 import type { Health, ServiceRow } from '../dashboard-update.ts';
 import { instanceProblem } from './instance-problem.ts';

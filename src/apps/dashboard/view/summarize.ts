@@ -1,5 +1,5 @@
 import { type ClusterState, PROBLEMS } from '../../../client/cluster/cluster-state.ts';
-import type { Alert } from '../../../core/machine/alerts/alerts-requests.ts';
+import type { Alert } from '../../../core/machine/features/alerts/alerts-requests.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import type { Health, NodeRow, ServiceRow, UnservedRow } from '../dashboard-update.ts';
 

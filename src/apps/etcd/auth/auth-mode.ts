@@ -4,8 +4,8 @@
  */
 
 import type { ConnectedClient, NodeStatus } from '../../../client/cluster/cluster-state.ts';
-import { ADMIN, ANONYMOUS } from '../../../core/machine/auth/auth-requests.ts';
-import type { AuthUser } from '../../../core/machine/auth/auth-types.ts';
+import { ADMIN, ANONYMOUS } from '../../../core/machine/store/auth/auth-requests.ts';
+import type { AuthUser } from '../../../core/machine/store/auth/auth-types.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';

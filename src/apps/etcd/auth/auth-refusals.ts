@@ -1,4 +1,4 @@
-import type { AuthRefusal, AuthResult } from '../../../core/machine/auth/auth-types.ts';
+import type { AuthRefusal, AuthResult } from '../../../core/machine/store/auth/auth-types.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 
 const TEXTS: Readonly<Partial<Record<AuthRefusal, string>>> = {

@@ -1,10 +1,10 @@
 import { fromBinary, toBinary } from '../../../client/bytes.ts';
 import { expectKind } from '../../../client/machine-client.ts';
 import { eachItem } from '../../../client/paged-items.ts';
-import { PAGE_MAX } from '../../../core/machine/auth/auth-limits.ts';
-import { ADMIN, AUTH_REQUESTS } from '../../../core/machine/auth/auth-requests.ts';
-import type { AuthRole } from '../../../core/machine/auth/auth-types.ts';
-import type { Permission, Verb } from '../../../core/machine/requests.ts';
+import type { Permission, Verb } from '../../../core/machine/framework/requests.ts';
+import { PAGE_MAX } from '../../../core/machine/store/auth/auth-limits.ts';
+import { ADMIN, AUTH_REQUESTS } from '../../../core/machine/store/auth/auth-requests.ts';
+import type { AuthRole } from '../../../core/machine/store/auth/auth-types.ts';
 import { byteOrder } from '../../../lib/base/binary-string.ts';
 import { type CallContext, type EtcdCall, unary } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';

@@ -1,7 +1,7 @@
 /** The roles that etcd's procedure for enabling authentication creates. */
 
 import type { ListedRole } from '../../../client/auth/auth-client.ts';
-import { ADMIN } from '../../../core/machine/auth/auth-requests.ts';
+import { ADMIN } from '../../../core/machine/store/auth/auth-requests.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import { throwIfRefused } from './auth-refusals.ts';

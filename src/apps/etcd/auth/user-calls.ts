@@ -1,5 +1,5 @@
 import type { AuthReply } from '../../../client/auth/auth-client.ts';
-import type { AuthUser } from '../../../core/machine/auth/auth-types.ts';
+import type { AuthUser } from '../../../core/machine/store/auth/auth-types.ts';
 import { type CallContext, type EtcdCall, unary } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import type { Draft } from '../messages/messages.ts';

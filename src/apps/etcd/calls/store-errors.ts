@@ -1,4 +1,9 @@
-import { ANONYMOUS, MAY_NOT, NO_DELEGATION, NO_ROLE } from '../../../core/machine/auth/auth-requests.ts';
+import {
+  ANONYMOUS,
+  MAY_NOT,
+  NO_DELEGATION,
+  NO_ROLE,
+} from '../../../core/machine/store/auth/auth-requests.ts';
 import { ERROR_FACTS, type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
 import { type EtcdCode, EtcdError, TooLargeError } from './etcd-error.ts';
 

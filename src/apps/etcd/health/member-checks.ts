@@ -4,7 +4,7 @@
  */
 
 import type { NodeStatus } from '../../../client/cluster/cluster-state.ts';
-import { AUTH_REQUESTS } from '../../../core/machine/auth/auth-requests.ts';
+import { AUTH_REQUESTS } from '../../../core/machine/store/auth/auth-requests.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import { poll } from '../../../lib/process/retry.ts';
 import type { ServedNode } from '../calls/etcd-call.ts';

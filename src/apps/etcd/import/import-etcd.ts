@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/client.ts';
-import { INTERNAL_KEY_PREFIX } from '../../../core/machine/kv/kv-limits.ts';
+import { INTERNAL_KEY_PREFIX } from '../../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { type Message, MESSAGES } from '../messages/messages.ts';
 import type { EtcdSource } from './etcd-source.ts';

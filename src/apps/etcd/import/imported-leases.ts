@@ -1,6 +1,6 @@
 import type { Client } from '../../../client/client.ts';
 import { toLeaseId } from '../../../client/lease/lease-id.ts';
-import { LEASE_REQUESTS } from '../../../core/machine/lease/lease-requests.ts';
+import { LEASE_REQUESTS } from '../../../core/machine/store/keys/lease-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { RunningEtcd } from './running-etcd.ts';
 

@@ -1,7 +1,7 @@
 import type { Client } from '../../../client/client.ts';
 import { toLeaseId } from '../../../client/lease/lease-id.ts';
 import { op } from '../../../client/txn/operations.ts';
-import { IMPORT_KEYS_MAX, MVCC_REQUESTS } from '../../../core/machine/mvcc/mvcc-requests.ts';
+import { IMPORT_KEYS_MAX, MVCC_REQUESTS } from '../../../core/machine/store/history/mvcc-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Message } from '../messages/messages.ts';
 import type { EtcdSource } from './etcd-source.ts';

@@ -1,5 +1,5 @@
 import { revisionRefused } from '../../../client/revision-refused.ts';
-import { MVCC_REQUESTS } from '../../../core/machine/mvcc/mvcc-requests.ts';
+import { MVCC_REQUESTS } from '../../../core/machine/store/history/mvcc-requests.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError, TooLargeError } from '../calls/etcd-error.ts';
 import type { Draft, Message } from '../messages/messages.ts';

@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../../client/kv/key-value.ts';
-import type { KvFilter, KvOrder } from '../../../core/machine/kv/kv-types.ts';
+import type { KvFilter, KvOrder } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Message } from '../messages/messages.ts';
 
 type Request = Message<'RangeRequest'>;

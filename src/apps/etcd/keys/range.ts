@@ -1,8 +1,8 @@
 import type { KeyRange } from '../../../client/kv/key-types.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import type { ReadOptions } from '../../../client/options.ts';
-import { RANGE_LIMIT_MAX } from '../../../core/machine/kv/kv-limits.ts';
-import type { KvOrder } from '../../../core/machine/kv/kv-types.ts';
+import { RANGE_LIMIT_MAX } from '../../../core/machine/store/keys/kv-limits.ts';
+import type { KvOrder } from '../../../core/machine/store/keys/kv-types.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import type { Draft, Message } from '../messages/messages.ts';

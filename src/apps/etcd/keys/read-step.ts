@@ -1,8 +1,8 @@
 import { countQuery, getQuery, rangeQuery } from '../../../client/kv/key-requests.ts';
 import { KeyValue } from '../../../client/kv/key-value.ts';
 import { op, type Operation } from '../../../client/txn/operations.ts';
-import { RANGE_LIMIT_MAX } from '../../../core/machine/kv/kv-limits.ts';
-import type { KvQueryResult, KvQueryRequest } from '../../../core/machine/kv/kv-types.ts';
+import { RANGE_LIMIT_MAX } from '../../../core/machine/store/keys/kv-limits.ts';
+import type { KvQueryResult, KvQueryRequest } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Message } from '../messages/messages.ts';
 import { keyValueMessage } from './key-value-message.ts';
 import { rangeOf } from './keys-of.ts';

@@ -2,7 +2,11 @@ import type { Client } from '../../../client/client.ts';
 import type { PutResult } from '../../../client/kv/key-types.ts';
 import { op, type Operation } from '../../../client/txn/operations.ts';
 import type { Txn, TxnOutcome } from '../../../client/txn/txn.ts';
-import { type Comparator, TXN_DEPTH_MAX, TXN_PARTS_MAX } from '../../../core/machine/txn/txn-requests.ts';
+import {
+  type Comparator,
+  TXN_DEPTH_MAX,
+  TXN_PARTS_MAX,
+} from '../../../core/machine/root/txn/txn-requests.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import type { Draft, Message } from '../messages/messages.ts';

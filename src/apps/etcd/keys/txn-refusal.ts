@@ -1,5 +1,5 @@
 import type { TxnRefused } from '../../../client/txn/txn.ts';
-import { CHANGED_TWICE } from '../../../core/machine/txn/txn-requests.ts';
+import { CHANGED_TWICE } from '../../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { EtcdError, TooLargeError } from '../calls/etcd-error.ts';
 

@@ -1,7 +1,7 @@
 import { fromBinary } from '../../../client/bytes.ts';
 import { fromLeaseId, toLeaseId } from '../../../client/lease/lease-id.ts';
 import { expectKind } from '../../../client/machine-client.ts';
-import { LEASE_REQUESTS } from '../../../core/machine/lease/lease-requests.ts';
+import { LEASE_REQUESTS } from '../../../core/machine/store/keys/lease-requests.ts';
 import { type CallContext, type EtcdCall, stream, unary } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import type { Draft, Message } from '../messages/messages.ts';

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '../../../client/cluster/cluster-state.ts';
-import { STORE_FULL_SHARE } from '../../../core/machine/limits.ts';
+import { STORE_FULL_SHARE } from '../../../core/machine/framework/limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { type CallContext, type EtcdCall, refused, unary } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';

@@ -1,7 +1,7 @@
 import type { ReadOptions } from '../../../client/options.ts';
 import type { RegistryClient } from '../../../client/registry-client.ts';
-import { DEREGISTER_AFTER_MAX_MS } from '../../../core/machine/registry/registry-limits.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import { DEREGISTER_AFTER_MAX_MS } from '../../../core/machine/features/registry/registry-limits.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';

@@ -1,4 +1,4 @@
-import { KEY_BYTES_MAX } from '../../../core/machine/kv/kv-limits.ts';
+import { KEY_BYTES_MAX } from '../../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import type { CallContext } from '../calls/etcd-call.ts';

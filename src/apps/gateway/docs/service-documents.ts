@@ -1,6 +1,6 @@
 import { ResponseError } from '../../../client/access/bounded-text.ts';
 import type { Client } from '../../../client/client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReadOptions } from '../../../client/options.ts';
 import type { RegistryClient } from '../../../client/registry-client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { BALANCING_LIMITS } from '../../../http/balancing/balancing-limits.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { readInstances } from '../../../service/registry/instance-feed.ts';

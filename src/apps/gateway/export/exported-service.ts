@@ -1,4 +1,4 @@
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { takesRequests, weightOf } from '../../../http/balancing/instance.ts';
 
 /** Largest weight that HAProxy accepts. */

@@ -1,5 +1,5 @@
 import type { RegistryClient } from '../../../client/registry-client.ts';
-import type { ServiceInstance } from '../../../core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { eitherSignal } from '../../../lib/process/either-signal.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 import { InstanceFeed } from '../../../service/registry/instance-feed.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../../client/client.ts';
-import type { StoredSettings } from '../../../core/machine/gateway/gateway-requests.ts';
+import type { StoredSettings } from '../../../core/machine/features/gateway/gateway-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { writeCacheFile as keepFile, readCacheFile } from '../cache-file.ts';

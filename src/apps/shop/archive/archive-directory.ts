@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { access, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { Order } from '../../../core/machine/shop/shop-types.ts';
+import type { Order } from '../../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { replaceFileBy, syncDirectory } from '../../../lib/files/atomic-file.ts';
 import { systemCode } from '../../../lib/files/disk-error.ts';

@@ -7,7 +7,7 @@
 import { hostname } from 'node:os';
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
-import type { ArchiveFile, OrderPosition } from '../../../core/machine/shop/shop-types.ts';
+import type { ArchiveFile, OrderPosition } from '../../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { uniqueClusterId } from '../../../lib/text/cluster-name.ts';

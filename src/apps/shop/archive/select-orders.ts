@@ -1,8 +1,8 @@
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
-import { isSettled } from '../../../core/machine/shop/archive/archive-requests.ts';
-import { ARCHIVE_ORDERS_MAX } from '../../../core/machine/shop/shop-limits.ts';
-import type { Order, OrderPosition } from '../../../core/machine/shop/shop-types.ts';
+import { isSettled } from '../../../core/machine/features/shop/archive/archive-requests.ts';
+import { ARCHIVE_ORDERS_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
+import type { Order, OrderPosition } from '../../../core/machine/features/shop/shop-types.ts';
 
 /** The orders for one archive file. */
 export interface Selection {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Product } from '../../../core/machine/shop/shop-types.ts';
+import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
 
 /** A product as it was when its row was exported. Text fields are stored only as fingerprints (short hashes). */
 export interface ExportedRow {

@@ -1,4 +1,4 @@
-import type { Product } from '../../../core/machine/shop/shop-types.ts';
+import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
 import { minorDigits } from './currency.ts';
 import type { DecimalSign } from './decimal-number.ts';
 import { formatExportedRow } from './exported-row.ts';

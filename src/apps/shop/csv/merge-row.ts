@@ -1,5 +1,5 @@
-import type { ProductChange } from '../../../core/machine/shop/product-types.ts';
-import type { Product } from '../../../core/machine/shop/shop-types.ts';
+import type { ProductChange } from '../../../core/machine/features/shop/product-types.ts';
+import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
 import { type ExportedRow, fingerprint, fingerprintOfSku } from './exported-row.ts';
 import { formatPrice } from './format-products.ts';
 import { quote } from './list-error.ts';

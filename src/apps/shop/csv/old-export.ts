@@ -1,4 +1,4 @@
-import type { Product } from '../../../core/machine/shop/shop-types.ts';
+import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
 import { decodeList } from './decode-list.ts';
 import type { ProductList } from './read-products.ts';
 import { readTable } from './read-table.ts';

@@ -1,6 +1,6 @@
-import { SUPPLIED_MAX } from '../../../core/machine/limits.ts';
-import type { NewProduct, ProductChange } from '../../../core/machine/shop/product-types.ts';
-import type { Product } from '../../../core/machine/shop/shop-types.ts';
+import type { NewProduct, ProductChange } from '../../../core/machine/features/shop/product-types.ts';
+import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
+import { SUPPLIED_MAX } from '../../../core/machine/framework/limits.ts';
 import { type ExportedRow, fingerprint, fingerprintOfSku, plainText } from './exported-row.ts';
 import { type ListError, quote } from './list-error.ts';
 import { editedFields, mergeRow, type ReimportedRow } from './merge-row.ts';

@@ -3,7 +3,7 @@ import {
   PRICE_MINOR_MAX,
   PRODUCT_NAME_LENGTH_MAX,
   SKU_LENGTH_MAX,
-} from '../../../core/machine/shop/shop-limits.ts';
+} from '../../../core/machine/features/shop/shop-limits.ts';
 import { readYesNo } from '../../../lib/text/read-yes-no.ts';
 import { isCurrency, namesCurrency } from './currency.ts';
 import { bothReadings, type DecimalSign, parseDecimal } from './decimal-number.ts';

@@ -1,7 +1,10 @@
 import { type Static, Type } from 'typebox';
 import type { CallOptions } from '../../../client/options.ts';
-import { ADDRESS_FIELDS_MAX, ADDRESS_TEXT_LENGTH_MAX } from '../../../core/machine/shop/shop-limits.ts';
-import type { CheckoutDetails } from '../../../core/machine/shop/shop-types.ts';
+import {
+  ADDRESS_FIELDS_MAX,
+  ADDRESS_TEXT_LENGTH_MAX,
+} from '../../../core/machine/features/shop/shop-limits.ts';
+import type { CheckoutDetails } from '../../../core/machine/features/shop/shop-types.ts';
 import { invalidBodyField } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type Route, route } from '../../shared/route.ts';

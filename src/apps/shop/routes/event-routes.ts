@@ -1,5 +1,5 @@
 import { type Static, Type } from 'typebox';
-import type { Order, Product, ShopEvent, User } from '../../../core/machine/shop/shop-types.ts';
+import type { Order, Product, ShopEvent, User } from '../../../core/machine/features/shop/shop-types.ts';
 import { type Route, route } from '../../shared/route.ts';
 import type { Caller } from '../callers.ts';
 import type { EventFeed } from '../event-feed.ts';

@@ -1,6 +1,6 @@
 import { Type } from 'typebox';
-import { QUANTITY_MAX } from '../../../core/machine/shop/shop-limits.ts';
-import type { OrderFilter, WantedLine } from '../../../core/machine/shop/shop-types.ts';
+import { QUANTITY_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
+import type { OrderFilter, WantedLine } from '../../../core/machine/features/shop/shop-types.ts';
 import { invalidFieldsProblem } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';

@@ -1,5 +1,5 @@
 import { type Static, type TSchema, Type } from 'typebox';
-import type { Order, OrderLine, Payment, Refund } from '../../../core/machine/shop/shop-types.ts';
+import type { Order, OrderLine, Payment, Refund } from '../../../core/machine/features/shop/shop-types.ts';
 import { ID, MONEY, PRICE, STRICT, TIME } from '../field-schemas.ts';
 
 const line = Type.Object(

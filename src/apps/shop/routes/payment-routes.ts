@@ -3,7 +3,7 @@ import {
   PAYMENT_REFERENCE_LENGTH_MAX,
   PROVIDER_LENGTH_MAX,
   REASON_LENGTH_MAX,
-} from '../../../core/machine/shop/shop-limits.ts';
+} from '../../../core/machine/features/shop/shop-limits.ts';
 import { type Route, route } from '../../shared/route.ts';
 import { CHANGE_HEADERS, ID, LINES, MATCH_HEADERS, MONEY, STRICT } from '../field-schemas.ts';
 import { changeOrder, parseOrderLines } from '../order-steps.ts';

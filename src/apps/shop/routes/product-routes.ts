@@ -1,12 +1,12 @@
 import { Type } from 'typebox';
 import type { CallOptions } from '../../../client/options.ts';
-import { SUPPLIED_MAX } from '../../../core/machine/limits.ts';
 import {
   DESCRIPTION_LENGTH_MAX,
   PRODUCT_NAME_LENGTH_MAX,
   REASON_LENGTH_MAX,
-} from '../../../core/machine/shop/shop-limits.ts';
-import type { Product } from '../../../core/machine/shop/shop-types.ts';
+} from '../../../core/machine/features/shop/shop-limits.ts';
+import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
+import { SUPPLIED_MAX } from '../../../core/machine/framework/limits.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
 import type { Caller } from '../callers.ts';

@@ -1,5 +1,5 @@
 import { type Static, type TSchema, Type } from 'typebox';
-import type { Product } from '../../../core/machine/shop/shop-types.ts';
+import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
 import { ID, PRICE, STRICT } from '../field-schemas.ts';
 
 const product = Type.Object(

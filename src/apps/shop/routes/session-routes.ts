@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { Type } from 'typebox';
 import type { CallOptions } from '../../../client/options.ts';
-import { SESSION_LABEL_LENGTH_MAX } from '../../../core/machine/shop/shop-limits.ts';
+import { SESSION_LABEL_LENGTH_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
 import { currentContext } from '../../../service/request-context.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';

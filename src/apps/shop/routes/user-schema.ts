@@ -1,5 +1,5 @@
 import { type Static, type TSchema, Type } from 'typebox';
-import type { ShopSession, User } from '../../../core/machine/shop/shop-types.ts';
+import type { ShopSession, User } from '../../../core/machine/features/shop/shop-types.ts';
 import { ID, STRICT, TIME } from '../field-schemas.ts';
 
 const user = Type.Object(

@@ -3,7 +3,7 @@ import type { Codec } from '../../../lib/base/codec.ts';
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import type { RecordView } from '../../records/record-view.ts';
-import type { StateSize } from '../status.ts';
+import type { StateSize } from '../shared/status.ts';
 import {
   type DigestedRange,
   digestRange,

@@ -2,7 +2,7 @@ import { isBinary } from '../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
-import type { StateSize } from '../status.ts';
+import type { StateSize } from '../shared/status.ts';
 
 /** Key range from `after` (exclusive) to `upTo` (inclusive). If `upTo` is undefined, the range has no upper bound. */
 export interface ChunkRange {

@@ -1,14 +1,14 @@
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import type { NodeId, Term } from '../../../lib/base/flavor.ts';
-import { MVCC_BYTES_MAX } from '../../machine/limits.ts';
+import { MVCC_BYTES_MAX } from '../../machine/framework/limits.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { SnapshotRequest, SnapshotResponse } from '../../raft/message.ts';
 import type { Packing } from '../../records/record-packer.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import type { ReplicaConfig } from '../config.ts';
-import type { StagedChange, StageStep } from '../output.ts';
-import type { SnapshotProgress, StateSize } from '../status.ts';
+import type { ReplicaConfig } from '../shared/config.ts';
+import type { StagedChange, StageStep } from '../shared/output.ts';
+import type { SnapshotProgress, StateSize } from '../shared/status.ts';
 import {
   chainDigest,
   decodeChunk,

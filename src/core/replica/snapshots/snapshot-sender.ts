@@ -2,7 +2,7 @@ import { assert } from '../../../lib/base/assert.ts';
 import type { NodeId, Term } from '../../../lib/base/flavor.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { SnapshotRequest, SnapshotResponse } from '../../raft/message.ts';
-import type { SnapshotProgress } from '../status.ts';
+import type { SnapshotProgress } from '../shared/status.ts';
 import { RangeReader, type RangeReaderOptions } from './range-reader.ts';
 import { chainDigest, decodeAck, EMPTY_CHAIN, encodeChunk, type SnapshotAck } from './snapshot-chunk.ts';
 

@@ -3,7 +3,7 @@ import type { Message, SnapshotRequest } from '../../raft/message.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Ready } from '../../raft/ready.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import type { StageStep } from '../output.ts';
+import type { StageStep } from '../shared/output.ts';
 import type { SnapshotReceiver } from './snapshot-receiver.ts';
 import type { Snapshots } from './snapshots.ts';
 

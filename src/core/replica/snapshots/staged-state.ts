@@ -4,7 +4,7 @@ import type { Packing } from '../../records/record-packer.ts';
 import { RecordTree } from '../../records/record-tree.ts';
 import { sizeOfRecord } from '../../records/size-of.ts';
 import { stampOf } from '../../records/stamp.ts';
-import type { StagedChange } from '../output.ts';
+import type { StagedChange } from '../shared/output.ts';
 import {
   type DigestedRange,
   type EncodedRecord,

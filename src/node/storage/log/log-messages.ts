@@ -1,5 +1,5 @@
 import type { HardState, Position } from '../../../core/raft/entry.ts';
-import type { DiskCapacity } from '../../../core/replica/input.ts';
+import type { DiskCapacity } from '../../../core/replica/shared/input.ts';
 import type { ErrorCode, Outcome } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { LogDamage, LogPurge, PreallocatedFiles } from '../log-storage.ts';

@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import type { Entry } from '../../../core/raft/entry.ts';
 import type { LogWrite } from '../../../core/raft/log-writer.ts';
-import type { DiskCapacity } from '../../../core/replica/input.ts';
+import type { DiskCapacity } from '../../../core/replica/shared/input.ts';
 import { assert, InvariantError, unreachable } from '../../../lib/base/assert.ts';
 import { BufferPool } from '../../../lib/base/buffer-pool.ts';
 import { builtModule } from '../../../lib/base/built-module.ts';

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import type { MessagePort } from 'node:worker_threads';
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import type { Entry } from '../../../core/raft/entry.ts';
-import type { DiskCapacity } from '../../../core/replica/input.ts';
+import type { DiskCapacity } from '../../../core/replica/shared/input.ts';
 import { present } from '../../../lib/base/assert.ts';
 import { POOLED_BYTES_MIN } from '../../../lib/base/buffer-pool.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';

@@ -1,4 +1,4 @@
-import type { DiskCapacity } from '../../../core/replica/input.ts';
+import type { DiskCapacity } from '../../../core/replica/shared/input.ts';
 import { assert, InvariantError, present } from '../../../lib/base/assert.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';

@@ -3,7 +3,7 @@ import { Level } from 'level';
 import type { Position } from '../../../core/raft/entry.ts';
 import type { RecordTree } from '../../../core/records/record-tree.ts';
 import type { RecordChanges } from '../../../core/records/records.ts';
-import type { StagedChange } from '../../../core/replica/output.ts';
+import type { StagedChange } from '../../../core/replica/shared/output.ts';
 import { present } from '../../../lib/base/assert.ts';
 import { allOf } from '../../../lib/base/byte-range.ts';
 import type { Codec, CutBytes } from '../../../lib/base/codec.ts';

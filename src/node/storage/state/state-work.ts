@@ -1,6 +1,6 @@
 import type { Position } from '../../../core/raft/entry.ts';
 import type { RecordChanges } from '../../../core/records/records.ts';
-import type { StagedChange } from '../../../core/replica/output.ts';
+import type { StagedChange } from '../../../core/replica/shared/output.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 
 /** A call of `LevelState` that changes the disk. */

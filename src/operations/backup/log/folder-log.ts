@@ -1,7 +1,7 @@
 import { access, mkdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
-import type { RecoveryPoint } from '../../../core/machine/backup/backup-requests.ts';
+import type { RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { systemCode } from '../../../lib/files/disk-error.ts';
 import { persistFile, persistFileBy } from '../../../lib/files/persist-file.ts';

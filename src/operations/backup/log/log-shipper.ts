@@ -8,7 +8,11 @@
 
 import { hostname } from 'node:os';
 import type { Client } from '../../../client/client.ts';
-import type { BackupReport, LogRange, RecoveryPoint } from '../../../core/machine/backup/backup-requests.ts';
+import type {
+  BackupReport,
+  LogRange,
+  RecoveryPoint,
+} from '../../../core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { Backoff, retry, sleep } from '../../../lib/process/retry.ts';
 import { BackupsClient } from '../backups-client.ts';

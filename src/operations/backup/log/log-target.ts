@@ -1,4 +1,4 @@
-import type { RecoveryPoint } from '../../../core/machine/backup/backup-requests.ts';
+import type { RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 
 /** One log segment to be stored. */

@@ -1,4 +1,4 @@
-import type { RecoveryPoint } from '../../../core/machine/backup/backup-requests.ts';
+import type { RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
 import { describeEntries } from '../../../node/backup/describe-entries.ts';
 import type { LogChunk } from '../../../node/backup/log-chunk.ts';

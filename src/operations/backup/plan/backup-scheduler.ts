@@ -4,8 +4,8 @@ import {
   BACKUP_TEXT_LENGTH_MAX,
   type BackupReport,
   type BackupSchedule,
-} from '../../../core/machine/backup/backup-requests.ts';
-import type { Erasure } from '../../../core/machine/mvcc/mvcc-requests.ts';
+} from '../../../core/machine/features/backup/backup-requests.ts';
+import type { Erasure } from '../../../core/machine/store/history/mvcc-requests.ts';
 import { backoffMs } from '../../../lib/base/backoff-ms.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { diskAdvice } from '../../../lib/files/disk-error.ts';

@@ -1,4 +1,4 @@
-import type { BackupReport } from '../../../core/machine/backup/backup-requests.ts';
+import type { BackupReport } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Recipients } from '../age-stream.ts';
 import type { KnownErasure } from '../erasure-notes.ts';
 import type { LogTarget, PrunedLog } from '../log/log-target.ts';

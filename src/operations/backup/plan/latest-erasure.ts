@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/client.ts';
-import type { Erasure } from '../../../core/machine/mvcc/mvcc-requests.ts';
+import type { Erasure } from '../../../core/machine/store/history/mvcc-requests.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 
 /** Interval in ms at which a waiting backup scheduler asks for erasures. */

@@ -1,6 +1,10 @@
-import { type BatchResult, unpackBatch, unpackOutcomes } from '../../../core/machine/batch/batch-requests.ts';
-import { isBatch } from '../../../core/machine/built-in-requests.ts';
-import type { CommandOutcome, CommandRefusal } from '../../../core/machine/command.ts';
+import type { CommandOutcome, CommandRefusal } from '../../../core/machine/framework/command.ts';
+import {
+  type BatchResult,
+  unpackBatch,
+  unpackOutcomes,
+} from '../../../core/machine/root/batch/batch-requests.ts';
+import { isBatch } from '../../../core/machine/root/built-in-requests.ts';
 import type { ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 

@@ -1,4 +1,4 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
 import type {
   KvQueryResult,
   KvChanges,
@@ -6,7 +6,7 @@ import type {
   KvQuery,
   KvRange,
   KvRecord,
-} from '../../../core/machine/kv/kv-types.ts';
+} from '../../../core/machine/store/keys/kv-types.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
 import { toText } from '../to-text.ts';

@@ -1,6 +1,6 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
-import { fromKvRow, type KvRow } from '../../../core/machine/kv/kv-records.ts';
-import type { KvPutEvent, KvRecord } from '../../../core/machine/kv/kv-types.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import { fromKvRow, type KvRow } from '../../../core/machine/store/keys/kv-records.ts';
+import type { KvPutEvent, KvRecord } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { deepEqual } from '../deep-equal.ts';
 import type { Changed } from '../properties/state-follows-log.ts';

@@ -1,6 +1,6 @@
-import { unpackBatch } from '../../../core/machine/batch/batch-requests.ts';
-import { isBatch } from '../../../core/machine/built-in-requests.ts';
-import type { Command } from '../../../core/machine/command.ts';
+import type { Command } from '../../../core/machine/framework/command.ts';
+import { unpackBatch } from '../../../core/machine/root/batch/batch-requests.ts';
+import { isBatch } from '../../../core/machine/root/built-in-requests.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';

@@ -6,7 +6,7 @@ import type {
   KvRange,
   KvRecord,
   KvResult,
-} from '../../../core/machine/kv/kv-types.ts';
+} from '../../../core/machine/store/keys/kv-types.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';

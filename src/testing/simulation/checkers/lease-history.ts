@@ -1,12 +1,12 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
 import type {
   KvQueryResult,
   KvCommand,
   KvLife,
   KvQuery,
   KvResult,
-} from '../../../core/machine/kv/kv-types.ts';
-import type { LeaseCommand, LeaseResult } from '../../../core/machine/lease/lease-requests.ts';
+} from '../../../core/machine/store/keys/kv-types.ts';
+import type { LeaseCommand, LeaseResult } from '../../../core/machine/store/keys/lease-requests.ts';
 import type { CallRecord } from '../calls.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';

@@ -1,12 +1,12 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
-import type { Fence, KvResult } from '../../../core/machine/kv/kv-types.ts';
-import type { LeaseCommand, LeaseResult } from '../../../core/machine/lease/lease-requests.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import type { Fence, KvResult } from '../../../core/machine/store/keys/kv-types.ts';
+import type { LeaseCommand, LeaseResult } from '../../../core/machine/store/keys/lease-requests.ts';
 import type {
   LockAcquire,
   LockCommand,
   LockEvent,
   LockResult,
-} from '../../../core/machine/lock/lock-requests.ts';
+} from '../../../core/machine/store/lock/lock-requests.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { claimResult } from './claim-result.ts';

@@ -1,7 +1,11 @@
-import type { AuthCommand, AuthResult } from '../../../core/machine/auth/auth-types.ts';
-import { type BatchResult, unpackBatch, unpackOutcomes } from '../../../core/machine/batch/batch-requests.ts';
-import { isBatch } from '../../../core/machine/built-in-requests.ts';
-import type { Permission } from '../../../core/machine/requests.ts';
+import type { Permission } from '../../../core/machine/framework/requests.ts';
+import {
+  type BatchResult,
+  unpackBatch,
+  unpackOutcomes,
+} from '../../../core/machine/root/batch/batch-requests.ts';
+import { isBatch } from '../../../core/machine/root/built-in-requests.ts';
+import type { AuthCommand, AuthResult } from '../../../core/machine/store/auth/auth-types.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { CallRecord } from '../calls.ts';
 import { userOf } from '../clients/simulated-client.ts';

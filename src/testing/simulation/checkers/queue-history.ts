@@ -1,7 +1,7 @@
-import { CLOCK } from '../../../core/machine/command.ts';
-import type { Upgrade } from '../../../core/machine/internal-command.ts';
-import type { QueueCommand, QueueResult } from '../../../core/machine/queue/queue-types.ts';
-import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
+import type { QueueCommand, QueueResult } from '../../../core/machine/features/queue/queue-types.ts';
+import { CLOCK } from '../../../core/machine/framework/command.ts';
+import type { Upgrade } from '../../../core/machine/framework/internal-command.ts';
+import type { Txn, TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';

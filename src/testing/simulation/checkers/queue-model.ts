@@ -1,5 +1,9 @@
-import { SCHEDULE_GROUP } from '../../../core/machine/queue/queue-requests.ts';
-import type { QueueCommand, QueueResult, QueueSend } from '../../../core/machine/queue/queue-types.ts';
+import { SCHEDULE_GROUP } from '../../../core/machine/features/queue/queue-requests.ts';
+import type {
+  QueueCommand,
+  QueueResult,
+  QueueSend,
+} from '../../../core/machine/features/queue/queue-types.ts';
 import { claim } from '../violation.ts';
 import { Deliveries, QueueOrder, type RankedMessage } from './queue-order.ts';
 

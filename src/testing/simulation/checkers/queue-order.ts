@@ -1,4 +1,4 @@
-import type { QueueKeyLimit, QueueRate } from '../../../core/machine/queue/queue-types.ts';
+import type { QueueKeyLimit, QueueRate } from '../../../core/machine/features/queue/queue-types.ts';
 import { claim } from '../violation.ts';
 
 const NAME = 'queue model';

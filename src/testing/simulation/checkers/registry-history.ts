@@ -1,11 +1,11 @@
-import { CLOCK, type StoreEvent } from '../../../core/machine/command.ts';
 import type {
   InstanceStatus,
   RegistryQueryResult,
   RegistryCommand,
   RegistryQuery,
   RegistryResult,
-} from '../../../core/machine/registry/registry-types.ts';
+} from '../../../core/machine/features/registry/registry-types.ts';
+import { CLOCK, type StoreEvent } from '../../../core/machine/framework/command.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import type { CallRecord } from '../calls.ts';
 import { versionIn } from '../cluster-version.ts';

@@ -1,8 +1,8 @@
-import { bodyForLog } from '../../../core/machine/body-for-log.ts';
-import { CLOCK } from '../../../core/machine/command.ts';
-import { readVersion } from '../../../core/machine/root-records.ts';
-import type { Root } from '../../../core/machine/root.ts';
-import { sessions } from '../../../core/machine/sessions/sessions.ts';
+import { CLOCK } from '../../../core/machine/framework/command.ts';
+import { readVersion } from '../../../core/machine/framework/root-records.ts';
+import { bodyForLog } from '../../../core/machine/root/body-for-log.ts';
+import type { Root } from '../../../core/machine/root/root.ts';
+import { sessions } from '../../../core/machine/store/sessions/sessions.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { SINCE } from '../../../lib/base/version.ts';

@@ -1,7 +1,7 @@
-import { isBuiltIn } from '../../../core/machine/built-in-requests.ts';
-import { CLOCK } from '../../../core/machine/command.ts';
-import type { Upgrade } from '../../../core/machine/internal-command.ts';
-import { readEnabledMachines } from '../../../core/machine/root-records.ts';
+import { CLOCK } from '../../../core/machine/framework/command.ts';
+import type { Upgrade } from '../../../core/machine/framework/internal-command.ts';
+import { readEnabledMachines } from '../../../core/machine/framework/root-records.ts';
+import { isBuiltIn } from '../../../core/machine/root/built-in-requests.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';

@@ -1,4 +1,4 @@
-import type { Order, Product } from '../../../core/machine/shop/shop-types.ts';
+import type { Order, Product } from '../../../core/machine/features/shop/shop-types.ts';
 import type { ReadRecords } from '../../../core/records/records.ts';
 import { machineRecords } from '../machine-records.ts';
 import { claim } from '../violation.ts';

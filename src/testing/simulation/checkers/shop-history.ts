@@ -1,4 +1,4 @@
-import type { ShopQueryResult, ShopQuery } from '../../../core/machine/shop/shop-types.ts';
+import type { ShopQueryResult, ShopQuery } from '../../../core/machine/features/shop/shop-types.ts';
 import type { CallRecord } from '../calls.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { CompletedQueries } from './completed-queries.ts';

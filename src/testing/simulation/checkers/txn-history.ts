@@ -1,6 +1,11 @@
-import type { KvCommand, KvExpectation, KvRead, KvRecord } from '../../../core/machine/kv/kv-types.ts';
-import { unpackTxn, unpackTxnResult } from '../../../core/machine/txn/txn-batch-requests.ts';
-import type { Txn, TxnComparison, TxnOperation } from '../../../core/machine/txn/txn-requests.ts';
+import { unpackTxn, unpackTxnResult } from '../../../core/machine/root/txn/txn-batch-requests.ts';
+import type { Txn, TxnComparison, TxnOperation } from '../../../core/machine/root/txn/txn-requests.ts';
+import type {
+  KvCommand,
+  KvExpectation,
+  KvRead,
+  KvRecord,
+} from '../../../core/machine/store/keys/kv-types.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';

@@ -1,4 +1,4 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../../lib/base/key-selection.ts';
 import { deepEqual } from '../deep-equal.ts';

@@ -1,5 +1,5 @@
-import type { QueueMetadata } from '../../../core/machine/queue/queue-metadata.ts';
-import type { QueueResult } from '../../../core/machine/queue/queue-types.ts';
+import type { QueueMetadata } from '../../../core/machine/features/queue/queue-metadata.ts';
+import type { QueueResult } from '../../../core/machine/features/queue/queue-types.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { makeSchedule } from '../../../lib/calendar/schedule.ts';
 import type { SimulatedAnswer } from '../calls.ts';

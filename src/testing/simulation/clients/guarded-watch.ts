@@ -1,7 +1,7 @@
-import type { Permission } from '../../../core/machine/requests.ts';
+import type { Permission } from '../../../core/machine/framework/requests.ts';
 import type { ReadRecords } from '../../../core/records/records.ts';
-import type { Input, WatchId } from '../../../core/replica/input.ts';
-import type { WatchOutput } from '../../../core/replica/output.ts';
+import type { Input, WatchId } from '../../../core/replica/shared/input.ts';
+import type { WatchOutput } from '../../../core/replica/shared/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { SECRETS } from '../checkers/permissions-history.ts';

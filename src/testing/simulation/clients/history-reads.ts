@@ -1,4 +1,4 @@
-import type { KvQuery } from '../../../core/machine/kv/kv-types.ts';
+import type { KvQuery } from '../../../core/machine/store/keys/kv-types.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { drawReadKind } from '../workloads/read-kinds.ts';
 import type { World } from '../world.ts';

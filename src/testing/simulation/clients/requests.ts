@@ -1,6 +1,6 @@
-import type { Root } from '../../../core/machine/root.ts';
-import type { CallerId, Input, WatchId } from '../../../core/replica/input.ts';
-import type { ReplicaReply, WatchOutput } from '../../../core/replica/output.ts';
+import type { Root } from '../../../core/machine/root/root.ts';
+import type { CallerId, Input, WatchId } from '../../../core/replica/shared/input.ts';
+import type { ReplicaReply, WatchOutput } from '../../../core/replica/shared/output.ts';
 import { assert } from '../../../lib/base/assert.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';

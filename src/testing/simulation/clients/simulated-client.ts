@@ -1,8 +1,8 @@
-import type { Command, SessionStamp } from '../../../core/machine/command.ts';
-import { SESSION_WINDOW } from '../../../core/machine/limits.ts';
-import type { Principal } from '../../../core/machine/requests.ts';
-import type { Input } from '../../../core/replica/input.ts';
-import type { ReplicaReply } from '../../../core/replica/output.ts';
+import type { Command, SessionStamp } from '../../../core/machine/framework/command.ts';
+import { SESSION_WINDOW } from '../../../core/machine/framework/limits.ts';
+import type { Principal } from '../../../core/machine/framework/requests.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
+import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import { ERROR_FACTS, type ErrorCode } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';

@@ -1,8 +1,12 @@
 import { ScheduleTimes } from '../../../client/jobs/schedule-times.ts';
-import { SCHEDULE_GROUP } from '../../../core/machine/queue/queue-requests.ts';
-import type { QueueCommand, QueueResult, ReceivedMessage } from '../../../core/machine/queue/queue-types.ts';
-import type { WatchId } from '../../../core/replica/input.ts';
-import type { WatchOutput } from '../../../core/replica/output.ts';
+import { SCHEDULE_GROUP } from '../../../core/machine/features/queue/queue-requests.ts';
+import type {
+  QueueCommand,
+  QueueResult,
+  ReceivedMessage,
+} from '../../../core/machine/features/queue/queue-types.ts';
+import type { WatchId } from '../../../core/replica/shared/input.ts';
+import type { WatchOutput } from '../../../core/replica/shared/output.ts';
 import { orderedKey } from '../../../lib/base/binary-string.ts';
 import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';

@@ -1,8 +1,13 @@
 import { type MirroredChange, MirroredKeys } from '../../../client/mirror/mirrored-keys.ts';
-import type { StoreEvent } from '../../../core/machine/command.ts';
-import type { KvQueryResult, KvDeleteEvent, KvPutEvent, KvQuery } from '../../../core/machine/kv/kv-types.ts';
-import type { WatchId } from '../../../core/replica/input.ts';
-import type { WatchOutput } from '../../../core/replica/output.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import type {
+  KvQueryResult,
+  KvDeleteEvent,
+  KvPutEvent,
+  KvQuery,
+} from '../../../core/machine/store/keys/kv-types.ts';
+import type { WatchId } from '../../../core/replica/shared/input.ts';
+import type { WatchOutput } from '../../../core/replica/shared/output.ts';
 import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { deepEqual } from '../deep-equal.ts';

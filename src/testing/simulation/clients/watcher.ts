@@ -1,7 +1,7 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
-import type { Principal } from '../../../core/machine/requests.ts';
-import type { Input, WatchId } from '../../../core/replica/input.ts';
-import type { WatchOutput } from '../../../core/replica/output.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import type { Principal } from '../../../core/machine/framework/requests.ts';
+import type { Input, WatchId } from '../../../core/replica/shared/input.ts';
+import type { WatchOutput } from '../../../core/replica/shared/output.ts';
 import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../../lib/base/key-selection.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';

@@ -2,7 +2,7 @@ import type { Configuration } from '../../../core/raft/configuration.ts';
 import type { Entry, HardState, Position } from '../../../core/raft/entry.ts';
 import type { LogWrite } from '../../../core/raft/log-writer.ts';
 import type { Packing } from '../../../core/records/record-packer.ts';
-import type { Restored } from '../../../core/replica/restored.ts';
+import type { Restored } from '../../../core/replica/shared/restored.ts';
 import { assert } from '../../../lib/base/assert.ts';
 import type { Index, Term } from '../../../lib/base/flavor.ts';
 import type { Random } from '../../../lib/base/random.ts';

@@ -1,5 +1,5 @@
-import type { Purged } from '../../../core/replica/input.ts';
-import type { PurgeStep } from '../../../core/replica/output.ts';
+import type { Purged } from '../../../core/replica/shared/input.ts';
+import type { PurgeStep } from '../../../core/replica/shared/output.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { SimulatedDisk } from './simulated-disk.ts';
 

@@ -2,7 +2,7 @@ import type { Position } from '../../../core/raft/entry.ts';
 import type { Packing } from '../../../core/records/record-packer.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { HeldChanges } from '../../../core/records/records.ts';
-import type { StageStep, StateReplacement, StateWrite } from '../../../core/replica/output.ts';
+import type { StageStep, StateReplacement, StateWrite } from '../../../core/replica/shared/output.ts';
 import { assert } from '../../../lib/base/assert.ts';
 import type { ByteRange } from '../../../lib/base/byte-range.ts';
 import type { Index } from '../../../lib/base/flavor.ts';

@@ -1,5 +1,5 @@
-import { readPendingErasure, readPurgeIndex } from '../../../core/machine/erasure/erasure-records.ts';
-import { MVCC } from '../../../core/machine/mvcc/mvcc-requests.ts';
+import { readPendingErasure, readPurgeIndex } from '../../../core/machine/store/history/erasure-records.ts';
+import { MVCC } from '../../../core/machine/store/history/mvcc-requests.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { claim } from '../violation.ts';
 import type { World } from '../world.ts';

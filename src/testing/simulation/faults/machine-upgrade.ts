@@ -1,7 +1,7 @@
-import type { Root } from '../../../core/machine/root.ts';
-import { MACHINES } from '../../../core/machine/versions/machines-requests.ts';
-import { readActive } from '../../../core/machine/versions/version-records.ts';
-import type { Output } from '../../../core/replica/output.ts';
+import type { Root } from '../../../core/machine/root/root.ts';
+import { MACHINES } from '../../../core/machine/root/versions/machines-requests.ts';
+import { readActive } from '../../../core/machine/root/versions/version-records.ts';
+import type { Output } from '../../../core/replica/shared/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { SimulatedCall } from '../calls.ts';

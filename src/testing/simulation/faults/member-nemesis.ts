@@ -5,8 +5,8 @@ import {
   isJoint,
   type MemberChange,
 } from '../../../core/raft/configuration.ts';
-import type { CallerId, Input } from '../../../core/replica/input.ts';
-import type { ReplicaReply } from '../../../core/replica/output.ts';
+import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
+import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import { shuffled } from '../../../lib/base/shuffled.ts';

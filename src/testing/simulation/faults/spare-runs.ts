@@ -1,6 +1,6 @@
 /** Simulated runs in which voters are unresponsive for long enough to be replaced by spares. */
 
-import { SPARE_AFTER_MS } from '../../../core/machine/spare/spare-requests.ts';
+import { SPARE_AFTER_MS } from '../../../core/machine/features/spare/spare-requests.ts';
 import { NO_CONFIGURATION } from '../../../core/raft/configuration.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';

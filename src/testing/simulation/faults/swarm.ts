@@ -1,5 +1,5 @@
 import type { RaftConfig } from '../../../core/raft/raft-config.ts';
-import type { ReplicaConfig } from '../../../core/replica/config.ts';
+import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
 import type { Random } from '../../../lib/base/random.ts';
 
 /** Kinds of faults that can be chosen for a run. */

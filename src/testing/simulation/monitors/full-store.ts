@@ -1,13 +1,13 @@
-import type { Command } from '../../../core/machine/command.ts';
-import { DELETED_RECORDS } from '../../../core/machine/mvcc/mvcc-requests.ts';
-import { tombstoneBytes } from '../../../core/machine/mvcc/tombstones.ts';
-import { readRootState } from '../../../core/machine/root-records.ts';
-import { TXN } from '../../../core/machine/txn/txn-requests.ts';
+import type { Command } from '../../../core/machine/framework/command.ts';
+import { readRootState } from '../../../core/machine/framework/root-records.ts';
+import { TXN } from '../../../core/machine/root/txn/txn-requests.ts';
+import { DELETED_RECORDS } from '../../../core/machine/store/history/mvcc-requests.ts';
+import { tombstoneBytes } from '../../../core/machine/store/history/tombstones.ts';
 import type { RecordTree } from '../../../core/records/record-tree.ts';
-import type { ReplicaConfig } from '../../../core/replica/config.ts';
-import type { DiskCapacity, Input } from '../../../core/replica/input.ts';
-import type { Output } from '../../../core/replica/output.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
+import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
+import type { DiskCapacity, Input } from '../../../core/replica/shared/input.ts';
+import type { Output } from '../../../core/replica/shared/output.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
 

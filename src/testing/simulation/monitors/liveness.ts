@@ -1,6 +1,6 @@
 import { type Configuration, isJoint } from '../../../core/raft/configuration.ts';
-import type { Input } from '../../../core/replica/input.ts';
-import type { ReplicaReply } from '../../../core/replica/output.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
+import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import type { NodeId, Revision } from '../../../lib/base/flavor.ts';
 import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';

@@ -1,7 +1,7 @@
 import type { RaftInspection, Role } from '../../../core/raft/inspection.ts';
 import type { Message } from '../../../core/raft/message.ts';
-import type { Input } from '../../../core/replica/input.ts';
-import type { Output } from '../../../core/replica/output.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
+import type { Output } from '../../../core/replica/shared/output.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 
 interface ObservedTurn extends Pick<

@@ -1,4 +1,4 @@
-import type { ReplicaReply } from '../../../core/replica/output.ts';
+import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { SimulatedCall, CallRecord } from '../calls.ts';
 import type { EventQueue } from '../event-queue.ts';

@@ -1,8 +1,8 @@
-import type { CommandOutcome, LoggedCommand, StoreEvent } from '../../../core/machine/command.ts';
-import { eventsFrom } from '../../../core/machine/history/read-events.ts';
-import { readMembers, writeMembers, readRootState } from '../../../core/machine/root-records.ts';
-import type { Root } from '../../../core/machine/root.ts';
-import { decodeToApply } from '../../../core/machine/txn/txn-chunks.ts';
+import type { CommandOutcome, LoggedCommand, StoreEvent } from '../../../core/machine/framework/command.ts';
+import { readMembers, writeMembers, readRootState } from '../../../core/machine/framework/root-records.ts';
+import type { Root } from '../../../core/machine/root/root.ts';
+import { decodeToApply } from '../../../core/machine/root/txn/txn-chunks.ts';
+import { eventsFrom } from '../../../core/machine/store/history/read-events.ts';
 import { decodeConfiguration } from '../../../core/raft/configuration-codec.ts';
 import type { Configuration } from '../../../core/raft/configuration.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';

@@ -1,10 +1,10 @@
-import type { Root } from '../../../core/machine/root.ts';
+import type { Root } from '../../../core/machine/root/root.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { AppendRequest, Message, SnapshotRequest } from '../../../core/raft/message.ts';
 import type { RecordEntry } from '../../../core/records/records.ts';
-import type { Input } from '../../../core/replica/input.ts';
-import type { Output, ReplicaReply } from '../../../core/replica/output.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
+import type { Output, ReplicaReply } from '../../../core/replica/shared/output.ts';
 import { decodeAck, decodeChunk } from '../../../core/replica/snapshots/snapshot-chunk.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';

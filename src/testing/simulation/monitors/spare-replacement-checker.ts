@@ -1,10 +1,10 @@
-import { readSpares } from '../../../core/machine/spare/spare-records.ts';
-import { SPARE_AFTER_MS, SPARES } from '../../../core/machine/spare/spare-requests.ts';
+import { readSpares } from '../../../core/machine/features/spare/spare-records.ts';
+import { SPARE_AFTER_MS, SPARES } from '../../../core/machine/features/spare/spare-requests.ts';
 import { decodeConfiguration } from '../../../core/raft/configuration-codec.ts';
 import { applyChange, type Configuration, isJoint } from '../../../core/raft/configuration.ts';
 import type { Message } from '../../../core/raft/message.ts';
-import type { Input } from '../../../core/replica/input.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
 import { linkInTerm, type TurnView } from '../properties/property.ts';
 import type { CoverageMarks } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';

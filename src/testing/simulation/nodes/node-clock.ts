@@ -1,4 +1,4 @@
-import type { Now } from '../../../core/replica/input.ts';
+import type { Now } from '../../../core/replica/shared/input.ts';
 
 /** A node's monotonic and wall clocks. They start at arbitrary times and drift, and the wall clock can also jump. */
 export class NodeClock {

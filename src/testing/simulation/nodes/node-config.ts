@@ -1,4 +1,4 @@
-import type { ReplicaConfig } from '../../../core/replica/config.ts';
+import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { PROTOCOL_VERSION } from '../../../lib/base/version.ts';
 import type { Swarm } from '../faults/swarm.ts';

@@ -1,6 +1,6 @@
-import type { KvResult } from '../../../core/machine/kv/kv-types.ts';
-import type { LeaseResult } from '../../../core/machine/lease/lease-requests.ts';
-import type { LockQueryResult, LockResult } from '../../../core/machine/lock/lock-requests.ts';
+import type { KvResult } from '../../../core/machine/store/keys/kv-types.ts';
+import type { LeaseResult } from '../../../core/machine/store/keys/lease-requests.ts';
+import type { LockQueryResult, LockResult } from '../../../core/machine/store/lock/lock-requests.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SimulatedCall } from '../calls.ts';
 import { keyOf, nodeOf, refuse } from './action-arguments.ts';

@@ -1,6 +1,6 @@
-import type { StoreEvent } from '../../../core/machine/command.ts';
-import type { CallerId, Input } from '../../../core/replica/input.ts';
-import type { WatchOutput } from '../../../core/replica/output.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
+import type { WatchOutput } from '../../../core/replica/shared/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';

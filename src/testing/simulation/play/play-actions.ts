@@ -1,7 +1,7 @@
-import type { KvQueryResult } from '../../../core/machine/kv/kv-types.ts';
-import type { AnyMachine } from '../../../core/machine/machine.ts';
+import type { AnyMachine } from '../../../core/machine/framework/machine.ts';
+import type { KvQueryResult } from '../../../core/machine/store/keys/kv-types.ts';
 import type { ConfigurationChange } from '../../../core/raft/configuration.ts';
-import type { CallerId, Input } from '../../../core/replica/input.ts';
+import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
 import { linksWhere, type NodeLink } from '../faults/links.ts';
 import { FAULT_KINDS, type FaultKind } from '../faults/swarm.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';

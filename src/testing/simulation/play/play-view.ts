@@ -1,5 +1,5 @@
-import type { LoggedCommand } from '../../../core/machine/command.ts';
-import { decodeLogged } from '../../../core/machine/logged-command.ts';
+import type { LoggedCommand } from '../../../core/machine/framework/command.ts';
+import { decodeLogged } from '../../../core/machine/framework/logged-command.ts';
 import type { Entry } from '../../../core/raft/entry.ts';
 import type { Message } from '../../../core/raft/message.ts';
 import { displayText } from '../../../lib/base/binary-string.ts';

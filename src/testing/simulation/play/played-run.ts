@@ -1,5 +1,5 @@
-import { builtInMachines } from '../../../core/machine/built-in-machines.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
+import { builtInMachines } from '../../../node/built-in-machines.ts';
 import type { Swarm } from '../faults/swarm.ts';
 import { type Failure, builtInSubject } from '../run.ts';
 import { quietSwarm } from '../schedule.ts';

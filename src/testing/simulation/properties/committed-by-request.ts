@@ -1,5 +1,5 @@
 import type { Message } from '../../../core/raft/message.ts';
-import type { Input } from '../../../core/replica/input.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
 import type { Property, TurnView } from './property.ts';

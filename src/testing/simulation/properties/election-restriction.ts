@@ -1,7 +1,7 @@
 import type { Position } from '../../../core/raft/entry.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { PreVoteRequest, PreVoteResponse } from '../../../core/raft/message.ts';
-import type { Input } from '../../../core/replica/input.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
 import type { NodeId, Term } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
 import { keyInTerm, type Property, type TurnView } from './property.ts';

@@ -1,8 +1,8 @@
 import type { Configuration } from '../../../core/raft/configuration.ts';
 import type { HardState, Position } from '../../../core/raft/entry.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
-import type { Input } from '../../../core/replica/input.ts';
-import type { Output } from '../../../core/replica/output.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
+import type { Output } from '../../../core/replica/shared/output.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
 
 /** The part of a node's log that is guaranteed to survive a power failure at this point. */

@@ -1,7 +1,7 @@
 import type { Configuration } from '../../../core/raft/configuration.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { Message } from '../../../core/raft/message.ts';
-import type { CallerId, Consistency } from '../../../core/replica/input.ts';
+import type { CallerId, Consistency } from '../../../core/replica/shared/input.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
 import type { Ledger } from './ledger.ts';

@@ -1,6 +1,6 @@
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { RecordChange } from '../../../core/records/records.ts';
-import type { StateWrite } from '../../../core/replica/output.ts';
+import type { StateWrite } from '../../../core/replica/shared/output.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { Slab } from '../../../lib/base/slab.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';

@@ -1,5 +1,5 @@
-import type { Input } from '../../../core/replica/input.ts';
-import type { Output } from '../../../core/replica/output.ts';
+import type { Input } from '../../../core/replica/shared/input.ts';
+import type { Output } from '../../../core/replica/shared/output.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 
 /** Combines everything that happens in a run into one hash. Identical runs have identical traces. */

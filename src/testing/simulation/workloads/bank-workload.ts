@@ -1,6 +1,6 @@
-import { CLOCK, type CommandOutcome, type LoggedCommand } from '../../../core/machine/command.ts';
-import { EVENT_KIND_LENGTH_MAX } from '../../../core/machine/limits.ts';
-import type { Txn, TxnResult } from '../../../core/machine/txn/txn-requests.ts';
+import { CLOCK, type CommandOutcome, type LoggedCommand } from '../../../core/machine/framework/command.ts';
+import { EVENT_KIND_LENGTH_MAX } from '../../../core/machine/framework/limits.ts';
+import type { Txn, TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import { versionIn } from '../cluster-version.ts';

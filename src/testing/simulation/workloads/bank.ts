@@ -1,6 +1,6 @@
-import { defineMachine } from '../../../core/machine/define-machine.ts';
-import type { AnyMachine, MachineEvent } from '../../../core/machine/machine.ts';
-import { complete, type Steps } from '../../../core/machine/steps.ts';
+import { defineMachine } from '../../../core/machine/framework/define-machine.ts';
+import type { AnyMachine, MachineEvent } from '../../../core/machine/framework/machine.ts';
+import { complete, type Steps } from '../../../core/machine/framework/steps.ts';
 import type { ReadRecords, Records } from '../../../core/records/records.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';

@@ -1,5 +1,5 @@
-import { type BatchWrite, packBatch } from '../../../core/machine/batch/batch-requests.ts';
-import type { KvQuery } from '../../../core/machine/kv/kv-types.ts';
+import { type BatchWrite, packBatch } from '../../../core/machine/root/batch/batch-requests.ts';
+import type { KvQuery } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedAnswer } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';

@@ -1,4 +1,4 @@
-import { LEADER, PREFER_AFTER_MS } from '../../../core/machine/leader/leader-requests.ts';
+import { LEADER, PREFER_AFTER_MS } from '../../../core/machine/features/leader/leader-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { Submit, Workload } from './workload.ts';
 

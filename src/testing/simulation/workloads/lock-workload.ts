@@ -1,5 +1,9 @@
-import type { KvQueryResult } from '../../../core/machine/kv/kv-types.ts';
-import { HOLDERS_MAX, type LockAcquire, type LockResult } from '../../../core/machine/lock/lock-requests.ts';
+import type { KvQueryResult } from '../../../core/machine/store/keys/kv-types.ts';
+import {
+  HOLDERS_MAX,
+  type LockAcquire,
+  type LockResult,
+} from '../../../core/machine/store/lock/lock-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkLockHistory } from '../checkers/lock-history.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';

@@ -1,6 +1,6 @@
-import type { AuthCommand } from '../../../core/machine/auth/auth-types.ts';
-import { packBatch } from '../../../core/machine/batch/batch-requests.ts';
-import type { Permission } from '../../../core/machine/requests.ts';
+import type { Permission } from '../../../core/machine/framework/requests.ts';
+import { packBatch } from '../../../core/machine/root/batch/batch-requests.ts';
+import type { AuthCommand } from '../../../core/machine/store/auth/auth-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkPermissionsHistory, SECRETS } from '../checkers/permissions-history.ts';
 import { userOf } from '../clients/simulated-client.ts';

@@ -1,10 +1,10 @@
-import { fromKvRow, type KvRow } from '../../../core/machine/kv/kv-records.ts';
 import type {
   QueueCommand,
   QueueKeyLimit,
   QueueResult,
   ReceivedMessage,
-} from '../../../core/machine/queue/queue-types.ts';
+} from '../../../core/machine/features/queue/queue-types.ts';
+import { fromKvRow, type KvRow } from '../../../core/machine/store/keys/kv-records.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkQueueHistory } from '../checkers/queue-history.ts';
 import { machineRecords } from '../machine-records.ts';

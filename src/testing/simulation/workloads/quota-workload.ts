@@ -1,5 +1,5 @@
-import { keyQuotas, readUse } from '../../../core/machine/quota/quota-records.ts';
-import { QUOTA_USAGE } from '../../../core/machine/quota/quota-requests.ts';
+import { keyQuotas, readUse } from '../../../core/machine/store/quota/quota-records.ts';
+import { QUOTA_USAGE } from '../../../core/machine/store/quota/quota-requests.ts';
 import type { RecordTree } from '../../../core/records/record-tree.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { claim } from '../violation.ts';

@@ -1,4 +1,4 @@
-import type { Consistency } from '../../../core/replica/input.ts';
+import type { Consistency } from '../../../core/replica/shared/input.ts';
 import type { Random } from '../../../lib/base/random.ts';
 
 /** The consistency level of a query. */

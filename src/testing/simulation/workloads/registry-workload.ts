@@ -2,7 +2,7 @@ import type {
   InstanceStatus,
   RegistryCommand,
   RegistryQuery,
-} from '../../../core/machine/registry/registry-types.ts';
+} from '../../../core/machine/features/registry/registry-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkRegistryHistory } from '../checkers/registry-history.ts';

@@ -1,5 +1,5 @@
-import { builtInMachines } from '../../../core/machine/built-in-machines.ts';
 import { SeededRandom } from '../../../lib/base/seeded-random.ts';
+import { builtInMachines } from '../../../node/built-in-machines.ts';
 import type { SaleStatistics } from '../checkers/sale.ts';
 import { AMPLE_QUEUES, type Swarm } from '../faults/swarm.ts';
 import { execute, type Failure } from '../run.ts';

@@ -1,4 +1,4 @@
-import type { Order, ShopCommand, ShopQuery } from '../../../core/machine/shop/shop-types.ts';
+import type { Order, ShopCommand, ShopQuery } from '../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { CallRecord } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';

@@ -4,7 +4,7 @@ import type {
   ShopCommand,
   ShopQuery,
   ShopResult,
-} from '../../../core/machine/shop/shop-types.ts';
+} from '../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { checkSale, type SaleStatistics } from '../checkers/sale.ts';
 import { checkShopHistory } from '../checkers/shop-history.ts';

@@ -1,4 +1,4 @@
-import { SPARE_AFTER_MS } from '../../../core/machine/spare/spare-requests.ts';
+import { SPARE_AFTER_MS } from '../../../core/machine/features/spare/spare-requests.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { Submit, Workload } from './workload.ts';
 

@@ -1,6 +1,11 @@
-import { packBatch } from '../../../core/machine/batch/batch-requests.ts';
-import type { KvPut } from '../../../core/machine/kv/kv-types.ts';
-import type { Comparator, Txn, TxnComparison, TxnOperation } from '../../../core/machine/txn/txn-requests.ts';
+import { packBatch } from '../../../core/machine/root/batch/batch-requests.ts';
+import type {
+  Comparator,
+  Txn,
+  TxnComparison,
+  TxnOperation,
+} from '../../../core/machine/root/txn/txn-requests.ts';
+import type { KvPut } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { CallRecord } from '../calls.ts';
 import { checkTxnHistory } from '../checkers/txn-history.ts';

@@ -1,13 +1,13 @@
-import { fromKvRow, type KvRow } from '../../../core/machine/kv/kv-records.ts';
-import { QUEUES } from '../../../core/machine/queue/queue-requests.ts';
+import { QUEUES } from '../../../core/machine/features/queue/queue-requests.ts';
 import type {
   QueueCommand,
   QueueQueryResult,
   QueueReceipt,
   QueueResult,
-} from '../../../core/machine/queue/queue-types.ts';
-import type { RecordStep, StoredStep } from '../../../core/machine/queue/step-types.ts';
-import type { TxnResult } from '../../../core/machine/txn/txn-requests.ts';
+} from '../../../core/machine/features/queue/queue-types.ts';
+import type { RecordStep, StoredStep } from '../../../core/machine/features/queue/step-types.ts';
+import type { TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
+import { fromKvRow, type KvRow } from '../../../core/machine/store/keys/kv-records.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';
 import { machineRecords } from '../machine-records.ts';

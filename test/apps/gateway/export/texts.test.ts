@@ -3,7 +3,7 @@ import { haproxyText } from '../../../../src/apps/gateway/export/export-services
 import { exportedService } from '../../../../src/apps/gateway/export/exported-service.ts';
 import { nginxText } from '../../../../src/apps/gateway/export/nginx-text.ts';
 import { servicesIn, upstreamName } from '../../../../src/apps/gateway/export/upstream-name.ts';
-import type { ServiceInstance } from '../../../../src/core/machine/registry/registry-types.ts';
+import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 
 /** A name that the registry rejects. The exporters do not rely on that. */
 const HOSTILE = 'a"; }\nserver 6.6.6.6;\r\u2028# \u{1F600}\\';

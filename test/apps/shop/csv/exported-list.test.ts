@@ -3,7 +3,7 @@ import { formatProducts } from '../../../../src/apps/shop/csv/format-products.ts
 import { isOldExport } from '../../../../src/apps/shop/csv/old-export.ts';
 import { type ImportPlan, planImport, type PlanOptions } from '../../../../src/apps/shop/csv/plan-import.ts';
 import { readProducts } from '../../../../src/apps/shop/csv/read-products.ts';
-import type { Product } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
 
 const SHOP = { clusterId: 'shop' };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { planImport } from '../../../../src/apps/shop/csv/plan-import.ts';
 import type { ListedProduct } from '../../../../src/apps/shop/csv/read-products.ts';
-import type { Product } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 
 function product(productId: number, fields: Partial<Product>): Product {
   const pieces = { stock: 5, reserved: 1, sold: 2, supplied: 8 };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Position } from '../../../../src/core/raft/entry.ts';
 import type { RecordEntry } from '../../../../src/core/records/records.ts';
-import type { StagedChange } from '../../../../src/core/replica/output.ts';
+import type { StagedChange } from '../../../../src/core/replica/shared/output.ts';
 import type { StateContents, StateStorage } from '../../../../src/node/storage/state-storage.ts';
 import { recordsOf, StoredRecords } from './stored-records.ts';
 

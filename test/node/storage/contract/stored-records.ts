@@ -5,7 +5,7 @@ import type { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { HeldChanges, RecordChange, RecordEntry } from '../../../../src/core/records/records.ts';
 import { sizeOf } from '../../../../src/core/records/size-of.ts';
 import { stampOf } from '../../../../src/core/records/stamp.ts';
-import type { StagedChange } from '../../../../src/core/replica/output.ts';
+import type { StagedChange } from '../../../../src/core/replica/shared/output.ts';
 import { allOf } from '../../../../src/lib/base/byte-range.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';
 

@@ -1,4 +1,4 @@
-import type { Order, Product } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Order, Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import type { Operation } from '../history.ts';
 import type { SingleWriterKey } from '../single-writer-key.ts';
 import type { SeenRun } from '../workloads/watchers.ts';

@@ -1,4 +1,4 @@
-import type { Order, OrderState, Product } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { Order, OrderState, Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import type { Operation } from '../history.ts';
 import { STOCK } from '../workloads/shop.ts';
 import { operationsOf, describeOperation } from './evidence.ts';

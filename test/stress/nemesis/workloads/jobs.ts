@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { waitUntil } from '../../../../cluster/wait-until.ts';
 import { type DefinedJob, defineJob } from '../../../../src/client/jobs/define-job.ts';
-import { field } from '../../../../src/core/machine/field.ts';
+import { field } from '../../../../src/core/machine/framework/field.ts';
 import type { WorkloadClient, Workload } from './workload.ts';
 
 const KEY_MAX = 100;

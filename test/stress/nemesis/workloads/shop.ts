@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ShopReply } from '../../../../src/client/shop/shop-channel.ts';
-import type { NewOrder } from '../../../../src/core/machine/shop/order-types.ts';
-import type { Order } from '../../../../src/core/machine/shop/shop-types.ts';
+import type { NewOrder } from '../../../../src/core/machine/features/shop/order-types.ts';
+import type { Order } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { refused } from '../history.ts';
 import type { CallResult } from '../history.ts';

@@ -1,4 +1,4 @@
-import type { Permission } from '../../../../src/core/machine/requests.ts';
+import type { Permission } from '../../../../src/core/machine/framework/requests.ts';
 
 /** Callers without credentials may connect, and read a single key. */
 export const GUEST: Readonly<Record<string, readonly Permission[]>> = {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { builtInMachines } from '../../../../src/core/machine/built-in-machines.ts';
-import { STEP_PAUSE_MS } from '../../../../src/core/machine/collection/collection-limits.ts';
-import type { CollectionRecord } from '../../../../src/core/machine/collection/collection-records.ts';
-import { COLLECTIONS } from '../../../../src/core/machine/collection/collection-requests.ts';
+import { STEP_PAUSE_MS } from '../../../../src/core/machine/features/collection/collection-limits.ts';
+import type { CollectionRecord } from '../../../../src/core/machine/features/collection/collection-records.ts';
+import { COLLECTIONS } from '../../../../src/core/machine/features/collection/collection-requests.ts';
 import type { Records } from '../../../../src/core/records/records.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
+import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
 import { checkCollectionHistory } from '../../../../src/testing/simulation/checkers/collection/collection-history.ts';
 import {
   checkCollectionReads,

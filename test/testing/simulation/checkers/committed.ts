@@ -1,4 +1,4 @@
-import type { SessionStamp, StoreEvent } from '../../../../src/core/machine/command.ts';
+import type { SessionStamp, StoreEvent } from '../../../../src/core/machine/framework/command.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { SimulatedAnswer, CallRecord } from '../../../../src/testing/simulation/calls.ts';
 import type {

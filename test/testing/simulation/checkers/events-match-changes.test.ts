@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { StoreEvent } from '../../../../src/core/machine/command.ts';
+import type { StoreEvent } from '../../../../src/core/machine/framework/command.ts';
 import { checkEventsMatchChanges } from '../../../../src/testing/simulation/checkers/events-match-changes.ts';
 import type { Changed } from '../../../../src/testing/simulation/properties/state-follows-log.ts';
 

@@ -1,8 +1,12 @@
-import { CLOCK, type CommandOutcome, type StoreEvent } from '../../../../src/core/machine/command.ts';
-import { eventsFrom } from '../../../../src/core/machine/history/read-events.ts';
-import type { AnyMachine } from '../../../../src/core/machine/machine.ts';
-import { readVersion, readRootState } from '../../../../src/core/machine/root-records.ts';
-import { createRoot, type Root } from '../../../../src/core/machine/root.ts';
+import {
+  CLOCK,
+  type CommandOutcome,
+  type StoreEvent,
+} from '../../../../src/core/machine/framework/command.ts';
+import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
+import { readVersion, readRootState } from '../../../../src/core/machine/framework/root-records.ts';
+import { createRoot, type Root } from '../../../../src/core/machine/root/root.ts';
+import { eventsFrom } from '../../../../src/core/machine/store/history/read-events.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../../../../src/testing/simulation/calls.ts';

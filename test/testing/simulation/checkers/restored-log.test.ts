@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { bodyForLog } from '../../../../src/core/machine/body-for-log.ts';
-import { createRoot, type Root } from '../../../../src/core/machine/root.ts';
+import { bodyForLog } from '../../../../src/core/machine/root/body-for-log.ts';
+import { createRoot, type Root } from '../../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';

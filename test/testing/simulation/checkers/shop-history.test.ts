@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Applied, At } from '../../../../src/core/machine/machine.ts';
-import type { Order, ShopCommand, ShopResult } from '../../../../src/core/machine/shop/shop-types.ts';
-import { shop } from '../../../../src/core/machine/shop/shop.ts';
+import type {
+  Order,
+  ShopCommand,
+  ShopResult,
+} from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { shop } from '../../../../src/core/machine/features/shop/shop.ts';
+import type { Applied, At } from '../../../../src/core/machine/framework/machine.ts';
 import type { Records } from '../../../../src/core/records/records.ts';
 import { checkShopHistory } from '../../../../src/testing/simulation/checkers/shop-history.ts';
 import { checkShopRecords } from '../../../../src/testing/simulation/checkers/shop-records.ts';

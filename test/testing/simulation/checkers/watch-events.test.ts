@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { StoreEvent } from '../../../../src/core/machine/command.ts';
+import type { StoreEvent } from '../../../../src/core/machine/framework/command.ts';
 import { checkWatch, type WatchRecord } from '../../../../src/testing/simulation/checkers/watch-events.ts';
 
 const event = (revision: number, key: string, machine = 'kv'): StoreEvent => ({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Input } from '../../../../src/core/replica/input.ts';
+import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { Watcher } from '../../../../src/testing/simulation/clients/watcher.ts';
 import { EventQueue } from '../../../../src/testing/simulation/event-queue.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { command, defineMachine } from '../../../../src/core/machine/define-machine.ts';
-import type { AnyMachine } from '../../../../src/core/machine/machine.ts';
+import { command, defineMachine } from '../../../../src/core/machine/framework/define-machine.ts';
+import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
 import { simulate, type Simulation } from '../../../../src/testing/simulation/simulate.ts';
 import { simulation, walletV0, walletV1 } from './wallet-upgrade.ts';
 

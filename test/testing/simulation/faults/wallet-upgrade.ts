@@ -1,9 +1,9 @@
 /** Three versions of a state machine, and a simulation that upgrades it from the first or second to the third. */
 
 import { deepStrictEqual } from 'node:assert';
-import { command, defineMachine, query } from '../../../../src/core/machine/define-machine.ts';
-import { field } from '../../../../src/core/machine/field.ts';
-import type { AnyMachine } from '../../../../src/core/machine/machine.ts';
+import { command, defineMachine, query } from '../../../../src/core/machine/framework/define-machine.ts';
+import { field } from '../../../../src/core/machine/framework/field.ts';
+import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
 import { machineRecords } from '../../../../src/testing/simulation/machine-records.ts';
 import type { Simulation } from '../../../../src/testing/simulation/simulation.ts';
 import type { FinishedRun } from '../../../../src/testing/simulation/workloads/workload.ts';

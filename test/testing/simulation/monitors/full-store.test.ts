@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { DELETED_RECORDS } from '../../../../src/core/machine/mvcc/mvcc-requests.ts';
+import { DELETED_RECORDS } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
-import type { DiskCapacity, Input } from '../../../../src/core/replica/input.ts';
-import type { Output, ReplicaReply } from '../../../../src/core/replica/output.ts';
-import type { ReplicaStatus } from '../../../../src/core/replica/status.ts';
+import type { DiskCapacity, Input } from '../../../../src/core/replica/shared/input.ts';
+import type { Output, ReplicaReply } from '../../../../src/core/replica/shared/output.ts';
+import type { ReplicaStatus } from '../../../../src/core/replica/shared/status.ts';
 import {
   checkSpace,
   isStoreFull,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Message } from '../../../../src/core/raft/message.ts';
-import type { Input } from '../../../../src/core/replica/input.ts';
+import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import { QuietTurns } from '../../../../src/testing/simulation/monitors/quiet-turns.ts';
 import { EMPTY_OUTPUT } from '../../../core/replica/empty-output.ts';
 import { raft } from '../properties/synthetic.ts';

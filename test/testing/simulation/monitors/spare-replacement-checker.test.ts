@@ -5,7 +5,7 @@ import {
   bootstrapConfiguration,
   type Configuration,
 } from '../../../../src/core/raft/configuration.ts';
-import type { Input } from '../../../../src/core/replica/input.ts';
+import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
 import { SpareReplacementChecker } from '../../../../src/testing/simulation/monitors/spare-replacement-checker.ts';
 import { CoverageMarks } from '../../../../src/testing/simulation/reports/coverage-marks.ts';

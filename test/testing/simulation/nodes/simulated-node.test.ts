@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createRoot } from '../../../../src/core/machine/root.ts';
+import { createRoot } from '../../../../src/core/machine/root/root.ts';
 import { bootstrapConfiguration } from '../../../../src/core/raft/configuration.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { msgpackCodec } from '../../../../src/lib/codec/msgpack-codec.ts';

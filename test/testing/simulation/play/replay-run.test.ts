@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AnyMachine } from '../../../../src/core/machine/machine.ts';
+import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
 import { viewOf } from '../../../../src/testing/simulation/play/play-view.ts';
 import { PlayedRun } from '../../../../src/testing/simulation/play/played-run.ts';
 import { replayRun } from '../../../../src/testing/simulation/play/replay-run.ts';

@@ -2,8 +2,8 @@ import { bootstrapConfiguration, type Configuration } from '../../../../src/core
 import type { Entry, HardState } from '../../../../src/core/raft/entry.ts';
 import type { RaftInspection } from '../../../../src/core/raft/inspection.ts';
 import type { LogWrite } from '../../../../src/core/raft/log-writer.ts';
-import type { Input } from '../../../../src/core/replica/input.ts';
-import type { Output } from '../../../../src/core/replica/output.ts';
+import type { Input } from '../../../../src/core/replica/shared/input.ts';
+import type { Output } from '../../../../src/core/replica/shared/output.ts';
 import type { DurableLog, TurnView } from '../../../../src/testing/simulation/properties/property.ts';
 import { EMPTY_OUTPUT } from '../../../core/replica/empty-output.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { CommandOutcome } from '../../../../src/core/machine/command.ts';
-import { createRoot } from '../../../../src/core/machine/root.ts';
+import type { CommandOutcome } from '../../../../src/core/machine/framework/command.ts';
+import { createRoot } from '../../../../src/core/machine/root/root.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { PROTOCOL_6 } from '../../../../src/lib/base/version.ts';
 import type { ReferenceEntry } from '../../../../src/testing/simulation/monitors/reference.ts';

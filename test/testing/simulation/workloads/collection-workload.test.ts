@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { builtInMachines } from '../../../../src/core/machine/built-in-machines.ts';
-import { createRoot } from '../../../../src/core/machine/root.ts';
+import { createRoot } from '../../../../src/core/machine/root/root.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
+import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
 import { OVERLAPPED_BACKFILL } from '../../../../src/testing/simulation/checkers/collection/backfill-marks.ts';
 import { CollectionWorkload } from '../../../../src/testing/simulation/workloads/collection/collection-workload.ts';
 import { PlainLog } from '../checkers/plain-log.ts';

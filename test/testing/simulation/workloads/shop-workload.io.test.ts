@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ShopCommand, ShopResult } from '../../../../src/core/machine/shop/shop-types.ts';
-import { shop } from '../../../../src/core/machine/shop/shop.ts';
+import type { ShopCommand, ShopResult } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { shop } from '../../../../src/core/machine/features/shop/shop.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
 import { FIRST_VERSION, PROTOCOL_VERSION } from '../../../../src/lib/base/version.ts';
 import { ShopWorkload } from '../../../../src/testing/simulation/workloads/shop-workload.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { builtInMachines } from '../../../../src/core/machine/built-in-machines.ts';
-import { unpackTxnResult } from '../../../../src/core/machine/txn/txn-batch-requests.ts';
-import type { TxnResult } from '../../../../src/core/machine/txn/txn-requests.ts';
+import { unpackTxnResult } from '../../../../src/core/machine/root/txn/txn-batch-requests.ts';
+import type { TxnResult } from '../../../../src/core/machine/root/txn/txn-requests.ts';
 import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
+import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
 import type { SimulatedAnswer, SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import { checkEventsMatchChanges } from '../../../../src/testing/simulation/checkers/events-match-changes.ts';
 import { checkTxnHistory } from '../../../../src/testing/simulation/checkers/txn-history.ts';

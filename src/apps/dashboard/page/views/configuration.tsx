@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import type { SettingsRevision } from '../../../../core/machine/gateway/gateway-requests.ts';
+import type { SettingsRevision } from '../../../../core/machine/features/gateway/gateway-requests.ts';
 import type { ConfigurationData, SettingsDiff } from '../../sources/configuration-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { type Column, DataTable } from '../data-table.tsx';

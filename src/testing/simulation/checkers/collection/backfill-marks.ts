@@ -1,4 +1,4 @@
-import { decodeKey } from '../../../../core/machine/collection/index-keys.ts';
+import { decodeKey } from '../../../../core/machine/features/collection/index-keys.ts';
 import type { ReferenceEntry } from '../../monitors/reference.ts';
 import type { CoverageMarks } from '../../reports/coverage-marks.ts';
 import { TICKETS } from '../../workloads/collection/tickets.ts';

@@ -1,12 +1,12 @@
-import type { IndexRecord } from '../../../../core/machine/collection/collection-records.ts';
-import { COLLECTIONS } from '../../../../core/machine/collection/collection-requests.ts';
+import type { IndexRecord } from '../../../../core/machine/features/collection/collection-records.ts';
+import { COLLECTIONS } from '../../../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
   DocumentChange,
   DocumentsComparison,
-} from '../../../../core/machine/collection/collection-types.ts';
-import type { StoreEvent } from '../../../../core/machine/command.ts';
-import type { Txn, TxnResult } from '../../../../core/machine/txn/txn-requests.ts';
+} from '../../../../core/machine/features/collection/collection-types.ts';
+import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
+import type { Txn, TxnResult } from '../../../../core/machine/root/txn/txn-requests.ts';
 import { RecordTree } from '../../../../core/records/record-tree.ts';
 import { present } from '../../../../lib/base/assert.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';

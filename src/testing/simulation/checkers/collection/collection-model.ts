@@ -1,13 +1,13 @@
 /** A model of collections that has no index entries and no encoding: it filters and sorts the documents themselves. */
 
-import { STEP_RECORDS_MAX } from '../../../../core/machine/collection/collection-limits.ts';
+import { STEP_RECORDS_MAX } from '../../../../core/machine/features/collection/collection-limits.ts';
 import type {
   CollectionCommand,
   CollectionDefinition,
   IndexDefinition,
   IndexStatus,
   WriteDocument,
-} from '../../../../core/machine/collection/collection-types.ts';
+} from '../../../../core/machine/features/collection/collection-types.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
 import type { Ticket, View } from '../../workloads/collection/tickets.ts';
 

@@ -1,9 +1,9 @@
-import { COLLECTIONS } from '../../../../core/machine/collection/collection-requests.ts';
+import { COLLECTIONS } from '../../../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionQueryResult,
   DocumentChange,
-} from '../../../../core/machine/collection/collection-types.ts';
-import type { StoreEvent } from '../../../../core/machine/command.ts';
+} from '../../../../core/machine/features/collection/collection-types.ts';
+import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
 import { deepEqual } from '../../deep-equal.ts';
 import type { CoverageMarks } from '../../reports/coverage-marks.ts';

@@ -8,7 +8,7 @@ import {
   readUsage,
   type Task,
   taskKey,
-} from '../../../../core/machine/collection/collection-records.ts';
+} from '../../../../core/machine/features/collection/collection-records.ts';
 import { prefixEnd, type ReadRecords, type RecordEntry } from '../../../../core/records/records.ts';
 import { claim } from '../../violation.ts';
 import type { Ticket } from '../../workloads/collection/tickets.ts';

@@ -2,12 +2,12 @@ import {
   documentPrefix,
   type DocumentRecord,
   readCollection,
-} from '../../../../core/machine/collection/collection-records.ts';
-import { COLLECTIONS } from '../../../../core/machine/collection/collection-requests.ts';
+} from '../../../../core/machine/features/collection/collection-records.ts';
+import { COLLECTIONS } from '../../../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionResult,
   WriteDocument,
-} from '../../../../core/machine/collection/collection-types.ts';
+} from '../../../../core/machine/features/collection/collection-types.ts';
 import { prefixEnd, type ReadRecords } from '../../../../core/records/records.ts';
 import type { CallRecord } from '../../calls.ts';
 import { machineRecords } from '../../machine-records.ts';

@@ -1,4 +1,4 @@
-import type { Order, ShopCommand } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { ReadRecords } from '../../../../core/records/records.ts';
 import { isObject } from '../../../../lib/base/is-object.ts';
 import { machineRecords } from '../../machine-records.ts';

@@ -1,5 +1,5 @@
-import type { StoreEvent } from '../../../../core/machine/command.ts';
-import type { Order, ShopCommand, ShopResult } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, ShopCommand, ShopResult } from '../../../../core/machine/features/shop/shop-types.ts';
+import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
 import { deepEqual } from '../../deep-equal.ts';
 import { type AppliedShopCommand, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 

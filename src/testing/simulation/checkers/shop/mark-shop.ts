@@ -1,5 +1,5 @@
-import type { StoreEvent } from '../../../../core/machine/command.ts';
-import type { Order } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order } from '../../../../core/machine/features/shop/shop-types.ts';
+import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
 import type { CoverageMarks } from '../../reports/coverage-marks.ts';
 
 /** Updates the coverage counters for the situations that appear in the shop's events. */

@@ -1,4 +1,4 @@
-import type { Order, OrderState } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, OrderState } from '../../../../core/machine/features/shop/shop-types.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 

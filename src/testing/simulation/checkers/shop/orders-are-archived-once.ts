@@ -1,4 +1,4 @@
-import type { ArchiveCommand, Order } from '../../../../core/machine/shop/shop-types.ts';
+import type { ArchiveCommand, Order } from '../../../../core/machine/features/shop/shop-types.ts';
 import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Order, ShopCommand, WantedLine } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, ShopCommand, WantedLine } from '../../../../core/machine/features/shop/shop-types.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, unitsOf, type ShopContents, type ShopRule, type ShopStep } from './shop-step.ts';
 

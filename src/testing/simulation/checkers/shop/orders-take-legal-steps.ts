@@ -1,4 +1,4 @@
-import type { Order, OrderState, ShopCommand } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, OrderState, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
 import { type Change, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Order, ShopQueryResult, ShopQuery } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, ShopQueryResult, ShopQuery } from '../../../../core/machine/features/shop/shop-types.ts';
 import { deepEqual } from '../../deep-equal.ts';
 import { claimAt, type ShopContents, type ShopRead } from './shop-step.ts';
 

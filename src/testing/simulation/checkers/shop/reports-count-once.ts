@@ -1,4 +1,4 @@
-import type { Payment, ShopCommand } from '../../../../core/machine/shop/shop-types.ts';
+import type { Payment, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
 import { archivedIn, claimAt, type ShopRule, type ShopStep } from './shop-step.ts';
 
 type Report = Extract<ShopCommand, { readonly kind: 'record-payment' }>;

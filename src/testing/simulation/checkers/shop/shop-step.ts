@@ -1,4 +1,3 @@
-import type { StoreEvent } from '../../../../core/machine/command.ts';
 import type {
   Order,
   Product,
@@ -7,7 +6,8 @@ import type {
   ShopQuery,
   ShopResult,
   User,
-} from '../../../../core/machine/shop/shop-types.ts';
+} from '../../../../core/machine/features/shop/shop-types.ts';
+import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
 import { claim } from '../../violation.ts';
 import type { CompletedQuery } from '../completed-queries.ts';
 

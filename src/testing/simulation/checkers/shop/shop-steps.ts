@@ -1,11 +1,11 @@
-import { CLOCK } from '../../../../core/machine/command.ts';
 import type {
   Order,
   Product,
   ShopCommand,
   ShopResult,
   User,
-} from '../../../../core/machine/shop/shop-types.ts';
+} from '../../../../core/machine/features/shop/shop-types.ts';
+import { CLOCK } from '../../../../core/machine/framework/command.ts';
 import { byteOrder } from '../../../../lib/base/binary-string.ts';
 import { FIRST_VERSION } from '../../../../lib/base/version.ts';
 import { versionIn } from '../../cluster-version.ts';

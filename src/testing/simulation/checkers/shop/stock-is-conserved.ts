@@ -1,4 +1,4 @@
-import type { Order, OrderState, Product } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, OrderState, Product } from '../../../../core/machine/features/shop/shop-types.ts';
 import { archivedIn, claimAt, unitsOf, type ShopRule, type ShopStep } from './shop-step.ts';
 
 interface Held {

@@ -1,5 +1,5 @@
-import { STEP_RECORDS_MAX } from '../../../../core/machine/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../../../core/machine/collection/collection-requests.ts';
+import { STEP_RECORDS_MAX } from '../../../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
   CollectionDefinition,
@@ -7,8 +7,12 @@ import type {
   CollectionQueryResult,
   CollectionResult,
   WriteDocument,
-} from '../../../../core/machine/collection/collection-types.ts';
-import type { TxnComparison, TxnOperation, TxnResult } from '../../../../core/machine/txn/txn-requests.ts';
+} from '../../../../core/machine/features/collection/collection-types.ts';
+import type {
+  TxnComparison,
+  TxnOperation,
+  TxnResult,
+} from '../../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import type { CallRecord, SimulatedAnswer, SimulatedCall } from '../../calls.ts';
 import { checkCollectionHistory } from '../../checkers/collection/collection-history.ts';

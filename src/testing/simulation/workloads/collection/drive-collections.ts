@@ -1,5 +1,8 @@
-import { firstTask, readCollection } from '../../../../core/machine/collection/collection-records.ts';
-import { COLLECTIONS } from '../../../../core/machine/collection/collection-requests.ts';
+import {
+  firstTask,
+  readCollection,
+} from '../../../../core/machine/features/collection/collection-records.ts';
+import { COLLECTIONS } from '../../../../core/machine/features/collection/collection-requests.ts';
 import type { SeededRandom } from '../../../../lib/base/seeded-random.ts';
 import { checkLiveQuery } from '../../checkers/collection/collection-reads.ts';
 import { checkIndexRecords } from '../../checkers/collection/index-records.ts';

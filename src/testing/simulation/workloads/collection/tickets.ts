@@ -1,12 +1,16 @@
 /** The collections of `CollectionWorkload`, and the parts of their indexes that it reads. */
 
-import { INDEXES_MAX } from '../../../../core/machine/collection/collection-limits.ts';
+import { INDEXES_MAX } from '../../../../core/machine/features/collection/collection-limits.ts';
 import type {
   CollectionDefinition,
   IndexDefinition,
   IndexSpan,
-} from '../../../../core/machine/collection/collection-types.ts';
-import { encodeValue, INDEX_END, primaryIndex } from '../../../../core/machine/collection/index-keys.ts';
+} from '../../../../core/machine/features/collection/collection-types.ts';
+import {
+  encodeValue,
+  INDEX_END,
+  primaryIndex,
+} from '../../../../core/machine/features/collection/index-keys.ts';
 
 /** A document of the workload. Its text is lower-case ASCII, so `<` orders it as an index does. */
 export interface Ticket {

@@ -1,4 +1,8 @@
-import type { Order, ShopCommand, ShopQueryResult } from '../../../../core/machine/shop/shop-types.ts';
+import type {
+  Order,
+  ShopCommand,
+  ShopQueryResult,
+} from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { drawReadKind } from '../read-kinds.ts';
 import type { Submit } from '../workload.ts';

@@ -1,4 +1,8 @@
-import type { CheckoutDetails, Order, WantedLine } from '../../../../core/machine/shop/shop-types.ts';
+import type {
+  CheckoutDetails,
+  Order,
+  WantedLine,
+} from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import type { Submit } from '../workload.ts';
 import { reportPayment } from './paying.ts';

@@ -1,4 +1,4 @@
-import type { ShopQueryResult, ShopCommand } from '../../../../core/machine/shop/shop-types.ts';
+import type { ShopQueryResult, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { drawReadKind } from '../read-kinds.ts';

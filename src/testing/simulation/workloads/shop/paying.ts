@@ -1,4 +1,4 @@
-import type { Order, ShopCommand } from '../../../../core/machine/shop/shop-types.ts';
+import type { Order, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import type { Submit } from '../workload.ts';
 import type { ShopChannel } from './shop-channel.ts';

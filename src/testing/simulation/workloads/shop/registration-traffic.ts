@@ -1,4 +1,4 @@
-import type { ShopCommand, User } from '../../../../core/machine/shop/shop-types.ts';
+import type { ShopCommand, User } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import type { Submit } from '../workload.ts';
 import { PASSWORD_HASH } from './login-traffic.ts';

@@ -1,4 +1,9 @@
-import type { Order, ShopCommand, ShopResult, User } from '../../../../core/machine/shop/shop-types.ts';
+import type {
+  Order,
+  ShopCommand,
+  ShopResult,
+  User,
+} from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import type { SimulatedAnswer } from '../../calls.ts';
 import type { Submit } from '../workload.ts';

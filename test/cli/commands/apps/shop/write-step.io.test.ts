@@ -4,7 +4,7 @@ import { formatProducts } from '../../../../../src/apps/shop/csv/format-products
 import { type ImportStep, planImport } from '../../../../../src/apps/shop/csv/plan-import.ts';
 import { readProducts } from '../../../../../src/apps/shop/csv/read-products.ts';
 import type { Client } from '../../../../../src/client/client.ts';
-import type { Product } from '../../../../../src/core/machine/shop/shop-types.ts';
+import type { Product } from '../../../../../src/core/machine/features/shop/shop-types.ts';
 import { present } from '../../../../../src/lib/base/assert.ts';
 import { setUp } from '../../../../client/fixture.ts';
 

@@ -14,7 +14,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DrillCluster } from '../../../../../cluster/drill-cluster.ts';
 import { NodeHttp } from '../../../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../../../src/client/client.ts';
-import type { BackupReport, LogRange } from '../../../../../src/core/machine/backup/backup-requests.ts';
+import type {
+  BackupReport,
+  LogRange,
+} from '../../../../../src/core/machine/features/backup/backup-requests.ts';
 import { nodeConfig } from '../../../../../src/node/config.ts';
 import { startNode } from '../../../../../src/node/node.ts';
 import { BackupsClient } from '../../../../../src/operations/backup/backups-client.ts';

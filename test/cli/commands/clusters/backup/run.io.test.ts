@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Permission } from '../../../../../src/core/machine/requests.ts';
+import type { Permission } from '../../../../../src/core/machine/framework/requests.ts';
 import { GuardedCluster } from '../../../../node/guarded-cluster.ts';
 import { backupsIn } from '../../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';

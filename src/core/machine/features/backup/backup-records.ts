@@ -1,0 +1,88 @@
+/**
+ * Records of the state machine `kvorum-backup`, by key:
+ * - `p<plan>`: the plan's schedule
+ * - `g<plan>`: the plan's last successful run
+ * - `r<id>`: a run
+ * - `s<id>`: a shipped range of the log, see `log-ranges.ts`
+ */
+
+import { orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { ReadSpaces } from '../../../records/spaces.ts';
+import { readRootState } from '../../framework/root-records.ts';
+import { BACKUP_RUNS_MAX, type BackupPlan, type BackupRun, BACKUPS } from './backup-requests.ts';
+
+export const getPlan = (records: ReadRecords, plan: string): BackupPlan | undefined =>
+  records.get<BackupPlan>(`p${plan}`);
+
+export function plansIn(records: ReadRecords): readonly BackupPlan[] {
+  return Array.from(records.range<BackupPlan>('p', 'q'), ([, plan]) => plan);
+}
+
+/** Returns the last successful run of each plan. */
+export function goodRunsIn(records: ReadRecords): readonly BackupRun[] {
+  return Array.from(records.range<BackupRun>('g', 'h'), ([, run]) => run);
+}
+
+/** Returns the most recent runs, newest first. */
+export function runsIn(records: ReadRecords): readonly BackupRun[] {
+  return Array.from(records.range<BackupRun>('r', 's', { reverse: true }), ([, run]) => run);
+}
+
+export function putPlan(records: Records, plan: BackupPlan): void {
+  records.put(`p${plan.plan}`, plan);
+}
+
+/** Deletes a plan. Returns whether it existed. */
+export function deletePlan(records: Records, plan: string): boolean {
+  return records.delete(`p${plan}`);
+}
+
+/** Stores a run, and evicts the oldest run if there are too many. */
+export function addRun(records: Records, run: BackupRun): void {
+  records.put(`r${orderedKey(run.id)}`, run);
+  if (run.fault === undefined) records.put(`g${run.plan}`, run);
+  const keys = Array.from(records.range('r', 's', { reverse: true }), ([key]) => key);
+  for (const key of keys.slice(BACKUP_RUNS_MAX)) records.delete(key);
+}
+
+/** The age of the last successful backup, and the overdue plans. */
+export interface BackupAges {
+  /** Age of the last successful backup of any plan. Undefined if there is none. */
+  readonly ageMs: number | undefined;
+  /** Plans whose last successful backup is older than the plan allows. */
+  readonly late: readonly LatePlan[];
+}
+
+export interface LatePlan {
+  readonly plan: BackupPlan;
+  /** Time since the last successful backup, or since the plan was created. */
+  readonly ageMs: number;
+  readonly hasGood: boolean;
+}
+
+/**
+ * Returns the ages of the last successful backups.
+ *
+ * An age is the larger of the elapsed wall clock time and the elapsed log time. Neither is enough alone: a wall clock
+ * that was ahead during a backup would hide missed backups, and log time stops while there is no leader.
+ *
+ * @param wallMs - current wall clock time
+ */
+export function backupAges(spaces: ReadSpaces, wallMs: number): BackupAges {
+  const records = spaces.space(BACKUPS);
+  const good = goodRunsIn(records);
+  const plans = plansIn(records);
+  if (good.length + plans.length === 0) return { ageMs: undefined, late: [] };
+  const { timeMs } = readRootState(spaces);
+  const since = (begin: { readonly wallMs: number; readonly timeMs: number }): number =>
+    Math.max(0, Math.round(wallMs - begin.wallMs), Math.round(timeMs - begin.timeMs));
+  const late = plans.flatMap((plan): readonly LatePlan[] => {
+    const last = good.find((run) => run.plan === plan.plan);
+    const planMs = since({ wallMs: plan.sinceWallMs, timeMs: plan.sinceMs });
+    const ageMs = last === undefined ? planMs : since(last);
+    // A new schedule gets its full grace period, however old the previous schedule's backups are.
+    return Math.min(ageMs, planMs) > plan.lateMs ? [{ plan, ageMs, hasGood: last !== undefined }] : [];
+  });
+  return { ageMs: good.length === 0 ? undefined : Math.min(...good.map(since)), late };
+}

@@ -1,0 +1,229 @@
+import type { Index, Revision } from '../../../../lib/base/flavor.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import { field, line } from '../../framework/field.ts';
+import { part, type Requests } from '../../framework/requests.ts';
+
+/** Maximum number of backup plans. */
+export const BACKUP_PLANS_MAX = 16;
+/** Maximum number of runs retained across all plans. */
+export const BACKUP_RUNS_MAX = 200;
+/** Maximum number of shipped log ranges retained across all plans. */
+export const LOG_RANGES_MAX = 200;
+/** Maximum length of a plan's name. */
+export const PLAN_NAME_LENGTH_MAX = 64;
+/** Maximum length of any other text about a backup. */
+export const BACKUP_TEXT_LENGTH_MAX = 1_024;
+/** Minimum and maximum interval between two backups: one minute and ten years. */
+export const BACKUP_EVERY_MS: { readonly min: number; readonly max: number } = {
+  min: 60_000,
+  max: 315_360_000_000,
+};
+
+// Commands, queries and results of the state machine `kvorum-backup`. Times are in ms.
+
+/** A backup schedule, as announced by the process that takes the backups. */
+export interface BackupSchedule {
+  /** Name of the plan. Each plan has its own schedule and runs. */
+  readonly plan: string;
+  /** Interval between two backups. */
+  readonly everyMs: number;
+  /** An alarm is raised when the last successful backup is older than this. */
+  readonly lateMs: number;
+  /** Human-readable schedule, such as `every 1d at 03:00 UTC`. */
+  readonly schedule: string;
+}
+
+/** A schedule registered with the cluster. */
+export interface BackupPlan extends BackupSchedule {
+  /** Wall clock time at which the schedule took effect, ms since 1970. */
+  readonly sinceWallMs: number;
+  /** Log time at which the schedule took effect. */
+  readonly sinceMs: number;
+}
+
+/** Outcome of one backup, reported by the process that took it. */
+export interface BackupReport {
+  readonly plan: string;
+  /** Time at which the backup was due, ms since 1970. */
+  readonly slotMs: number;
+  /** Duration of the backup. */
+  readonly tookMs: number;
+  readonly host: string;
+  /** Destination of the backup: a directory, or the command that received it. */
+  readonly place: string;
+  /** Name of the backup at its destination. */
+  readonly file: string;
+  /** Size of the backup in bytes; 0 if no backup was produced. */
+  readonly bytes: number;
+  /** Store revision that the backup contains; 0 if no backup was produced. */
+  readonly revision: Revision;
+  /** Why the backup failed. Absent if it succeeded. */
+  readonly fault?: string;
+}
+
+/** One backup attempt. */
+export interface BackupRun extends BackupReport {
+  /** Id that increases with each run. */
+  readonly id: number;
+  /** The leader's wall clock time when the backup started, ms since 1970. */
+  readonly wallMs: number;
+  /** Log time when the backup started. */
+  readonly timeMs: number;
+}
+
+/** A state of the store that can be restored. */
+export interface RecoveryPoint {
+  readonly revision: Revision;
+  /** Wall clock time, ms since 1970. */
+  readonly wallMs: number;
+}
+
+/** Where continuous backup stores its log segments. */
+export interface LogDestination {
+  /** A directory, or the command that receives the segments. */
+  readonly place: string;
+  /** Prefix of the segments' file names. The indexes of a segment's first and last entry follow it. */
+  readonly files: string;
+}
+
+/** Log entries that continuous backup has shipped to one destination, without a gap. */
+export interface LogRange extends LogDestination {
+  /** Id that increases with each range. */
+  readonly id: number;
+  readonly plan: string;
+  readonly host: string;
+  /** The segments contain the entries after this index. */
+  readonly afterIndex: Index;
+  /** Index of the last shipped entry. */
+  readonly lastIndex: Index;
+  /** The earliest state that can be restored. Absent until the range has a full backup. */
+  readonly from?: RecoveryPoint;
+  /** The state after the shipped entries. Absent until the first segment is stored. */
+  readonly to?: RecoveryPoint;
+  /** Whether the plan still ships to this range. */
+  readonly isOpen: boolean;
+  /** Whether this range began because the plan's previous range could not be continued. */
+  readonly followsGap: boolean;
+  /** Log time at which the range began or last grew. */
+  readonly reportedMs: number;
+  /** Wall clock time at which the range began or last grew, ms since 1970. */
+  readonly reportedWallMs: number;
+}
+
+/** The earliest and the latest state that can be restored, with every state between them. */
+export interface Recoverable {
+  readonly from: RecoveryPoint;
+  readonly to: RecoveryPoint;
+}
+
+/** Returns what a range can restore; undefined until it has a full backup. That backup may be ahead of the segments. */
+export function recoverable({ from, to = from }: LogRange): Recoverable | undefined {
+  if (from === undefined || to === undefined) return undefined;
+  return {
+    from,
+    to: { revision: Math.max(from.revision, to.revision), wallMs: Math.max(from.wallMs, to.wallMs) },
+  };
+}
+
+/** Commands of continuous backup. */
+export type LogCommand =
+  /** `previousTo` shortens the plan's open range, whose later segments are incomplete. */
+  | ({ readonly kind: 'begin-log'; readonly previousTo?: RecoveryPoint } & Pick<
+      LogRange,
+      'plan' | 'host' | 'place' | 'files' | 'afterIndex'
+    >)
+  | ({ readonly kind: 'extend-log' } & Pick<LogRange, 'id' | 'lastIndex' | 'from' | 'to'>)
+  | { readonly kind: 'end-log'; readonly plan: string }
+  /** The segments up to `index` were deleted, and `from` is the oldest full backup that still has its log. */
+  | ({ readonly kind: 'prune-log'; readonly index: Index; readonly from: RecoveryPoint } & LogDestination);
+
+export type BackupCommand =
+  | LogCommand
+  /** Stores a schedule, replacing any existing schedule of the same plan. */
+  | ({ readonly kind: 'plan' } & BackupSchedule)
+  /** Deletes a plan. Its runs are retained. */
+  | { readonly kind: 'unplan'; readonly plan: string }
+  | ({ readonly kind: 'report' } & BackupReport);
+
+export type BackupResult =
+  | { readonly kind: 'planned'; readonly plan: BackupPlan }
+  | { readonly kind: 'unplanned'; readonly existed: boolean }
+  | { readonly kind: 'reported'; readonly id: number }
+  /** `range` is the open range that the command has begun or extended. */
+  | { readonly kind: 'logged'; readonly range?: LogRange }
+  | { readonly kind: 'refused'; readonly reason: 'too-many-plans' };
+
+/** Query for all plans and runs. */
+export interface BackupQuery {
+  readonly kind: 'list';
+}
+
+export interface BackupList {
+  readonly kind: 'list';
+  readonly plans: readonly BackupPlan[];
+  /** Last successful run of each plan that has one. */
+  readonly good: readonly BackupRun[];
+  /** The most recent runs, newest first. */
+  readonly runs: readonly BackupRun[];
+  /** The shipped log ranges, oldest first. Absent if there are none. */
+  readonly logRanges?: readonly LogRange[];
+}
+
+export const BACKUPS = 'kvorum-backup';
+
+const plan = field.text({
+  min: 1,
+  max: PLAN_NAME_LENGTH_MAX,
+  pattern: /^[A-Za-z0-9][A-Za-z0-9._-]*$/,
+  rule: 'letters, digits, dots, dashes and underscores',
+});
+const text = line({ max: BACKUP_TEXT_LENGTH_MAX });
+const count = field.integer({ min: 0 });
+const point = field.object({ revision: count, wallMs: count });
+const logCommand = { since: SINCE.continuousBackup, needs: part('write', 'backup') };
+
+/** Requests of `kvorum-backup`. Listing backup plans and runs requires the same permission as reading a backup. */
+export const BACKUP_REQUESTS: Requests<BackupCommand, BackupResult, BackupQuery, BackupList> = {
+  name: BACKUPS,
+  since: SINCE.backupSchedule,
+  isFree: true,
+  commands: {
+    plan: {
+      fields: { plan, everyMs: field.integer(BACKUP_EVERY_MS), lateMs: count, schedule: text },
+      needs: part('write', 'backup'),
+    },
+    unplan: { fields: { plan }, needs: part('write', 'backup') },
+    'begin-log': {
+      ...logCommand,
+      fields: {
+        plan,
+        host: text,
+        place: text,
+        files: text,
+        afterIndex: count,
+        previousTo: field.optional(point),
+      },
+    },
+    'extend-log': {
+      ...logCommand,
+      fields: { id: count, lastIndex: count, from: field.optional(point), to: field.optional(point) },
+    },
+    'end-log': { ...logCommand, fields: { plan } },
+    'prune-log': { ...logCommand, fields: { place: text, files: text, index: count, from: point } },
+    report: {
+      fields: {
+        plan,
+        slotMs: count,
+        tookMs: count,
+        host: text,
+        place: text,
+        file: text,
+        bytes: count,
+        revision: count,
+        fault: field.optional(text),
+      },
+      needs: part('write', 'backup'),
+    },
+  },
+  queries: { list: { needs: part('read', 'backup') } },
+};

@@ -1,0 +1,80 @@
+import { unreachable } from '../../../../lib/base/assert.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../../framework/built-in-machine.ts';
+import type { At } from '../../framework/machine.ts';
+import { addRun, deletePlan, getPlan, goodRunsIn, plansIn, putPlan, runsIn } from './backup-records.ts';
+import {
+  BACKUP_PLANS_MAX,
+  BACKUP_REQUESTS,
+  type BackupCommand,
+  type BackupList,
+  type BackupResult,
+  type BackupSchedule,
+} from './backup-requests.ts';
+import { beginLog, endLog, extendLog, logRangesIn, pruneLog, shippedIndex } from './log-ranges.ts';
+
+/**
+ * The state machine `kvorum-backup` stores the backup schedules and the outcomes of recent runs. The backups themselves
+ * are stored elsewhere. It emits no events, so a backup does not change the revision.
+ */
+export const backup: MachineOf<typeof BACKUP_REQUESTS> = defineBuiltInMachine(BACKUP_REQUESTS, {
+  apply: (records, command, at) => withoutEvents(applyBackup(records, command, at)),
+  query: listBackups,
+  // A full store still accepts these commands: operators need them most then, and the records have their own limits.
+  mayGrow: () => false,
+  retainsLogAfter: shippedIndex,
+});
+
+function applyBackup(records: Records, command: BackupCommand, at: At): BackupResult {
+  switch (command.kind) {
+    case 'plan':
+      return plan(records, command, at);
+    case 'unplan':
+      endLog(records, command.plan);
+      return { kind: 'unplanned', existed: deletePlan(records, command.plan) };
+    case 'report': {
+      const { kind: _, ...report } = command;
+      const { tookMs } = report;
+      addRun(records, { ...report, id: at.index, wallMs: at.wallMs - tookMs, timeMs: at.timeMs - tookMs });
+      return { kind: 'reported', id: at.index };
+    }
+    case 'begin-log':
+      return beginLog(records, command, at);
+    case 'extend-log':
+      return extendLog(records, command, at);
+    case 'end-log':
+      endLog(records, command.plan);
+      return { kind: 'logged' };
+    case 'prune-log':
+      return pruneLog(records, command);
+    default:
+      return unreachable(command);
+  }
+}
+
+/** Stores a plan. Processes send their schedule on every start, so an identical schedule changes nothing. */
+function plan(
+  records: Records,
+  { plan: name, everyMs, lateMs, schedule }: BackupSchedule,
+  at: At,
+): BackupResult {
+  const before = getPlan(records, name);
+  if (before === undefined && plansIn(records).length >= BACKUP_PLANS_MAX)
+    return { kind: 'refused', reason: 'too-many-plans' };
+  const isSame = before?.everyMs === everyMs && before.lateMs === lateMs && before.schedule === schedule;
+  if (isSame) return { kind: 'planned', plan: before };
+  const planned = { plan: name, everyMs, lateMs, schedule, sinceWallMs: at.wallMs, sinceMs: at.timeMs };
+  putPlan(records, planned);
+  return { kind: 'planned', plan: planned };
+}
+
+function listBackups(records: ReadRecords): BackupList {
+  const logRanges = logRangesIn(records);
+  return {
+    kind: 'list',
+    plans: plansIn(records),
+    good: goodRunsIn(records),
+    runs: runsIn(records),
+    ...(logRanges.length > 0 && { logRanges }),
+  };
+}

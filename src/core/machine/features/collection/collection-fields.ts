@@ -1,0 +1,108 @@
+/** Readers for the fields of collection requests. */
+
+import { isObject, isRecord } from '../../../../lib/base/is-object.ts';
+import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
+import { type Field, field, withDefault } from '../../framework/field.ts';
+import { malformed } from '../../framework/parse.ts';
+import {
+  COLLECTION_NAME_LENGTH_MAX,
+  DOCUMENT_BYTES_MAX,
+  DOCUMENT_DEPTH_MAX,
+  DOCUMENT_KEY_BYTES_MAX,
+  FIELD_PATH_LENGTH_MAX,
+  INDEX_FIELDS_MAX,
+  INDEX_VALUES_BYTES_MAX,
+  INDEXES_MAX,
+} from './collection-limits.ts';
+import type { CollectionDefinition, DocumentKey, IndexDefinition, IndexSpan } from './collection-types.ts';
+
+const NAME = { max: COLLECTION_NAME_LENGTH_MAX, pattern: /^[\w.:-]*$/, rule: 'letters, digits and _ . : -' };
+
+/** The name of a collection or an index. */
+export const collectionName: Field<string> = field.text({ ...NAME, min: 1 });
+
+/** A name or its prefix, which may be empty. */
+export const namePart: Field<string> = field.text(NAME);
+export const fieldPath: Field<string> = field.text({ min: 1, max: FIELD_PATH_LENGTH_MAX });
+
+const index = {
+  on: field.list(fieldPath, { max: INDEX_FIELDS_MAX }),
+  unique: withDefault(field.boolean(), false),
+  collation: withDefault(field.oneOf('alphabetical', 'binary'), 'alphabetical'),
+};
+
+/** The fields of an `IndexDefinition`. */
+export const INDEX_FIELDS: { readonly [Name in keyof IndexDefinition]: Field<IndexDefinition[Name]> } = {
+  name: collectionName,
+  ...index,
+};
+const indexes = field.list(field.object(INDEX_FIELDS), { max: INDEXES_MAX });
+const definitionFields = field.object({ key: fieldPath, indexes });
+
+export const collectionDefinition: Field<CollectionDefinition> = {
+  read(fields, name) {
+    const definition = definitionFields.read(fields, name);
+    const names = new Set([definition.key]);
+    for (const each of definition.indexes) {
+      if (each.on.length === 0) malformed(`the index ${each.name} must be on at least one field`);
+      if (names.has(each.name))
+        malformed(`the index ${each.name} is named like another index, or like the key`);
+      names.add(each.name);
+    }
+    return definition;
+  },
+};
+
+const jsonText = field.text({ min: 2, max: DOCUMENT_BYTES_MAX });
+
+export const documentText: Field<string> = {
+  read(fields, name) {
+    const text = jsonText.read(fields, name);
+    const value = parseJson(text);
+    if (!isRecord(value)) malformed(`${name} must be a JSON object`);
+    // A tagged value, such as a map, adds up to three levels.
+    if (isDeeperThan(value, 3 * DOCUMENT_DEPTH_MAX)) malformed(`${name} is nested too deeply`);
+    return text;
+  },
+};
+
+export const documentKey: Field<DocumentKey> = {
+  read(fields, name) {
+    const value = fields.any(name);
+    if (isDocumentKey(value)) return value === 0 ? 0 : value;
+    return malformed(
+      `${name} must be a number, or text of 1 to ${DOCUMENT_KEY_BYTES_MAX} bytes`,
+      'KEY_INVALID',
+    );
+  },
+};
+
+const bound = field.key({ min: 0, max: 2 * (INDEX_VALUES_BYTES_MAX + 2 * DOCUMENT_KEY_BYTES_MAX) });
+
+/** The fields of an `IndexSpan`. */
+export const indexSpan: { readonly [Name in keyof IndexSpan]: Field<IndexSpan[Name]> } = {
+  collection: collectionName,
+  index: field.object({ name: namePart, ...index }),
+  from: bound,
+  to: bound,
+};
+
+/** Whether a value can be a primary key: a finite number, or text that is well-formed, not empty and not too long. */
+export function isDocumentKey(key: unknown): key is DocumentKey {
+  if (typeof key !== 'string') return Number.isFinite(key);
+  return key !== '' && utf8Bytes(key) <= DOCUMENT_KEY_BYTES_MAX && key.isWellFormed();
+}
+
+/** Whether objects and arrays are nested more than `depthMax` levels deep. */
+function isDeeperThan(value: unknown, depthMax: number): boolean {
+  if (!isObject(value)) return false;
+  return depthMax === 0 || Object.values(value).some((inner) => isDeeperThan(inner, depthMax - 1));
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * The records of collections. Ids are never reused, so a drop takes effect at once, and its records go later.
+ *
+ * | key                       | value                                                        |
+ * | ------------------------- | ------------------------------------------------------------ |
+ * | `c` name                  | `CollectionRecord`                                           |
+ * | `d` collection id, key    | `DocumentRecord`                                             |
+ * | `i` index id, values, key | the length of the encoded key, with which the record key ends |
+ * | `n`                       | the last id                                                  |
+ * | `q` name                  | `CollectionLimits`                                           |
+ * | `t` due time, subject     | `Task`                                                       |
+ * | `u` collection id         | `Usage`                                                      |
+ */
+
+import { fromOrderedKey, orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type {
+  CollectionLimits,
+  CollectionRefusal,
+  IndexDefinition,
+  IndexStatus,
+} from './collection-types.ts';
+
+export interface CollectionRecord {
+  readonly name: string;
+  readonly id: number;
+  readonly key: string;
+  readonly indexes: readonly IndexRecord[];
+}
+
+export interface IndexRecord extends Omit<IndexStatus, 'backfilled'> {
+  readonly id: number;
+  /** While the index is building, it has exactly the documents whose encoded key is below this one. Otherwise empty. */
+  readonly next: string;
+}
+
+/** A document, the revision that wrote it, and the log time at which it expires. */
+export type DocumentRecord = readonly [revision: number, text: string, expiresMs?: number];
+
+export interface Usage {
+  readonly documents: number;
+  readonly bytes: number;
+}
+
+/** Work that is due at a log time. Its subject is a document's record key, or a record prefix. */
+export type Task =
+  | { readonly kind: 'expire' | 'backfill'; readonly collection: string }
+  | { readonly kind: 'remove' };
+
+/** Thrown to refuse a request. The caller rolls its changes back. */
+export class Refusal extends Error {
+  readonly refusal: CollectionRefusal;
+
+  constructor(refusal: CollectionRefusal) {
+    super(refusal.reason);
+    this.refusal = refusal;
+  }
+}
+
+export const COLLECTION_PREFIX = 'c';
+export const QUOTA_PREFIX = 'q';
+export const USAGE_PREFIX = 'u';
+const TASK_PREFIX = 't';
+const TASKS_END = 'u';
+const TASK_SUBJECT_AT = 8;
+
+export function readCollection(records: ReadRecords, name: string): CollectionRecord | undefined {
+  return records.get(COLLECTION_PREFIX + name);
+}
+
+export function writeCollection(records: Records, collection: CollectionRecord): void {
+  records.put(COLLECTION_PREFIX + collection.name, collection);
+}
+
+/** Returns the collection with one index replaced. */
+export function withIndex(collection: CollectionRecord, index: IndexRecord): CollectionRecord {
+  return {
+    ...collection,
+    indexes: collection.indexes.map((each) => (each.name === index.name ? index : each)),
+  };
+}
+
+export function definitionOf({ name, on, unique, collation }: IndexDefinition): IndexDefinition {
+  return { name, on, unique, collation };
+}
+
+export function nextId(records: Records): number {
+  const id = (records.get<number>('n') ?? 0) + 1;
+  records.put('n', id);
+  return id;
+}
+
+export function documentPrefix({ id }: CollectionRecord): string {
+  return `d${idKey(id)}`;
+}
+
+export function indexPrefix({ id }: IndexRecord): string {
+  return `i${idKey(id)}`;
+}
+
+export function usageKey({ id }: CollectionRecord): string {
+  return USAGE_PREFIX + idKey(id);
+}
+
+export function readUsage(records: ReadRecords, collection: CollectionRecord | undefined): Usage {
+  return (collection && records.get<Usage>(usageKey(collection))) ?? { documents: 0, bytes: 0 };
+}
+
+export function readQuota(records: ReadRecords, name: string): CollectionLimits | undefined {
+  return records.get(QUOTA_PREFIX + name);
+}
+
+export function taskKey(dueMs: number, subject: string): string {
+  return TASK_PREFIX + orderedKey(dueMs) + subject;
+}
+
+export interface DueTask {
+  readonly key: string;
+  readonly dueMs: number;
+  readonly subject: string;
+  readonly task: Task;
+}
+
+/** Returns the task that is due first. */
+export function firstTask(records: ReadRecords): DueTask | undefined {
+  for (const [key, task] of records.range<Task>(TASK_PREFIX, TASKS_END, { limit: 1 }))
+    return { key, dueMs: fromOrderedKey(key.slice(1)), subject: key.slice(TASK_SUBJECT_AT), task };
+  return undefined;
+}
+
+/** Returns the first tasks that are due by a log time. */
+export function tasksDueBy(records: ReadRecords, dueMs: number, limit: number): readonly Task[] {
+  return Array.from(records.range<Task>(TASK_PREFIX, taskKey(dueMs + 1, ''), { limit }), ([, task]) => task);
+}
+
+/** Five bytes, which last for 30 years of a thousand new indexes a second. */
+function idKey(id: number): string {
+  return String.fromCharCode(
+    Math.floor(id / 2 ** 32),
+    id >>> 24,
+    (id >>> 16) & 0xff,
+    (id >>> 8) & 0xff,
+    id & 0xff,
+  );
+}

@@ -1,0 +1,114 @@
+/** The background work of collections: expiry of documents, backfills, and removal of dropped records. */
+
+import { present } from '../../../../lib/base/assert.ts';
+import type { RecordTree } from '../../../records/record-tree.ts';
+import { prefixEnd, type ReadRecords, type Records } from '../../../records/records.ts';
+import { expireRecordsMax } from '../../framework/limits.ts';
+import type { At, MachineEvent } from '../../framework/machine.ts';
+import { BACKGROUND_STEP_RECORDS_MAX, STEP_PAUSE_MS } from './collection-limits.ts';
+import {
+  documentPrefix,
+  type DocumentRecord,
+  type DueTask,
+  firstTask,
+  indexPrefix,
+  type IndexRecord,
+  readCollection,
+  taskKey,
+  tasksDueBy,
+  writeCollection,
+} from './collection-records.ts';
+import { COLLECTIONS } from './collection-requests.ts';
+import { removeDocument } from './documents.ts';
+import { decodeKey } from './index-keys.ts';
+import { backfillStep, isBuilding, scheduleBackfill, scheduleRemoval } from './indexes.ts';
+
+/** The body of a clock command by which the leader fails the backfills of these collections for lack of space. */
+interface StopBackfills {
+  readonly stopBackfills: readonly string[];
+}
+
+/** Maximum number of tasks that are searched for the next steps of backfills and removals. */
+const SEARCHED_TASKS_MAX = 1_000;
+
+/** Runs the tasks that are due: a limited number of expirations, and at most one step of longer work. */
+export function runDueTasks(records: Records, at: At): readonly MachineEvent[] {
+  const events: MachineEvent[] = [];
+  for (let left = expireRecordsMax(at); left > 0; left--) {
+    const due = firstTask(records);
+    if (due === undefined || due.dueMs > at.timeMs) break;
+    // Removing a large document costs as much as removing several small ones.
+    if (due.task.kind === 'expire')
+      left -= (records.get<DocumentRecord>(due.subject)?.[1].length ?? 0) >>> 12;
+    records.delete(due.key);
+    events.push(...runTask(records, due, at));
+    if (due.task.kind !== 'expire') break;
+  }
+  return events;
+}
+
+/** Whether records of dropped collections and indexes, or a backlog of expired documents, are still to be removed. */
+export function isRemoving(records: ReadRecords, timeMs: number): boolean {
+  const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
+  return tasks.length === SEARCHED_TASKS_MAX || tasks.some(({ kind }) => kind === 'remove');
+}
+
+/** Returns the command that stops the backfills which are about to continue; undefined if there are none. */
+export function backfillsToStop(records: ReadRecords, timeMs: number): StopBackfills | undefined {
+  const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
+  const names = tasks.flatMap((task) => (task.kind === 'backfill' ? task.collection : []));
+  return names.length === 0 ? undefined : { stopBackfills: names };
+}
+
+/** Fails the indexes and frees their space, since a paused backfill would keep the store full for all writers. */
+export function stopBackfills(tree: RecordTree, body: StopBackfills, at: At): void {
+  const records = tree.space(COLLECTIONS);
+  for (const name of body.stopBackfills) {
+    const collection = readCollection(records, name);
+    if (collection === undefined) continue;
+    const indexes = collection.indexes.map((index): IndexRecord => {
+      if (!isBuilding(index)) return index;
+      scheduleRemoval(records, indexPrefix(index), at);
+      return { ...index, state: 'failed', next: '', lackedSpace: true };
+    });
+    writeCollection(records, { ...collection, indexes });
+  }
+}
+
+function runTask(records: Records, { task, subject }: DueTask, at: At): readonly MachineEvent[] {
+  if (task.kind === 'remove') {
+    removeStep(records, subject.slice(1), at);
+    return [];
+  }
+  const collection = readCollection(records, task.collection);
+  // The collection was dropped, and may have been created again.
+  if (collection === undefined || !subject.startsWith(documentPrefix(collection))) return [];
+  if (task.kind === 'expire') {
+    const key = decodeKey(subject.slice(documentPrefix(collection).length));
+    return [present(removeDocument(records, collection, key, 'expire', at), 'a task has its document')];
+  }
+  const step = backfillStep(
+    records,
+    collection,
+    collection.indexes.filter(isBuilding),
+    at,
+    BACKGROUND_STEP_RECORDS_MAX,
+  );
+  if (step.collection.indexes.some(isBuilding)) scheduleBackfill(records, collection, at);
+  return step.events;
+}
+
+/** Removes the next records with a prefix: index entries, or documents with their expiry tasks. */
+function removeStep(records: Records, prefix: string, at: At): void {
+  const keys: string[] = [];
+  let left = BACKGROUND_STEP_RECORDS_MAX;
+  for (const [key, value] of records.range<DocumentRecord | number>(prefix, prefixEnd(prefix))) {
+    const [, text = '', expiresMs] = typeof value === 'number' ? [] : value;
+    keys.push(key);
+    if (expiresMs !== undefined) keys.push(taskKey(expiresMs, key));
+    left -= 1 + (text.length >>> 10);
+    if (left <= 0) break;
+  }
+  for (const key of keys) records.delete(key);
+  if (left <= 0) scheduleRemoval(records, prefix, at);
+}

@@ -1,0 +1,161 @@
+/**
+ * The state machine `kvorum-collection`: JSON documents with a primary key and secondary indexes. The command that
+ * writes a document also updates its indexes, so they always agree. Clients send their definitions along, and the
+ * cluster keeps the union of them, which is how old and new deployments run together.
+ */
+
+import { unreachable } from '../../../../lib/base/assert.ts';
+import { type CountedRecords, prefixEnd, type Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
+import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { COLLECTIONS_MAX, STEP_PAUSE_MS, TXN_COLLECTION_WORK_MAX } from './collection-limits.ts';
+import { areDocumentsUnchanged, keyedCollection, queryCollection } from './collection-query.ts';
+import {
+  COLLECTION_PREFIX,
+  documentPrefix,
+  firstTask,
+  indexPrefix,
+  QUOTA_PREFIX,
+  readCollection,
+  readQuota,
+  Refusal,
+  usageKey,
+  writeCollection,
+} from './collection-records.ts';
+import { COLLECTION_REQUESTS } from './collection-requests.ts';
+import { backfillsToStop, isRemoving, runDueTasks, stopBackfills } from './collection-tasks.ts';
+import type {
+  CollectionCommand,
+  CollectionLimits,
+  CollectionRefused,
+  CollectionResult,
+  WriteDocument,
+} from './collection-types.ts';
+import { removeDocument, writeDocument } from './documents.ts';
+import {
+  backfilledCount,
+  backfillStep,
+  define,
+  definitionEvent,
+  isBuilding,
+  scheduleRemoval,
+} from './indexes.ts';
+import { LiveQueryEvents } from './live-query-events.ts';
+import { LiveQueryFilter } from './live-query-filter.ts';
+
+/** The records that a built-in state machine gets. */
+type Space = Records & CountedRecords;
+
+export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInMachine(COLLECTION_REQUESTS, {
+  apply(records, command, at) {
+    try {
+      return applyCommand(records as Space, command, at);
+    } catch (error) {
+      return { result: refusedBy(error, command.collection), events: [], refused: true };
+    }
+  },
+  query(records, query) {
+    try {
+      return queryCollection(records as CountedRecords, query);
+    } catch (error) {
+      return refusedBy(error, 'collection' in query ? query.collection : '');
+    }
+  },
+  expire: runDueTasks,
+  nextDeadlineMs: (records) => firstTask(records)?.dueMs,
+  mayGrow: ({ kind }) => kind === 'write' || kind === 'define',
+  compare: areDocumentsUnchanged,
+  stepPauseMs: STEP_PAUSE_MS,
+  internalCommands: { stopBackfills },
+  dueWithoutSpace: backfillsToStop,
+  pendingRemoval: (records, timeMs) => (isRemoving(records, timeMs) ? 'collections' : undefined),
+  watchFilter: (selection) => LiveQueryFilter.of(selection),
+  indexEvents: (events) => new LiveQueryEvents(events),
+});
+
+function applyCommand(records: Space, command: CollectionCommand, at: At): Applied<CollectionResult> {
+  const name = command.collection;
+  if (AppliedAt.addWork(at, 0) >= TXN_COLLECTION_WORK_MAX) throw new Refusal({ reason: 'too-much-work' });
+  switch (command.kind) {
+    case 'write':
+      return write(records, command, at);
+    case 'define': {
+      const { collection, events } = define(records, command, at);
+      const result = { kind: 'defined', id: collection.id } as const;
+      const building = collection.indexes.filter(
+        (index) => isBuilding(index) && backfilledCount(records, collection, index) === command.backfilled,
+      );
+      return { result, events: [...events, ...backfillStep(records, collection, building, at).events] };
+    }
+    case 'delete': {
+      const collection = keyedCollection(records, name, command.keyField);
+      return done(collection && removeDocument(records, collection, command.key, 'delete', at));
+    }
+    case 'drop':
+      return done(drop(records, name, at));
+    case 'drop-index':
+      return done(dropIndex(records, name, command.index, at));
+    case 'limit':
+      return limit(records, name, command);
+    default:
+      return unreachable(command);
+  }
+}
+
+function write(records: Space, command: WriteDocument, at: At): Applied<CollectionResult> {
+  const { collection: name, definition, id } = command;
+  const defined = definition && define(records, { collection: name, definition }, at);
+  const collection = defined?.collection ?? readCollection(records, name);
+  if (collection === undefined || collection.id !== (id ?? collection.id))
+    throw new Refusal({ reason: 'undefined' });
+  const { event, created } = writeDocument(records, collection, command, at);
+  const events = defined === undefined ? [event] : [...defined.events, event];
+  return { result: { kind: 'written', id: collection.id, created }, events };
+}
+
+function drop(records: Records, name: string, at: At): MachineEvent | undefined {
+  const collection = readCollection(records, name);
+  if (collection === undefined) return undefined;
+  records.delete(COLLECTION_PREFIX + name);
+  records.delete(usageKey(collection));
+  AppliedAt.addWork(at, 1 + collection.indexes.length);
+  for (const prefix of [documentPrefix(collection), ...collection.indexes.map(indexPrefix)])
+    scheduleRemoval(records, prefix, at);
+  return definitionEvent('drop', name, null);
+}
+
+function dropIndex(records: Records, name: string, indexName: string, at: At): MachineEvent | undefined {
+  const collection = readCollection(records, name);
+  const index = collection?.indexes.find((each) => each.name === indexName);
+  if (collection === undefined || index === undefined) return undefined;
+  writeCollection(records, { ...collection, indexes: collection.indexes.filter((each) => each !== index) });
+  scheduleRemoval(records, indexPrefix(index), at);
+  return definitionEvent('drop-index', name, indexName);
+}
+
+function limit(records: Space, name: string, given: CollectionLimits): Applied<CollectionResult> {
+  const { documentsMax, bytesMax } = given;
+  const existed = readQuota(records, name) !== undefined;
+  if (documentsMax === undefined && bytesMax === undefined) records.delete(QUOTA_PREFIX + name);
+  else if (!existed && records.count(QUOTA_PREFIX, prefixEnd(QUOTA_PREFIX)) >= COLLECTIONS_MAX)
+    throw new Refusal({ reason: 'too-many-collections' });
+  else
+    records.put(QUOTA_PREFIX + name, {
+      ...(documentsMax !== undefined && { documentsMax }),
+      ...(bytesMax !== undefined && { bytesMax }),
+    });
+  return { result: { kind: 'done', existed }, events: [definitionEvent('limit', name, null)] };
+}
+
+function done(event: MachineEvent | undefined): Applied<CollectionResult> {
+  return {
+    result: { kind: 'done', existed: event !== undefined },
+    events: event === undefined ? [] : [event],
+  };
+}
+
+function refusedBy(error: unknown, collection: string): CollectionRefused {
+  if (error instanceof Refusal) return { kind: 'refused', collection, ...error.refusal };
+  throw error;
+}

@@ -1,0 +1,55 @@
+/** Functions on documents as `JSON.parse` returns them, with dates and bytes still as tagged objects (see `typed-json.ts`). */
+
+import { isRecord } from '../../../../lib/base/is-object.ts';
+
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+/** Returns the fields of an object; undefined for an array or a tagged value such as `{"$date": …}`. */
+function fieldsOf(value: unknown): JsonObject | undefined {
+  if (!isRecord(value)) return undefined;
+  if (!looksTagged(value)) return value;
+  const entries = value['$object'];
+  const isEscaped =
+    Array.isArray(entries) && entries.every((entry) => Array.isArray(entry) && typeof entry[0] === 'string');
+  return isEscaped ? Object.fromEntries(entries) : undefined;
+}
+
+function looksTagged(object: JsonObject): boolean {
+  const [first = '', second] = Object.keys(object);
+  return second === undefined && TAG.test(first);
+}
+
+const TAG = /^\$(?:date|bytes|bigint|number|map|set|object)$/;
+
+/** Returns the value at a path such as `address.city`; undefined if it is missing. */
+export function valueAt(document: JsonObject, path: string): unknown {
+  if (!path.includes('.')) return Object.hasOwn(document, path) ? document[path] : undefined;
+  let value: unknown = document;
+  for (const name of path.split('.')) {
+    const fields = fieldsOf(value);
+    value = fields !== undefined && Object.hasOwn(fields, name) ? fields[name] : undefined;
+  }
+  return value;
+}
+
+/** Merges objects recursively, as JSON Merge Patch (RFC 7396) does, except that null is a value. Then removes the paths `unset`. */
+export function mergeDocuments(
+  stored: JsonObject,
+  given: JsonObject,
+  unset: readonly (readonly string[])[],
+): JsonObject {
+  const removed = new Set(unset.map((path) => JSON.stringify(path)));
+  const merge = (old: JsonObject, patch: JsonObject, path: readonly string[]): JsonObject => {
+    // A map, since assigning a field named `__proto__` would set the prototype.
+    const fields = new Map(
+      Object.entries(old).filter(([name]) => !removed.has(JSON.stringify([...path, name]))),
+    );
+    for (const [name, value] of Object.entries(patch)) {
+      const [before, after] = [fieldsOf(fields.get(name)), fieldsOf(value)];
+      fields.set(name, before && after ? merge(before, after, [...path, name]) : value);
+    }
+    const merged = Object.fromEntries(fields);
+    return path.length > 0 && looksTagged(merged) ? { $object: [...fields] } : merged;
+  };
+  return merge(stored, given, []);
+}

@@ -1,0 +1,173 @@
+/** Writes and removes documents, together with their index entries. */
+
+import { textKey } from '../../../../lib/base/binary-string.ts';
+import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
+import type { Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
+import type { At, MachineEvent } from '../../framework/machine.ts';
+import { isDocumentKey } from './collection-fields.ts';
+import { DOCUMENT_BYTES_MAX, INDEX_VALUES_BYTES_MAX } from './collection-limits.ts';
+import {
+  type CollectionRecord,
+  documentPrefix,
+  type DocumentRecord,
+  indexPrefix,
+  readQuota,
+  readUsage,
+  Refusal,
+  type Task,
+  taskKey,
+  usageKey,
+  withIndex,
+  writeCollection,
+} from './collection-records.ts';
+import type { DocumentChange, DocumentKey, WriteDocument } from './collection-types.ts';
+import { type JsonObject, mergeDocuments } from './document-json.ts';
+import { encodeKey, indexValues } from './index-keys.ts';
+import { addEntry, forgetKey, withViolations } from './indexes.ts';
+
+/** One version of a document. */
+interface Version {
+  readonly text: string;
+  readonly json: JsonObject;
+  readonly expiresMs: number | undefined;
+}
+
+/** Applies a write, and returns its event. */
+export function writeDocument(
+  records: Records,
+  collection: CollectionRecord,
+  { mode, document, unset = [], ttlMs }: WriteDocument,
+  at: At,
+): { readonly event: MachineEvent; readonly created: boolean } {
+  const given = JSON.parse(document) as JsonObject;
+  const key = Object.hasOwn(given, collection.key) ? given[collection.key] : undefined;
+  if (!isDocumentKey(key)) throw new Refusal({ reason: 'key-invalid', field: collection.key });
+  const encoded = encodeKey(key);
+  const recordKey = documentPrefix(collection) + encoded;
+  if (mode === 'insert' && records.head(recordKey, 1) !== undefined)
+    throw new Refusal({ reason: 'duplicate', on: [collection.key] });
+  const before = mode === 'insert' ? undefined : readVersion(records, recordKey);
+  const json = before !== undefined && mode === 'merge' ? mergeDocuments(before.json, given, unset) : given;
+  const text = json === given ? document : JSON.stringify(json);
+  const expiresMs = ttlMs === undefined ? before?.expiresMs : ttlMs === 0 ? undefined : at.timeMs + ttlMs;
+  const change = changeDocument(records, collection, { key, encoded }, before, { text, json, expiresMs }, at);
+  return { event: eventOf('put', collection, change), created: before === undefined };
+}
+
+/** Removes a document, and returns its event; undefined if it does not exist. */
+export function removeDocument(
+  records: Records,
+  collection: CollectionRecord,
+  key: DocumentKey,
+  kind: 'delete' | 'expire',
+  at: At,
+): MachineEvent | undefined {
+  const encoded = encodeKey(key);
+  const before = readVersion(records, documentPrefix(collection) + encoded);
+  if (before === undefined) return undefined;
+  const change = changeDocument(records, collection, { key, encoded }, before, undefined, at);
+  const cleaned = forgetKey(records, collection, key);
+  if (cleaned !== collection) writeCollection(records, cleaned);
+  return eventOf(kind, collection, change);
+}
+
+interface EncodedKey {
+  readonly key: DocumentKey;
+  readonly encoded: string;
+}
+
+function changeDocument(
+  records: Records,
+  collection: CollectionRecord,
+  { key, encoded }: EncodedKey,
+  before: Version | undefined,
+  after: Version | undefined,
+  at: At,
+): DocumentChange {
+  account(records, collection, before, after);
+  const recordKey = documentPrefix(collection) + encoded;
+  if (before?.expiresMs !== undefined) records.delete(taskKey(before.expiresMs, recordKey));
+  if (after === undefined) records.delete(recordKey);
+  else if (after.expiresMs === undefined) records.put(recordKey, [at.revision, after.text]);
+  else {
+    records.put(recordKey, [at.revision, after.text, after.expiresMs]);
+    const task: Task = { kind: 'expire', collection: collection.name };
+    records.put(taskKey(after.expiresMs, recordKey), task);
+  }
+  const entries = updateIndexes(records, collection, encoded, before?.json, after?.json);
+  const length = (before?.text.length ?? 0) + (after?.text.length ?? 0);
+  // An index entry is at most about as long as the document.
+  const entryWork = 1 + (Math.min(length, INDEX_VALUES_BYTES_MAX) >>> 10);
+  AppliedAt.addWork(at, 1 + (length >>> 10) + collection.indexes.length * entryWork);
+  // The codec turns -0 into 0, and the event must be the same before and after it is stored.
+  const plainKey = key === 0 ? 0 : key;
+  return after === undefined
+    ? { key: plainKey, ...entries }
+    : { key: plainKey, document: after.text, ...entries };
+}
+
+/**
+ * Moves a document in each index. A ready index refuses a document that violates it. An index that is building only
+ * notes the violation and fails later, so that it never disturbs a deployment that does not know it.
+ */
+function updateIndexes(
+  records: Records,
+  collection: CollectionRecord,
+  encoded: string,
+  old: JsonObject | undefined,
+  json: JsonObject | undefined,
+): Pick<DocumentChange, 'before' | 'after'> {
+  const before = old === undefined ? [] : [`#${encoded}`];
+  const after = json === undefined ? [] : [`#${encoded}`];
+  let noted = collection;
+  for (const index of collection.indexes) {
+    const isReady = index.state === 'ready';
+    if (!isReady && encoded >= index.next) continue;
+    const was = old && indexValues(index, old);
+    const is = json && indexValues(index, json);
+    if (isReady && was?.kind === 'indexed') before.push(`${index.name}#${was.values}`);
+    if (isReady && is?.kind === 'indexed') after.push(`${index.name}#${is.values}`);
+    if (was?.kind === 'indexed') {
+      if (is?.kind === 'indexed' && is.values === was.values) continue;
+      records.delete(indexPrefix(index) + was.values + encoded);
+    }
+    const violation = is && addEntry(records, index, is, encoded);
+    if (is === undefined || violation === undefined) continue;
+    if (!isReady) noted = withIndex(noted, withViolations(index, [violation]));
+    else if ('field' in is) throw new Refusal({ reason: is.kind, index: index.name, field: is.field });
+    else throw new Refusal({ reason: 'duplicate', index: index.name, on: index.on });
+  }
+  if (noted !== collection) writeCollection(records, noted);
+  return { before, after };
+}
+
+/** Updates the collection's usage, or refuses growth beyond its quota. */
+function account(
+  records: Records,
+  collection: CollectionRecord,
+  before: Version | undefined,
+  after: Version | undefined,
+): void {
+  const size = utf8Bytes(after?.text ?? '');
+  if (size > DOCUMENT_BYTES_MAX) throw new Refusal({ reason: 'document-too-large', bytes: size });
+  const usage = readUsage(records, collection);
+  const documents = usage.documents + Number(after !== undefined) - Number(before !== undefined);
+  const bytes = usage.bytes + size - utf8Bytes(before?.text ?? '');
+  const { documentsMax = Infinity, bytesMax = Infinity } = readQuota(records, collection.name) ?? {};
+  if (documents > Math.max(usage.documents, documentsMax))
+    throw new Refusal({ reason: 'quota', unit: 'documents', max: documentsMax });
+  if (bytes > Math.max(usage.bytes, bytesMax))
+    throw new Refusal({ reason: 'quota', unit: 'bytes', max: bytesMax });
+  records.put(usageKey(collection), { documents, bytes });
+}
+
+function readVersion(records: Records, recordKey: string): Version | undefined {
+  const record = records.get<DocumentRecord>(recordKey);
+  return record && { text: record[1], json: JSON.parse(record[1]) as JsonObject, expiresMs: record[2] };
+}
+
+function eventOf(kind: string, { name }: CollectionRecord, value: DocumentChange): MachineEvent {
+  const key = String(value.key);
+  return { kind, key: `${name}/${utf8Bytes(key) === key.length ? key : textKey(key)}`, value };
+}

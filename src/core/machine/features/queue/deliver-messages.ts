@@ -1,0 +1,79 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { At } from '../../framework/machine.ts';
+import { endTurn, firstRankedId, keyInTurn, NO_KEY, setUnkeyedTurn } from './limit-keys.ts';
+import { RECEIVE_BYTES_MAX } from './queue-limits.ts';
+import {
+  changeMessage,
+  getBody,
+  getCounts,
+  getMessage,
+  type MessageRecord,
+  unrankedMessages,
+} from './queue-records.ts';
+import { mustRunAlone } from './queue-requests.ts';
+import type { QueueReceive, ReceivedMessage } from './queue-types.ts';
+
+/** Hands at most `command.max` ready messages to a consumer. */
+export function deliverMessages(records: Records, command: QueueReceive, at: At): readonly ReceivedMessage[] {
+  const { queue, max } = command;
+  const delivered: ReceivedMessage[] = [];
+  let bytes = 0;
+  while (delivered.length < max && getCounts(records, queue).ready > 0) {
+    const key = nextKey(records, queue);
+    const next = nextMessages(records, queue, key ?? NO_KEY, key === undefined ? max - delivered.length : 1);
+    if (next.length === 0) break;
+    for (const message of next) {
+      const body = getBody(records, message);
+      const isAlone = mustRunAlone(message.notes ?? {}) && at.clusterVersion >= SINCE.suspectJobsRunAlone;
+      bytes += body.length;
+      if (delivered.length > 0 && (isAlone || bytes > RECEIVE_BYTES_MAX)) return delivered;
+      delivered.push(deliver(records, message, body, command, at));
+      if (key !== undefined) endTurn(records, queue, key, at);
+      if (isAlone) return delivered;
+    }
+  }
+  return delivered;
+}
+
+/** Whether a message is ready, and not held back by the limits of its key. */
+export function canDeliver(records: ReadRecords, queue: string): boolean {
+  return nextMessages(records, queue, NO_KEY, 1).length > 0 || keyInTurn(records, queue) !== undefined;
+}
+
+/** Returns the key whose turn it is; undefined if only messages without a key can be delivered. */
+function nextKey(records: Records, queue: string): string | undefined {
+  if (keyInTurn(records, queue) === undefined) return undefined;
+  setUnkeyedTurn(records, queue, { isReady: nextMessages(records, queue, NO_KEY, 1).length > 0 });
+  return keyInTurn(records, queue);
+}
+
+/** Returns some of the next messages of a key, in delivery order: at most `max`, and none only if none is ready. */
+function nextMessages(
+  records: ReadRecords,
+  queue: string,
+  key: string,
+  max: number,
+): readonly MessageRecord[] {
+  const id = firstRankedId(records, queue, key);
+  const ranked = id === undefined ? undefined : getMessage(records, queue, id);
+  const isUrgent = (ranked?.notes?.priority ?? 0) > 0;
+  const unranked = key !== NO_KEY || isUrgent ? [] : unrankedMessages(records, queue, max);
+  return unranked.length > 0 || ranked === undefined ? unranked : [ranked];
+}
+
+function deliver(
+  records: Records,
+  message: MessageRecord,
+  body: Uint8Array,
+  { finishMs, host }: QueueReceive,
+  at: At,
+): ReceivedMessage {
+  const { id, group, sentWallMs } = message;
+  const attempt = message.attempts + 1;
+  const given = { state: 'received', attempts: attempt, receipt: at.index } as const;
+  const notes = host === undefined ? message.notes : { ...message.notes, host };
+  changeMessage(records, message, { ...message, ...given, dueMs: at.timeMs + finishMs, notes });
+  const received = { id, receipt: at.index, body, attempt, sentWallMs, ...message.notes };
+  return group === undefined ? received : { ...received, group };
+}

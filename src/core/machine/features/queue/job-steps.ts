@@ -1,0 +1,121 @@
+/**
+ * Durable steps. A job's history is one record beside its message, and is deleted with it. Only the consumer that has the
+ * message can record a step, and only once, so a transaction that contains the command takes effect exactly once.
+ * A job that waits for a signal is an ordinary delayed message.
+ */
+import type { Records } from '../../../records/records.ts';
+import type { Applied, At } from '../../framework/machine.ts';
+import { makeReady, unblockKey } from './message-states.ts';
+import { STEP_BYTES_MAX, STEPS_MAX } from './queue-limits.ts';
+import { changeMessage, getMessage, getSteps, type MessageRecord, putSteps } from './queue-records.ts';
+import type { QueueResult } from './queue-types.ts';
+import type { RecordStep, SendSignal, StepCommand, StoredStep, WaitForSignal } from './step-types.ts';
+
+/** What a command responds, and what it changes. */
+interface Decision {
+  readonly result: QueueResult;
+  /** Entry that is added, or that replaces `known`. */
+  readonly step?: StoredStep;
+  readonly known?: StoredStep | undefined;
+  readonly changes?: Partial<MessageRecord>;
+}
+
+const SIGNAL_STATES: ReadonlySet<string> = new Set(['waiting', 'signalled', 'timed-out']);
+const DONE = { kind: 'done' } as const;
+const IGNORED: Decision = { result: { kind: 'signalled', isAccepted: false } };
+
+/** Whether a command adds to the steps of a job. That is existing work, which may use the store's reserve. */
+export function isOfWorkflow(kind: string): boolean {
+  return kind === 'step' || kind === 'wait' || kind === 'signal';
+}
+
+export function applyStepCommand(records: Records, command: StepCommand, at: At): Applied<QueueResult> {
+  const message = getMessage(records, command.queue, command.id);
+  if (command.kind !== 'signal' && (message?.state !== 'received' || message.receipt !== command.receipt))
+    return { result: { kind: 'refused', reason: 'message-gone' }, events: [], refused: true };
+  if (message === undefined) return { result: IGNORED.result, events: [] };
+  const before = getSteps(records, message);
+  const { result, step, known, changes } = decide(command, message, before, at);
+  if (step === undefined) return { result, events: [], ...(result.kind === 'refused' && { refused: true }) };
+  const steps =
+    known === undefined ? [...before, step] : before.map((each) => (each === known ? step : each));
+  // A job with a full history must still be able to give up, and to undo its steps.
+  if (step.state !== 'gave-up' && step.state !== 'undone' && isOverLimit(steps))
+    return { result: { kind: 'refused', reason: 'steps-full' }, events: [], refused: true };
+  putSteps(records, message, steps);
+  // Once a job has made progress, its last failure reason and its lost workers are forgotten.
+  const { lost, reason, ...started } = message.notes ?? {};
+  const isProgress = command.kind !== 'signal' && step !== known;
+  const notes = { ...(isProgress ? started : message.notes), hasSteps: true };
+  const after = { ...message, notes, ...changes };
+  if (after.state === 'ready' && message.state !== 'ready')
+    return { result, events: makeReady(records, message, after, at) };
+  changeMessage(records, message, after);
+  return { result, events: after.state === 'delayed' ? unblockKey(records, message, at) : [] };
+}
+
+function decide(
+  command: StepCommand,
+  message: MessageRecord,
+  steps: readonly StoredStep[],
+  at: At,
+): Decision {
+  if (command.kind === 'step') return record(command, steps, at);
+  const known = steps.find(({ name, state }) => name === command.name && SIGNAL_STATES.has(state));
+  if (command.kind === 'wait') return wait(command, message, known, at);
+  return steps.some(({ state }) => state === 'gave-up') ? IGNORED : signal(command, message, known, at);
+}
+
+function record(command: RecordStep, steps: readonly StoredStep[], { wallMs }: At): Decision {
+  const { name, state, value, hasUndo } = command;
+  const known = steps.find(
+    (each) => each.name === name && (each.state === 'done' || each.state === 'undone'),
+  );
+  const hasGivenUp = steps.some((each) => each.state === 'gave-up');
+  if (state === 'undone' && hasGivenUp && known?.state === 'done')
+    return { result: DONE, known, step: { ...known, state, wallMs } };
+  if (state === 'undone' || hasGivenUp || (state === 'done' && known !== undefined))
+    return { result: { kind: 'refused', reason: 'step-known' } };
+  return {
+    result: DONE,
+    step: { name, state, wallMs, ...(value && { value }), ...(hasUndo === true && { hasUndo }) },
+  };
+}
+
+function wait(
+  { name, timeoutMs }: WaitForSignal,
+  { attempts }: MessageRecord,
+  known: StoredStep | undefined,
+  { timeMs, wallMs }: At,
+): Decision {
+  if (known !== undefined && known.state !== 'waiting') return { result: { kind: 'waited', step: known } };
+  const dueMs = known?.dueMs ?? timeMs + timeoutMs;
+  const step: StoredStep =
+    dueMs <= timeMs
+      ? { name, state: 'timed-out', wallMs }
+      : (known ?? { name, state: 'waiting', wallMs, untilWallMs: wallMs + timeoutMs, dueMs });
+  // A delivery that ends in a wait is not an attempt.
+  const delayed = { state: 'delayed', dueMs, receipt: 0, attempts: attempts - 1 } as const;
+  return { result: { kind: 'waited', step }, step, known, changes: step.state === 'waiting' ? delayed : {} };
+}
+
+function signal(
+  { name, value }: SendSignal,
+  message: MessageRecord,
+  known: StoredStep | undefined,
+  { timeMs, wallMs }: At,
+): Decision {
+  if (known !== undefined && (known.dueMs ?? 0) <= timeMs) return IGNORED;
+  const wakes = known !== undefined && message.state === 'delayed';
+  return {
+    result: { kind: 'signalled', isAccepted: true },
+    step: { name, state: 'signalled', wallMs, value },
+    known,
+    changes: wakes ? { state: 'ready', dueMs: timeMs } : {},
+  };
+}
+
+function isOverLimit(steps: readonly StoredStep[]): boolean {
+  const bytes = steps.reduce((sum, { name, value }) => sum + name.length + (value?.length ?? 0), 0);
+  return steps.length > STEPS_MAX || bytes > STEP_BYTES_MAX;
+}

@@ -1,0 +1,85 @@
+/**
+ * Budgets of queues. Messages and job results share half of the store, so that a backlog cannot block other writes.
+ * The last tenth of that half is reserved for queues that hold little, so that a backlog cannot block those either.
+ */
+
+import { displayText } from '../../../../lib/base/binary-string.ts';
+import { sizeText } from '../../../../lib/text/size.ts';
+import type { RecordSpace } from '../../../records/record-space.ts';
+import type { ReadRecords } from '../../../records/records.ts';
+import { sizeOf } from '../../../records/size-of.ts';
+import { allResultBytes, resultBytes } from '../../store/keys/job-results.ts';
+import { isOfWorkflow } from './job-steps.ts';
+import { getQueueMetadata } from './queue-metadata.ts';
+import { getMessage, messageBytes, sizeOfMessage, storedBytes } from './queue-records.ts';
+import type { QueueCommand } from './queue-types.ts';
+
+/** Fraction of `stateBytesMax` that messages may fill. */
+const MESSAGES_SHARE = 0.5;
+/** Fraction of `stateBytesMax` that messages and results may fill before only small queues accept messages. */
+const SHARED_BUDGET_SHARE = 0.45;
+/** A queue is small while it takes at most this fraction of `stateBytesMax`. */
+const SMALL_QUEUE_SHARE = 0.005;
+/** Fraction of `stateBytesMax` that results may always fill, so that workers can drain a backlog. */
+const RESULTS_SHARE_MIN = 0.125;
+
+const ADVICE =
+  'Let workers process them, or delete those that are no longer needed: `npx kvorum queue list` shows where they are';
+
+/** Returns the fraction of the shared budget that all queues use. Above 1, only small queues accept messages. */
+export function messagesShare(records: RecordSpace, stateBytesMax: number): number {
+  return (records.settledBytes + allResultBytes(records)) / (SHARED_BUDGET_SHARE * stateBytesMax);
+}
+
+/** Returns an error message if the command would grow a queue that has exceeded its budget; otherwise undefined. */
+export function overBudget(
+  records: RecordSpace,
+  { kind, queue }: QueueCommand,
+  stateBytesMax: number,
+): string | undefined {
+  if (kind === 'send') return refuseSend(records, queue, stateBytesMax);
+  return kind === 'receive' ? refuseReceive(records, queue, stateBytesMax) : undefined;
+}
+
+function refuseSend(records: RecordSpace, queue: string, stateBytesMax: number): string | undefined {
+  const { bytesMax } = getQueueMetadata(records, queue);
+  const isShort = messagesShare(records, stateBytesMax) > 1;
+  if (!isShort && bytesMax === undefined) return undefined;
+  const bytes = messageBytes(records, queue) + resultBytes(records, queue);
+  if (bytesMax !== undefined && bytes >= bytesMax)
+    return `${nameOf(queue)} has used up its budget of ${sizeText(bytesMax)}. Let workers process its messages, or raise the budget with \`npx kvorum queue configure\``;
+  const isSmall = bytes <= SMALL_QUEUE_SHARE * stateBytesMax;
+  if (!isShort || (isSmall && records.settledBytes <= MESSAGES_SHARE * stateBytesMax)) return undefined;
+  return (
+    `messages and job results have used up their budget of ${sizeText(SHARED_BUDGET_SHARE * stateBytesMax)}, which is ` +
+    `half of stateBytesMax less a reserve for small queues, and ${nameOf(queue)} takes ${sizeText(bytes)}. ${ADVICE}`
+  );
+}
+
+/** A finished job can always store its result, so a queue whose results exceed the budget must not start more jobs. */
+function refuseReceive(records: RecordSpace, queue: string, stateBytesMax: number): string | undefined {
+  const bytes = resultBytes(records, queue);
+  if (bytes === 0) return undefined;
+  const { bytesMax = Infinity } = getQueueMetadata(records, queue);
+  const isShort =
+    bytes > SMALL_QUEUE_SHARE * stateBytesMax &&
+    allResultBytes(records) > RESULTS_SHARE_MIN * stateBytesMax &&
+    messagesShare(records, stateBytesMax) > 1;
+  if (!isShort && bytes < bytesMax) return undefined;
+  return `the job results of ${nameOf(queue)} take ${sizeText(bytes)}, which uses up its budget. It delivers again when results expire`;
+}
+
+/** See `BuiltInMachine.growth`. */
+export function growth(records: ReadRecords, command: QueueCommand): number {
+  if (command.kind === 'send') {
+    const { queue, group, unique = '', keyLimit, body } = command;
+    return sizeOfMessage({ queue, group, notes: { unique, limitKey: keyLimit?.key ?? '' } }, body);
+  }
+  if (isOfWorkflow(command.kind)) return sizeOf(command);
+  const message = command.kind === 'acknowledge' ? getMessage(records, command.queue, command.id) : undefined;
+  return message === undefined ? 0 : -storedBytes(records, message);
+}
+
+function nameOf(queue: string): string {
+  return `the queue ${JSON.stringify(displayText(queue))}`;
+}

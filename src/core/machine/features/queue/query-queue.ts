@@ -1,0 +1,109 @@
+import type { ReadRecords } from '../../../records/records.ts';
+import { page } from '../../framework/page.ts';
+import type { Steps } from '../../framework/steps.ts';
+import { queuesWithResults, resultBytes } from '../../store/keys/job-results.ts';
+import { getQueueMetadata, queuesWithMetadata } from './queue-metadata.ts';
+import {
+  getBody,
+  getCounts,
+  getSteps,
+  hasStateIndex,
+  type MessageRecord,
+  messagesOf,
+  messageBytes,
+  queuesAfter,
+  toListed,
+} from './queue-records.ts';
+import type {
+  ListedMessage,
+  MessageState,
+  QueueQueryResult,
+  QueueQuery,
+  QueueSummary,
+} from './queue-types.ts';
+
+export function queryQueue(
+  records: ReadRecords,
+  query: QueueQuery,
+): QueueQueryResult | Steps<QueueQueryResult> {
+  if (query.kind === 'steps') return { kind: 'steps', steps: getSteps(records, query) };
+  if (query.kind === 'messages') return listMessages(records, query);
+  if (query.queue !== undefined)
+    return { kind: 'queues', queues: [summarize(records, query.queue)], more: false };
+  const queues = summarizeQueues(records, query.after, query.limit + 1);
+  return { kind: 'queues', queues: queues.slice(0, query.limit), more: queues.length > query.limit };
+}
+
+/** Returns the first `limit` queues with names above `after`. */
+export function summarizeQueues(records: ReadRecords, after: string, limit: number): readonly QueueSummary[] {
+  const names = new Set([
+    ...Array.from(queuesAfter(records, after, limit), ([name]) => name),
+    ...queuesWithMetadata(records, after, limit),
+    ...queuesWithResults(records, after, limit),
+  ]);
+  return [...names]
+    .sort()
+    .slice(0, limit)
+    .map((name) => summarize(records, name));
+}
+
+function summarize(records: ReadRecords, queue: string): QueueSummary {
+  const { isPaused, pausedUntil, schedule, sinceMs, times, bytesMax, failedTtlMs } = getQueueMetadata(
+    records,
+    queue,
+  );
+  const [oldest] = messagesOf(records, 'ready', queue);
+  const lastWallMs = times?.at(-1) ?? sinceMs;
+  return {
+    queue,
+    counts: getCounts(records, queue),
+    bytes: messageBytes(records, queue) + resultBytes(records, queue),
+    ...(bytesMax !== undefined && { bytesMax }),
+    ...(failedTtlMs !== undefined && { failedTtlMs }),
+    ...(isPaused !== undefined && { isPaused }),
+    ...(pausedUntil !== undefined && { pausedUntilWallMs: pausedUntil.wallMs }),
+    ...(oldest !== undefined && { oldestWallMs: oldest.sentWallMs }),
+    ...(schedule !== undefined && { schedule }),
+    ...(lastWallMs !== undefined && { lastWallMs }),
+  };
+}
+
+function* listMessages(
+  records: ReadRecords,
+  { queue, state, after, limit }: Extract<QueueQuery, { kind: 'messages' }>,
+): Steps<QueueQueryResult> {
+  const list = state !== undefined && hasStateIndex(records, queue, state) ? state : 'any';
+  const messages = messagesOf(records, list, queue, after);
+  const { items, more } = yield* page(
+    withSteps(records, queue, filterByState(records, messages, state)),
+    limit,
+  );
+  return { kind: 'messages', messages: items, more };
+}
+
+/** Adds the steps of workflows, without their results. */
+function* withSteps(
+  records: ReadRecords,
+  queue: string,
+  messages: Iterable<ListedMessage | undefined>,
+): Generator<ListedMessage | undefined> {
+  for (const message of messages) {
+    if (message?.hasSteps !== true) yield message;
+    else {
+      const stored = getSteps(records, { queue, id: message.id });
+      yield { ...message, steps: stored.map(({ value, hasUndo, dueMs, ...step }) => step) };
+    }
+  }
+}
+
+/** Yields each message in the given state (every message if no state is given), and undefined for each skipped one. */
+function* filterByState(
+  records: ReadRecords,
+  messages: Iterable<MessageRecord>,
+  wantedState: MessageState | undefined,
+): Generator<ListedMessage | undefined> {
+  for (const message of messages) {
+    const isWanted = wantedState === undefined || wantedState === message.state;
+    yield isWanted ? toListed(message, getBody(records, message)) : undefined;
+  }
+}

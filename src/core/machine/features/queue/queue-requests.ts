@@ -1,0 +1,211 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import { withDefault, type Field, field, line, pageLimit } from '../../framework/field.ts';
+import { requireNamedWatch, type PermissionCheck, type Requests } from '../../framework/requests.ts';
+import type { Steps } from '../../framework/steps.ts';
+import { TTL_MAX_MS } from '../../store/keys/kv-limits.ts';
+import { ttlMs } from '../../store/keys/lease-requests.ts';
+import * as limits from './queue-limits.ts';
+import type {
+  MessageNotes,
+  QueueQueryResult,
+  QueueCommand,
+  QueueQuery,
+  QueueRate,
+  QueueResult,
+} from './queue-types.ts';
+
+export const QUEUES = 'kvorum-queue';
+export const STATES = ['ready', 'delayed', 'received', 'behind', 'failed'] as const;
+/** Group and deduplication key of scheduled jobs, so that one runs at a time and at most one waits. */
+export const SCHEDULE_GROUP = 'schedule';
+
+/**
+ * Whether a message has lost consumers, and is dead-lettered if it loses one more. It is then delivered and processed
+ * alone, so that only the message that crashes its consumers is dead-lettered.
+ */
+export function mustRunAlone({ lost = 0, losses = Infinity }: MessageNotes): boolean {
+  return lost > 0 && lost + 1 >= losses;
+}
+
+const queue = field.key({ max: limits.QUEUE_NAME_BYTES_MAX });
+const id = field.integer({ min: 0 });
+const receiptOfOne = { id, receipt: field.integer({ min: 1 }) };
+const receipt = { queue, ...receiptOfOne };
+/** Number of attempts for a job, or number of jobs that may start within a rate limit window. */
+export const count: Field<number> = field.integer({ min: 1, max: limits.ATTEMPTS_MAX });
+const attempts = field.optional(count);
+const delayMs = field.optional(field.integer({ min: 0, max: TTL_MAX_MS }));
+const note = field.optional(line({ max: limits.NOTE_LENGTH_MAX }));
+const wallMs = field.optional(field.integer({ min: 0 }));
+export const rate: Field<QueueRate | undefined> = field.optional(
+  field.object({ max: count, perMs: field.integer({ min: 1, max: TTL_MAX_MS }) }),
+);
+const range = field.optional(field.object({ after: id, upTo: id }));
+const limit = pageLimit(limits.QUEUE_LIST_MAX);
+const stepName = line({ min: 1, max: limits.STEP_NAME_LENGTH_MAX });
+const stepValue = field.bytes({ max: limits.STEP_BYTES_MAX });
+
+interface AboutQueue {
+  readonly queue: string;
+}
+
+const send = (request: AboutQueue, asked: PermissionCheck): void => asked.key(QUEUES, 'write', request.queue);
+const receive = (request: AboutQueue, asked: PermissionCheck): void =>
+  asked.key(QUEUES, 'read', request.queue);
+const both = (request: AboutQueue, asked: PermissionCheck): void => {
+  send(request, asked);
+  receive(request, asked);
+};
+
+/** Permission keys are queue names. Sending requires write permission, and receiving requires read permission. */
+export const QUEUE_REQUESTS: Requests<
+  QueueCommand,
+  QueueResult,
+  QueueQuery,
+  QueueQueryResult | Steps<QueueQueryResult>
+> = {
+  name: QUEUES,
+  since: SINCE.queues,
+  commands: {
+    send: {
+      fields: {
+        queue,
+        body: field.bytes({ max: limits.MESSAGE_BYTES_MAX }),
+        group: field.optional(queue),
+        delayMs,
+        attempts,
+        losses: attempts,
+        unique: field.optional(queue),
+        dueWallMs: wallMs,
+        schedule: field.optional(line({ min: 1, max: limits.SCHEDULE_LENGTH_MAX })),
+        isJoining: field.optional(field.boolean()),
+        replace: field.optional(field.boolean()),
+        priority: field.optional(field.integer({ min: -limits.PRIORITY_MAX, max: limits.PRIORITY_MAX })),
+        keyLimit: field.optional(field.object({ key: queue, concurrency: field.optional(count), rate })),
+      },
+      needs: send,
+    },
+    receive: {
+      fields: {
+        queue,
+        max: field.integer({ min: 1, max: limits.RECEIVE_MAX }),
+        finishMs: ttlMs,
+        waits: field.optional(field.boolean()),
+        host: note,
+        rate,
+      },
+      needs: receive,
+    },
+    leave: { since: SINCE.jobs, fields: { queue, waiter: id }, needs: receive, isFree: true },
+    acknowledge: { fields: receipt, needs: receive, isFree: true },
+    'acknowledge-all': {
+      since: SINCE.jobs,
+      fields: {
+        queue,
+        receipts: field.list(field.object(receiptOfOne), { max: limits.RECEIVE_MAX }),
+      },
+      needs: receive,
+      isFree: true,
+    },
+    'give-back': {
+      fields: {
+        ...receipt,
+        delayMs,
+        unseen: field.optional(field.boolean()),
+        reason: note,
+        isFinal: field.optional(field.boolean()),
+      },
+      needs: receive,
+      isFree: true,
+    },
+    extend: { fields: { ...receipt, finishMs: ttlMs, progress: note }, needs: receive, isFree: true },
+    return: { fields: { queue, id: field.optional(id), range }, needs: both },
+    purge: { since: SINCE.deadLetterRanges, fields: { queue, range }, needs: both },
+    configure: {
+      since: SINCE.queueBudgets,
+      fields: { queue, bytesMax: field.optional(id), failedTtlMs: delayMs },
+      needs: both,
+    },
+    report: {
+      since: SINCE.deadLetterHandlers,
+      fields: { queue, finishMs: ttlMs, handled: field.optional(field.object(receiptOfOne)) },
+      needs: receive,
+    },
+    remove: { fields: { queue, id }, needs: both },
+    pause: { since: SINCE.jobs, fields: { queue, forMs: delayMs }, needs: both },
+    resume: { since: SINCE.jobs, fields: { queue }, needs: both },
+    unschedule: { since: SINCE.jobs, fields: { queue }, needs: both },
+    step: {
+      since: SINCE.workflows,
+      fields: {
+        ...receipt,
+        name: stepName,
+        state: field.oneOf('done', 'undone', 'gave-up'),
+        value: field.optional(stepValue),
+        hasUndo: field.optional(field.boolean()),
+      },
+      needs: receive,
+    },
+    wait: {
+      since: SINCE.workflows,
+      fields: { ...receipt, name: stepName, timeoutMs: field.integer({ min: 0, max: TTL_MAX_MS }) },
+      needs: receive,
+    },
+    signal: { since: SINCE.workflows, fields: { queue, id, name: stepName, value: stepValue }, needs: send },
+  },
+  queries: {
+    steps: { since: SINCE.workflows, fields: { queue, id }, needs: receive },
+    queues: {
+      fields: {
+        queue: field.optional(queue),
+        after: withDefault(field.key({ min: 0, max: limits.QUEUE_NAME_BYTES_MAX }), ''),
+        limit,
+      },
+      needs: (request, asked) =>
+        request.queue === undefined ? asked.all(QUEUES, 'read') : asked.key(QUEUES, 'read', request.queue),
+    },
+    messages: {
+      fields: { queue, state: field.optional(field.oneOf(...STATES)), after: withDefault(id, 0), limit },
+      needs: receive,
+    },
+  },
+  later: {
+    losses: SINCE.jobs,
+    unique: SINCE.jobs,
+    dueWallMs: SINCE.jobs,
+    schedule: SINCE.jobs,
+    isJoining: SINCE.jobs,
+    waits: SINCE.jobs,
+    host: SINCE.jobs,
+    rate: SINCE.jobs,
+    progress: SINCE.jobs,
+    reason: SINCE.jobs,
+    isFinal: SINCE.jobs,
+    replace: SINCE.pendingDeduplication,
+    priority: SINCE.jobPriorities,
+    keyLimit: SINCE.jobPriorities,
+    range: SINCE.deadLetterRanges,
+    forMs: SINCE.timedPauses,
+  },
+  leftOut: { losses: 'any', dueWallMs: 'any', waits: 'any', host: 'any', progress: 'any', reason: 'any' },
+  mayRepeat: ({ kind }) => kind === 'send',
+  about: (command) => {
+    if (command.kind === 'send') return `message to ${command.queue}`;
+    if (command.kind === 'signal')
+      return `signal ${command.name} to message ${command.id} of ${command.queue}`;
+    const isForOne =
+      command.kind === 'step' || command.kind === 'acknowledge' || command.kind === 'give-back';
+    return isForOne ? `command for message ${command.id} of ${command.queue}` : undefined;
+  },
+  // An event key is a letter followed by a queue name. An event that wakes one consumer also has that consumer's
+  // waiter number at the end of the key.
+  watch: (keys, asked) => {
+    const { key } = keys;
+    const isOfWaiter = key.startsWith('w') && key.length > 1 + limits.WAITER_KEY_LENGTH;
+    requireNamedWatch(
+      QUEUES,
+      isOfWaiter ? { ...keys, key: key.slice(0, -limits.WAITER_KEY_LENGTH) } : keys,
+      asked,
+    );
+  },
+};

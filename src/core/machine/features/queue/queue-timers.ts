@@ -1,0 +1,40 @@
+/** Timers of queues, in the records `z<log time><kind><queue><key>`. */
+
+import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { lengthPrefixed } from '../../framework/length-prefixed.ts';
+
+export interface QueueTimer {
+  /** `pause`: a timed pause expires. `rate`: the rate limit of `key` changes. `retention`: dead letters may have expired. */
+  readonly kind: 'pause' | 'rate' | 'retention';
+  readonly queue: string;
+  readonly key?: string;
+}
+
+/** Moves a timer from one log time to another. Undefined means that the timer is not set. */
+export function moveTimer(
+  records: Records,
+  timer: QueueTimer,
+  fromMs: number | undefined,
+  toMs: number | undefined,
+): void {
+  if (fromMs === toMs) return;
+  if (fromMs !== undefined) records.delete(timerKey(timer, fromMs));
+  if (toMs !== undefined) records.put(timerKey(timer, toMs), timer);
+}
+
+/** Returns at most `limit` timers that are due by `timeMs`. Each stays due until it is moved. */
+export function dueTimers(records: ReadRecords, timeMs: number, limit: number): readonly QueueTimer[] {
+  const due = records.range<QueueTimer>('z', `z${orderedKey(timeMs + 1)}`, { limit });
+  return Array.from(due, ([, timer]) => timer);
+}
+
+/** Returns the log time of the next timer; undefined if there is none. */
+export function firstTimerMs(records: ReadRecords): number | undefined {
+  const [first] = records.range('z', 'z\xff', { limit: 1 });
+  return first === undefined ? undefined : fromOrderedKey(first[0].slice(1, 1 + ORDERED_KEY_LENGTH));
+}
+
+function timerKey({ kind, queue, key = '' }: QueueTimer, timeMs: number): string {
+  return `z${orderedKey(timeMs)}${kind}${lengthPrefixed(queue)}${key}`;
+}

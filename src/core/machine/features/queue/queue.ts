@@ -1,0 +1,256 @@
+import { unreachable } from '../../../../lib/base/assert.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import { expireRecordsMax } from '../../framework/limits.ts';
+import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { claimReport, setRetentionScan } from './dead-letter-records.ts';
+import { expireDeadLetters, purgeDeadLetters, requeueDeadLetters } from './dead-letters.ts';
+import { deliverMessages } from './deliver-messages.ts';
+import { applyStepCommand, isOfWorkflow } from './job-steps.ts';
+import { refreshKeyRate } from './limit-keys.ts';
+import { growth, messagesShare, overBudget } from './message-budget.ts';
+import { finish, makeReady, nack, reclaimFromLostConsumer, undoConsumerLoss } from './message-states.ts';
+import { queryQueue } from './query-queue.ts';
+import {
+  countDeliveries,
+  getQueueMetadata,
+  isStopped,
+  putQueueMetadata,
+  rateAllowance,
+  setTimedPause,
+} from './queue-metadata.ts';
+import {
+  changeMessage,
+  countMessages,
+  dueMessages,
+  firstDueMs,
+  getCounts,
+  getMessage,
+  type MessageRecord,
+} from './queue-records.ts';
+import { QUEUE_REQUESTS } from './queue-requests.ts';
+import { dueTimers, firstTimerMs } from './queue-timers.ts';
+import type { QueueCommand, QueueConfigure, QueueReceipt, QueueReceive, QueueResult } from './queue-types.ts';
+import {
+  addWaiter,
+  firstRecheckMs,
+  cancelRecheck,
+  scheduleRecheck,
+  removeWaiter,
+  takeDueRechecks,
+} from './queue-waiters.ts';
+import { sendMessage } from './send-message.ts';
+import { recheckQueue, wakeConsumers } from './wake-consumers.ts';
+
+/**
+ * The state machine `kvorum-queue`: message queues with at-least-once delivery. A message stays in the queue until a
+ * consumer acknowledges it. A message is redelivered when its visibility timeout expires, and moves to the dead-letter queue
+ * (state `failed`) after too many attempts.
+ *
+ * The id of a message is the revision at which it was sent, or higher after a transaction has sent several to one queue.
+ * A consumer can acknowledge a message in the same transaction as
+ * its work. The work is then done exactly once, because the transaction fails if another consumer has received the message.
+ *
+ * An event key is a letter followed by the queue name. The letter is `r` if the queue had no ready message before, and `s`
+ * otherwise. An `r` event wakes waiting consumers. The event kinds are `send`, `ready` and `fail`. Consumers registered as
+ * waiters are woken individually, see queue-waiters.ts. A queue with a dead-letter hook also emits `fail` with the letter `f`.
+ */
+export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEUE_REQUESTS, {
+  apply: applyQueue,
+  query: queryQueue,
+  expire,
+  nextDeadlineMs,
+  nextWallDeadlineMs: (records) => firstDueMs(records, 'p'),
+  keyOf: (command) => `n${command.queue}`,
+  mayGrow: ({ kind }) => kind === 'send' || isOfWorkflow(kind),
+  // At most one run of a scheduled job waits, and it may be the job that frees space.
+  usesReserve: (command) =>
+    command.kind === 'send' ? command.schedule !== undefined : isOfWorkflow(command.kind),
+  overBudget,
+  budgetShare: messagesShare,
+  growth,
+  counts: (records) => ({
+    messages: countMessages(records, 'm'),
+    failedMessages: countMessages(records, 'f'),
+  }),
+});
+
+const GONE: Applied<QueueResult> = {
+  result: { kind: 'refused', reason: 'message-gone' },
+  events: [],
+  refused: true,
+};
+
+function applyQueue(records: Records, command: QueueCommand, at: At): Applied<QueueResult> {
+  switch (command.kind) {
+    case 'send':
+      return sendMessage(records, command, at);
+    case 'receive':
+      return { result: receive(records, command, at), events: [] };
+    case 'leave': {
+      const { queue, waiter } = command;
+      // If this waiter was already woken for a message, wake another waiter in its place.
+      return done(removeWaiter(records, queue, waiter) ? [] : wakeConsumers(records, queue, 1, at));
+    }
+    case 'pause':
+      pause(records, command.queue, command.forMs, at);
+      return done([]);
+    case 'configure':
+      configure(records, command, at);
+      return done([]);
+    case 'purge':
+      return purgeDeadLetters(records, command, at);
+    case 'report':
+      return { result: claimReport(records, command, at), events: [] };
+    case 'resume':
+      setTimedPause(records, command.queue, undefined);
+      putQueueMetadata(records, command.queue, {
+        ...getQueueMetadata(records, command.queue),
+        isPaused: false,
+      });
+      return done(recheckQueue(records, { queue: command.queue, wakesAll: false }, at));
+    case 'unschedule': {
+      const { schedule, sinceMs, times, ...notes } = getQueueMetadata(records, command.queue);
+      putQueueMetadata(records, command.queue, notes);
+      return done([]);
+    }
+    case 'return':
+      return requeueDeadLetters(records, command, at);
+    case 'remove': {
+      const message = getMessage(records, command.queue, command.id);
+      return message === undefined ? GONE : done(finish(records, message, at));
+    }
+    case 'step':
+    case 'wait':
+    case 'signal':
+      return applyStepCommand(records, command, at);
+    case 'acknowledge-all': {
+      const { queue, receipts } = command;
+      const events = receipts.flatMap((receipt) => {
+        const message = findByReceipt(records, { queue, ...receipt });
+        return message === undefined ? [] : finish(records, message, at);
+      });
+      return done(events);
+    }
+    case 'acknowledge':
+    case 'give-back':
+    case 'extend':
+      return settle(records, command, at);
+    default:
+      return unreachable(command);
+  }
+}
+
+function settle(
+  records: Records,
+  command: Extract<QueueCommand, { kind: 'acknowledge' | 'give-back' | 'extend' }>,
+  at: At,
+): Applied<QueueResult> {
+  const found = findByReceipt(records, command);
+  if (found === undefined) return GONE;
+  if (command.kind === 'acknowledge') return done(finish(records, found, at));
+  if (found.state === 'failed') return GONE;
+  const message = undoConsumerLoss(found);
+  if (command.kind === 'give-back') return done(nack(records, message, command, at));
+  const dueMs = at.timeMs + command.finishMs;
+  const { progress } = command;
+  const notes = progress === undefined ? message.notes : { ...message.notes, progress };
+  changeMessage(records, message, { ...message, state: 'received', dueMs, notes });
+  return done([]);
+}
+
+function done(events: readonly MachineEvent[]): Applied<QueueResult> {
+  return { result: { kind: 'done' }, events };
+}
+
+/**
+ * Finds a message if the receipt is that of its latest delivery. A receipt stays valid after the visibility timeout
+ * expires, until the message is delivered again.
+ */
+function findByReceipt(records: Records, { queue, id, receipt }: QueueReceipt): MessageRecord | undefined {
+  const message = getMessage(records, queue, id);
+  return message?.receipt === receipt ? message : undefined;
+}
+
+/** Pauses a queue until it is resumed, or for a time. A timed pause never shortens an earlier one. */
+function pause(records: Records, queue: string, forMs: number | undefined, at: At): void {
+  const metadata = getQueueMetadata(records, queue);
+  if (forMs === undefined) putQueueMetadata(records, queue, { ...metadata, isPaused: true });
+  else if (at.timeMs + forMs > (metadata.pausedUntil?.timeMs ?? 0))
+    setTimedPause(records, queue, { timeMs: at.timeMs + forMs, wallMs: at.wallMs + forMs });
+}
+
+function configure(records: Records, command: QueueConfigure, at: At): void {
+  const { queue } = command;
+  const before = getQueueMetadata(records, queue);
+  const { bytesMax = before.bytesMax, failedTtlMs = before.failedTtlMs } = command;
+  const after = {
+    bytesMax: bytesMax === 0 ? undefined : bytesMax,
+    failedTtlMs: failedTtlMs === 0 ? undefined : failedTtlMs,
+  };
+  putQueueMetadata(records, queue, { ...before, ...after });
+  if (after.failedTtlMs !== before.failedTtlMs)
+    setRetentionScan(
+      records,
+      queue,
+      after.failedTtlMs === undefined ? undefined : { dueMs: at.timeMs + 1, after: 0 },
+    );
+}
+
+function receive(records: Records, command: QueueReceive, at: At): QueueResult {
+  const { queue, rate, waits = false } = command;
+  const known = getQueueMetadata(records, queue);
+  const notes = rate === undefined ? known : { ...known, rate };
+  const allowed = rate === undefined ? Infinity : rateAllowance(notes, at).count;
+  const max = isStopped(known) ? 0 : Math.min(command.max, allowed);
+  const messages = max === 0 ? [] : deliverMessages(records, { ...command, max }, at);
+  if (rate !== undefined) {
+    const counted = countDeliveries(notes, messages.length, at);
+    putQueueMetadata(records, queue, counted);
+    const { count, nextMs } = rateAllowance(counted, at);
+    if (count === 0) scheduleRecheck(records, queue, { timeMs: nextMs, wakesAll: false });
+  }
+  if (getCounts(records, queue).ready === 0) cancelRecheck(records, queue);
+  const waiter = waits && messages.length === 0 ? addWaiter(records, queue, at) : undefined;
+  return { kind: 'received', messages, ...(waiter !== undefined && { waiter }) };
+}
+
+/** Enforces the visibility timeout: redelivers timed-out messages. Also makes due delayed messages ready. */
+function expire(records: Records, at: At): readonly MachineEvent[] {
+  const limit = expireRecordsMax(at);
+  const begin = (message: MessageRecord): readonly MachineEvent[] =>
+    makeReady(records, message, { ...message, state: 'ready' }, at);
+  const events = dueMessages(records, 't', at.timeMs, limit).flatMap((message) =>
+    message.state === 'received' ? reclaimFromLostConsumer(records, message, at) : begin(message),
+  );
+  events.push(...dueMessages(records, 'p', at.wallMs, limit).flatMap(begin));
+  events.push(...runTimers(records, limit, at));
+  return [
+    ...events,
+    ...takeDueRechecks(records, at.timeMs, limit).flatMap((due) => recheckQueue(records, due, at)),
+  ];
+}
+
+function runTimers(records: Records, limit: number, at: At): readonly MachineEvent[] {
+  const events: MachineEvent[] = [];
+  let left = limit;
+  for (const { kind, queue, key = '' } of dueTimers(records, at.timeMs, limit)) {
+    if (left <= 0) break;
+    if (kind === 'retention') left -= expireDeadLetters(records, queue, left, at);
+    else {
+      if (kind === 'pause') setTimedPause(records, queue, undefined);
+      else refreshKeyRate(records, queue, key, at);
+      events.push(...recheckQueue(records, { queue, wakesAll: false }, at));
+    }
+  }
+  return events;
+}
+
+function nextDeadlineMs(records: ReadRecords): number | undefined {
+  const firstMs = Math.min(
+    firstDueMs(records, 't') ?? Infinity,
+    firstRecheckMs(records) ?? Infinity,
+    firstTimerMs(records) ?? Infinity,
+  );
+  return firstMs === Infinity ? undefined : firstMs;
+}

@@ -1,0 +1,175 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { Records } from '../../../records/records.ts';
+import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { setKeyLimit } from './limit-keys.ts';
+import { makeReady, stateAt } from './message-states.ts';
+import { ATTEMPTS_DEFAULT, FAILING_RUN_MS_MAX } from './queue-limits.ts';
+import { claimScheduledTime, getQueueMetadata } from './queue-metadata.ts';
+import {
+  addMessage,
+  changeMessage,
+  findByDeduplicationKey,
+  getCounts,
+  getMessage,
+  getSteps,
+  isGroupFree,
+  type MessageRecord,
+  messagesOfGroup,
+  putSteps,
+  removeMessage,
+  takeMessageId,
+} from './queue-records.ts';
+import { SCHEDULE_GROUP } from './queue-requests.ts';
+import type { MessageNotes, QueueResult, QueueSend } from './queue-types.ts';
+import { wakeConsumers } from './wake-consumers.ts';
+
+/** Adds a message, unless it duplicates a waiting message or a scheduled time. */
+export function sendMessage(records: Records, command: QueueSend, at: At): Applied<QueueResult> {
+  const { queue } = command;
+  const taken = command.schedule === undefined ? 'send' : claimScheduledTime(records, command, at);
+  if (taken === 'known') return { result: { kind: 'skipped' }, events: [] };
+  if (taken === 'too-early') return { result: { kind: 'skipped', wallMs: at.wallMs }, events: [] };
+  const waiting = findDuplicate(records, command, at);
+  if (waiting !== undefined && command.replace === true) return replace(records, command, waiting, at);
+  const retried = cancelBackoff(records, command, waiting, at);
+  if (waiting !== undefined) return { result: { kind: 'sent', id: waiting.id }, events: retried };
+  const group = groupOf(records, command, at);
+  const isBehind = group !== undefined && !isGroupFree(records, queue, group);
+  const id = takeMessageId(records, queue, at);
+  const sent = add(records, command, { id, group, isBehind }, at);
+  return retried.length === 0 ? sent : { ...sent, events: [...retried, ...sent.events] };
+}
+
+/** Replaces a waiting message. Its early signals are kept, since they were sent to its id. */
+function replace(records: Records, command: QueueSend, waiting: MessageRecord, at: At): Applied<QueueResult> {
+  const signals = getSteps(records, waiting);
+  removeMessage(records, waiting);
+  const sent = add(records, command, { ...waiting, isBehind: waiting.state === 'behind' }, at);
+  const added = signals.length === 0 ? undefined : getMessage(records, waiting.queue, waiting.id);
+  if (added !== undefined) {
+    putSteps(records, added, signals);
+    changeMessage(records, added, { ...added, notes: { ...added.notes, hasSteps: true } });
+  }
+  return sent;
+}
+
+interface Position extends Pick<MessageRecord, 'id' | 'group'> {
+  readonly isBehind: boolean;
+}
+
+function add(
+  records: Records,
+  command: QueueSend,
+  { id, group, isBehind }: Position,
+  at: At,
+): Applied<QueueResult> {
+  const { queue, body, attempts: attemptsMax = ATTEMPTS_DEFAULT, keyLimit: limit } = command;
+  const dueMs = at.timeMs + delayOf(command, at);
+  const state = isBehind ? 'behind' : stateAt(dueMs, at);
+  const isFirst = state === 'ready' && getCounts(records, queue).ready === 0;
+  const message: MessageRecord = {
+    queue,
+    id,
+    state,
+    attempts: 0,
+    attemptsMax,
+    receipt: 0,
+    dueMs,
+    group,
+    sentWallMs: at.wallMs,
+    notes: notesOf(command),
+  };
+  addMessage(records, message, body, at);
+  if (limit !== undefined) setKeyLimit(records, queue, limit, at);
+  const event = { kind: 'send', key: `${isFirst ? 'r' : 's'}${queue}`, value: { id } };
+  // A higher limit may release earlier messages of the key, even if this one is not ready.
+  const woken = state === 'ready' || limit !== undefined ? wakeConsumers(records, queue, 1, at) : [];
+  return { result: { kind: 'sent', id }, events: [event, ...woken] };
+}
+
+/**
+ * Returns the waiting message with the command's deduplication key. A message that waits for a retry does not count,
+ * since its data may be the cause of the failure.
+ */
+function findDuplicate(records: Records, { queue, unique }: QueueSend, at: At): MessageRecord | undefined {
+  const id = unique === undefined ? undefined : findByDeduplicationKey(records, queue, unique);
+  const message = id === undefined ? undefined : getMessage(records, queue, id);
+  if (message === undefined || at.clusterVersion < SINCE.pendingDeduplication) return message;
+  return message.attempts > 0 || message.notes?.lost !== undefined ? undefined : message;
+}
+
+/**
+ * Returns the group of a new message. A manual run of a scheduled job joins the scheduled runs, so that they do not
+ * overlap. A delayed one does not, because it would block them until it is due.
+ */
+function groupOf(records: Records, command: QueueSend, at: At): string | undefined {
+  const { queue, group, schedule } = command;
+  if (group !== undefined || schedule !== undefined || at.clusterVersion < SINCE.serialSchedules)
+    return group;
+  const isScheduled = getQueueMetadata(records, queue).schedule !== undefined;
+  return isScheduled && delayOf(command, at) === 0 ? SCHEDULE_GROUP : undefined;
+}
+
+/**
+ * Returns the delay of a new message. The sender computes `delayMs` from `dueWallMs` by its own clock, which may be
+ * ahead, so the cluster's clock must agree.
+ */
+function delayOf({ delayMs = 0, dueWallMs }: QueueSend, { wallMs, clusterVersion }: At): number {
+  return clusterVersion < SINCE.wallClockDelays || dueWallMs === undefined
+    ? delayMs
+    : Math.max(delayMs, dueWallMs - wallMs);
+}
+
+/**
+ * Cancels the retry backoff of a failed job when the job's next scheduled time arrives, because other messages of
+ * the job's group may be waiting behind the delayed message. After a day of failures, this retry is the last one.
+ */
+function cancelBackoff(
+  records: Records,
+  { queue, schedule, dueWallMs, group }: QueueSend,
+  waiting: MessageRecord | undefined,
+  at: At,
+): readonly MachineEvent[] {
+  if (schedule === undefined || dueWallMs === undefined) return [];
+  const isLegacy = at.clusterVersion < SINCE.serialSchedules;
+  if (isLegacy && waiting === undefined) return [];
+  const message = getGroupHead(records, queue, group) ?? waiting;
+  if (message?.state !== 'delayed') return [];
+  // A workflow that waits for a signal has not failed.
+  if (getSteps(records, message).some(({ state }) => state === 'waiting')) return [];
+  const ready = { ...message, state: 'ready', dueMs: at.timeMs } as const;
+  if (isLegacy) {
+    const notes = message.id === waiting?.id ? { ...message.notes, dueWallMs } : message.notes;
+    return makeReady(records, message, { ...ready, notes }, at);
+  }
+  const isLast = at.wallMs - message.sentWallMs >= FAILING_RUN_MS_MAX;
+  return makeReady(records, message, isLast ? { ...ready, attemptsMax: message.attempts + 1 } : ready, at);
+}
+
+/**
+ * Returns the head of a group: the message that blocks the others. The head need not be the oldest message, because
+ * an operator may have requeued older ones.
+ */
+function getGroupHead(records: Records, queue: string, group: string | undefined): MessageRecord | undefined {
+  if (group === undefined) return undefined;
+  for (const message of messagesOfGroup(records, queue, group))
+    if (message.state !== 'behind') return message;
+  return undefined;
+}
+
+function notesOf({
+  losses,
+  unique,
+  dueWallMs,
+  priority = 0,
+  keyLimit: limit,
+}: QueueSend): MessageNotes | undefined {
+  if ((losses ?? unique ?? dueWallMs ?? limit) === undefined && priority === 0) return undefined;
+  return {
+    ...(losses !== undefined && { losses }),
+    ...(unique !== undefined && { unique }),
+    ...(dueWallMs !== undefined && { dueWallMs }),
+    ...(priority !== 0 && { priority }),
+    ...(limit !== undefined && { limitKey: limit.key }),
+  };
+}

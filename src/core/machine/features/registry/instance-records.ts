@@ -1,0 +1,94 @@
+/**
+ * Records of the state machine `registry`, by key:
+ * - `i/<service>/<id>`: an instance.
+ * - `d/<deadline>/<service>/<id>`: index by deadline, the time at which the instance becomes critical or is removed.
+ * - `n`: the number of instances.
+ */
+
+import { assert } from '../../../../lib/base/assert.ts';
+import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { ReadRecords, RecordEntry, Records } from '../../../records/records.ts';
+import type { ServiceInstance } from './registry-types.ts';
+
+/** An instance and its deadline in log time. At the deadline, a critical instance is removed; any other turns critical. */
+export interface InstanceRecord {
+  readonly instance: ServiceInstance;
+  readonly deadlineMs: number;
+  /** Log index of the last registration. Absent if that registration predates cluster version 6. */
+  readonly registration?: number;
+  /** Set while the instance is draining. Stays set while its status is `critical`, so that draining resumes on recovery. */
+  readonly isDraining?: true;
+}
+
+/** Returns `<service>/<id>`, which identifies an instance across all services and is the key of its events. */
+export function instanceKey({ service, id }: Pick<ServiceInstance, 'service' | 'id'>): string {
+  return `${service}/${id}`;
+}
+
+/** Reads an instance by its `instanceKey`; undefined if there is none. */
+export function getInstance(records: ReadRecords, key: string): InstanceRecord | undefined {
+  return records.get(`i/${key}`);
+}
+
+/** Number of instances of all services. */
+export function countInstances(records: ReadRecords): number {
+  return records.get<number>('n') ?? 0;
+}
+
+/** Adds an instance, or replaces it and its deadline. */
+export function putInstance(records: Records, record: InstanceRecord): void {
+  const key = instanceKey(record.instance);
+  const before = getInstance(records, key);
+  if (before === undefined) records.put('n', countInstances(records) + 1);
+  else records.delete(deadlineKey(key, before));
+  records.put(`i/${key}`, record);
+  records.put(deadlineKey(key, record), 1);
+}
+
+/** Removes an instance, which must exist, and its deadline. */
+export function removeInstance(records: Records, record: InstanceRecord): void {
+  const key = instanceKey(record.instance);
+  records.delete(deadlineKey(key, record));
+  assert(records.delete(`i/${key}`), 'an instance that is removed was there');
+  const count = countInstances(records);
+  assert(count > 0, 'the count of instances includes the one removed');
+  records.put('n', count - 1);
+}
+
+/** Yields the instances of one service sorted by id, starting after the id `after`. */
+export function* instancesOf(
+  records: ReadRecords,
+  service: string,
+  after: string,
+): Generator<ServiceInstance> {
+  const from = `i/${service}/${after}${after === '' ? '' : '\0'}`;
+  for (const [, { instance }] of records.range<InstanceRecord>(from, `i/${service}0`)) yield instance;
+}
+
+/** Yields the instances of every service whose name sorts after `after`, grouped by service. */
+export function* instancesAfterService(records: ReadRecords, after: string): Generator<ServiceInstance> {
+  const from = after === '' ? 'i/' : `i/${after}0`;
+  for (const [, { instance }] of records.range<InstanceRecord>(from, 'i0')) yield instance;
+}
+
+/** Earliest deadline of any instance; undefined if there are no instances. */
+export function firstDeadlineMs(records: ReadRecords): number | undefined {
+  for (const entry of records.range('d/', 'd0', { limit: 1 })) return deadlineOf(entry);
+  return undefined;
+}
+
+/** The `instanceKey` of the instance with the earliest deadline, if that is not after `timeMs`. */
+export function firstDue(records: ReadRecords, timeMs: number): string | undefined {
+  for (const [key] of records.range('d/', `d/${orderedKey(timeMs + 1)}`, { limit: 1 })) {
+    return key.slice(2 + ORDERED_KEY_LENGTH + 1);
+  }
+  return undefined;
+}
+
+function deadlineOf([key]: RecordEntry<unknown>): number {
+  return fromOrderedKey(key.slice(2, 2 + ORDERED_KEY_LENGTH));
+}
+
+function deadlineKey(key: string, { deadlineMs }: InstanceRecord): string {
+  return `d/${orderedKey(deadlineMs)}/${key}`;
+}

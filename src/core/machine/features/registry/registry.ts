@@ -1,0 +1,193 @@
+import { present, unreachable } from '../../../../lib/base/assert.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { Records } from '../../../records/records.ts';
+import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import { expireRecordsMax, REGISTRY_INSTANCES_MAX } from '../../framework/limits.ts';
+import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import {
+  countInstances,
+  firstDeadlineMs,
+  firstDue,
+  getInstance,
+  instanceKey,
+  type InstanceRecord,
+  putInstance,
+  removeInstance,
+} from './instance-records.ts';
+import { queryRegistry } from './registry-query.ts';
+import { REGISTRY_REQUESTS } from './registry-requests.ts';
+import type {
+  DeregisterEvent,
+  HeartbeatCommand,
+  RegisterCommand,
+  RegistryCommand,
+  RegistryEventKind,
+  RegistryResult,
+  ServiceInstance,
+} from './registry-types.ts';
+
+/**
+ * The state machine `registry`: service discovery, which tracks where the instances of each service run. Instances
+ * send heartbeats. An instance whose heartbeats stop becomes critical, and is removed later. A heartbeat may also
+ * report that the instance is draining or unhealthy.
+ *
+ * The deadlines for becoming critical and for removal are in log time. Log time stands still while there is no leader,
+ * so a cluster outage removes no instance. A heartbeat of a passing instance creates no event and no revision.
+ *
+ * If two processes register the same id, the last registration wins. The earlier process sends its own registration
+ * number with its heartbeats and its deregistration, so it neither renews nor removes the newer registration.
+ */
+export const registry: MachineOf<typeof REGISTRY_REQUESTS> = defineBuiltInMachine(REGISTRY_REQUESTS, {
+  apply: applyRegistry,
+  query: queryRegistry,
+  expire,
+  nextDeadlineMs: firstDeadlineMs,
+  mayGrow: ({ kind }) => kind === 'register',
+  usesReserve: () => true,
+});
+
+function applyRegistry(records: Records, command: RegistryCommand, at: At): Applied<RegistryResult> {
+  if (command.kind === 'register') return register(records, command, at);
+  const record = getInstance(records, instanceKey(command));
+  if (record === undefined) return { result: { kind: 'unknown-instance' }, events: [] };
+  const { registration: last = 0 } = record;
+  const { registration = last } = command;
+  if (registration < last) return { result: { kind: 'replaced' }, events: [] };
+  // A cluster that was restored from a backup may have lost the registration.
+  if (registration > last) return { result: { kind: 'unknown-instance' }, events: [] };
+  switch (command.kind) {
+    case 'deregister':
+      return { result: { kind: 'deregistered' }, events: [deregister(records, record, 'requested')] };
+    case 'heartbeat':
+      return heartbeat(records, record, command, at);
+    default:
+      return unreachable(command);
+  }
+}
+
+function register(records: Records, command: RegisterCommand, at: At): Applied<RegistryResult> {
+  const { kind: _, ...description } = command;
+  const before = getInstance(records, instanceKey(command));
+  const replaced = before !== undefined;
+  if (!replaced && countInstances(records) >= REGISTRY_INSTANCES_MAX) {
+    return { result: { kind: 'refused', reason: 'too-many-instances' }, events: [] };
+  }
+  const number = at.clusterVersion >= SINCE.registrationNumbers ? { registration: at.index } : {};
+  const isCritical = command.checks?.some((check) => check.status === 'critical') === true;
+  const status = isCritical ? 'critical' : 'passing';
+  const result = { kind: 'registered', replaced, ...number } as const;
+  if (at.clusterVersion >= SINCE.registrationNumbers && replaced && isSame(before.instance, command)) {
+    return { result, events: heartbeat(records, { ...before, ...number }, { status }, at).events };
+  }
+  const instance: ServiceInstance = {
+    ...description,
+    status,
+    registerRevision: at.revision,
+    modRevision: at.revision,
+  };
+  putInstance(records, { instance, deadlineMs: at.timeMs + graceMsOf(instance), ...number });
+  return { result, events: [event('register', instance)] };
+}
+
+/** Whether the command's description equals the one already registered. */
+function isSame(instance: ServiceInstance, command: RegisterCommand): boolean {
+  const names = Object.keys(command.meta);
+  return (
+    instance.address === command.address &&
+    instance.port === command.port &&
+    instance.ttlMs === command.ttlMs &&
+    instance.deregisterAfterMs === command.deregisterAfterMs &&
+    instance.tags.length === command.tags.length &&
+    instance.tags.every((tag, at) => tag === command.tags[at]) &&
+    Object.keys(instance.meta).length === names.length &&
+    names.every((name) => Object.hasOwn(instance.meta, name) && instance.meta[name] === command.meta[name]) &&
+    instance.host === command.host &&
+    instance.hostId === command.hostId &&
+    instance.hostNote === command.hostNote &&
+    isEqual(instance.weights, command.weights) &&
+    isEqual(instance.checks, command.checks)
+  );
+}
+
+/** Compares small plain values whose fields always come in the same order. */
+function isEqual(one: unknown, other: unknown): boolean {
+  return one === other || JSON.stringify(one) === JSON.stringify(other);
+}
+
+/**
+ * Returns the time in ms until an instance's next deadline: `ttlMs`, or for a critical instance the larger of
+ * `ttlMs` and `deregisterAfterMs`, so that an instance is not removed before its next heartbeat is due.
+ */
+function graceMsOf({
+  status,
+  ttlMs,
+  deregisterAfterMs,
+}: Pick<ServiceInstance, 'status' | 'ttlMs' | 'deregisterAfterMs'>): number {
+  return status === 'critical' ? Math.max(ttlMs, deregisterAfterMs) : ttlMs;
+}
+
+function heartbeat(
+  records: Records,
+  { instance: before, isDraining: wasDraining, ...rest }: InstanceRecord,
+  { status: reported, checks }: Pick<HeartbeatCommand, 'status' | 'checks'>,
+  at: At,
+): Applied<RegistryResult> {
+  const keeps = reported === undefined || reported === 'critical';
+  const isDraining = keeps ? wasDraining === true : reported === 'draining';
+  const status = reported ?? (isDraining ? 'draining' : 'passing');
+  const graceMs = graceMsOf({ ...before, status });
+  const hasNewChecks = checks !== undefined && !isEqual(checks, before.checks);
+  const hasChanged = hasNewChecks || status !== before.status;
+  const newChecks = hasNewChecks ? { checks } : {};
+  const instance: ServiceInstance = hasChanged
+    ? { ...before, ...newChecks, status, modRevision: at.revision }
+    : before;
+  const drain = isDraining ? ({ isDraining } as const) : {};
+  putInstance(records, { instance, ...rest, deadlineMs: at.timeMs + graceMs, ...drain });
+  const recovered = before.status === 'critical' && status !== before.status;
+  return { result: { kind: 'alive', recovered }, events: hasChanged ? [event(status, instance)] : [] };
+}
+
+/** Handles at most `expireRecordsMax` instances whose deadline has passed. A later command handles the rest. */
+function expire(records: Records, at: At): readonly MachineEvent[] {
+  const recordsMax = expireRecordsMax(at);
+  const events: MachineEvent[] = [];
+  while (events.length < recordsMax) {
+    const key = firstDue(records, at.timeMs);
+    if (key === undefined) break;
+    const record = present(getInstance(records, key), 'a deadline belongs to an instance');
+    const critical = record.instance.status === 'critical';
+    events.push(critical ? deregister(records, record, 'expired') : becomeCritical(records, record, at));
+  }
+  return events;
+}
+
+/**
+ * Marks an instance as critical. `deregisterAfterMs` counts from now, not from the missed deadline, so the instance
+ * always has the full time to recover.
+ */
+function becomeCritical(records: Records, record: InstanceRecord, at: At): MachineEvent {
+  const { instance } = record;
+  const critical: ServiceInstance = { ...instance, status: 'critical', modRevision: at.revision };
+  putInstance(records, {
+    ...record,
+    instance: critical,
+    deadlineMs: at.timeMs + critical.deregisterAfterMs,
+  });
+  return event('critical', critical);
+}
+
+function deregister(
+  records: Records,
+  record: InstanceRecord,
+  reason: DeregisterEvent['reason'],
+): MachineEvent {
+  const { instance } = record;
+  removeInstance(records, record);
+  const value: DeregisterEvent = { reason, instance };
+  return event('deregister', instance, value);
+}
+
+function event(kind: RegistryEventKind, instance: ServiceInstance, value: unknown = instance): MachineEvent {
+  return { kind, key: instanceKey(instance), value };
+}

@@ -1,0 +1,216 @@
+/** Carts, and how they become orders. A cart reserves no stock, and shows current product names and prices. */
+
+import { assert } from '../../../../lib/base/assert.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { Applied, At } from '../../framework/machine.ts';
+import { withPaymentStatus } from './money.ts';
+import { applyOrderChange, type OrderChange, unchanged } from './order-change.ts';
+import {
+  checkedLines,
+  findLine,
+  firstLineFields,
+  lineFor,
+  withCurrentLines,
+  reserve,
+  totalOf,
+  withLines,
+} from './order-lines.ts';
+import { linesOf } from './order-records.ts';
+import { findProduct, readProduct } from './products.ts';
+import { isRefused, refuse, type Refused, unknownUser } from './refusal.ts';
+import { CART_MS, RESERVE_MS } from './shop-limits.ts';
+import type {
+  CheckoutDetails,
+  FirstOrderCommand,
+  Order,
+  OrderCommand,
+  OrderLine,
+  OrderState,
+  ShopResult,
+  UnsoldLine,
+  WantedLine,
+} from './shop-types.ts';
+import { readUser } from './users.ts';
+
+type CommandOf<Kind> = Extract<OrderCommand, { readonly kind: Kind }>;
+
+/** Opens a cart with these lines. */
+export function openCart(
+  records: Records,
+  { userId, lines: wanted }: CommandOf<'open-cart'>,
+  at: At,
+): Applied<ShopResult> {
+  if (readUser(records, userId) === undefined) return unknownUser(userId);
+  const lines = buildOrderLines(records, wanted, at);
+  if (isRefused(lines)) return lines;
+  const cart = newOrder(userId, 'cart', lines, at);
+  return applyOrderChange(
+    records,
+    'cart-opened',
+    { before: undefined, after: withIdleTimeout(cart, at) },
+    at,
+  );
+}
+
+/** Sets the quantity of one product in a cart. */
+export function setLine(
+  records: Records,
+  cart: Order,
+  { line: wanted }: CommandOf<'set-line'>,
+  at: At,
+): Applied<ShopResult> {
+  if (cart.state !== 'cart') return refuse('not-a-cart', `order ${cart.orderId} is ${cart.state}`);
+  const before = linesOf(withCurrentLines(records, cart));
+  // The SKU may have moved to another product since the line was added.
+  const product = 'sku' in wanted ? findProduct(records, wanted.sku) : undefined;
+  const old = findLine(before, product === undefined ? wanted : { ...wanted, productId: product.productId });
+  if (wanted.quantity === 0 && old === undefined) return unchanged(cart);
+  const lines =
+    wanted.quantity === 0 ? before.filter((line) => line !== old) : putLine(records, before, wanted);
+  if (isRefused(lines)) return lines;
+  const after = withIdleTimeout(withLines(cart, lines), at);
+  return applyOrderChange(records, 'cart-changed', { before: cart, after }, at);
+}
+
+/**
+ * Turns a cart into an order: freezes the prices and atomically reserves the stock for all lines. An order that is
+ * already in state `created` keeps its stock and prices, and its reservation is renewed. Before cluster version 11,
+ * such an order gets the current prices instead.
+ */
+export function checkout(
+  records: Records,
+  order: Order,
+  details: CheckoutDetails,
+  at: At,
+): Applied<ShopResult> {
+  const wanted = linesOf(order).map(({ productId, quantity }) => ({ productId, quantity }));
+  const today = buildOrderLines(records, wanted, at);
+  if (isRefused(today)) return today;
+  const isNew = order.state === 'cart';
+  const lines = isNew || at.clusterVersion < SINCE.heldPrices ? today : linesOf(order);
+  const priced = withReservationTimeout(withLines(withDetails(order, details), lines), details, at);
+  const refusal = refusalOf(priced, details);
+  if (refusal !== undefined) return refusal;
+  const stock = isNew ? reserve(records, lines, at) : [];
+  if (isRefused(stock)) return stock;
+  const createdWallMs = isNew ? at.wallMs : order.createdWallMs;
+  const after = withPaymentStatus({ ...priced, state: 'created', createdWallMs }, at);
+  const kind = isNew ? 'order-created' : 'order-updated';
+  return applyOrderChange(
+    records,
+    after.state === 'paid' ? 'order-paid' : kind,
+    { before: order, after, stock },
+    at,
+  );
+}
+
+/** Creates an order directly, without a cart. */
+export function placeOrder(records: Records, command: CommandOf<'place-order'>, at: At): Applied<ShopResult> {
+  const { userId, lines: wanted } = command;
+  if (readUser(records, userId) === undefined) return unknownUser(userId);
+  const lines = buildOrderLines(records, wanted, at);
+  if (isRefused(lines)) return lines;
+  const order = withLines(withDetails(newOrder(userId, 'created', lines, at), command), lines);
+  return refusalOf(order, command) ?? created(records, withReservationTimeout(order, command, at), lines, at);
+}
+
+/** Creates an order for one product. Its stock stays reserved until the order is paid or cancelled. */
+export function createOrder(
+  records: Records,
+  { userId, productId, quantity }: Extract<FirstOrderCommand, { kind: 'create-order' }>,
+  at: At,
+): Applied<ShopResult> {
+  if (readUser(records, userId) === undefined) return unknownUser(userId);
+  const line = lineFor(records, { productId, quantity });
+  return isRefused(line) ? line : created(records, newOrder(userId, 'created', [line], at), [line], at);
+}
+
+function created(records: Records, order: Order, lines: readonly OrderLine[], at: At): Applied<ShopResult> {
+  const stock = reserve(records, lines, at);
+  if (isRefused(stock)) return stock;
+  const after = withPaymentStatus(order, at);
+  const change: OrderChange = { before: undefined, after, stock };
+  return applyOrderChange(records, after.state === 'paid' ? 'order-paid' : 'order-created', change, at);
+}
+
+/** Builds a new order. Do not reorder its fields: nodes of an earlier release must store the same bytes. */
+function newOrder(userId: number, state: OrderState, lines: readonly OrderLine[], at: At): Order {
+  const totalMinor = totalOf(lines);
+  assert(Number.isSafeInteger(totalMinor), 'limits keep the total a safe integer');
+  const first = { orderId: at.index, userId, ...firstLineFields(lines), totalMinor };
+  const order: Order = { ...first, state, createdWallMs: at.wallMs };
+  return at.clusterVersion < SINCE.carts ? order : { ...order, lines };
+}
+
+function putLine(
+  records: Records,
+  before: readonly OrderLine[],
+  wanted: CommandOf<'set-line'>['line'],
+): readonly OrderLine[] | Refused {
+  const line = lineFor(records, wanted);
+  if (isRefused(line)) return line;
+  const isNew = before.every(({ productId }) => productId !== line.productId);
+  const lines = before.map((each) => (each.productId === line.productId ? line : each));
+  return checkedLines(isNew ? [...lines, line] : lines);
+}
+
+function withDetails(order: Order, { address, shippingMinor, taxMinor }: CheckoutDetails): Order {
+  return {
+    ...order,
+    ...(address !== undefined && { address }),
+    ...(shippingMinor !== undefined && { shippingMinor }),
+    ...(taxMinor !== undefined && { taxMinor }),
+  };
+}
+
+function refusalOf(order: Order, { expectTotalMinor }: CheckoutDetails): Refused | undefined {
+  if (linesOf(order).length === 0) return refuse('empty-order', 'the order has no lines');
+  const { totalMinor } = order;
+  if (expectTotalMinor === undefined || expectTotalMinor === totalMinor) return undefined;
+  return refuse('price-changed', `the order costs ${totalMinor}, not ${expectTotalMinor}`);
+}
+
+function withReservationTimeout(order: Order, { reserveMs = RESERVE_MS }: CheckoutDetails, at: At): Order {
+  return { ...order, deadlineMs: at.timeMs + reserveMs, expiresWallMs: at.wallMs + reserveMs };
+}
+
+function withIdleTimeout(cart: Order, at: At): Order {
+  return { ...cart, deadlineMs: at.timeMs + CART_MS, expiresWallMs: at.wallMs + CART_MS };
+}
+
+/** Builds the order lines for the requested quantities, merged into one line per product. */
+function buildOrderLines(
+  records: ReadRecords,
+  wanted: readonly WantedLine[],
+  at: At,
+): readonly OrderLine[] | Refused {
+  const lines = new Map<number, OrderLine>();
+  for (const each of wanted) {
+    const line = lineFor(records, each);
+    if (isRefused(line))
+      return at.clusterVersion < SINCE.unsoldLines ? line : refuseAll(records, wanted, line);
+    const quantity = line.quantity + (lines.get(line.productId)?.quantity ?? 0);
+    lines.set(line.productId, { ...line, quantity });
+  }
+  return checkedLines([...lines.values()]);
+}
+
+/** Rejects an order with the reason of its first unsellable line, and lists all unsellable lines. */
+function refuseAll(records: ReadRecords, wanted: readonly WantedLine[], { result: first }: Refused): Refused {
+  const messages: string[] = [];
+  const lines = wanted.flatMap((each): readonly UnsoldLine[] => {
+    const { quantity, ...product } = each;
+    const line = lineFor(records, each);
+    if (isRefused(line)) {
+      const { reason, message } = line.result;
+      messages.push(message);
+      return [{ ...product, reason }];
+    }
+    const { stock = 0 } = readProduct(records, line.productId) ?? {};
+    if (stock >= quantity) return [];
+    messages.push(`${stock} pieces of product ${line.productId} are left`);
+    return [{ ...product, reason: 'out-of-stock', stock }];
+  });
+  return refuse(first.reason, messages.join('; '), { lines });
+}

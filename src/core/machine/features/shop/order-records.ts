@@ -1,0 +1,142 @@
+/**
+ * Order records:
+ * - `o/<id>` stores an order or a cart.
+ * - `ou/<user>/<id>` indexes orders by user.
+ * - `ol/<list>/<index>/<id>` indexes orders by state, from cluster version 6 on. `list` is the state; an order with a
+ *   refund due is also listed under `due`. `index` is the log index of the command that moved the order to its state.
+ * - `ot/…` indexes orders by creation time: see `order-time-index.ts`.
+ */
+
+import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { At } from '../../framework/machine.ts';
+import { addDeadline, removeDeadline } from './deadlines.ts';
+import { idsByTime, type TimedSelection, timeKeys } from './order-time-index.ts';
+import type { Order, OrderLine, OrderPosition, OrderState } from './shop-types.ts';
+
+/** Reads an order or a cart; undefined if there is none with this id. */
+export function readOrder(records: ReadRecords, orderId: number): Order | undefined {
+  return records.get(orderKey(orderId));
+}
+
+/** Returns the lines of an order. One created before cluster version 6 has a single line, in its top-level fields. */
+export function linesOf({
+  lines,
+  productId,
+  productName,
+  priceMinor,
+  quantity,
+}: Order): readonly OrderLine[] {
+  return lines ?? [{ productId, productName, priceMinor, quantity }];
+}
+
+/** Stores an order. Returns it with its new revision and the log index of its last state change. */
+export function putOrder(records: Records, before: Order | undefined, after: Order, at: At): Order {
+  const { orderId, userId } = after;
+  if (before === undefined) records.put(`ou/${orderedKey(userId)}/${orderedKey(orderId)}`, 1);
+  if (at.clusterVersion < SINCE.orderSearch) {
+    records.put(orderKey(orderId), after);
+    return after;
+  }
+  const stateIndex = before?.state === after.state ? (before.stateIndex ?? orderId) : at.index;
+  const order: Order = { ...after, lines: linesOf(after), stateIndex, modRevision: at.revision };
+  updateIndexes(records, before, order, at);
+  records.put(orderKey(orderId), order);
+  return order;
+}
+
+/** Removes a cart or an archived order, with its index entries. */
+export function removeOrder(records: Records, order: Order): void {
+  updateIndexes(records, order, undefined);
+  records.delete(`ou/${orderedKey(order.userId)}/${orderedKey(order.orderId)}`);
+  records.delete(orderKey(order.orderId));
+}
+
+/** Backfills the state index or the time index with an order that was stored under an earlier cluster version. */
+export function indexOrder(records: Records, order: Order, by: 'state' | 'time'): void {
+  for (const key of by === 'state' ? stateKeys(order) : timeKeys(order)) records.put(key, 1);
+}
+
+/** Options of `ordersById`, which lists the orders and carts of one user or of all users. */
+export interface IdSelection {
+  readonly userId?: number | undefined;
+  /** Pagination cursor: the id of the last order of the previous page. */
+  readonly after?: number | undefined;
+  /** Whether the highest id comes first. */
+  readonly newest?: boolean;
+}
+
+/** Yields orders and carts sorted by id, which is almost creation order. */
+export function* ordersById(
+  records: ReadRecords,
+  { userId, after, newest = false }: IdSelection,
+): Generator<Order> {
+  const start = userId === undefined ? 'o' : `ou/${orderedKey(userId)}`;
+  const from = newest || after === undefined ? `${start}/` : `${start}/${orderedKey(after + 1)}`;
+  const to = newest && after !== undefined ? `${start}/${orderedKey(after)}` : `${start}0`;
+  for (const [key, value] of records.range<Order>(from, to, { reverse: newest })) {
+    const order = userId === undefined ? value : readOrder(records, idAtEnd(key));
+    if (order !== undefined) yield order;
+  }
+}
+
+/** Yields the orders in a state, or all orders except carts, sorted by creation time. */
+export function* ordersByTime(records: ReadRecords, selection: TimedSelection): Generator<Order> {
+  for (const orderId of idsByTime(records, selection)) {
+    const order = readOrder(records, orderId);
+    if (order !== undefined) yield order;
+  }
+}
+
+/** Yields the orders in one state, or those with a refund due (`due`), starting after the pagination cursor. */
+export function* ordersIn(
+  records: ReadRecords,
+  list: OrderState | 'due',
+  { index, orderId }: OrderPosition,
+): Generator<Order> {
+  const from = `ol/${list}/${orderedKey(index)}/${orderedKey(orderId + 1)}`;
+  for (const [key] of records.range(from, `ol/${list}0`)) {
+    const order = readOrder(records, idAtEnd(key));
+    if (order !== undefined) yield order;
+  }
+}
+
+/** Returns the name of an order in the deadline index. */
+export function orderDeadline(orderId: number): string {
+  return `o${orderedKey(orderId)}`;
+}
+
+function updateIndexes(
+  records: Records,
+  before: Order | undefined,
+  after: Order | undefined,
+  { clusterVersion }: Pick<At, 'clusterVersion'> = { clusterVersion: SINCE.shopListings },
+): void {
+  const keys = after === undefined ? [] : indexKeys(after, clusterVersion);
+  const old = before === undefined ? [] : indexKeys(before, SINCE.shopListings);
+  for (const key of old) if (!keys.includes(key)) records.delete(key);
+  for (const key of keys) if (!old.includes(key)) records.put(key, 1);
+  const { deadlineMs: oldMs, orderId = 0 } = before ?? {};
+  if (oldMs === after?.deadlineMs) return;
+  if (oldMs !== undefined) removeDeadline(records, oldMs, orderDeadline(orderId));
+  if (after?.deadlineMs !== undefined) addDeadline(records, after.deadlineMs, orderDeadline(after.orderId));
+}
+
+function indexKeys(order: Order, clusterVersion: number): readonly string[] {
+  return clusterVersion < SINCE.shopListings ? stateKeys(order) : [...stateKeys(order), ...timeKeys(order)];
+}
+
+function stateKeys({ orderId, state, stateIndex = orderId, refundDueMinor }: Order): readonly string[] {
+  const id = orderedKey(orderId);
+  const byState = `ol/${state}/${orderedKey(stateIndex)}/${id}`;
+  return refundDueMinor === undefined ? [byState] : [byState, `ol/due/${orderedKey(0)}/${id}`];
+}
+
+function idAtEnd(key: string): number {
+  return fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH));
+}
+
+function orderKey(orderId: number): string {
+  return `o/${orderedKey(orderId)}`;
+}

@@ -1,0 +1,105 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import { type Field, field } from '../../framework/field.ts';
+import type { RequestDeclarations } from '../../framework/requests.ts';
+import { id, line, money, number, optionalFlag, reason, writes } from './shop-fields.ts';
+import * as limits from './shop-limits.ts';
+import type { DeliveryAddress, OrderCommand } from './shop-types.ts';
+
+const lines = field.list(line(1), { max: limits.ORDER_LINES_MAX });
+const total = field.integer({ min: 0, max: limits.TOTAL_MINOR_MAX });
+const address: Field<DeliveryAddress> = {
+  read: (fields, name) => {
+    const text = { min: 0, max: limits.ADDRESS_TEXT_LENGTH_MAX };
+    return fields.texts(name, { max: limits.ADDRESS_FIELDS_MAX }, { ...text, min: 1 }, text);
+  },
+};
+const details = {
+  address: field.optional(address),
+  shippingMinor: field.optional(money),
+  taxMinor: field.optional(money),
+  expectTotalMinor: field.optional(number),
+  reserveMs: field.optional(field.integer({ min: limits.RESERVE_MS_MIN, max: limits.RESERVE_MS_MAX })),
+};
+
+/** Commands about carts, orders, payments and refunds. */
+export const ORDER_COMMANDS: RequestDeclarations<OrderCommand> = {
+  'create-order': {
+    fields: {
+      userId: id,
+      productId: id,
+      quantity: field.integer({ min: 1, max: limits.QUANTITY_MAX }),
+    },
+    needs: writes('orders'),
+  },
+  'pay-order': {
+    fields: {
+      orderId: id,
+      paymentReference: field.optional(field.text({ min: 1, max: limits.PAYMENT_REFERENCE_LENGTH_MAX })),
+    },
+    needs: writes('orders', 'orders'),
+  },
+  'confirm-order': { fields: { orderId: id }, needs: writes('orders', 'orders') },
+  'cancel-order': {
+    fields: { orderId: id, by: field.optional(field.oneOf('customer', 'staff')) },
+    needs: writes('orders', 'orders'),
+  },
+  'open-cart': { since: SINCE.carts, fields: { userId: id, lines }, needs: writes('orders') },
+  'set-line': {
+    since: SINCE.carts,
+    fields: { orderId: id, line: line(0) },
+    needs: writes('orders', 'orders'),
+  },
+  checkout: {
+    since: SINCE.carts,
+    fields: { orderId: id, ...details },
+    needs: writes('orders', 'orders'),
+  },
+  'change-address': {
+    since: SINCE.addressChanges,
+    fields: { orderId: id, address },
+    needs: writes('orders', 'orders'),
+  },
+  'place-order': {
+    since: SINCE.carts,
+    fields: { userId: id, lines, ...details },
+    needs: writes('orders'),
+  },
+  'record-payment': {
+    since: SINCE.carts,
+    fields: {
+      orderId: id,
+      provider: field.text({
+        min: 1,
+        max: limits.PROVIDER_LENGTH_MAX,
+        pattern: /^[a-z0-9][a-z0-9._-]*$/,
+        rule: 'lower case letters, digits, dots, dashes and underscores',
+      }),
+      // The reference must be ASCII, because it becomes part of a record key.
+      reference: field.text({
+        min: 1,
+        max: limits.PAYMENT_REFERENCE_LENGTH_MAX,
+        pattern: /^[\x21-\x7e]+$/,
+        rule: 'printable ASCII characters without spaces',
+      }),
+      amountMinor: total,
+      state: field.oneOf('authorised', 'captured', 'voided'),
+    },
+    needs: writes('orders', 'orders'),
+  },
+  'refund-order': {
+    since: SINCE.payments,
+    fields: {
+      orderId: id,
+      amountMinor: total,
+      reason,
+      restock: field.optional(lines),
+      pending: optionalFlag,
+    },
+    needs: writes('orders', 'orders'),
+  },
+  'settle-refund': {
+    since: SINCE.payments,
+    fields: { orderId: id, refundId: id, succeeded: field.boolean() },
+    needs: writes('orders', 'orders'),
+  },
+};

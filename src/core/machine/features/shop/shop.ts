@@ -1,0 +1,124 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import type { Applied, At } from '../../framework/machine.ts';
+import { archiveOrders } from './archive/archive-orders.ts';
+import { appendToChangeLog } from './change-log.ts';
+import { earliestMs } from './deadlines.ts';
+import { cacheResult, replayResult } from './idempotency.ts';
+import { readOrder } from './order-records.ts';
+import { applyOrderCommand } from './orders.ts';
+import { applyProductCommand, readProduct } from './products.ts';
+import { refuse, type Refused } from './refusal.ts';
+import { applySettingsCommand } from './settings.ts';
+import { expireShop, nextShopDeadlineMs, upgradeShop } from './shop-maintenance.ts';
+import { queryShop } from './shop-query.ts';
+import { SHOP_REQUESTS } from './shop-requests.ts';
+import type { ShopCommand, ShopResult } from './shop-types.ts';
+import { getUser, readLastUserDeletion } from './user-records.ts';
+import { applyUserCommand } from './users.ts';
+
+/**
+ * The state machine `shop`: the users, products and orders of a shop, each implemented in its own file. A command that
+ * is not possible returns a `refused` result with a reason. The state machine does no authorization.
+ */
+export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_REQUESTS, {
+  apply: applyShop,
+  query: queryShop,
+  expire: expireShop,
+  nextDeadlineMs: nextShopDeadlineMs,
+  upgrade: upgradeShop,
+  mayGrow: ({ kind }) => !NON_GROWING_COMMANDS.includes(kind),
+  usesReserve: ({ kind }) => RESERVE_COMMANDS.includes(kind),
+  actorOf: (command) => ('actor' in command ? command.actor : undefined),
+  // Among the due tasks may be the removal of a deleted user's address from orders.
+  pendingRemoval: (records, timeMs) => ((earliestMs(records) ?? Infinity) <= timeMs ? 'orders' : undefined),
+  lastPersonalDeletion: readLastUserDeletion,
+});
+
+/** Commands that let existing users log in, and finish existing orders. */
+const RESERVE_COMMANDS: readonly ShopCommand['kind'][] = [
+  'start-session',
+  'renew-session',
+  'update-user',
+  'issue-reset',
+  'reset-password',
+  'pay-order',
+  'record-payment',
+  'change-address',
+  'confirm-order',
+  'refund-order',
+  'settle-refund',
+  'update-product',
+];
+
+const NON_GROWING_COMMANDS: readonly ShopCommand['kind'][] = [
+  'delete-product',
+  'cancel-order',
+  'archive-orders',
+  'delete-user',
+  'end-session',
+  'end-sessions',
+];
+
+/** A record that a command changes, and its name in error messages. */
+interface Subject {
+  readonly name: string;
+  /** The record to change; undefined if it does not exist, in which case the command's own handler rejects the command. */
+  readonly record: { readonly modRevision?: number } | undefined;
+}
+
+function applyShop(records: Records, command: ShopCommand, at: At): Applied<ShopResult> {
+  if (at.clusterVersion < SINCE.idempotencyKeys) return applyOne(records, command, at);
+  const known = replayResult(records, command, at);
+  if (known !== undefined) return known;
+  const applied = refuseChanged(records, command) ?? applyOne(records, command, at);
+  cacheResult(records, command, applied.result, at);
+  appendToChangeLog(records, applied.events, at, 'reason' in command ? command.reason : undefined);
+  return applied;
+}
+
+function applyOne(records: Records, command: ShopCommand, at: At): Applied<ShopResult> {
+  switch (command.kind) {
+    case 'register-user':
+    case 'update-user':
+    case 'delete-user':
+    case 'start-session':
+    case 'renew-session':
+    case 'end-session':
+    case 'end-sessions':
+    case 'issue-reset':
+    case 'reset-password':
+      return applyUserCommand(records, command, at);
+    case 'add-product':
+    case 'update-product':
+    case 'delete-product':
+      return applyProductCommand(records, command, at);
+    case 'archive-orders':
+      return archiveOrders(records, command, at);
+    case 'set-currency':
+      return applySettingsCommand(records, command);
+    default:
+      return applyOrderCommand(records, command, at);
+  }
+}
+
+/** Optimistic concurrency control: rejects a command if its record has none of the revisions that the command expects. */
+function refuseChanged(records: ReadRecords, command: ShopCommand): Refused | undefined {
+  const { ifRevisions = 'ifRevision' in command ? [command.ifRevision] : undefined } = command;
+  if (ifRevisions === undefined) return undefined;
+  const { name, record } = subjectOf(records, command);
+  if (record === undefined || ifRevisions.includes(record.modRevision ?? 0)) return undefined;
+  const since = ifRevisions.length === 0 ? '' : ` since revision ${ifRevisions.join(' or ')}`;
+  return refuse('changed', `${name} has changed${since}`);
+}
+
+function subjectOf(records: ReadRecords, command: ShopCommand): Subject {
+  if ('orderId' in command)
+    return { name: `order ${command.orderId}`, record: readOrder(records, command.orderId) };
+  if (command.kind === 'update-product' || command.kind === 'delete-product')
+    return { name: `product ${command.productId}`, record: readProduct(records, command.productId) };
+  if (command.kind === 'update-user' || command.kind === 'delete-user')
+    return { name: `user ${command.userId}`, record: getUser(records, command.userId) };
+  return { name: '', record: undefined };
+}

@@ -1,0 +1,70 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import { field } from '../../framework/field.ts';
+import type { RequestDeclarations } from '../../framework/requests.ts';
+import { passwordHash } from '../../store/auth/password-hash-field.ts';
+import { email, id, number, tokenHash, writes } from './shop-fields.ts';
+import * as limits from './shop-limits.ts';
+import type { SessionCommand, UserCommand } from './shop-types.ts';
+
+/** User names are ASCII, so that every node converts them to the same lower case. */
+const name = field.text({
+  min: 1,
+  max: limits.USER_NAME_LENGTH_MAX,
+  pattern: /^[A-Za-z0-9][A-Za-z0-9._-]*$/,
+  rule: 'letters, digits, dots, dashes and underscores, with a letter or digit first',
+});
+const DISPLAY_NAME = { min: 1, max: limits.DISPLAY_NAME_LENGTH_MAX };
+const keepSessionId = field.optional(id);
+
+/** Commands about users and their sessions. */
+export const USER_COMMANDS: RequestDeclarations<UserCommand | SessionCommand> = {
+  'register-user': {
+    fields: { name, email, passwordHash, displayName: field.optional(field.text(DISPLAY_NAME)) },
+    needs: writes('users'),
+  },
+  'update-user': {
+    fields: {
+      userId: id,
+      name: field.optional(name),
+      email: field.optional(email),
+      passwordHash: field.optional(passwordHash),
+      displayName: field.optional(field.text({ ...DISPLAY_NAME, min: 0 })),
+      role: field.optional(field.oneOf('customer', 'staff', 'admin')),
+      keepSessionId,
+      ifRevision: field.optional(number),
+    },
+    needs: writes('users', 'users'),
+  },
+  'delete-user': { since: SINCE.userAccounts, fields: { userId: id }, needs: writes('users') },
+  'start-session': {
+    since: SINCE.userAccounts,
+    fields: {
+      userId: id,
+      tokenHash,
+      passwordIndex: number,
+      label: field.optional(field.text({ min: 1, max: limits.SESSION_LABEL_LENGTH_MAX })),
+    },
+    needs: writes('sessions', 'users'),
+  },
+  'renew-session': {
+    since: SINCE.userAccounts,
+    fields: { tokenHash },
+    needs: writes('sessions', 'sessions', 'users'),
+  },
+  'end-session': {
+    since: SINCE.userAccounts,
+    fields: { userId: id, sessionId: id },
+    needs: writes('sessions'),
+  },
+  'end-sessions': {
+    since: SINCE.userAccounts,
+    fields: { userId: id, keepSessionId },
+    needs: writes('sessions'),
+  },
+  'issue-reset': { since: SINCE.userAccounts, fields: { userId: id, tokenHash }, needs: writes('passwords') },
+  'reset-password': {
+    since: SINCE.userAccounts,
+    fields: { tokenHash, passwordHash },
+    needs: writes('passwords', 'users'),
+  },
+};

@@ -1,0 +1,230 @@
+/**
+ * User sessions and password reset tokens. The state machine stores only hashes of the tokens:
+ * - `s/<user>/<session>` stores a session, and `sh/<token hash>` its user id and session id.
+ * - `t/<user>` stores the user's password reset token, and `th/<token hash>` the user's id.
+ */
+
+import { binaryText, orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { addDeadline, removeDeadline } from './deadlines.ts';
+import { refuse, unknownUser } from './refusal.ts';
+import { RESET_MS, SESSION_MS, SESSIONS_OF_USER_MAX } from './shop-limits.ts';
+import type { SessionCommand, ShopEventKind, ShopResult, ShopSession } from './shop-types.ts';
+import { getUser, withoutHash } from './user-records.ts';
+
+type CommandOf<Kind> = Extract<SessionCommand, { readonly kind: Kind }>;
+
+interface SessionRecord {
+  readonly session: ShopSession;
+  readonly tokenHash: Uint8Array;
+  /** Log time at which the session expires. */
+  readonly deadlineMs: number;
+}
+
+interface ResetRecord {
+  /** Log index of the command that issued the token. */
+  readonly issuedIndex: number;
+  readonly tokenHash: Uint8Array;
+  readonly deadlineMs: number;
+}
+
+/** Starts a session. Closes any session with the same token, and the user's oldest session if the user has too many. */
+export function startSession(
+  records: Records,
+  { userId, tokenHash, passwordIndex, label }: CommandOf<'start-session'>,
+  at: At,
+): Applied<ShopResult> {
+  const user = getUser(records, userId);
+  if (user === undefined) return unknownUser(userId);
+  if ((user.passwordIndex ?? 0) !== passwordIndex)
+    return refuse('password-changed', 'the password has changed since it was checked');
+  const same = findSession(records, tokenHash);
+  const replaced = same === undefined ? [] : [remove(records, same)];
+  const others = [...sessionsOf(records, userId)];
+  const surplus = others.slice(0, Math.max(0, others.length + 1 - SESSIONS_OF_USER_MAX));
+  const ended = surplus.map((record) => remove(records, record));
+  const session: ShopSession = {
+    sessionId: at.index,
+    userId,
+    ...(label !== undefined && { label }),
+    startedWallMs: at.wallMs,
+    renewedWallMs: at.wallMs,
+    expiresWallMs: at.wallMs + SESSION_MS,
+  };
+  put(records, { session, tokenHash, deadlineMs: at.timeMs + SESSION_MS });
+  return {
+    result: { kind: 'session', session, user: withoutHash(user) },
+    events: [...replaced, ...ended, sessionEvent('session-started', session)],
+  };
+}
+
+/** Resets a session's expiry to its full lifetime. */
+export function renewSession(
+  records: Records,
+  { tokenHash }: CommandOf<'renew-session'>,
+  at: At,
+): Applied<ShopResult> {
+  const before = findSession(records, tokenHash);
+  const user = before === undefined ? undefined : getUser(records, before.session.userId);
+  if (before === undefined || user === undefined) return refuse('unknown-session', 'the session has ended');
+  const session: ShopSession = {
+    ...before.session,
+    renewedWallMs: at.wallMs,
+    expiresWallMs: at.wallMs + SESSION_MS,
+  };
+  remove(records, before);
+  put(records, { session, tokenHash, deadlineMs: at.timeMs + SESSION_MS });
+  return {
+    result: { kind: 'session', session, user: withoutHash(user) },
+    events: [sessionEvent('session-renewed', session)],
+  };
+}
+
+/** Replaces a session's token when `start-session` is retried, because the response with the first token was lost. */
+export function replaceToken(
+  records: Records,
+  { userId, sessionId }: Pick<ShopSession, 'userId' | 'sessionId'>,
+  tokenHash: Uint8Array,
+): ShopSession | undefined {
+  const record = records.get<SessionRecord>(sessionKey(userId, sessionId));
+  if (record === undefined) return undefined;
+  records.delete(tokenKey(record.tokenHash));
+  records.put(tokenKey(tokenHash), [userId, sessionId]);
+  records.put(sessionKey(userId, sessionId), { ...record, tokenHash });
+  return record.session;
+}
+
+/** Closes one session of a user, or all sessions except `keepSessionId`. */
+export function endSessions(
+  records: Records,
+  command: CommandOf<'end-session' | 'end-sessions'>,
+): Applied<ShopResult> {
+  const { userId } = command;
+  if (getUser(records, userId) === undefined) return unknownUser(userId);
+  const events =
+    command.kind === 'end-session'
+      ? closeSession(records, userId, command.sessionId)
+      : closeAllSessions(records, userId, command.keepSessionId);
+  return { result: { kind: 'sessions-ended', count: events.length }, events };
+}
+
+/** Closes one session, if it still exists. */
+export function closeSession(records: Records, userId: number, sessionId: number): readonly MachineEvent[] {
+  const record = records.get<SessionRecord>(sessionKey(userId, sessionId));
+  return record === undefined ? [] : [remove(records, record)];
+}
+
+/** Closes all sessions of a user, optionally except one. */
+export function closeAllSessions(
+  records: Records,
+  userId: number,
+  exceptId?: number,
+): readonly MachineEvent[] {
+  return [...sessionsOf(records, userId)]
+    .filter(({ session }) => session.sessionId !== exceptId)
+    .map((record) => remove(records, record));
+}
+
+/** Finds the session of a token. */
+export function findSession(records: ReadRecords, tokenHash: Uint8Array): SessionRecord | undefined {
+  const ids = records.get<readonly [number, number]>(tokenKey(tokenHash));
+  return ids === undefined ? undefined : records.get(sessionKey(...ids));
+}
+
+/** Returns the sessions of a user, oldest first. */
+export function sessionsOf(records: ReadRecords, userId: number): Iterable<SessionRecord> {
+  const start = `s/${orderedKey(userId)}`;
+  return Array.from(records.range<SessionRecord>(`${start}/`, `${start}0`), ([, record]) => record);
+}
+
+/** Issues a password reset token, replacing any earlier token of the user. */
+export function issueResetToken(
+  records: Records,
+  { userId, tokenHash }: CommandOf<'issue-reset'>,
+  at: At,
+): Applied<ShopResult> {
+  if (getUser(records, userId) === undefined) return unknownUser(userId);
+  removeResetToken(records, ownerOfResetToken(records, tokenHash) ?? userId);
+  removeResetToken(records, userId);
+  const deadlineMs = at.timeMs + RESET_MS;
+  records.put(resetKey(userId), { issuedIndex: at.index, tokenHash, deadlineMs } satisfies ResetRecord);
+  records.put(resetTokenKey(tokenHash), userId);
+  addDeadline(records, deadlineMs, resetDeadline(userId));
+  return { result: { kind: 'reset-issued', userId, expiresWallMs: at.wallMs + RESET_MS }, events: [] };
+}
+
+/**
+ * Replaces a password reset token when `issue-reset` is retried after a lost response. Does nothing if the first
+ * token has been used or replaced, or has expired.
+ */
+export function replaceResetToken(
+  records: Records,
+  { userId, issuedIndex }: { readonly userId: number; readonly issuedIndex: number },
+  tokenHash: Uint8Array,
+): void {
+  const reset = records.get<ResetRecord>(resetKey(userId));
+  if (reset?.issuedIndex !== issuedIndex || ownerOfResetToken(records, tokenHash) !== undefined) return;
+  records.delete(resetTokenKey(reset.tokenHash));
+  records.put(resetTokenKey(tokenHash), userId);
+  records.put(resetKey(userId), { ...reset, tokenHash });
+}
+
+/** Id of the user who can set a new password with this token. */
+export function ownerOfResetToken(records: ReadRecords, tokenHash: Uint8Array): number | undefined {
+  return records.get(resetTokenKey(tokenHash));
+}
+
+/** Removes a user's password reset token, if there is one. */
+export function removeResetToken(records: Records, userId: number): void {
+  const reset = records.get<ResetRecord>(resetKey(userId));
+  if (reset === undefined) return;
+  removeDeadline(records, reset.deadlineMs, resetDeadline(userId));
+  records.delete(resetTokenKey(reset.tokenHash));
+  records.delete(resetKey(userId));
+}
+
+function put(records: Records, record: SessionRecord): void {
+  const { userId, sessionId } = record.session;
+  records.put(sessionKey(userId, sessionId), record);
+  records.put(tokenKey(record.tokenHash), [userId, sessionId]);
+  addDeadline(records, record.deadlineMs, sessionDeadline(userId, sessionId));
+}
+
+function remove(records: Records, { session, tokenHash, deadlineMs }: SessionRecord): MachineEvent {
+  const { userId, sessionId } = session;
+  removeDeadline(records, deadlineMs, sessionDeadline(userId, sessionId));
+  records.delete(tokenKey(tokenHash));
+  records.delete(sessionKey(userId, sessionId));
+  return sessionEvent('session-ended', session);
+}
+
+function sessionEvent(kind: ShopEventKind, session: ShopSession): MachineEvent {
+  return { kind, key: `session/${session.sessionId}`, value: session };
+}
+
+/** Returns the name of a session in the deadline index. */
+function sessionDeadline(userId: number, sessionId: number): string {
+  return `s${orderedKey(userId)}${orderedKey(sessionId)}`;
+}
+
+/** Returns the name of a password reset token in the deadline index. */
+function resetDeadline(userId: number): string {
+  return `t${orderedKey(userId)}`;
+}
+
+function sessionKey(userId: number, sessionId: number): string {
+  return `s/${orderedKey(userId)}/${orderedKey(sessionId)}`;
+}
+
+function tokenKey(tokenHash: Uint8Array): string {
+  return `sh/${binaryText(tokenHash, 0, tokenHash.length)}`;
+}
+
+function resetKey(userId: number): string {
+  return `t/${orderedKey(userId)}`;
+}
+
+function resetTokenKey(tokenHash: Uint8Array): string {
+  return `th/${binaryText(tokenHash, 0, tokenHash.length)}`;
+}

@@ -1,0 +1,123 @@
+import type { Codec } from '../../../lib/base/codec.ts';
+import type { Index, Revision } from '../../../lib/base/flavor.ts';
+import type { KeySelection } from '../../../lib/base/key-selection.ts';
+import type { RecordSpace } from '../../records/record-space.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+import type { CountedRecords, ReadRecords } from '../../records/records.ts';
+import type { ReadSpaces } from '../../records/spaces.ts';
+import type { StoreEvent } from './command.ts';
+import { type FieldMap, readFields } from './field.ts';
+import type { Applied, At, Machine, MachineEvent } from './machine.ts';
+import { type Fields, parseUnion, type Readers } from './parse.ts';
+import { type Requests, versionNeeded, type WithKind } from './requests.ts';
+
+/**
+ * A state machine that is part of Kvorum. The root and the replica know no feature by name: whatever they ask of one is
+ * an optional member here, or, if clients need it too, of its `Requests`.
+ */
+export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
+  Command,
+  Result,
+  Query,
+  Answer
+> {
+  /** Like `query`, for a result that is only forwarded to a client. It may pre-encode long lists as an `EncodedValue`. */
+  queryToSend?(records: ReadRecords, query: Query, spaces: ReadSpaces, codec: Codec): Answer;
+  /** Evaluates a transaction's comparison (see `Requests.comparison`). It reports its work to `visit`, in keys. */
+  compare?(
+    records: CountedRecords,
+    comparison: { readonly target: string },
+    visit: (keys: number) => void,
+  ): boolean;
+  /** Returns the person or application on whose behalf the sender of a command claims to act, for the audit log. */
+  actorOf?(command: Command): string | undefined;
+  /** Returns the numbers of its items for the node's status, such as `leases`. */
+  counts?(records: CountedRecords): Readonly<Record<string, number>>;
+
+  /** Admission: returns why a command exceeds the machine's own share of the store; undefined if it does not. */
+  overBudget?(records: RecordSpace, command: Command, stateBytesMax: number): string | undefined;
+  /** Returns the fraction of that share that is in use. */
+  budgetShare?(records: RecordSpace, stateBytesMax: number): number;
+  /** Returns an upper estimate of the bytes that a command adds, which is negative if it frees some. */
+  growth?(records: ReadRecords, command: Command): number;
+  /**
+   * Set if a small command or an `expire` may take long. Nodes then pace their turns by the work that the machine reports
+   * (see `AppliedAt.addWork`). The value is the pause between two steps of its background work, in ms.
+   */
+  readonly stepPauseMs?: number;
+
+  /** Handlers of the machine's internal commands, each under the name of the first field of its body. */
+  readonly internalCommands?: Readonly<Record<string, (tree: RecordTree, body: never, at: At) => void>>;
+  /** Returns the body of an internal command that the leader should propose, because the store or its disk is full. */
+  dueWithoutSpace?(records: ReadRecords, timeMs: number): object | undefined;
+  /** Returns the log index after which nodes should retain their entries for the machine; `Infinity` if it needs none. */
+  retainsLogAfter?(spaces: ReadSpaces): Index;
+
+  /** Returns the step in which an erasure waits, while the machine is still removing deleted data in the background. */
+  pendingRemoval?(records: ReadRecords, timeMs: number): RemovalStep | undefined;
+  /** Returns the last revision that deleted personal data. Compacting it makes all members purge their files. */
+  lastPersonalDeletion?(records: ReadRecords): Revision;
+
+  /** Returns the filter of a watch that selects events by more than their keys; undefined for any other watch. */
+  watchFilter?(selection: KeySelection): WatchFilter | undefined;
+  /** Indexes the events that all watches of a turn share, so that an event does not cost time for each filter. */
+  indexEvents?(events: readonly StoreEvent[]): EventIndex;
+}
+
+/** A built-in state machine with erased types. */
+export type AnyBuiltInMachine = BuiltInMachine<unknown, unknown, unknown, unknown>;
+/** The built-in state machines that a node runs, by name. */
+export type BuiltInMachines = ReadonlyMap<string, AnyBuiltInMachine>;
+/** The state machine that serves the declared requests. */
+export type MachineOf<Declared> =
+  Declared extends Requests<infer Command, infer Result, infer Query, infer Answer>
+    ? BuiltInMachine<Command, Result, Query, Answer>
+    : never;
+
+/** The steps in which an erasure waits for a state machine. Their names are stored. */
+export type RemovalStep = 'orders' | 'collections';
+
+export interface WatchFilter {
+  /** The keys of all events that the filter may select. */
+  readonly keys: KeySelection;
+  selects(event: MachineEvent): boolean;
+}
+
+export interface EventIndex {
+  /** Returns, in order, a list that includes all events that the filter selects. */
+  candidates(filter: WatchFilter): readonly StoreEvent[];
+}
+
+type Generated = 'name' | 'since' | 'parseCommand' | 'parseQuery';
+
+/** Creates a built-in state machine. It needs parsers only for requests whose fields are not declared. */
+export function defineBuiltInMachine<Command extends WithKind, Result, Query extends WithKind, Answer>(
+  requests: Requests<Command, Result, Query, Answer>,
+  behaviour: Omit<BuiltInMachine<Command, Result, Query, Answer>, Generated> &
+    Partial<Pick<Machine<Command, Result, Query, Answer>, Generated>>,
+): BuiltInMachine<Command, Result, Query, Answer> {
+  const { name } = requests;
+  const commands = readersOf(requests.commands) as Readers<Command>;
+  const queries = readersOf(requests.queries) as Readers<Query>;
+  return {
+    name,
+    parseCommand: (value) => parseUnion(`${name} command`, value, commands),
+    parseQuery: (value) => parseUnion(`${name} query`, value, queries),
+    since: (command) => versionNeeded(requests, command),
+    ...behaviour,
+  };
+}
+
+function readersOf(kinds: object): Readers<unknown> {
+  const all = Object.entries<{ readonly fields?: FieldMap }>({ ...kinds });
+  return Object.fromEntries(all.map(([kind, { fields }]) => [kind, readerOf(kind, fields)]));
+}
+
+function readerOf(kind: string, map: FieldMap = {}): (fields: Fields) => unknown {
+  return (fields) => readFields(fields, map, { kind });
+}
+
+/** Returns the outcome of a command that emits no events. A rejected command changes nothing. */
+export function withoutEvents<Result extends WithKind>(result: Result): Applied<Result> {
+  return { result, events: [], ...(result.kind === 'refused' && { refused: true }) };
+}

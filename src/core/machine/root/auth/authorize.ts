@@ -1,0 +1,82 @@
+/** Checks RBAC permissions: decides whether a user may perform a request. Every request to a node is checked here. */
+
+import { binaryBytes } from '../../../../lib/base/binary-string.ts';
+import type { KeySelection } from '../../../../lib/base/key-selection.ts';
+import type { RecordTree } from '../../../records/record-tree.ts';
+import type { Permission } from '../../framework/requests.ts';
+import { getUser, readAuth } from '../../store/auth/auth-records.ts';
+import { AUTH, MAY_NOT } from '../../store/auth/auth-requests.ts';
+import { ANONYMOUS, type AuthMode, CLUSTER } from '../../store/auth/auth-types.ts';
+import { UserPermissionCheck } from './user-permission-check.ts';
+
+/** A request to authorize. Commands and queries are already parsed. */
+export type AccessRequest =
+  | { readonly kind: 'command' | 'query'; readonly machine: string; readonly body: unknown }
+  | { readonly kind: 'watch'; readonly machine: string; readonly selection: KeySelection }
+  /** An area of cluster administration, such as `members`. */
+  | { readonly kind: 'part'; readonly may: 'read' | 'write'; readonly part: string };
+
+/** Returns the RBAC enforcement mode: `off`, `observe` or `on`. */
+export function authMode(tree: RecordTree): AuthMode {
+  return readAuth(tree.space(AUTH)).mode;
+}
+
+/** Checks RBAC permissions: returns the first one that the user lacks for a request; undefined if it is allowed. */
+export function missingPermission(
+  tree: RecordTree,
+  user: string,
+  wanted: AccessRequest,
+): Permission | undefined {
+  const asked = new UserPermissionCheck(user, tree, readAuth(tree.space(AUTH)));
+  switch (wanted.kind) {
+    case 'command':
+      asked.command(wanted.machine, wanted.body);
+      break;
+    case 'query':
+      asked.query(wanted.machine, wanted.body);
+      break;
+    case 'watch':
+      asked.watch(wanted.machine, wanted.selection);
+      break;
+    default:
+      asked.part(wanted.may, wanted.part);
+  }
+  return asked.missing;
+}
+
+/**
+ * Returns the first permission that `server` lacks to act on behalf of `user`; undefined if it may. It may if it could
+ * grant all of that user's roles, so it gains nothing by doing so.
+ */
+export function missingDelegation(tree: RecordTree, server: string, user: string): Permission | undefined {
+  const records = tree.space(AUTH);
+  const asked = new UserPermissionCheck(server, tree, readAuth(records));
+  asked.delegation(asked.permissionsOf(getUser(records, user)?.roles ?? []));
+  return asked.missing;
+}
+
+/** Describes which permission a user lacks, and what to do about it. */
+export function describeDenial(user: string, { machine, may, from, to }: Permission): string {
+  const next =
+    user === ANONYMOUS ? 'log in, or show a token' : 'somebody who administers rights can give a role for it';
+  return `${user} ${MAY_NOT} ${may} ${describeKeys(machine, from, to)}: ${next}`;
+}
+
+function describeKeys(machine: string, from: string, to: string | undefined): string {
+  if (machine === CLUSTER) return `the cluster's ${from}`;
+  if (from === '' && to === undefined) return machine === '*' ? 'everything' : `all of ${machine}`;
+  if (to === `${from}\0`) return `${machine} ${quoted(from)}`;
+  return to === undefined
+    ? `${machine} from ${quoted(from)} on`
+    : `${machine} from ${quoted(from)} to ${quoted(to)}`;
+}
+
+const decoder = new TextDecoder();
+
+/** Quotes a key for display. Keys are bytes, but usually contain text. */
+function quoted(key: string): string {
+  const shown = JSON.stringify(decoder.decode(binaryBytes(key.slice(0, SHOWN_MAX)) ?? new Uint8Array()));
+  return key.length > SHOWN_MAX ? `${shown}…` : shown;
+}
+
+const SHOWN_MAX = 100;

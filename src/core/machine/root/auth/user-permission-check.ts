@@ -1,0 +1,119 @@
+import { present } from '../../../../lib/base/assert.ts';
+import type { KeySelection } from '../../../../lib/base/key-selection.ts';
+import { prefixEnd } from '../../../records/records.ts';
+import type { ReadSpaces } from '../../../records/spaces.ts';
+import type {
+  Permission,
+  PermissionCheck,
+  RequestDeclaration,
+  Verb,
+  WithKind,
+} from '../../framework/requests.ts';
+import { type AuthState, getUser, permissionsOfRoles } from '../../store/auth/auth-records.ts';
+import { AUTH } from '../../store/auth/auth-requests.ts';
+import { CLUSTER, EVERYTHING } from '../../store/auth/auth-types.ts';
+import type { PermissionSet } from '../../store/auth/permission-set.ts';
+import { getLease, keysOf } from '../../store/keys/lease-records.ts';
+import { LEASES } from '../../store/keys/lease-requests.ts';
+import { attachedTo } from '../../store/lock/lock-records.ts';
+import { LOCKS } from '../../store/lock/lock-requests.ts';
+import { BUILT_IN_REQUESTS, COMPARING, isBuiltIn } from '../built-in-requests.ts';
+
+/** Checks each permission that a request requires, and records the first one that its user lacks. */
+export class UserPermissionCheck implements PermissionCheck {
+  readonly user: string;
+  readonly #spaces: ReadSpaces;
+  readonly #permissions: PermissionSet;
+  missing: Permission | undefined;
+
+  /** @param spaces - records of all state machines, for requests whose required permissions depend on them */
+  constructor(user: string, spaces: ReadSpaces, auth: AuthState) {
+    this.user = user;
+    this.#spaces = spaces;
+    this.#permissions = auth.permissionsOfUser(user);
+  }
+
+  key(machine: string, may: Verb, key: string): void {
+    if (this.missing === undefined && !this.#permissions.hasKey(machine, may, key))
+      this.missing = { machine, may, from: key, to: `${key}\0` };
+  }
+
+  range(machine: string, may: Verb, from: string, to: string | undefined): void {
+    if (this.missing === undefined && !this.#permissions.hasRange(machine, may, from, to))
+      this.missing = to === undefined ? { machine, may, from } : { machine, may, from, to };
+  }
+
+  prefix(machine: string, may: Verb, prefix: string): void {
+    this.range(machine, may, prefix, prefixEnd(prefix));
+  }
+
+  all(machine: string, may: Verb): void {
+    this.range(machine, may, '', undefined);
+  }
+
+  part(may: Verb, part: string): void {
+    this.key(CLUSTER, may, part);
+  }
+
+  delegation(permissions: readonly Permission[]): void {
+    if (this.#permissions.hasKey(CLUSTER, 'write', AUTH)) return;
+    if (permissions.length === 0) this.part('write', AUTH);
+    for (const { machine, from, to } of permissions) this.range(machine, 'own', from, to);
+  }
+
+  keysOfLease(may: Verb, lease: string): void {
+    const records = this.#spaces.space(LEASES);
+    if (getLease(records, lease) !== undefined)
+      for (const key of keysOf(records, lease)) this.key('kv', may, key);
+  }
+
+  locksOfLease(lease: string): void {
+    this.key(LEASES, 'write', '');
+    for (const { name } of attachedTo(this.#spaces.space(LOCKS), lease)) this.key(LOCKS, 'write', name);
+  }
+
+  permissionsOf(roles: readonly string[]): readonly Permission[] {
+    return permissionsOfRoles(this.#spaces.space(AUTH), roles);
+  }
+
+  hasPassword(user: string): boolean {
+    return getUser(this.#spaces.space(AUTH), user)?.password !== undefined;
+  }
+
+  command(machine: string, body: unknown): void {
+    this.#request(BUILT_IN_REQUESTS.get(machine)?.commands, 'write', machine, body);
+  }
+
+  query(machine: string, body: unknown): void {
+    this.#request(BUILT_IN_REQUESTS.get(machine)?.queries, 'read', machine, body);
+  }
+
+  comparison(comparison: { readonly target: string }): void {
+    const declared = present(COMPARING.get(comparison.target)?.comparison, 'a parsed comparison is declared');
+    declared.needs(comparison as never, this);
+  }
+
+  /** Requires the permissions that a request declares. An undeclared kind of a built-in machine requires all permissions. */
+  #request(
+    kinds: Readonly<Record<string, RequestDeclaration<WithKind>>> | undefined,
+    may: 'read' | 'write',
+    machine: string,
+    body: unknown,
+  ): void {
+    const request = body as WithKind;
+    if (kinds !== undefined && Object.hasOwn(kinds, request.kind)) kinds[request.kind]?.needs(request, this);
+    else if (isBuiltIn(machine)) this.all(EVERYTHING, 'own');
+    // Requires access to the whole custom state machine, since Kvorum cannot know which keys the request touches.
+    else this.all(machine, may);
+  }
+
+  /** Requires the permissions for a watch: read permission on everything that it could ever report. */
+  watch(machine: string, keys: KeySelection): void {
+    const { key, prefix, to } = keys;
+    const requests = BUILT_IN_REQUESTS.get(machine);
+    if (requests?.watch !== undefined) requests.watch(keys, this);
+    else if (to !== undefined) this.range(machine, 'read', key, to === '' ? undefined : to);
+    else if (prefix) this.prefix(machine, 'read', key);
+    else this.key(machine, 'read', key);
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * A batch: small writes of keys, or inserts of documents, from one client as one command, with one sequence number, one log
+ * entry and one reply. It is not atomic: each write has its own revision and outcome, as if the writes had been sent one
+ * after the other.
+ *
+ * Most writes are puts without options. They stay bytes from the client to the log, so that no layer in between needs
+ * an object for each.
+ */
+
+import { binaryText } from '../../../../lib/base/binary-string.ts';
+import type { ErrorCode } from '../../../../lib/base/errors.ts';
+import type { Revision } from '../../../../lib/base/flavor.ts';
+import { hashOfBytes } from '../../../../lib/base/hash.ts';
+import type { KvDelete, KvPut } from '../../store/keys/kv-types.ts';
+
+/** Maximum number of writes in a batch. Followers replicate one batch while the client builds the next. */
+export const BATCH_WRITES_MAX = 128;
+/** Size in bytes of the two lengths that begin each write in `Batch.bytes`. */
+export const WRITE_HEADER_BYTES = 4;
+
+export interface Batch {
+  readonly kind: 'batch';
+  /** Number of writes. */
+  readonly count: number;
+  /**
+   * For each write: the lengths of its key and its value (16 bits each, big-endian), the key and the value. Lengths of 0
+   * stand for the next item of `others`.
+   */
+  readonly bytes: Uint8Array;
+  /** The writes that are not puts without options, in order. */
+  readonly others: readonly BatchItem[];
+}
+
+/** A write of keys, or of another state machine that declares `isBatchWrite`. */
+export type BatchWrite = KvPut | KvDelete | { readonly kind: 'write' };
+
+/** A write, or the refusal with which the leader has replaced it. */
+export type BatchItem = BatchWrite | WriteRefusal;
+
+/** Why one write of a batch had no effect. */
+export interface WriteRefusal {
+  readonly kind: 'refused';
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly retryAfterMs?: number;
+}
+
+/** Why a command does not enter the log. For a batch, the fields of its first write's refusal. */
+export interface RequestRefusal extends Omit<WriteRefusal, 'kind'> {
+  /** The refusal of each write, if each write of a batch was refused separately. */
+  readonly writes?: readonly WriteRefusal[] | undefined;
+}
+
+/** The outcome of one write of a batch. */
+export type WriteOutcome =
+  | WriteRefusal
+  | { readonly kind: 'applied'; readonly result: unknown; readonly revision: Revision };
+
+/**
+ * The outcomes of the writes, in order. A successful put takes three numbers: its `revision`, `createRevision` and
+ * `version`. Any other outcome takes one object.
+ */
+export type BatchResult = readonly (number | WriteOutcome)[];
+
+/**
+ * Whether `count` more commands fit into a limit. A batch that is larger than the limit fits if nothing else is
+ * pending, because its retries cannot be smaller.
+ */
+export function fitsLimit(pending: number, count: number, max: number): boolean {
+  return pending + Math.min(count, max) <= max && max > 0;
+}
+
+/** Packs writes into a batch. It copies the keys and values of puts without options. */
+export function packBatch(items: readonly BatchItem[]): Batch {
+  let length = items.length * WRITE_HEADER_BYTES;
+  for (const item of items) if (isPlainPut(item)) length += item.key.length + item.value.length;
+  const bytes = new Uint8Array(length);
+  const others: BatchItem[] = [];
+  let at = 0;
+  for (const item of items) {
+    if (isPlainPut(item)) at = writePut(bytes, at, item);
+    else {
+      others.push(item);
+      at += WRITE_HEADER_BYTES;
+    }
+  }
+  return { kind: 'batch', count: items.length, bytes, others };
+}
+
+function isPlainPut(item: BatchItem): item is KvPut {
+  if (item.kind !== 'put') return false;
+  const { ttlMs, lease, keepTtl, fence } = item;
+  return ttlMs === undefined && lease === undefined && keepTtl === undefined && fence === undefined;
+}
+
+/** Returns the offset after the put. */
+function writePut(bytes: Uint8Array, from: number, { key, value }: KvPut): number {
+  bytes[from] = key.length >>> 8;
+  bytes[from + 1] = key.length;
+  bytes[from + 2] = value.length >>> 8;
+  bytes[from + 3] = value.length;
+  let at = from + WRITE_HEADER_BYTES;
+  for (let character = 0; character < key.length; character++) bytes[at++] = key.charCodeAt(character);
+  bytes.set(value, at);
+  return at + value.length;
+}
+
+/** A cursor over the items of a batch. It creates an object for a packed put only if `item` is read. */
+export class BatchReader {
+  /** Offsets in `Batch.bytes` of the current put. Its value begins where its key ends. */
+  keyFrom = 0;
+  keyTo = 0;
+  valueTo = 0;
+  readonly #batch: Batch;
+  #othersRead = 0;
+
+  constructor(batch: Batch) {
+    this.#batch = batch;
+  }
+
+  /** Moves to the next item. Returns false if there is none. */
+  next(): boolean {
+    const { bytes } = this.#batch;
+    const at = this.valueTo;
+    if (at >= bytes.length) return false;
+    this.keyFrom = at + WRITE_HEADER_BYTES;
+    this.keyTo = this.keyFrom + (((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0));
+    this.valueTo = this.keyTo + (((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0));
+    if (!this.isPacked) this.#othersRead++;
+    return true;
+  }
+
+  /** Whether the current item is a put in `Batch.bytes`. */
+  get isPacked(): boolean {
+    return this.keyTo > this.keyFrom;
+  }
+
+  /** The current item. The value of a packed put is a view of `Batch.bytes`. */
+  get item(): BatchItem {
+    const { bytes, others } = this.#batch;
+    if (!this.isPacked) return others[this.#othersRead - 1] as BatchItem;
+    const key = binaryText(bytes, this.keyFrom, this.keyTo);
+    return { kind: 'put', key, value: bytes.subarray(this.keyTo, this.valueTo) };
+  }
+}
+
+/** Returns the hash of each packed put's key, as the record table computes it. */
+export function keyHashesOf(batch: Batch): Int32Array {
+  const hashes = new Int32Array(batch.count);
+  const reader = new BatchReader(batch);
+  for (let at = 0; reader.next(); at++) hashes[at] = hashOfBytes(batch.bytes, reader.keyFrom, reader.keyTo);
+  return hashes;
+}
+
+/** Returns the items of a batch, in order. */
+export function unpackBatch(batch: Batch): BatchItem[] {
+  const items: BatchItem[] = [];
+  for (const reader = new BatchReader(batch); reader.next();) items.push(reader.item);
+  return items;
+}
+
+/** Returns one outcome for each write of a batch. */
+export function unpackOutcomes(result: BatchResult): readonly WriteOutcome[] {
+  const outcomes: WriteOutcome[] = [];
+  for (let at = 0; at < result.length; at++) {
+    const revision = result[at] as number | WriteOutcome;
+    if (typeof revision !== 'number') outcomes.push(revision);
+    else {
+      const put = { kind: 'put', revision, createRevision: result[++at], version: result[++at] };
+      outcomes.push({ kind: 'applied', result: put, revision });
+    }
+  }
+  return outcomes;
+}

@@ -1,0 +1,215 @@
+/**
+ * The boundary between the store and the code of a custom state machine. Every call of that code passes through here.
+ *
+ * - Values are copied in both directions, so the code holds no reference into the state or the log.
+ * - Clocks and random sources fail, or cause a warning if no `version` is active (see `activeMachine`).
+ * - Whatever the code returns is validated here, where an exception only fails the call.
+ *
+ * These rules change results, so `apply` and `expire` follow them from cluster version 13.
+ */
+
+import { describeThrown } from '../../../../lib/base/describe-thrown.ts';
+import { FIRST_VERSION, SINCE } from '../../../../lib/base/version.ts';
+import type { RecordSpace } from '../../../records/record-space.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { type MachineMonitor, MachineRuleError } from '../../framework/machine-monitor.ts';
+import type { AnyMachine, Applied, At, MachineEvent, Parsed } from '../../framework/machine.ts';
+import { isSteps, type Steps } from '../../framework/steps.ts';
+import { discardPromise, synchronous } from '../../framework/synchronous.ts';
+import { copyPlain } from './copy-plain.ts';
+import { IsolatedRecords } from './isolated-records.ts';
+
+type SourceHandler = (source: string) => void;
+
+const NAME_LENGTH_MAX = 64;
+const NO_EVENTS: readonly MachineEvent[] = [];
+
+/** Returns the custom state machine as the store calls it. */
+export function isolateMachine(machine: AnyMachine, monitor: MachineMonitor): AnyMachine {
+  const calls = new MachineCalls(machine, monitor);
+  const { expire, nextDeadlineMs, nextWallDeadlineMs, upgrade, mayGrow, usesReserve, keyOf, since } = machine;
+  return {
+    ...machine,
+    name: machine.name,
+    ...(machine.version !== undefined && { version: machine.version }),
+    onFailure: (error, action, body, at) => calls.report(error, action, body, at),
+    parseCommand: (value) => calls.parse(value, () => machine.parseCommand(value)),
+    parseQuery: (value) => calls.parse(value, () => machine.parseQuery(value)),
+    apply: (records, command, at) =>
+      calls.change(records, at, (own, isIsolated) => {
+        if (isIsolated) return copyApplied(synchronous(machine.apply(own, copyPlain(command), at)));
+        const applied = machine.apply(own, command, at);
+        discardPromise(applied);
+        return applied;
+      }),
+    query: (records, query) => calls.query(records, query),
+    ...(expire && {
+      expire: (records, at) =>
+        calls.change(records, at, (own, isIsolated) => {
+          const events = synchronous(expire.call(machine, own, at));
+          return isIsolated ? copyEvents(events) : events;
+        }),
+    }),
+    ...(nextDeadlineMs && { nextDeadlineMs: (records) => calls.deadline(records, nextDeadlineMs) }),
+    ...(nextWallDeadlineMs && {
+      nextWallDeadlineMs: (records) => calls.deadline(records, nextWallDeadlineMs),
+    }),
+    ...(upgrade && {
+      upgrade: (records, before, at) =>
+        calls.or('upgrade', undefined, () =>
+          calls.change(records, at, (own) => synchronous(upgrade.call(machine, own, before, at))),
+        ),
+    }),
+    ...(mayGrow && { mayGrow: (body) => calls.or('mayGrow', true, () => mayGrow.call(machine, body)) }),
+    ...(usesReserve && {
+      usesReserve: (body) => calls.or('usesReserve', false, () => usesReserve.call(machine, body)),
+    }),
+    ...(keyOf && {
+      keyOf: (body) => calls.or('keyOf', undefined, () => keyOf.call(machine, body)?.toString()),
+    }),
+    ...(since && {
+      since: (body) => calls.or('since', FIRST_VERSION, () => Math.trunc(since.call(machine, body))),
+    }),
+  };
+}
+
+class MachineCalls {
+  readonly #machine: AnyMachine;
+  readonly #monitor: MachineMonitor;
+  readonly #warned = new Set<string>();
+
+  constructor(machine: AnyMachine, monitor: MachineMonitor) {
+    this.#machine = machine;
+    this.#monitor = monitor;
+  }
+
+  report(error: unknown, action: string, body?: unknown, at?: At): void {
+    const { kind } = (body ?? {}) as { readonly kind?: unknown };
+    this.#monitor.failed(
+      {
+        machine: this.#machine.name,
+        action: typeof kind === 'string' ? `${action} ${kind.slice(0, NAME_LENGTH_MAX)}` : action,
+        index: at?.index,
+        ...describeThrown(error),
+      },
+      error,
+    );
+  }
+
+  /** Returns the result of `call`, or `fallback` if it throws. */
+  or<T>(action: string, fallback: T, call: () => T): T {
+    try {
+      return synchronous(call());
+    } catch (error) {
+      this.report(error, action);
+      return fallback;
+    }
+  }
+
+  /** Runs a parser. It may use clocks and random sources, since it runs once, before the command enters the log. */
+  parse(value: unknown, read: () => Parsed<unknown>): Parsed<unknown> {
+    try {
+      const parsed = synchronous(read());
+      if (parsed.kind === 'parsed' || parsed.kind === 'malformed') return parsed;
+      throw new MachineRuleError('a parser must return the kind `parsed` or `malformed`');
+    } catch (error) {
+      this.report(error, 'parse', value);
+      const message = `${this.#machine.name}: ${describeThrown(error).message.toWellFormed()}`;
+      return { kind: 'malformed', code: 'BAD_REQUEST', message };
+    }
+  }
+
+  /** Runs code that may change the records while a log entry is applied. */
+  change<T>(records: Records, at: At, call: (records: Records, isIsolated: boolean) => T): T {
+    if (at.clusterVersion < SINCE.machineIsolation)
+      return this.#run(undefined, this.#warn, () => call(records, false));
+    const own = new IsolatedRecords(records, records as RecordSpace);
+    return this.#run(own, this.#onSource, () => call(own, true));
+  }
+
+  query(records: ReadRecords, query: unknown): unknown {
+    const own = new IsolatedRecords(records);
+    return this.#run(own, this.#onSource, () => {
+      const answer = synchronous(this.#machine.query(own, copyPlain(query)));
+      return isSteps(answer) ? this.#steps(own, answer) : copyPlain(answer);
+    });
+  }
+
+  deadline(records: ReadRecords, nextMs: (records: ReadRecords) => number | undefined): number | undefined {
+    const own = new IsolatedRecords(records);
+    return this.#run(own, this.#onSource, () => {
+      const given: unknown = synchronous(nextMs.call(this.#machine, own));
+      if (given === undefined) return undefined;
+      const deadlineMs = Number(given);
+      // NaN would hide the deadlines of all other state machines.
+      if (Number.isNaN(deadlineMs)) throw new MachineRuleError('a deadline must be a number or undefined');
+      return deadlineMs;
+    });
+  }
+
+  *#steps(own: IsolatedRecords, steps: Steps<unknown>): Steps<unknown> {
+    const next = (): { readonly value: unknown } | undefined => {
+      const step = synchronous(steps.next());
+      return step.done === true ? { value: copyPlain(step.value) } : undefined;
+    };
+    for (;;) {
+      const last = this.#run(own, this.#onSource, next);
+      if (last !== undefined) return last.value;
+      yield;
+    }
+  }
+
+  /** Whoever interrupts this without running `finally` must call `watchSources(undefined)`. */
+  #run<T>(own: IsolatedRecords | undefined, onSource: SourceHandler, call: () => T): T {
+    if (own !== undefined) IsolatedRecords.setOpen(own, true);
+    this.#monitor.watchSources(onSource);
+    try {
+      return call();
+    } finally {
+      this.#monitor.watchSources(undefined);
+      if (own !== undefined) IsolatedRecords.setOpen(own, false);
+    }
+  }
+
+  get #onSource(): SourceHandler {
+    return this.#machine.version === undefined ? this.#warn : forbidSource;
+  }
+
+  readonly #warn = (source: string): void => {
+    if (this.#warned.has(source)) return;
+    this.#warned.add(source);
+    const { message, stack } = sourceError(source);
+    // Logging reads the clock too.
+    this.#monitor.watchSources(undefined);
+    this.#monitor.warn(this.#machine.name, message, stack);
+    this.#monitor.watchSources(this.#warn);
+  };
+}
+
+function forbidSource(source: string): never {
+  throw sourceError(source);
+}
+
+function sourceError(source: string): MachineRuleError {
+  const instead = /random|generate/i.test(source)
+    ? 'let the caller send a random value, or use at.index'
+    : 'use at.timeMs or at.wallMs';
+  return new MachineRuleError(`${source} differs between nodes: ${instead}`);
+}
+
+function copyApplied({ result, events, refused }: Applied<unknown>): Applied<unknown> {
+  if (refused === true) return { result: copyPlain(result), events: NO_EVENTS, refused };
+  return { result: copyPlain(result), events: copyEvents(events) };
+}
+
+function copyEvents(events: readonly MachineEvent[]): readonly MachineEvent[] {
+  if (!Array.isArray(events)) throw new MachineRuleError('the events must be an array, which may be empty');
+  if (events.length === 0) return NO_EVENTS;
+  const checked: MachineEvent[] = [];
+  for (const { kind, key, value } of events as readonly MachineEvent[]) {
+    if (typeof kind !== 'string' || typeof key !== 'string')
+      throw new MachineRuleError('the kind and the key of an event must be strings');
+    checked.push({ kind, key, value });
+  }
+  return checked.some(({ value }) => typeof value === 'object') ? copyPlain(checked) : checked;
+}

@@ -1,0 +1,138 @@
+import { present } from '../../../../lib/base/assert.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { Command } from '../../framework/command.ts';
+import type { AnyMachine, Machine, Parsed } from '../../framework/machine.ts';
+import { parse, malformed } from '../../framework/parse.ts';
+import { MVCC_SPACES } from '../../store/history/mvcc-history-reader.ts';
+import { LOCKS } from '../../store/lock/lock-requests.ts';
+import { COMPARING } from '../built-in-requests.ts';
+import { aboutOf } from './duplicate-writes.ts';
+import { packTxnResult, unpackTxn } from './txn-batch-requests.ts';
+import { type Machines, parseTxn } from './txn-parse.ts';
+import {
+  type BatchTxnDone,
+  type Txn,
+  TXN,
+  type TxnCommand,
+  type TxnOperation,
+  type TxnResult,
+} from './txn-requests.ts';
+import { readTxn, runTxn } from './txn-run.ts';
+
+/**
+ * Creates the state machine `kvorum-txn`: atomic transactions of comparisons and operations. The operations change
+ * keys, and may include one command of each other state machine. All changes share one revision. If an operation is
+ * rejected, nothing changes.
+ *
+ * Its only records are the staged chunks of a large transaction (see `txn-chunks.ts`).
+ *
+ * @param machines - all state machines of the node
+ */
+export function createTxn(machines: Machines): Machine<Txn, TxnResult | BatchTxnDone, Txn, TxnResult> {
+  const partOf = (operation: Exclude<TxnOperation, Txn>): readonly [AnyMachine | undefined, unknown] =>
+    operation.kind === 'command'
+      ? [machines.get(operation.machine), operation.body]
+      : [machines.get('kv'), operation];
+  const growingParts = (txn: Txn): readonly ReturnType<typeof partOf>[] =>
+    operationsIn(txn)
+      .filter(({ kind }) => kind !== 'get' && kind !== 'range')
+      .map(partOf)
+      .filter(([machine, body]) => machine?.mayGrow?.(body) ?? true);
+  const spaces = [...MVCC_SPACES, LOCKS, ...Array.from(COMPARING.values(), ({ name }) => name)];
+  return {
+    name: TXN,
+    parseCommand: (value) => parseTxn(value, machines),
+    parseQuery: (value) => parseReads(value, machines),
+    apply: (_, txn, at) => {
+      const applied = runTxn(unpackTxn(txn), machines, at);
+      return txn.puts === undefined
+        ? applied
+        : { ...applied, result: packTxnResult(applied.result, at.revision) };
+    },
+    query: (_, txn, read) => readTxn(txn, machines, present(read, 'this machine reads the keys of kv')),
+    spacesFor: () => spaces,
+    mayGrow: (txn) => growingParts(unpackTxn(txn)).length > 0,
+    usesReserve: (txn) =>
+      growingParts(unpackTxn(txn)).every(([machine, body]) => machine?.usesReserve?.(body) === true),
+    since: (txn) =>
+      operationsIn(txn).reduce(
+        (needed, operation) => {
+          const [machine, body] = partOf(operation);
+          return Math.max(needed, machine?.since?.(body) ?? 1);
+        },
+        Math.max(ownVersionNeeded(txn), versionToCompare(txn)),
+      ),
+  };
+}
+
+/** Returns the cluster version that a transaction needs, apart from what its comparisons and operations need. */
+function ownVersionNeeded(txn: Txn): number {
+  if (txn.puts !== undefined) return SINCE.largeTransactions;
+  if (!hasTwo(txn, ({ machine }) => machine)) return SINCE.transactions;
+  return hasTwo(txn, aboutOf) ? SINCE.largeTransactions : SINCE.crossMachineTransactions;
+}
+
+function versionToCompare({ compare, success, failure }: Txn): number {
+  const nested = (needed: number, operation: TxnOperation): number =>
+    operation.kind === 'txn' ? Math.max(needed, versionToCompare(operation)) : needed;
+  const own = compare.reduce((needed, { target }) => Math.max(needed, COMPARING.get(target)?.since ?? 1), 1);
+  return failure.reduce(nested, success.reduce(nested, own));
+}
+
+/** Parses a transaction that is sent as a query, and must therefore be read-only. */
+function parseReads(value: unknown, machines: Machines): Parsed<Txn> {
+  const parsed = parseTxn(value, machines, { isQuery: true });
+  if (parsed.kind !== 'parsed') return parsed;
+  const changes = operationsIn(parsed.value).find(({ kind }) => kind !== 'get' && kind !== 'range');
+  if (changes === undefined) return parsed;
+  return parse(() => malformed(`a query of ${TXN} only reads, and cannot contain ${changes.kind}`));
+}
+
+/** Returns the commands of other state machines nested in a parsed command. Only a transaction has any. */
+export function commandsIn({ machine, body }: Pick<Command, 'machine' | 'body'>): readonly TxnCommand[] {
+  if (machine !== TXN) return NO_COMMANDS;
+  const { success, failure } = body as Txn;
+  const commands: TxnCommand[] = [];
+  for (const branch of [success, failure]) {
+    for (const operation of branch) {
+      if (operation.kind === 'command') commands.push(operation);
+      else if (operation.kind === 'txn') commands.push(...commandsIn({ machine, body: operation }));
+    }
+  }
+  return commands;
+}
+
+const NO_COMMANDS: readonly TxnCommand[] = [];
+
+/** Returns the transaction with `change` applied to each `TxnCommand`, in both branches and in nested transactions. */
+export function mapCommands(txn: Txn, change: (command: TxnCommand) => TxnCommand): Txn {
+  if (commandsIn({ machine: TXN, body: txn }).length === 0) return txn;
+  const changed = (operation: TxnOperation): TxnOperation => {
+    if (operation.kind === 'txn') return mapCommands(operation, change);
+    return operation.kind === 'command' ? change(operation) : operation;
+  };
+  return { ...txn, success: txn.success.map(changed), failure: txn.failure.map(changed) };
+}
+
+/**
+ * Whether a single run of the transaction can execute two commands with the same name. Commands in opposite
+ * branches do not count, because only one branch runs.
+ */
+function hasTwo({ success, failure }: Txn, nameOf: (command: TxnCommand) => string): boolean {
+  return [success, failure].some((operations) => {
+    const names = operations.flatMap((operation) => {
+      if (operation.kind === 'command') return nameOf(operation);
+      if (operation.kind !== 'txn') return [];
+      return [...new Set(commandsIn({ machine: TXN, body: operation }).map(nameOf))];
+    });
+    const isNested = operations.some((each) => each.kind === 'txn' && hasTwo(each, nameOf));
+    return isNested || new Set(names).size < names.length;
+  });
+}
+
+/** Operations of both branches, and of nested transactions. */
+function operationsIn({ success, failure }: Txn): readonly Exclude<TxnOperation, Txn>[] {
+  return [...success, ...failure].flatMap((operation) =>
+    operation.kind === 'txn' ? operationsIn(operation) : [operation],
+  );
+}

@@ -1,0 +1,241 @@
+/**
+ * Records of the state machine `kvorum-auth`, by key:
+ * - `mode`: whether permissions are enforced.
+ * - `secret`: random bytes with which nodes sign logins. No client can read them.
+ * - `version`: cluster version whose built-in roles apply. Absent before version 12.
+ * - `u<name>`: a user.
+ * - `r<name>`: a role.
+ * - `t<hash>`: a token, by its SHA-256 hash.
+ * - `i<id>`: hash of the token with this id.
+ * - `d<log time><hash>`: expiry index of tokens.
+ * - `c<name>`: wall clock time, in ms since 1970, up to which the user's certificates are revoked. It outlives the user.
+ *
+ * Names are stored as UTF-8 bytes.
+ */
+
+import {
+  binaryText,
+  fromOrderedKey,
+  ORDERED_KEY_LENGTH,
+  orderedKey,
+  displayText,
+  textKey,
+} from '../../../../lib/base/binary-string.ts';
+import { PUBLIC_KEYS_STORE_KEY } from '../../../../lib/base/gateway-store-keys.ts';
+import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
+import { SECOND_MS } from '../../../../lib/base/time-units.ts';
+import { RecordSpace } from '../../../records/record-space.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { Permission } from '../../framework/requests.ts';
+import { ADMIN } from './auth-requests.ts';
+import {
+  type AuthMode,
+  type AuthToken,
+  type AuthUser,
+  type CertificateClaims,
+  type CertificateStatus,
+  EVERYTHING,
+} from './auth-types.ts';
+import { PermissionSet } from './permission-set.ts';
+
+export interface UserRecord extends Pick<AuthUser, 'roles' | 'active' | 'createdWallMs'> {
+  readonly password?: PasswordHash;
+  /** Index of the last command that invalidated all of the user's logins, such as a password change. */
+  readonly since: number;
+}
+
+export interface RoleRecord {
+  readonly rights: readonly Permission[];
+  readonly roles: readonly string[];
+}
+
+export interface TokenRecord extends Omit<AuthToken, 'used'> {
+  /** Incarnation of the node that joined with the token. */
+  readonly usedBy?: string;
+  /** Log time at which the token expires. */
+  readonly deadlineMs?: number;
+}
+
+/** The built-in roles. They are not stored as records, so adding a permission requires a new cluster version. */
+export const BUILT_IN_ROLES: ReadonlyMap<string, RoleRecord> = new Map<string, RoleRecord>([
+  [ADMIN, { rights: [{ machine: EVERYTHING, may: 'own', from: '' }], roles: [] }],
+  [
+    'observer',
+    {
+      rights: ['members', 'metrics', 'status'].map((part) => onlyKey('cluster', 'read', part)),
+      roles: [],
+    },
+  ],
+  [
+    'service',
+    {
+      rights: [
+        { machine: 'registry', may: 'read', from: '' },
+        { machine: 'registry', may: 'write', from: '' },
+        onlyKey('kvorum-gateway', 'read', 'caller-keys'),
+      ],
+      roles: [],
+    },
+  ],
+  [
+    'gateway',
+    {
+      rights: [
+        { machine: 'kvorum-gateway', may: 'own', from: '' },
+        { machine: 'kv', may: 'own', from: 'kvorum/', to: 'kvorum0' },
+        { machine: 'kvorum-lock', may: 'own', from: 'kvorum/', to: 'kvorum0' },
+        onlyKey('shop', 'read', 'sessions'),
+        onlyKey('shop', 'read', 'users'),
+      ],
+      roles: ['service'],
+    },
+  ],
+  ['shop', { rights: [{ machine: 'shop', may: 'own', from: '' }], roles: ['service'] }],
+]);
+
+/** Additional permissions that built-in roles have from cluster version 12. */
+const LATER_PERMISSIONS: ReadonlyMap<string, readonly Permission[]> = new Map([
+  // A service uses these public keys to identify its callers.
+  ['service', [onlyKey('kv', 'read', PUBLIC_KEYS_STORE_KEY)]],
+  // A gateway watches the sessions that it verifies, and renews those in use.
+  ['gateway', [onlyKey('shop', 'read', 'settings'), onlyKey('shop', 'write', 'sessions')]],
+]);
+
+const LATER_ROLES: ReadonlyMap<string, RoleRecord> = new Map(
+  Array.from(BUILT_IN_ROLES, ([name, { rights, roles }]) => {
+    return [name, { rights: [...rights, ...(LATER_PERMISSIONS.get(name) ?? [])], roles }];
+  }),
+);
+
+export function onlyKey(machine: string, may: Permission['may'], key: string): Permission {
+  return { machine, may, from: key, to: `${key}\0` };
+}
+
+export const userKey = (name: string): string => `u${textKey(name)}`;
+export const roleKey = (name: string): string => `r${textKey(name)}`;
+export const certificatesKey = (user: string): string => `c${textKey(user)}`;
+/** Returns the name in the key of a user or role. */
+export const nameIn = (key: string): string => displayText(key.slice(1));
+export const getUser = (records: ReadRecords, name: string): UserRecord | undefined =>
+  records.get(userKey(name));
+export const getRole = (records: ReadRecords, name: string): RoleRecord | undefined =>
+  builtInRoles(records).get(name) ?? records.get(roleKey(name));
+export const builtInRoles = (records: ReadRecords): ReadonlyMap<string, RoleRecord> =>
+  records.get('version') === undefined ? BUILT_IN_ROLES : LATER_ROLES;
+export const getToken = (records: ReadRecords, hash: string): TokenRecord | undefined =>
+  records.get(`t${hash}`);
+export const getSecret = (records: ReadRecords): Uint8Array | undefined => records.get('secret');
+
+/** Returns the user that a certificate authenticates, and whether `end-certificates` or a deletion has revoked it. */
+export function certificateStatus(records: ReadRecords, claims: CertificateClaims): CertificateStatus {
+  const { subjectHash, commonName, madeMs } = claims;
+  const mapping = getToken(records, binaryText(subjectHash, 0, subjectHash.length));
+  const user = claims.user ?? (mapping?.certificate === true ? mapping.user : commonName);
+  if (user === undefined) return { isRevoked: false };
+  const revokedMs = records.get<number>(certificatesKey(user));
+  // Allow one extra second, because certificate timestamps have a precision of one second.
+  return { user, isRevoked: revokedMs !== undefined && madeMs + SECOND_MS <= revokedMs };
+}
+
+export function putToken(records: Records, hash: string, token: TokenRecord): void {
+  records.put(`t${hash}`, token);
+  records.put(`i${orderedKey(token.id)}`, hash);
+  if (token.deadlineMs !== undefined) records.put(`d${orderedKey(token.deadlineMs)}${hash}`, 1);
+}
+
+export function removeToken(records: Records, hash: string, { id, deadlineMs }: TokenRecord): void {
+  records.delete(`t${hash}`);
+  records.delete(`i${orderedKey(id)}`);
+  if (deadlineMs !== undefined) records.delete(`d${orderedKey(deadlineMs)}${hash}`);
+}
+
+/** Yields the tokens with ids above `after`, with their hashes. */
+export function* tokensAfter(
+  records: ReadRecords,
+  after: number,
+): Generator<readonly [hash: string, token: TokenRecord]> {
+  for (const [, hash] of records.range<string>(`i${orderedKey(after + 1)}`, 'j')) {
+    const token = getToken(records, hash);
+    if (token !== undefined) yield [hash, token];
+  }
+}
+
+/** Returns the hashes of the tokens that have expired by `timeMs`. */
+export function expiredTokens(records: ReadRecords, timeMs: number, limit: number): readonly string[] {
+  const due = records.range('d', `d${orderedKey(timeMs + 1)}`, { limit });
+  return Array.from(due, ([key]) => key.slice(1 + ORDERED_KEY_LENGTH));
+}
+
+export function firstTokenExpiryMs(records: ReadRecords): number | undefined {
+  for (const [key] of records.range('d', 'e', { limit: 1 }))
+    return fromOrderedKey(key.slice(1, 1 + ORDERED_KEY_LENGTH));
+  return undefined;
+}
+
+/** The RBAC permissions of all users, derived from the auth records. Valid until any of these records changes. */
+export class AuthState {
+  readonly mode: AuthMode;
+  /**
+   * Log time at which the next token expires. Named `ms` because this object also serves as the cached `Deadline` that
+   * `deadlineOf` in `run-machine.ts` reads.
+   */
+  readonly ms: number | undefined;
+  readonly #records: ReadRecords;
+  readonly #permissions = new Map<string, PermissionSet>();
+
+  constructor(records: ReadRecords) {
+    this.mode = records.get<AuthMode>('mode') ?? 'off';
+    this.ms = firstTokenExpiryMs(records);
+    this.#records = records;
+  }
+
+  permissionsOfUser(user: string): PermissionSet {
+    if (user.startsWith(NODES)) return ALL_PERMISSIONS;
+    const known = this.#permissions.get(user);
+    if (known !== undefined) return known;
+    const found = getUser(this.#records, user);
+    const rights = found?.active === true ? this.permissionSetFor(found.roles) : NO_PERMISSIONS;
+    this.#permissions.set(user, rights);
+    return rights;
+  }
+
+  permissionSetFor(roles: readonly string[]): PermissionSet {
+    return new PermissionSet(permissionsOfRoles(this.#records, roles));
+  }
+}
+
+const NO_PERMISSIONS: PermissionSet = new PermissionSet([]);
+const ALL_PERMISSIONS: PermissionSet = new PermissionSet([{ machine: EVERYTHING, may: 'own', from: '' }]);
+/** Node names start with this character; user names never do. */
+const NODES = '*';
+
+/** Returns the given roles and all roles that they include, transitively. */
+export function rolesWithin(records: ReadRecords, roles: readonly string[]): ReadonlySet<string> {
+  const names = new Set(roles);
+  // The loop also visits the names that it adds.
+  for (const name of names) for (const included of getRole(records, name)?.roles ?? []) names.add(included);
+  return names;
+}
+
+/** Returns the permissions of the given roles, including inherited permissions. */
+export function permissionsOfRoles(records: ReadRecords, roles: readonly string[]): readonly Permission[] {
+  return [...rolesWithin(records, roles)].flatMap((name) => getRole(records, name)?.rights ?? []);
+}
+
+/** Returns a description of a user or role that has the role; undefined if there is none. */
+export function holderOf(records: ReadRecords, role: string): string | undefined {
+  for (const [key, user] of records.range<UserRecord>('u', 'v'))
+    if (user.roles.includes(role)) return `the user ${nameIn(key)}`;
+  for (const [key, other] of records.range<RoleRecord>('r', 's'))
+    if (other.roles.includes(role)) return `the role ${nameIn(key)}`;
+  return undefined;
+}
+
+/** Returns the permissions in the records, cached until a record changes. */
+export function readAuth(records: ReadRecords): AuthState {
+  if (!(records instanceof RecordSpace)) return new AuthState(records);
+  if (records.derived instanceof AuthState) return records.derived;
+  const state = new AuthState(records);
+  records.derived = state;
+  return state;
+}

@@ -1,0 +1,195 @@
+import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import { withDefault, type Field, field, pageLimit, deduplicated } from '../../framework/field.ts';
+import { malformed } from '../../framework/parse.ts';
+import {
+  part,
+  type Permission,
+  type PermissionCheck,
+  type Requests,
+  type VersionedTextFormat,
+} from '../../framework/requests.ts';
+import { KEY_BYTES_MAX } from '../keys/kv-limits.ts';
+import * as limits from './auth-limits.ts';
+import {
+  ANONYMOUS,
+  type AuthCommand,
+  type AuthQuery,
+  type AuthQueryResult,
+  type AuthResult,
+  EVERYTHING,
+} from './auth-types.ts';
+import { passwordHash } from './password-hash-field.ts';
+
+export { ANONYMOUS };
+
+export const AUTH = 'kvorum-auth';
+/** The role that has every permission. */
+export const ADMIN = 'admin';
+/**
+ * Suffix of the error message for an authenticated user without permissions. Callers match it to tell this case
+ * from an invalid token.
+ */
+export const NO_ROLE = 'has no role that allows anything';
+/** Follows the user's name in the error message for a missing permission. Callers match it to learn who was denied. */
+export const MAY_NOT = 'may not';
+/** Part of the error message for a server that may not act on behalf of a user. Callers match it to pass the reason on. */
+export const NO_DELEGATION = 'cannot act on behalf of';
+
+const anyForm = field.text({
+  min: 1,
+  max: limits.USER_NAME_LENGTH_MAX,
+  // The lookahead excludes invisible Unicode characters.
+  pattern: /^(?!.*\p{Default_Ignorable_Code_Point})[\p{L}\p{Nd}][\p{L}\p{M}\p{Nd}._@-]*$/u,
+  rule: 'letters, digits, dots, dashes, underscores and @, with a letter or digit first',
+});
+
+/** Name of a user or role. Letters such as ö have two Unicode forms, so names are normalized to NFC. */
+export const userName: Field<string> = {
+  read: (fields, name) => anyForm.read(fields, name).normalize('NFC'),
+};
+/** Before cluster version 12, names allowed only ASCII letters and digits. */
+export const LATER_NAME: Pick<VersionedTextFormat, 'pattern' | 'since'> = {
+  pattern: /[^\0-\x7f]/,
+  since: SINCE.unicodeNames,
+};
+const roles = field.optional(deduplicated(field.list(userName, { max: limits.ROLES_EACH_MAX })));
+const flag = field.optional(field.boolean());
+const secret = field.optional(field.bytes({ min: limits.SECRET_BYTES, max: limits.SECRET_BYTES }));
+const hash = field.bytes({ min: limits.TOKEN_HASH_BYTES, max: limits.TOKEN_HASH_BYTES });
+const id = field.integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 1 });
+const page = {
+  after: withDefault(field.text({ max: limits.USER_NAME_LENGTH_MAX }), ''),
+  limit: pageLimit(limits.PAGE_MAX),
+};
+const password: Field<PasswordHash | null> = {
+  read: (fields, name) => (fields.isNull(name) ? null : passwordHash.read(fields, name)),
+};
+
+const key = field.key({ min: 0, max: KEY_BYTES_MAX + 1 });
+const anyPermission = field.object({
+  machine: field.text({
+    min: 1,
+    max: 32,
+    pattern: /^(\*|[a-z][a-z0-9-]*)$/,
+    rule: 'the name of a machine, `cluster`, or `*`',
+  }),
+  may: field.oneOf('read', 'write', 'own'),
+  from: withDefault(key, ''),
+  to: field.optional(key),
+});
+const right: Field<Permission> = {
+  read: (fields, name) => {
+    // The cast is safe, since missing fields are omitted rather than set to undefined.
+    const read = anyPermission.read(fields, name) as Permission;
+    if (read.machine === EVERYTHING && (read.from !== '' || read.to !== undefined))
+      malformed('a permission for everything cannot have a range');
+    return read;
+  },
+};
+
+const anyName = field.optional(field.text({ min: 1, max: limits.USER_NAME_LENGTH_MAX }));
+const certificateClaims = field.object({
+  user: anyName,
+  subjectHash: hash,
+  commonName: anyName,
+  madeMs: field.integer({ min: 0 }),
+});
+
+const administer = part('write', AUTH);
+const readAuthData = part('read', AUTH);
+const requireDelegation = (role: string, asked: PermissionCheck): void =>
+  asked.delegation(asked.permissionsOf([role]));
+
+/**
+ * Requests of `kvorum-auth`. A user who owns a set of keys may create and grant roles for those keys. Other requests
+ * generally require the `cluster:auth` permission.
+ */
+export const AUTH_REQUESTS: Requests<AuthCommand, AuthResult, AuthQuery, AuthQueryResult> = {
+  name: AUTH,
+  since: SINCE.auth,
+  isFree: true,
+  commands: {
+    'put-user': {
+      fields: {
+        name: userName,
+        roles,
+        password: field.optional(password),
+        active: flag,
+        isNew: flag,
+        secret,
+      },
+      // Users may change their own password, but not set a first one: a service could use it to outlive its revoked token.
+      needs: (command, asked) => {
+        const { name, active, isNew } = command;
+        const isOwn = name === asked.user && name !== ANONYMOUS && asked.hasPassword(name);
+        const isOwnPassword = isOwn && command.password !== undefined;
+        if (!isOwnPassword || command.roles !== undefined || active !== undefined || isNew === true)
+          administer(command, asked);
+      },
+    },
+    'delete-user': { fields: { name: userName }, needs: administer },
+    'put-role': {
+      fields: {
+        name: userName,
+        rights: field.list(right, { max: limits.PERMISSIONS_EACH_MAX }),
+        roles,
+        isNew: flag,
+      },
+      needs: ({ name, rights, roles: included = [] }, asked) =>
+        asked.delegation([...rights, ...asked.permissionsOf(included), ...asked.permissionsOf([name])]),
+    },
+    'delete-role': { fields: { name: userName }, needs: ({ name }, asked) => requireDelegation(name, asked) },
+    grant: {
+      fields: { user: userName, role: userName },
+      needs: ({ role }, asked) => requireDelegation(role, asked),
+    },
+    revoke: {
+      fields: { user: userName, role: userName },
+      needs: ({ role }, asked) => requireDelegation(role, asked),
+    },
+    'add-token': {
+      fields: {
+        user: userName,
+        hash,
+        label: field.optional(field.text({ min: 1, max: limits.TOKEN_LABEL_LENGTH_MAX })),
+        ttlMs: field.optional(field.integer({ min: limits.TOKEN_TTL_MIN_MS, max: limits.TOKEN_TTL_MAX_MS })),
+        joins: flag,
+        certificate: flag,
+      },
+      needs: administer,
+    },
+    'end-certificates': { since: SINCE.certificateRevocation, fields: { user: userName }, needs: administer },
+    'end-token': { fields: { id }, needs: administer },
+    'use-token': {
+      fields: {
+        hash,
+        by: field.text({ min: 32, max: 32, pattern: /^[0-9a-f]*$/, rule: 'hexadecimal digits' }),
+      },
+      needs: (_, asked) => asked.all(EVERYTHING, 'own'),
+    },
+    'set-mode': { fields: { mode: field.oneOf('off', 'observe', 'on'), secret }, needs: administer },
+  },
+  queries: {
+    mode: { needs: () => undefined },
+    'read-user': {
+      fields: { name: userName },
+      needs: (query, asked) => (query.name === asked.user ? undefined : readAuthData(query, asked)),
+    },
+    // Needs no permission, because every server that accepts client certificates must learn of revocations.
+    certificates: {
+      since: SINCE.revocationQuery,
+      fields: { certificates: field.list(certificateClaims, { max: limits.PAGE_MAX }) },
+      needs: () => undefined,
+    },
+    users: { fields: page, needs: readAuthData },
+    roles: { fields: page, needs: readAuthData },
+    tokens: {
+      fields: { user: field.optional(userName), after: withDefault(id, 0), limit: page.limit },
+      needs: readAuthData,
+    },
+  },
+  later: { certificate: SINCE.certificateRevocation },
+  laterTexts: ['name', 'user', 'role', 'roles'].map((field) => ({ field, ...LATER_NAME })),
+  watch: readAuthData,
+};

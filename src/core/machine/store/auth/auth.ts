@@ -1,0 +1,266 @@
+import { unreachable } from '../../../../lib/base/assert.ts';
+import { binaryText, textKey } from '../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
+import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import { expireRecordsMax } from '../../framework/limits.ts';
+import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import * as limits from './auth-limits.ts';
+import { queryAuth } from './auth-query.ts';
+import * as table from './auth-records.ts';
+import type { TokenRecord, UserRecord } from './auth-records.ts';
+import { AUTH, AUTH_REQUESTS } from './auth-requests.ts';
+import { ANONYMOUS, type AuthCommand, type AuthRefusal, type AuthResult, CLUSTER } from './auth-types.ts';
+
+type CommandOf<Kind extends AuthCommand['kind']> = Extract<AuthCommand, { readonly kind: Kind }>;
+
+/**
+ * The state machine `kvorum-auth` stores the RBAC data: who may do what. Nodes and the other machines authorize
+ * requests against its records (see `authorize.ts`). It stores only hashes of passwords and tokens.
+ */
+export const auth: MachineOf<typeof AUTH_REQUESTS> = defineBuiltInMachine(AUTH_REQUESTS, {
+  apply: (records, command, at) => {
+    const applied = applyAuth(records, command, at);
+    return applied.refused !== true && isLockedOut(records) ? NOBODY_LEFT : applied;
+  },
+  query: queryAuth,
+  expire,
+  nextDeadlineMs: table.firstTokenExpiryMs,
+  mayGrow: () => false,
+  upgrade: (records, _, { clusterVersion }) => {
+    if (clusterVersion >= SINCE.extendedRoles) records.put('version', clusterVersion);
+  },
+});
+
+const NOBODY_LEFT = refuse(
+  'nobody-left',
+  'afterwards nobody could administer the cluster: first give a user with a password or a token the role `admin`',
+);
+
+function applyAuth(records: Records, command: AuthCommand, at: At): Applied<AuthResult> {
+  switch (command.kind) {
+    case 'put-user':
+      return putUser(records, command, at);
+    case 'delete-user':
+      return deleteUser(records, command.name, at);
+    case 'put-role':
+      return putRole(records, command, at);
+    case 'delete-role':
+      return deleteRole(records, command.name);
+    case 'grant':
+    case 'revoke':
+      return changeRoles(records, command);
+    case 'add-token':
+      return addToken(records, command, at);
+    case 'end-token':
+      return endToken(records, command.id);
+    case 'end-certificates':
+      records.put(table.certificatesKey(command.user), at.wallMs);
+      return done('user', command.user);
+    case 'use-token':
+      return useToken(records, command);
+    case 'set-mode':
+      return setMode(records, command);
+    default:
+      return unreachable(command);
+  }
+}
+
+function setMode(records: Records, { mode, secret }: CommandOf<'set-mode'>): Applied<AuthResult> {
+  const isTurnedOn = mode === 'on' && table.readAuth(records).mode !== 'on';
+  // Replaces the secret when enforcement is turned on: until then, anyone could have set it to forge logins later.
+  if (isTurnedOn && secret !== undefined) records.put('secret', secret);
+  else setSecretIfMissing(records, secret);
+  // Without a secret, no password or operator token would be accepted.
+  if (mode === 'on' && table.getSecret(records) === undefined)
+    return refuse('no-secret', 'nodes could not check any login: add `secret`, 32 random bytes');
+  records.put('mode', mode);
+  return done('mode', mode);
+}
+
+function putUser(
+  records: Records,
+  { name, roles, password, active, isNew, secret }: CommandOf<'put-user'>,
+  at: At,
+): Applied<AuthResult> {
+  const before = table.getUser(records, name);
+  if (before !== undefined && isNew === true) return refuse('user-exists', `there is a user ${name} already`);
+  if (before === undefined && isNew === false) return unknownUser(name);
+  if (before === undefined && countOf(at, 'u') >= limits.USERS_MAX) return tooMany(limits.USERS_MAX, 'users');
+  const unknown = roles?.find((role) => table.getRole(records, role) === undefined);
+  if (unknown !== undefined) return refuse('unknown-role', `there is no role ${unknown}`);
+  setSecretIfMissing(records, secret);
+  const { password: former, ...existing } = before ?? {
+    roles: [],
+    active: true,
+    since: 0,
+    createdWallMs: at.wallMs,
+  };
+  const present = password === undefined ? former : (password ?? undefined);
+  const user: UserRecord = {
+    roles: roles ?? existing.roles,
+    active: active ?? existing.active,
+    // Moving `since` to this entry invalidates all of the user's earlier logins.
+    since: before === undefined || password !== undefined || active === false ? at.index : existing.since,
+    createdWallMs: existing.createdWallMs,
+    ...(present !== undefined && { password: present }),
+  };
+  records.put(table.userKey(name), user);
+  return done('user', name);
+}
+
+function deleteUser(records: Records, name: string, at: At): Applied<AuthResult> {
+  if (table.getUser(records, name) === undefined) return unknownUser(name);
+  records.delete(table.userKey(name));
+  // Revokes the certificates, since a later user with this name may be a different person.
+  if (at.clusterVersion >= SINCE.certificateRevocation) records.put(table.certificatesKey(name), at.wallMs);
+  const tokens = [...table.tokensAfter(AppliedAt.space(at, AUTH), 0)];
+  for (const [hash, token] of tokens) if (token.user === name) table.removeToken(records, hash, token);
+  return done('user', name);
+}
+
+function putRole(
+  records: Records,
+  { name, rights, roles = [], isNew }: CommandOf<'put-role'>,
+  at: At,
+): Applied<AuthResult> {
+  if (table.BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
+  const before = table.getRole(records, name);
+  if (before !== undefined && isNew === true) return refuse('role-exists', `there is a role ${name} already`);
+  if (before === undefined && isNew === false) return refuse('unknown-role', `there is no role ${name}`);
+  if (before === undefined && countOf(at, 'r') >= limits.ROLES_MAX) return tooMany(limits.ROLES_MAX, 'roles');
+  const unknown = roles.find((role) => role !== name && table.getRole(records, role) === undefined);
+  if (unknown !== undefined) return refuse('unknown-role', `there is no role ${unknown}`);
+  if (table.rolesWithin(records, roles).has(name))
+    return refuse('role-cycle', `the role ${name} would include itself`);
+  records.put(table.roleKey(name), { rights, roles });
+  return done('role', name);
+}
+
+function deleteRole(records: Records, name: string): Applied<AuthResult> {
+  if (table.BUILT_IN_ROLES.has(name)) return builtInRoleRefusal(name);
+  if (table.getRole(records, name) === undefined) return refuse('unknown-role', `there is no role ${name}`);
+  const holder = table.holderOf(records, name);
+  if (holder !== undefined) return refuse('role-used', `${holder} has the role ${name}: take it away first`);
+  records.delete(table.roleKey(name));
+  return done('role', name);
+}
+
+function changeRoles(
+  records: Records,
+  { kind, user: name, role }: CommandOf<'grant' | 'revoke'>,
+): Applied<AuthResult> {
+  const user = table.getUser(records, name);
+  if (user === undefined) return unknownUser(name);
+  if (table.getRole(records, role) === undefined) return refuse('unknown-role', `there is no role ${role}`);
+  const others = user.roles.filter((each) => each !== role);
+  records.put(table.userKey(name), { ...user, roles: kind === 'grant' ? [...others, role] : others });
+  return done('user', name);
+}
+
+function addToken(
+  records: Records,
+  { user, hash, label, ttlMs, joins, certificate }: CommandOf<'add-token'>,
+  at: At,
+): Applied<AuthResult> {
+  if (table.getUser(records, user) === undefined && joins !== true) return unknownUser(user);
+  if (countOf(at, 't') >= limits.TOKENS_MAX) return tooMany(limits.TOKENS_MAX, 'tokens');
+  const key = binaryText(hash, 0, hash.length);
+  if (table.getToken(records, key) !== undefined)
+    return refuse('token-exists', 'the store has this token already');
+  const token: TokenRecord = {
+    id: at.index,
+    user,
+    createdWallMs: at.wallMs,
+    ...(label !== undefined && { label }),
+    ...(joins === true && { joins }),
+    ...(certificate === true && { certificate }),
+    ...(ttlMs !== undefined && { deadlineMs: at.timeMs + ttlMs, endsWallMs: at.wallMs + ttlMs }),
+  };
+  table.putToken(records, key, token);
+  return { result: { kind: 'token', id: at.index }, events: [eventOf('token', String(at.index))] };
+}
+
+function endToken(records: Records, id: number): Applied<AuthResult> {
+  const [found] = table.tokensAfter(records, id - 1);
+  const [hash, token] = found ?? [];
+  if (hash === undefined || token?.id !== id) return refuse('unknown-token', `there is no token ${id}`);
+  table.removeToken(records, hash, token);
+  return done('token', String(id));
+}
+
+/** Marks a join token as used. The token is kept until it expires, so that the node can retry after a lost response. */
+function useToken(records: Records, { hash: bytes, by }: CommandOf<'use-token'>): Applied<AuthResult> {
+  const hash = binaryText(bytes, 0, bytes.length);
+  const token = table.getToken(records, hash);
+  if (token?.joins !== true)
+    return refuse('unknown-token', 'the token has ended, was taken back, or is not of this cluster');
+  if (token.usedBy !== undefined && token.usedBy !== by)
+    return refuse('token-used', 'another node has joined with this token: each one needs its own');
+  table.putToken(records, hash, { ...token, usedBy: by });
+  return done('token', String(token.id));
+}
+
+function expire(records: Records, at: At): readonly MachineEvent[] {
+  return table.expiredTokens(records, at.timeMs, expireRecordsMax(at)).flatMap((hash) => {
+    const token = table.getToken(records, hash);
+    if (token === undefined) return [];
+    table.removeToken(records, hash, token);
+    return [eventOf('token', String(token.id))];
+  });
+}
+
+function setSecretIfMissing(records: Records, secret: Uint8Array | undefined): void {
+  if (secret !== undefined && table.getSecret(records) === undefined) records.put('secret', secret);
+}
+
+/** Returns whether permissions are enforced but no user is left who can change them. */
+function isLockedOut(records: ReadRecords): boolean {
+  if (records.get('mode') !== 'on') return false;
+  const state = new table.AuthState(records);
+  const isAdmin = new Map<string, boolean>();
+  const administers = (role: string): boolean => {
+    const known = isAdmin.get(role) ?? state.permissionSetFor([role]).hasKey(CLUSTER, 'write', AUTH);
+    isAdmin.set(role, known);
+    return known;
+  };
+  const withTokens = new Set<string>();
+  for (const [, token] of table.tokensAfter(records, 0))
+    if (token.joins !== true && token.deadlineMs === undefined) withTokens.add(token.user);
+  for (const [key, user] of records.range<UserRecord>('u', 'v')) {
+    const name = table.nameIn(key);
+    const comesIn = user.password !== undefined || withTokens.has(name);
+    if (name !== ANONYMOUS && user.active && comesIn && user.roles.some(administers)) return false;
+  }
+  return true;
+}
+
+function countOf(at: At, letter: 'u' | 'r' | 't'): number {
+  const next = String.fromCharCode(letter.charCodeAt(0) + 1);
+  return AppliedAt.space(at, AUTH).count(letter, next);
+}
+
+function eventOf(kind: string, key: string): MachineEvent {
+  return { kind, key: textKey(key), value: null };
+}
+
+function done(kind: string, key: string): Applied<AuthResult> {
+  return { result: { kind: 'done' }, events: [eventOf(kind, key)] };
+}
+
+function refuse(reason: AuthRefusal, message: string): Applied<AuthResult> {
+  return { result: { kind: 'refused', reason, message }, events: [], refused: true };
+}
+
+function unknownUser(name: string): Applied<AuthResult> {
+  return refuse('unknown-user', `there is no user ${name}`);
+}
+
+function builtInRoleRefusal(name: string): Applied<AuthResult> {
+  return refuse('role-fixed', `the role ${name} is the same in every store`);
+}
+
+function tooMany(max: number, what: string): Applied<AuthResult> {
+  return refuse('too-many', `a store has at most ${max} ${what}`);
+}

@@ -1,0 +1,207 @@
+/**
+ * The event history of recent revisions. It is stored as records, so that every node has it, snapshots include it, and
+ * a watch can resume on any node. One record holds all events of a few consecutive revisions, and its key is the first
+ * of these revisions.
+ */
+
+import { assert, present } from '../../../../lib/base/assert.ts';
+import { orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { Revision } from '../../../../lib/base/flavor.ts';
+import type { RecordTree } from '../../../records/record-tree.ts';
+import {
+  HISTORY_BYTES_MAX,
+  HISTORY_REVISIONS_RETAINED,
+  MVCC_AGE_MS,
+  MVCC_BYTES_MAX,
+} from '../../framework/limits.ts';
+import type { RootState } from '../../framework/root-records.ts';
+import { ageEpochs, beginEpoch, readRetention } from './epochs.ts';
+import { type HistoryLimits, MVCC } from './mvcc-requests.ts';
+import { endOfOldest, firstRevisionsOf, HISTORY, type OpenRecord, openRecord } from './open-record.ts';
+import { type HistoryRecord, newRevision, type NewRevision } from './revision-record.ts';
+import { compactTombstones, tombstoneBytes } from './tombstones.ts';
+
+/** History retention limits. Only tests and the simulation change the defaults. */
+export interface EventHistoryLimits {
+  /** Number of revisions to retain: a minimum from cluster version 11, and a maximum before that. */
+  readonly revisionsMax: number;
+  /** Maximum size of the retained events in bytes, before cluster version 11. */
+  readonly bytesMax: number;
+  /** Retention limits from cluster version 11, unless an operator overrides them. */
+  readonly past?: HistoryLimits;
+}
+
+/** Default retention limits from cluster version 11, unless an operator overrides them. */
+export const MVCC_LIMITS: HistoryLimits = { ageMs: MVCC_AGE_MS, bytesMax: MVCC_BYTES_MAX };
+
+export const DEFAULT_HISTORY_LIMITS: EventHistoryLimits = {
+  revisionsMax: HISTORY_REVISIONS_RETAINED,
+  bytesMax: HISTORY_BYTES_MAX,
+  past: MVCC_LIMITS,
+};
+
+/** Stores events under the next revision. If the history then exceeds its limits, deletes the oldest records. */
+export function appendHistory(
+  tree: RecordTree,
+  before: RootState,
+  added: NewRevision,
+  limits: EventHistoryLimits = DEFAULT_HISTORY_LIMITS,
+): RootState {
+  const neededBytes = before.epoch === undefined ? 0 : added.bytes;
+  const open = openRecord(tree.space(HISTORY), before.revision, limits, neededBytes);
+  return afterAppend(tree, before, open, open.append(added), limits);
+}
+
+/** The second half of `appendHistory`, for a revision that was appended to `open` and took `grownBytes`. */
+export function afterAppend(
+  tree: RecordTree,
+  before: RootState,
+  open: OpenRecord,
+  grownBytes: number,
+  limits: EventHistoryLimits,
+): RootState {
+  const { index, timeMs, revision: last, compactedRevision: compacted, historyBytes: held } = before;
+  const revision = last + 1;
+  const historyBytes = held + grownBytes;
+  if (open.isFull) tree.space(HISTORY).settle();
+  if (before.epoch !== undefined) {
+    const { epoch } = before;
+    const state = { index, timeMs, revision, compactedRevision: compacted, historyBytes, epoch };
+    return open.isFull ? enforceSizeLimit(tree, state, limits) : state;
+  }
+  const compactedRevision = Math.max(compacted, revision - limits.revisionsMax);
+  const state = { index, timeMs, revision, compactedRevision, historyBytes };
+  // Only whole records are deleted, so the oldest record is checked only when the newest record is full.
+  const forgets = (open.isFull && compactedRevision >= open.oldestEnd) || historyBytes > limits.bytesMax;
+  return forgets ? trimmed(tree, state, limits.bytesMax) : state;
+}
+
+/** Maximum number of compacted history records that one command deletes. Later commands delete the rest. */
+const OUTDATED_MAX = 8;
+/** Maximum number of compacted history records that a clock command (see `CLOCK`) or an explicit compaction deletes. */
+const OUTDATED_ON_CLOCK_MAX = 512;
+
+function enforceSizeLimit(
+  tree: RecordTree,
+  state: RootState,
+  { past = MVCC_LIMITS }: EventHistoryLimits,
+): RootState {
+  return trimmed(tree, state, readRetention(tree.space(MVCC), past).bytesMax, OUTDATED_MAX);
+}
+
+/** Compacts the events that have exceeded their retention period now that log time has advanced. */
+export function ageHistory(
+  tree: RecordTree,
+  state: RootState,
+  { revisionsMax, past = MVCC_LIMITS }: EventHistoryLimits,
+): RootState {
+  if (state.epoch === undefined) return state;
+  const keep = readRetention(tree.space(MVCC), past);
+  const aged = ageEpochs(tree, state, keep);
+  const outdated = Math.min(aged.outdated, state.revision - revisionsMax);
+  const compactedRevision = Math.max(state.compactedRevision, outdated);
+  return trimmed(tree, { ...aged.state, compactedRevision }, keep.bytesMax, OUTDATED_ON_CLOCK_MAX);
+}
+
+/** Returns whether the history contains records that `ageHistory` would delete immediately. */
+export function hasOutdated(tree: RecordTree, { compactedRevision, revision }: RootState): boolean {
+  const firsts = firstRevisionsOf(tree.space(HISTORY));
+  return firsts.length > 1 && endOfOldest(firsts, revision) <= compactedRevision;
+}
+
+/** Compacts the events up to a revision. */
+export function compactHistory(tree: RecordTree, state: RootState, upTo: Revision): RootState {
+  const compactedRevision = Math.max(state.compactedRevision, upTo);
+  return trimmed(tree, { ...state, compactedRevision }, Infinity, OUTDATED_ON_CLOCK_MAX);
+}
+
+/** Like `compactHistory`, but leaves nothing of these revisions, not even in a record that also holds later ones. */
+export function eraseHistory(tree: RecordTree, before: RootState, upTo: Revision): RootState {
+  const compactedRevision = Math.max(before.compactedRevision, upTo);
+  const state = trimmed(tree, { ...before, compactedRevision }, Infinity);
+  compactTombstones(tree, compactedRevision);
+  const records = tree.space(HISTORY);
+  const first = firstRevisionsOf(records).peek();
+  if (first === undefined || first > compactedRevision) return state;
+  const key = orderedKey(first);
+  const record = present(records.get<HistoryRecord>(key), 'a key that was found has its record');
+  const later = record.slice(compactedRevision + 1 - first);
+  // The revisions that an import has passed over count as part of the record before them.
+  if (later.length === 0)
+    return eraseHistory(tree, state, endOfOldest(firstRevisionsOf(records), state.revision));
+  const laterKey = orderedKey(compactedRevision + 1);
+  records.put(laterKey, later);
+  const historyBytes = state.historyBytes + records.bytesOf(laterKey) - records.bytesOf(key);
+  records.delete(key);
+  return { ...state, historyBytes };
+}
+
+/**
+ * Advances the revision by `count` and compacts all earlier events, so that the numbers of revisions lost in a
+ * restore or recovery are not reused.
+ */
+export function skipRevisions(tree: RecordTree, state: RootState, count: number): RootState {
+  const revision = state.revision + count;
+  const skipped = { ...state, revision, compactedRevision: revision };
+  return trimmed(tree, state.epoch === undefined ? skipped : beginEpoch(tree, skipped), Infinity);
+}
+
+/** Marks both ends of the revisions that an import has passed over. Clients cannot watch the root. */
+const IMPORT_REVISION = newRevision('root', [{ kind: 'import', key: '', value: null }]);
+
+/**
+ * Advances the store to a later revision, and keeps the earlier events. The revisions in between have no events, and
+ * lie between two history records.
+ */
+export function advanceHistory(
+  tree: RecordTree,
+  state: RootState,
+  revision: Revision,
+  limits: EventHistoryLimits,
+): RootState {
+  assert(revision > state.revision, 'the revision rises');
+  const next = appendHistory(tree, state, IMPORT_REVISION, limits);
+  if (next.revision === revision) return next;
+  tree.space(HISTORY).settle();
+  const reached = appendHistory(tree, { ...next, revision: revision - 1 }, IMPORT_REVISION, limits);
+  return enforceSizeLimit(tree, reached, limits);
+}
+
+/** Deletes the oldest events until the history is at most `bytesMax` bytes. It may grow beyond that again afterwards. */
+export function trimHistory(tree: RecordTree, state: RootState, bytesMax: number): RootState {
+  return trimmed(tree, state, bytesMax);
+}
+
+/**
+ * Deletes the oldest records: all that end at or before the compacted revision, and more while the history exceeds
+ * `bytesMax`.
+ *
+ * @param outdatedMax - maximum number of records to delete while the history is within `bytesMax`
+ */
+function trimmed(
+  tree: RecordTree,
+  state: RootState,
+  bytesMax: number,
+  outdatedMax: number = Infinity,
+): RootState {
+  let { compactedRevision, historyBytes } = state;
+  const records = tree.space(HISTORY);
+  records.settle();
+  const firsts = firstRevisionsOf(records);
+  for (let deleted = 0; ; deleted++) {
+    const first = firsts.peek();
+    if (first === undefined) break;
+    const end = endOfOldest(firsts, state.revision);
+    const isOutdated = end <= compactedRevision && deleted < outdatedMax;
+    if (!isOutdated && historyBytes + tombstoneBytes(tree) <= bytesMax) break;
+    const key = orderedKey(first);
+    compactedRevision = Math.max(compactedRevision, end);
+    historyBytes -= records.bytesOf(key);
+    compactTombstones(tree, end);
+    records.delete(key);
+    firsts.shift();
+  }
+  records.derived = firsts;
+  assert(historyBytes >= 0, 'the size of the history is that of its records');
+  return { ...state, compactedRevision, historyBytes };
+}

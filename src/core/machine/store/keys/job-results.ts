@@ -1,0 +1,57 @@
+/**
+ * Counts the size of job results towards their queue's budget. A result is a key `kvorum/jobs/<queue>/<id>` that expires.
+ * Records, in the space of the queues:
+ * - `u<queue>`: the size of a queue's results, and the revision of the oldest one that is counted.
+ * - `U`: the size of all results.
+ */
+
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { ReadRecords } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
+import type { At } from '../../framework/machine.ts';
+import { KEY_OVERHEAD_BYTES } from './kv-limits.ts';
+import type { KvRecord } from './kv-types.ts';
+
+type ResultsRow = readonly [bytes: number, fromRevision: number];
+
+const QUEUES = 'kvorum-queue';
+const RESULT_KEY = /^kvorum\/jobs\/(.+)\/\d+$/s;
+
+/** Updates the size of a queue's results if the key is one. A record is undefined if the key does not exist. */
+export function trackJobResult(
+  at: At,
+  key: string,
+  before: KvRecord | undefined,
+  after: KvRecord | undefined,
+): void {
+  const queue = RESULT_KEY.exec(key)?.[1];
+  if (queue === undefined || at.clusterVersion < SINCE.queueBudgets) return;
+  const records = AppliedAt.space(at, QUEUES);
+  const [bytes, fromRevision] = records.get<ResultsRow>(`u${queue}`) ?? [0, at.revision];
+  const freed = before !== undefined && before.modRevision >= fromRevision ? sizeOf(key, before) : 0;
+  const next = Math.max(0, bytes - freed) + sizeOf(key, after);
+  if (next === bytes) return;
+  const total = allResultBytes(records) + next - bytes;
+  if (next === 0) records.delete(`u${queue}`);
+  else records.put(`u${queue}`, [next, fromRevision]);
+  if (total === 0) records.delete('U');
+  else records.put('U', total);
+}
+
+export function resultBytes(records: ReadRecords, queue: string): number {
+  return records.get<ResultsRow>(`u${queue}`)?.[0] ?? 0;
+}
+
+export function allResultBytes(records: ReadRecords): number {
+  return records.get<number>('U') ?? 0;
+}
+
+/** Returns the sorted names above `after` of queues that have results. */
+export function queuesWithResults(records: ReadRecords, after: string, limit: number): readonly string[] {
+  return Array.from(records.range(`u${after}\0`, 'v', { limit }), ([key]) => key.slice(1));
+}
+
+function sizeOf(key: string, record: KvRecord | undefined): number {
+  // The index of deadlines holds the key a second time.
+  return record?.life === undefined ? 0 : KEY_OVERHEAD_BYTES + 2 * key.length + record.value.length;
+}

@@ -1,0 +1,122 @@
+/**
+ * Events of the `kv` state machine in the form that the history stores. From cluster version 11, an event's value is an
+ * array and omits the revision, which the event's position in the history implies.
+ *
+ * A put event does not contain the new value. That value is either still the key's current value, or is stored as the
+ * replaced record in the event of the key's next change. Each value is therefore stored only once. See
+ * `history/event-values.ts`.
+ */
+
+import { AppliedAt } from '../../framework/applied-at.ts';
+import type { At, MachineEvent } from '../../framework/machine.ts';
+import { fromKvRow, type KvRow } from './kv-records.ts';
+import type { KvDeleteEvent, KvLife, KvPutEvent, KvRecord } from './kv-types.ts';
+
+type PutRow = readonly [
+  createRevision: number,
+  version: number,
+  previousRevision: number,
+  valueBytes: number,
+  /** Absent or 0 if the key never expires. */
+  life?: KvLife,
+  /** Record that the put replaced. */
+  replaced?: KvRow,
+];
+type DeleteRow = readonly [
+  createRevision: number,
+  version: number,
+  previousRevision: number,
+  hasExpired?: boolean,
+];
+
+/**
+ * @param previousRevision - revision of the key's previous change; 0 if unknown
+ * @param replaced - record that the put replaced; undefined for a new key
+ */
+export function putEvent(
+  key: string,
+  record: KvRecord,
+  previousRevision: number,
+  replaced: KvRow | undefined,
+  at: At,
+): MachineEvent {
+  if (AppliedAt.epoch(at) === undefined) return { kind: 'put', key, value: record };
+  const { createRevision, version, value, life } = record;
+  const { length } = value;
+  if (replaced !== undefined) {
+    const whole: PutRow = [createRevision, version, previousRevision, length, life ?? 0, replaced];
+    return { kind: 'put', key, value: whole };
+  }
+  const row: PutRow = [createRevision, version, previousRevision, length];
+  return { kind: 'put', key, value: life === undefined ? row : [...row, life] };
+}
+
+/** Returns the event for a key that was deleted or has expired. */
+export function deleteEvent(
+  key: string,
+  { createRevision, version, modRevision }: Omit<KvRecord, 'value'>,
+  hasExpired: boolean,
+  at: At,
+): MachineEvent {
+  if (AppliedAt.epoch(at) === undefined) {
+    return { kind: 'delete', key, value: { createRevision, modRevision: at.revision, version } };
+  }
+  const row: DeleteRow = hasExpired
+    ? [createRevision, version, modRevision, true]
+    : [createRevision, version, modRevision];
+  return { kind: 'delete', key, value: row };
+}
+
+/** An event in its stored form. */
+export type StoredKvEvent = readonly [kind: string, key: string, value: unknown];
+
+/** The revisions and metadata of one change to a key. */
+export interface KvChange extends Omit<KvDeleteEvent, 'previousRevision'> {
+  readonly previousRevision: number;
+  readonly isPut: boolean;
+  readonly life?: KvLife;
+  /** Record that a put replaced; undefined for a new key, and for a deletion. */
+  readonly replaced: KvRecord | undefined;
+}
+
+/** Converts a stored change to named fields. The change must be from cluster version 11 or later. */
+export function kvChangeOf([kind, , stored]: StoredKvEvent, modRevision: number): KvChange {
+  if (kind === 'delete') {
+    const [createRevision, version, previousRevision, hasExpired] = stored as DeleteRow;
+    const deleted = {
+      createRevision,
+      modRevision,
+      version,
+      previousRevision,
+      isPut: false,
+      replaced: undefined,
+    };
+    return hasExpired === true ? { ...deleted, expired: true } : deleted;
+  }
+  const [createRevision, version, previousRevision, , life = 0, row] = stored as PutRow;
+  const replaced = row === undefined ? undefined : fromKvRow(row);
+  const put = { createRevision, modRevision, version, previousRevision, isPut: true, replaced };
+  return life === 0 ? put : { ...put, life };
+}
+
+/**
+ * Returns an event's value in the form that watches receive.
+ *
+ * @param value - the key's value after the change; undefined if the key was deleted
+ */
+export function kvEventValue(
+  { createRevision, modRevision, version, previousRevision, life, expired }: KvChange,
+  value: Uint8Array | undefined,
+): KvPutEvent | KvDeleteEvent {
+  if (value === undefined) {
+    const deleted = { createRevision, modRevision, version, previousRevision };
+    return expired === true ? { ...deleted, expired } : deleted;
+  }
+  const put = { value, createRevision, modRevision, version, previousRevision };
+  return life === undefined ? put : { ...put, life };
+}
+
+/** Returns the size in bytes of a put's new value, which is not stored in the put's event; 0 for other events. */
+export function absentBytes([kind, , stored]: StoredKvEvent): number {
+  return kind === 'put' && Array.isArray(stored) ? (stored as unknown as PutRow)[3] : 0;
+}

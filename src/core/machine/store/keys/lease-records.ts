@@ -1,0 +1,142 @@
+/**
+ * Records of the state machine `kvorum-lease`, by key. A lease id has 8 characters, one for each byte.
+ * - `l<id>`: a lease.
+ * - `d<log time><id>`: log time at which to check whether the lease has expired. Renewals do not change this record, so
+ *   the check may come before the deadline.
+ * - `a<id>k<key>`: a key attached to the lease.
+ * - `t<log time><key>`: expiry time of a key that has its own TTL.
+ * - `n`: the number of leases.
+ */
+
+import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { LeaseSummary } from './lease-requests.ts';
+
+export interface LeaseRecord extends LeaseSummary {
+  /** Log time at which the lease expires, unless it is renewed first. */
+  readonly deadlineMs: number;
+  /** Log time of the lease's next expiry check. */
+  readonly queuedMs: number;
+  /** Total size in bytes of the attached keys, without their values. */
+  readonly keyBytes: number;
+}
+
+type LeaseRow = readonly [
+  ttlMs: number,
+  deadlineMs: number,
+  queuedMs: number,
+  keys: number,
+  keyBytes: number,
+  grantedWallMs: number,
+];
+
+/** Reads a lease; undefined if there is none with this id. */
+export function getLease(records: ReadRecords, id: string): LeaseRecord | undefined {
+  const row = records.get<LeaseRow>(`l${id}`);
+  return row === undefined ? undefined : fromRow(id, row);
+}
+
+export function putLease(
+  records: Records,
+  { id, ttlMs, deadlineMs, queuedMs, keys, keyBytes, grantedWallMs }: LeaseRecord,
+): void {
+  const row: LeaseRow = [ttlMs, deadlineMs, queuedMs, keys, keyBytes, grantedWallMs];
+  records.put(`l${id}`, row);
+}
+
+/** Stores a new lease and schedules its expiry check. */
+export function addLease(records: Records, lease: LeaseRecord): void {
+  putLease(records, lease);
+  records.put(queueKey(lease), 1);
+  records.put('n', countLeases(records) + 1);
+}
+
+/** Reschedules the expiry check of a lease for its current deadline. */
+export function rescheduleExpiryCheck(records: Records, lease: LeaseRecord): void {
+  records.delete(queueKey(lease));
+  const queued = { ...lease, queuedMs: lease.deadlineMs };
+  putLease(records, queued);
+  records.put(queueKey(queued), 1);
+}
+
+/** Removes a lease. Returns the keys that were attached to it. */
+export function removeLease(records: Records, lease: LeaseRecord): readonly string[] {
+  const keys = [...keysOf(records, lease.id)];
+  for (const key of keys) records.delete(`a${lease.id}k${key}`);
+  records.delete(queueKey(lease));
+  records.delete(`l${lease.id}`);
+  records.put('n', countLeases(records) - 1);
+  return keys;
+}
+
+export function countLeases(records: ReadRecords): number {
+  return records.get<number>('n') ?? 0;
+}
+
+/** Yields the leases with ids above `after`, sorted by id. */
+export function* leasesAfter(records: ReadRecords, after: string, limit: number): Generator<LeaseRecord> {
+  for (const [key, row] of records.range<LeaseRow>(`l${after}\0`, 'm', { limit }))
+    yield fromRow(key.slice(1), row);
+}
+
+/** Returns the ids of at most `limit` leases whose expiry check is due by `timeMs`. */
+export function dueLeases(records: ReadRecords, timeMs: number, limit: number): readonly string[] {
+  const due = records.range('d', `d${orderedKey(timeMs + 1)}`, { limit });
+  return Array.from(due, ([key]) => key.slice(1 + ORDERED_KEY_LENGTH));
+}
+
+/** Attaches a key to a lease. */
+export function attachKey(records: Records, lease: LeaseRecord, key: string): void {
+  records.put(`a${lease.id}k${key}`, 1);
+  putLease(records, { ...lease, keys: lease.keys + 1, keyBytes: lease.keyBytes + key.length });
+}
+
+export function detachKey(records: Records, lease: LeaseRecord, key: string): void {
+  records.delete(`a${lease.id}k${key}`);
+  putLease(records, { ...lease, keys: lease.keys - 1, keyBytes: lease.keyBytes - key.length });
+}
+
+/** Yields the keys attached to a lease, in key order. */
+export function* keysOf(records: ReadRecords, id: string, limit: number = Infinity): Generator<string> {
+  const prefix = `a${id}k`;
+  for (const [key] of records.range(prefix, `a${id}l`, { limit })) yield key.slice(prefix.length);
+}
+
+/** Schedules the expiry of a key that has its own TTL instead of a lease. */
+export function scheduleKeyExpiry(records: Records, deadlineMs: number, key: string): void {
+  records.put(`t${orderedKey(deadlineMs)}${key}`, 1);
+}
+
+export function cancelKeyExpiry(records: Records, deadlineMs: number, key: string): void {
+  records.delete(`t${orderedKey(deadlineMs)}${key}`);
+}
+
+/** Returns at most `limit` keys whose own TTL has run out by `timeMs`. */
+export function dueKeys(records: ReadRecords, timeMs: number, limit: number): readonly string[] {
+  const due = records.range('t', `t${orderedKey(timeMs + 1)}`, { limit });
+  return Array.from(due, ([key]) => key.slice(1 + ORDERED_KEY_LENGTH));
+}
+
+/** Returns the earliest log time at which a lease or a key is due; undefined if there is none. */
+export function firstDueMs(records: ReadRecords): number | undefined {
+  let firstMs: number | undefined;
+  for (const [from, to] of [
+    ['d', 'e'],
+    ['t', 'u'],
+  ] as const) {
+    for (const [key] of records.range(from, to, { limit: 1 })) {
+      const dueMs = fromOrderedKey(key.slice(1, 1 + ORDERED_KEY_LENGTH));
+      if (firstMs === undefined || dueMs < firstMs) firstMs = dueMs;
+    }
+  }
+  return firstMs;
+}
+
+function queueKey({ queuedMs, id }: LeaseRecord): string {
+  return `d${orderedKey(queuedMs)}${id}`;
+}
+
+function fromRow(id: string, row: LeaseRow): LeaseRecord {
+  const [ttlMs, deadlineMs, queuedMs, keys, keyBytes, grantedWallMs] = row;
+  return { id, ttlMs, deadlineMs, queuedMs, keys, keyBytes, grantedWallMs };
+}

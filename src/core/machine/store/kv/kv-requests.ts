@@ -1,0 +1,101 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import { BATCH_FIELD_BYTES_MAX } from '../../framework/limits.ts';
+import type { PermissionCheck, Requests } from '../../framework/requests.ts';
+import type { Steps } from '../../framework/steps.ts';
+import {
+  KV,
+  type KvCommand,
+  type KvDelete,
+  type KvFenced,
+  type KvPut,
+  type KvQuery,
+  type KvQueryResult,
+  type KvResult,
+} from '../keys/kv-types.ts';
+import { LOCKS } from '../lock/lock-requests.ts';
+
+const write = ({ key }: { readonly key: string }, asked: PermissionCheck): void =>
+  asked.key(KV, 'write', key);
+const read = ({ key }: { readonly key: string }, asked: PermissionCheck): void => asked.key(KV, 'read', key);
+
+/** The result of a fenced write reveals whether the lock is held, so the write requires permission for that lock. */
+function requireFencePermission({ fence }: KvFenced, asked: PermissionCheck): void {
+  if (fence !== undefined) asked.key(LOCKS, 'write', fence.lock);
+}
+
+/**
+ * Requests of the `kv` state machine. Permissions are per key, and a command that returns or compares a value also
+ * requires read permission. Fields are not declared here but parsed by hand in `kv-parse.ts`, which is faster.
+ */
+export const KV_REQUESTS: Requests<KvCommand, KvResult, KvQuery, KvQueryResult | Steps<KvQueryResult>> = {
+  name: KV,
+  isBatchWrite,
+  commands: {
+    put: {
+      needs: (command, asked) => {
+        write(command, asked);
+        if (command.expect !== undefined || command.previous === true) read(command, asked);
+        requireFencePermission(command, asked);
+      },
+    },
+    'compare-and-set': {
+      needs: (command, asked) => {
+        write(command, asked);
+        read(command, asked);
+        requireFencePermission(command, asked);
+      },
+    },
+    delete: {
+      needs: (command, asked) => {
+        write(command, asked);
+        if (command.expect !== undefined || command.previous === true) read(command, asked);
+        requireFencePermission(command, asked);
+      },
+    },
+    'delete-range': { needs: ({ from, to }, asked) => asked.range(KV, 'write', from, to) },
+    'delete-prefix': { needs: ({ prefix }, asked) => asked.prefix(KV, 'write', prefix) },
+    touch: {
+      needs: (command, asked) => (command.ttlMs === undefined ? read : write)(command, asked),
+      since: SINCE.leases,
+    },
+    add: {
+      needs: (command, asked) => {
+        write(command, asked);
+        read(command, asked);
+      },
+      since: SINCE.counters,
+    },
+  },
+  queries: {
+    get: { needs: read },
+    range: { needs: ({ from, to }, asked) => asked.range(KV, 'read', from, to) },
+    list: { needs: ({ prefix }, asked) => asked.prefix(KV, 'read', prefix), since: SINCE.keyHistory },
+    changes: { needs: read, since: SINCE.keyHistory },
+  },
+  later: {
+    ttlMs: SINCE.leases,
+    lease: SINCE.leases,
+    keepTtl: SINCE.leases,
+    fence: SINCE.locks,
+    whole: SINCE.largeRangeDeletes,
+    revision: SINCE.keyHistory,
+    createRevisionMin: SINCE.keyHistory,
+    createRevisionMax: SINCE.keyHistory,
+    modRevisionMin: SINCE.keyHistory,
+    modRevisionMax: SINCE.keyHistory,
+    sortBy: SINCE.keyHistory,
+    endsAfterMs: SINCE.expiringCounters,
+  },
+  leftOut: { keepTtl: false },
+};
+
+/** Whether a parsed command is a small put or delete that returns no value. */
+export function isBatchWrite(command: { readonly kind: string }): command is KvPut | KvDelete {
+  const { kind, key, expect, previous } = command as KvPut | KvDelete;
+  if ((kind !== 'put' && kind !== 'delete') || expect !== undefined || previous === true) return false;
+  return key.length <= BATCH_FIELD_BYTES_MAX && (kind === 'delete' || fitsBatch(command as KvPut));
+}
+
+function fitsBatch({ value }: KvPut): boolean {
+  return value instanceof Uint8Array && value.length <= BATCH_FIELD_BYTES_MAX;
+}

@@ -1,0 +1,171 @@
+import { present, unreachable } from '../../../../lib/base/assert.ts';
+import type { Random } from '../../../../lib/base/random.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
+import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import { expireRecordsMax } from '../../framework/limits.ts';
+import type { Applied, At } from '../../framework/machine.ts';
+import type { CrossMachineEvent } from '../history/revision-record.ts';
+import { trackJobResult } from '../keys/job-results.ts';
+import { getKv } from '../keys/kv-records.ts';
+import {
+  addLease,
+  countLeases,
+  dueKeys,
+  dueLeases,
+  firstDueMs,
+  cancelKeyExpiry,
+  getLease,
+  keysOf,
+  type LeaseRecord,
+  leasesAfter,
+  putLease,
+  rescheduleExpiryCheck,
+  removeLease,
+} from '../keys/lease-records.ts';
+import {
+  LEASE_ID_LENGTH,
+  LEASE_REQUESTS,
+  type LeaseCommand,
+  type LeaseQuery,
+  type LeaseQueryResult,
+  type LeaseResult,
+  LEASES_MAX,
+} from '../keys/lease-requests.ts';
+import { removeKey } from '../kv/remove-key.ts';
+import { releaseLeaseLocks } from '../lock/lock-wait-queue.ts';
+
+export type { LeaseCommand } from '../keys/lease-requests.ts';
+
+/**
+ * The state machine `kvorum-lease`: leases, the keys attached to them, and keys with their own TTL.
+ *
+ * All deadlines are in log time. Log time stands still while there is no leader, so a lease may last longer than its
+ * TTL, but never expires early.
+ */
+export const lease: MachineOf<typeof LEASE_REQUESTS> = defineBuiltInMachine(LEASE_REQUESTS, {
+  apply: applyLease,
+  query: queryLease,
+  expire,
+  nextDeadlineMs: firstDueMs,
+  mayGrow: ({ kind }) => kind === 'grant',
+  usesReserve: () => true,
+  counts: (records) => ({ leases: countLeases(records) }),
+});
+
+/**
+ * Adds a random id to a grant command that has none; returns other commands unchanged. The leader does this before the
+ * command enters the log, because state machines must be deterministic.
+ *
+ * The top bit of an id is cleared, so that etcd clients, which read ids as signed integers, see a positive number.
+ */
+export function withRandomLeaseId(command: LeaseCommand, random: Random): LeaseCommand {
+  if (command.kind !== 'grant' || command.id !== undefined) return command;
+  const bytes = Array.from({ length: LEASE_ID_LENGTH }, () => random.integer(0, 255));
+  return { ...command, drawnId: String.fromCharCode((bytes[0] ?? 0) & 0x7f, ...bytes.slice(1)) };
+}
+
+function applyLease(records: Records, command: LeaseCommand, at: At): Applied<LeaseResult> {
+  switch (command.kind) {
+    case 'grant':
+      return { result: grant(records, command, at), events: [] };
+    case 'keep-alive':
+      return { result: keepAlive(records, command.ids, at), events: [] };
+    case 'revoke': {
+      const found = getLease(records, command.id);
+      const events = found === undefined ? [] : revokeLease(records, found, at);
+      return { result: { kind: 'revoked', existed: found !== undefined, keys: found?.keys ?? 0 }, events };
+    }
+    case 'time-to-live':
+      return { result: timeToLive(records, command, at), events: [] };
+    default:
+      return unreachable(command);
+  }
+}
+
+function grant(
+  records: Records,
+  { ttlMs, id: wanted, drawnId }: Extract<LeaseCommand, { kind: 'grant' }>,
+  at: At,
+): LeaseResult {
+  const id = present(wanted ?? drawnId, 'the leader draws an id');
+  if (getLease(records, id) !== undefined) return { kind: 'refused', reason: 'lease-exists' };
+  if (countLeases(records) >= LEASES_MAX) return { kind: 'refused', reason: 'too-many-leases' };
+  const deadlineMs = at.timeMs + ttlMs;
+  addLease(records, {
+    id,
+    ttlMs,
+    deadlineMs,
+    queuedMs: deadlineMs,
+    keys: 0,
+    keyBytes: 0,
+    grantedWallMs: at.wallMs,
+  });
+  return { kind: 'granted', id, ttlMs };
+}
+
+/** Renews leases. A lease past its deadline counts as expired, even if no command has removed it yet. */
+function keepAlive(records: Records, ids: readonly string[], at: At): LeaseResult {
+  const ttlsMs = ids.map((id) => {
+    const found = getLease(records, id);
+    if (found === undefined || found.deadlineMs <= at.timeMs) return 0;
+    putLease(records, { ...found, deadlineMs: at.timeMs + found.ttlMs });
+    return found.ttlMs;
+  });
+  return { kind: 'kept-alive', ttlsMs };
+}
+
+function timeToLive(
+  records: Records,
+  { id, keys }: Extract<LeaseCommand, { kind: 'time-to-live' }>,
+  at: At,
+): LeaseResult {
+  const found = getLease(records, id);
+  if (found === undefined || found.deadlineMs <= at.timeMs) return { kind: 'time-to-live', exists: false };
+  const { ttlMs, deadlineMs } = found;
+  const answer = { kind: 'time-to-live', exists: true, ttlMs, leftMs: deadlineMs - at.timeMs } as const;
+  return keys === true ? { ...answer, keys: [...keysOf(records, id)] } : answer;
+}
+
+/** Removes a lease with its keys, and grants its locks to the next waiters. Returns the key and lock events. */
+function revokeLease(records: Records, ended: LeaseRecord, at: At): readonly CrossMachineEvent[] {
+  const keys = removeLease(records, ended);
+  return [...keys.map((key) => expireKey(key, at)), ...releaseLeaseLocks(ended.id, at)];
+}
+
+/** Removes an expired key. The caller has already deleted the record of its deadline. */
+function expireKey(key: string, at: At): CrossMachineEvent {
+  const records = AppliedAt.space(at, 'kv');
+  const record = present(getKv(records, key), 'what ends exists');
+  const { life: _, ...before } = record;
+  trackJobResult(at, key, record, undefined);
+  return { machine: 'kv', ...removeKey(records, key, before, at, { hasExpired: true }) };
+}
+
+/** Expires due leases and keys, up to about `expireRecordsMax` records. A lease's keys and locks are removed together. */
+function expire(records: Records, at: At): readonly CrossMachineEvent[] {
+  const recordsMax = expireRecordsMax(at);
+  const events: CrossMachineEvent[] = [];
+  for (const id of dueLeases(records, at.timeMs, recordsMax)) {
+    if (events.length >= recordsMax) return events;
+    const due = present(getLease(records, id), 'a lease that waits exists');
+    if (due.deadlineMs > at.timeMs) rescheduleExpiryCheck(records, due);
+    else events.push(...revokeLease(records, due, at));
+  }
+  for (const key of dueKeys(records, at.timeMs, recordsMax - events.length)) {
+    const { life } = present(getKv(AppliedAt.space(at, 'kv'), key), 'a key that waits exists');
+    cancelKeyExpiry(records, life as number, key);
+    events.push(expireKey(key, at));
+  }
+  return events;
+}
+
+function queryLease(records: ReadRecords, query: LeaseQuery): LeaseQueryResult {
+  if (query.kind === 'count') return { kind: 'count', count: countLeases(records) };
+  const { after, limit } = query;
+  const found = [...leasesAfter(records, after, limit + 1)];
+  const leases = found
+    .slice(0, limit)
+    .map(({ id, ttlMs, keys, grantedWallMs }) => ({ id, ttlMs, keys, grantedWallMs }));
+  return { kind: 'list', leases, more: found.length > limit };
+}

@@ -1,0 +1,91 @@
+import { unreachable } from '../../../../lib/base/assert.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
+import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import { MVCC_AGE_MS, MVCC_BYTES_MAX } from '../../framework/limits.ts';
+import type { At, Parsed } from '../../framework/machine.ts';
+import { readRetention, readFloor } from '../history/epochs.ts';
+import { readErasures, readPendingErasure, requestErasure } from '../history/erasure-records.ts';
+import {
+  type HistoryLimits,
+  MVCC_REQUESTS,
+  type MvccCommand,
+  type MvccQuery,
+  type MvccQueryResult,
+  type MvccResult,
+} from '../history/mvcc-requests.ts';
+import { VALUE_BYTES_MAX } from '../keys/kv-limits.ts';
+import { beginImport, importKeys } from '../kv/import-keys.ts';
+import type { KvOptions } from '../kv/kv.ts';
+
+const DEFAULTS: HistoryLimits = { ageMs: MVCC_AGE_MS, bytesMax: MVCC_BYTES_MAX };
+
+/**
+ * The state machine `kvorum-past` controls retention and compaction of the MVCC history, which is stored in the
+ * record spaces `history` and `kvorum-old`. It also imports keys with their revisions, and starts erasures.
+ */
+export function createMvcc({ valueBytesMax = VALUE_BYTES_MAX }: KvOptions = {}): MachineOf<
+  typeof MVCC_REQUESTS
+> {
+  const machine = defineBuiltInMachine(MVCC_REQUESTS, {
+    apply: (records, command, at) => {
+      const result = applyMvcc(records, command, at);
+      return { result, events: [], refused: result.kind === 'import-refused' };
+    },
+    query: queryMvcc,
+    mayGrow: (command) => command.kind === 'import' && command.keys.length > 0,
+  });
+  const parseCommand = (body: unknown): Parsed<MvccCommand> => {
+    const parsed = machine.parseCommand(body);
+    if (parsed.kind !== 'parsed' || parsed.value.kind !== 'import') return parsed;
+    const large = parsed.value.keys.find(({ value }) => value.length > valueBytesMax);
+    if (large === undefined) return parsed;
+    const message = `the value holds ${large.value.length} bytes of at most ${valueBytesMax}`;
+    return { kind: 'malformed', code: 'VALUE_TOO_LARGE', message };
+  };
+  return { ...machine, parseCommand };
+}
+
+function queryMvcc(records: ReadRecords, { kind }: MvccQuery): MvccQueryResult {
+  if (kind === 'limits') return { kind, ...readRetention(records, DEFAULTS) };
+  const step = readPendingErasure(records)?.step;
+  return { kind, erasures: readErasures(records), ...(step !== undefined && { step }) };
+}
+
+function applyMvcc(records: Records, command: MvccCommand, at: At): MvccResult {
+  switch (command.kind) {
+    case 'begin-import':
+      return beginImport(records, command, at);
+    case 'import':
+      return importKeys(records, command, at);
+    case 'erase':
+      requestErasure(records, at.index, at.timeMs);
+      return { kind: 'erasing', requestIndex: at.index };
+    case 'compact':
+      return compact(records, command, at);
+    case 'keep': {
+      const { kind, ...wanted } = command;
+      const keep = { ...readRetention(records, DEFAULTS), ...wanted };
+      records.put('keep', keep);
+      return { kind: 'kept', ...keep };
+    }
+    default:
+      return unreachable(command);
+  }
+}
+
+/** Validates the revision to compact. The root state machine deletes the events after this command is applied. */
+function compact(
+  records: Records,
+  { revision: wanted, keepEvents }: Extract<MvccCommand, { kind: 'compact' }>,
+  at: At,
+): MvccResult {
+  const revision = at.revision - 1;
+  const compactedRevision = Math.max(AppliedAt.compactedRevision(at), readFloor(records));
+  if (wanted <= compactedRevision)
+    return { kind: 'refused', reason: 'compacted', compactedRevision, revision };
+  if (wanted > revision) return { kind: 'refused', reason: 'future', compactedRevision, revision };
+  if (keepEvents !== true) return { kind: 'compacted', compactedRevision: wanted };
+  records.put('floor', wanted);
+  return { kind: 'compacted', compactedRevision: wanted - 1 };
+}

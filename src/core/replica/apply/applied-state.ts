@@ -1,0 +1,224 @@
+import { assert, present } from '../../../lib/base/assert.ts';
+import type { Codec } from '../../../lib/base/codec.ts';
+import { CLOCK, type LoggedCommand } from '../../machine/framework/command.ts';
+import { decodeInternal } from '../../machine/framework/internal-command.ts';
+import { readMembers, readRootState, writeMembers } from '../../machine/framework/root-records.ts';
+import type { ChangeObserver } from '../../machine/root/applied-change.ts';
+import type { EntryProgress } from '../../machine/root/time-limit/entry-progress.ts';
+import { decodeToApply } from '../../machine/root/txn/txn-chunks.ts';
+import { decodeConfiguration } from '../../raft/configuration-codec.ts';
+import { type Configuration, wasRemoved } from '../../raft/configuration.ts';
+import type { Entry, Position } from '../../raft/entry.ts';
+import type { Packing } from '../../records/record-packer.ts';
+import { RecordTree } from '../../records/record-tree.ts';
+import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
+import type { StateWrites } from '../persistence/state-writes.ts';
+import type { Reads } from '../reads/reads.ts';
+import type { WatchHub } from '../reads/watch-hub.ts';
+import type { ReplicaContext } from '../shared/context.ts';
+import type { Now } from '../shared/input.ts';
+import type { ReplicaReply, StateReplacement } from '../shared/output.ts';
+import { lastRestored, type Restored } from '../shared/restored.ts';
+import type { PendingChanges } from '../writes/pending-changes.ts';
+import type { Proposals } from '../writes/proposals.ts';
+import { isSkipEntry } from './overruns/skip-entries.ts';
+
+/** The components that an applied entry or a snapshot affects. */
+export interface AppliedStateDependencies extends ReplicaContext {
+  readonly packing: Packing;
+  readonly onChange: ChangeObserver | undefined;
+  readonly maintenance: ClusterMaintenance;
+  readonly proposals: Proposals;
+  readonly changes: PendingChanges;
+  readonly reads: Reads;
+  readonly watches: WatchHub;
+  readonly stateWrites: StateWrites;
+}
+
+const ENTRIES_MAX = 64;
+
+/** The state that results from applying the log, and its log position. Entries change it, and a snapshot replaces it. */
+export class AppliedState {
+  readonly #parts: AppliedStateDependencies;
+  #tree: RecordTree;
+  #applied: Position;
+  #committed: Configuration;
+  #replacement: StateReplacement | undefined;
+  readonly #lastRestored: Position;
+
+  constructor(parts: AppliedStateDependencies, restored: Restored, committed: Configuration) {
+    this.#parts = parts;
+    this.#lastRestored = lastRestored(restored);
+    this.#tree = restored.tree;
+    this.#tree.track();
+    this.#applied = restored.applied;
+    this.#committed = committed;
+  }
+
+  get tree(): RecordTree {
+    return this.#tree;
+  }
+
+  /** The last entry that the state reflects; index 0 while this node waits for a snapshot. */
+  get applied(): Position {
+    return this.#applied;
+  }
+
+  /**
+   * Whether the state includes everything that this node had applied before it restarted. Until then, stale reads and
+   * watches would go back in time. The stored state lags behind the log, and only a leader knows which of the later
+   * entries are committed. Once an entry of a later term is applied, any that are still missing were never committed.
+   * A received snapshot counts once it is stored.
+   */
+  get isRecovered(): boolean {
+    const { index, term } = this.#lastRestored;
+    const { isStateLost, isSnapshotUnstored } = this.#parts.raft;
+    if (isStateLost || isSnapshotUnstored) return false;
+    return this.#applied.index >= index || this.#applied.term > term;
+  }
+
+  /** Members of the cluster, by the newest configuration that is committed and applied here. */
+  get committed(): Configuration {
+    return this.#committed;
+  }
+
+  /** Whether the cluster has removed this node. A removed leader leads until another node takes over. */
+  get isRemoved(): boolean {
+    const { config, raft } = this.#parts;
+    return raft.role !== 'leader' && wasRemoved(this.#committed, config.raft.id);
+  }
+
+  /**
+   * Applies committed entries. A removed node applies none after its removal, because the cluster may since have
+   * enabled state machines that this node does not run.
+   *
+   * @param replies - collects the replies to the callers that wait for the entries
+   */
+  applyAll(entries: readonly Entry[], now: Now, replies: ReplicaReply[]): void {
+    const { codec, proposals } = this.#parts;
+    for (let at = 0; at < entries.length && this.mayApply;) {
+      const commands = readAhead(codec, this.#tree, entries, at, proposals.loggedAt);
+      this.lookAhead(commands);
+      for (const logged of commands) {
+        if (!this.hasCodeFor(logged)) return;
+        this.apply(present(entries[at++], 'entries have no gaps'), logged, now, replies);
+      }
+    }
+  }
+
+  /** Whether this node may apply further entries. */
+  get mayApply(): boolean {
+    return !this.#parts.maintenance.isOutdated && !this.isRemoved;
+  }
+
+  /** Whether this node's modules can apply the next entry. If not, `mayApply` is false from now on. */
+  hasCodeFor(logged: LoggedCommand | undefined): boolean {
+    return logged === undefined || this.#parts.maintenance.modules.canApply(logged, this.#applied.index + 1);
+  }
+
+  lookAhead(commands: readonly (LoggedCommand | undefined)[]): void {
+    this.#parts.root.lookAhead(this.#tree, commands);
+  }
+
+  /**
+   * Applies the next entry. If the time limit interrupts a state machine, the position stays the same.
+   *
+   * @param logged - the decoded command, if the entry is one
+   */
+  apply(
+    entry: Entry,
+    logged: LoggedCommand | undefined,
+    now: Now,
+    replies: ReplicaReply[],
+    progress?: EntryProgress,
+  ): void {
+    assert(entry.index === this.#applied.index + 1, 'entries are applied in order, each once');
+    assert(entry.term >= this.#applied.term, 'terms never go back along the log');
+    const place = { index: entry.index, term: entry.term };
+    const isCommand = logged !== undefined && !isSkipEntry(logged);
+    if (!isCommand) this.#applied = place;
+    const { root, codec, onChange, leadership, maintenance, proposals } = this.#parts;
+    if (entry.kind === 'noop')
+      return leadership.noopApplied(entry.term, readRootState(this.#tree).timeMs, now);
+    if (entry.kind === 'configuration') return this.#applyConfiguration(entry, replies);
+    assert(logged !== undefined, 'commands are read before they are applied');
+    if (!isCommand) return;
+    const outcome = root.apply(this.#tree, logged, place, onChange, progress);
+    this.#applied = place;
+    const reply = proposals.applied(entry, outcome);
+    if (reply !== undefined) replies.push(reply);
+    const internal = decodeInternal(logged);
+    if (internal === undefined) return;
+    proposals.tasks.internalApplied();
+    maintenance.audits.applied(internal, entry.index, this.#tree, codec);
+    maintenance.follow(this.#tree);
+  }
+
+  #applyConfiguration(entry: Entry, replies: ReplicaReply[]): void {
+    const configuration = decodeConfiguration(entry.data);
+    // Copy the data, because it may be a view of a large network frame, and would keep that whole frame in memory.
+    writeMembers(this.#tree, entry.data.slice());
+    this.#committed = configuration;
+    const { revision } = readRootState(this.#tree);
+    replies.push(...this.#parts.changes.applied(entry, configuration, revision));
+  }
+
+  /** Discards the state in memory, because an incoming snapshot will replace it. */
+  discard(): void {
+    const { reads, packing, maintenance, watches } = this.#parts;
+    reads.stateReplaced();
+    this.#tree = new RecordTree([], packing);
+    this.#applied = { index: 0, term: 0 };
+    maintenance.audits.cancel();
+    watches.endAll();
+  }
+
+  /** Replaces the state with a received one. */
+  install(tree: RecordTree, position: Position): void {
+    const { reads, maintenance, stateWrites, raft } = this.#parts;
+    tree.track();
+    reads.stateReplaced();
+    this.#tree = tree;
+    maintenance.follow(tree);
+    this.#applied = position;
+    this.#replacement = { applied: position };
+    stateWrites.replaced(position);
+    const members = readMembers(tree);
+    this.#committed = members === undefined ? raft.configuration : decodeConfiguration(members);
+    raft.installSnapshot(position, this.#committed);
+  }
+
+  /** Returns, only once, the pending instruction for the I/O layer to replace the stored state with a received snapshot. */
+  takeReplacement(): StateReplacement | undefined {
+    const replacement = this.#replacement;
+    this.#replacement = undefined;
+    return replacement;
+  }
+}
+
+/**
+ * Decodes the next entries in advance, as far as that is safe before they are applied. The result has undefined for
+ * each entry that is not a command.
+ *
+ * Decoding stops after a clock command, which may raise the cluster version so that this build cannot understand later
+ * entries, or stage a chunk that a later entry needs. It also stops after a configuration, which may remove this node.
+ *
+ * @param known - returns the decoded entry, if it is cached
+ */
+export function readAhead(
+  codec: Codec,
+  tree: RecordTree,
+  entries: readonly Entry[],
+  from: number,
+  known: (entry: Entry) => LoggedCommand | undefined,
+): readonly (LoggedCommand | undefined)[] {
+  const commands: (LoggedCommand | undefined)[] = [];
+  for (let at = from; at < entries.length && commands.length < ENTRIES_MAX; at++) {
+    const entry = present(entries[at], 'entries have no gaps');
+    const { kind, data } = entry;
+    const command = kind === 'command' ? (known(entry) ?? decodeToApply(codec, data, tree)) : undefined;
+    commands.push(command);
+    if (command?.machine === CLOCK || kind === 'configuration') break;
+  }
+  return commands;
+}

@@ -1,0 +1,100 @@
+import type { AnyBuiltInMachine } from '../../machine/framework/built-in-machine.ts';
+import { readRootState } from '../../machine/framework/root-records.ts';
+import { deadlineOf } from '../../machine/root/run-machine.ts';
+import type { Ready } from '../../raft/ready.ts';
+import type { Now } from '../shared/input.ts';
+import type { ReplicaReply } from '../shared/output.ts';
+import type { AppliedState, AppliedStateDependencies } from './applied-state.ts';
+import type { TimedApply } from './overruns/timed-apply.ts';
+
+interface ApplyThrottleDependencies extends AppliedStateDependencies {
+  readonly state: AppliedState;
+  /** Applies entries under the time limit; undefined without custom state machines. */
+  readonly timed: TimedApply | undefined;
+}
+
+/** Number of entries that a store with slow commands applies before it checks their work. */
+const SLICE_ENTRIES = 8;
+/** Work (see `AppliedAt.addWork`) after which a turn applies no further slice. */
+const TURN_WORK_MAX = 4_096;
+
+/**
+ * Decides when a node applies committed entries. A follower or learner with no reads or watches waits for more entries,
+ * because applying them in batches is cheaper.
+ *
+ * The size of the entries usually bounds the time of a turn. But a small command can change a large document, so while
+ * a state machine with `stepPauseMs` has records, entries are applied in slices, until the turn has done enough work.
+ */
+export class ApplyThrottle {
+  readonly #parts: ApplyThrottleDependencies;
+  /** The state machines whose commands or background steps may take long. */
+  readonly #slow: readonly AnyBuiltInMachine[];
+  /** Ticks since `#canWait` last returned false. */
+  #ticks = 0;
+
+  constructor(parts: ApplyThrottleDependencies) {
+    this.#parts = parts;
+    this.#slow = [...parts.root.builtIn.values()].filter(({ stepPauseMs }) => stepPauseMs !== undefined);
+  }
+
+  tick(): void {
+    this.#ticks += 1;
+  }
+
+  /** Applies the committed entries that are due, and returns the rest of Raft's Ready. Call once per turn. */
+  applyCommitted(now: Now, replies: ReplicaReply[]): Ready {
+    const { config, raft, state, stages, timed, proposals } = this.#parts;
+    const isWaiting = (): boolean => timed?.isWaiting === true;
+    const sinceMs = stages.nowMs();
+    const entriesMax = this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
+    const ready = raft.ready({ holdsCommitted: isWaiting() || this.#canWait(), entriesMax });
+    if (ready.committed.length === 0 && !isWaiting()) return ready;
+    stages.ended('commit', sinceMs);
+    const appliesMs = stages.nowMs();
+    const workEnd = state.tree.work + TURN_WORK_MAX;
+    let bytesLeft = config.raft.committedBytesMax;
+    for (let slice = ready.committed; ; slice = raft.takeCommitted(bytesLeft, entriesMax)) {
+      proposals.committed(slice.at(-1)?.index ?? 0);
+      (timed ?? state).applyAll(slice, now, replies);
+      if (slice.length < entriesMax || isWaiting()) break;
+      for (const { data } of slice) bytesLeft -= data.length;
+      if (bytesLeft <= 0 || state.tree.work >= workEnd) break;
+    }
+    stages.ended('apply', appliesMs);
+    return ready;
+  }
+
+  /** Whether applying can wait for more committed entries. */
+  #canWait(): boolean {
+    const { config, raft, reads, watches } = this.#parts;
+    const canWait =
+      this.#ticks < config.raft.heartbeatTicks &&
+      raft.role !== 'leader' &&
+      raft.committedEntries < config.applyEntriesMin &&
+      this.#committedBytes < config.raft.committedBytesMax &&
+      !reads.hasWaitingQueries &&
+      watches.size === 0 &&
+      !this.#slow.some(this.#isStepNext);
+    if (!canWait) this.#ticks = 0;
+    return canWait;
+  }
+
+  readonly #hasRecords = ({ name }: AnyBuiltInMachine): boolean =>
+    this.#parts.state.tree.space(name).settledBytes > 0;
+
+  /**
+   * Whether a step of a machine's background work, such as a backfill, is about to run. A follower that applied
+   * several steps at once would acknowledge no entries meanwhile, and so delay the writes of all clients.
+   */
+  readonly #isStepNext = (machine: AnyBuiltInMachine): boolean => {
+    const { tree } = this.#parts.state;
+    const { ms } = deadlineOf(machine, tree);
+    return ms !== undefined && ms <= readRootState(tree).timeMs + (machine.stepPauseMs ?? 0);
+  };
+
+  /** Estimated size of the committed entries that wait. It limits the delay for batches, which are few but large. */
+  get #committedBytes(): number {
+    const { committedEntries, logBytes, logEntries } = this.#parts.raft;
+    return (committedEntries * logBytes) / Math.max(1, logEntries);
+  }
+}

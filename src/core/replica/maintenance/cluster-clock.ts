@@ -1,0 +1,108 @@
+import type { NodeId, Term } from '../../../lib/base/flavor.ts';
+import { SINCE } from '../../../lib/base/version.ts';
+import type { Message, WallClockMessage } from '../../raft/message.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { ReplicaConfig } from '../shared/config.ts';
+import type { Now } from '../shared/input.ts';
+import type { Versions } from './versions.ts';
+
+/** Interval in ms at which a node sends its wall clock to the other members. */
+const REPORT_INTERVAL_MS = 2_000;
+/** A node's own wall clock is used while it is within this many ms of the median. It exceeds the age of a report. */
+const CLOCK_SKEW_MS = 3_000;
+/** Time in ms for which a reading counts: a member's report, or this node's clock as it was before a jump. */
+const READING_TTL_MS = 60_000;
+
+const NO_MESSAGES: readonly Message[] = [];
+
+/** A wall clock, as its distance from this node's monotonic clock. */
+interface Reading {
+  readonly offsetMs: number;
+  /** Monotonic time of the reading. */
+  readonly atMs: number;
+}
+
+/**
+ * The wall-clock time that a leader writes to the log: the median of the members' clocks. So one wrong clock neither
+ * makes scheduled messages due, nor dates any record.
+ *
+ * Every member reports its clock to all others, also in each new term, so a leader has its voters' readings. With fewer than three
+ * clocks, this node's clock from before a jump votes too, so a single node follows a forward jump only after
+ * `READING_TTL_MS`. Of two middle clocks the earlier one wins, because a deadline may pass late, but never early.
+ */
+export class ClusterClock {
+  readonly #id: NodeId;
+  readonly #isTrusted: boolean;
+  readonly #raft: Raft;
+  readonly #versions: Versions;
+  readonly #peers = new Map<NodeId, Reading>();
+  /** This node's clock when it last agreed with the median. */
+  #agreed: Reading | undefined;
+  /** This node's clock when it was last reported; undefined if a report is due now. */
+  #reported: (Reading & { readonly term: Term }) | undefined;
+  /** The median, if this node's clock is too far from it. */
+  #correctedOffsetMs: number | undefined;
+  #hasNewReading = false;
+
+  constructor(config: ReplicaConfig, raft: Raft, versions: Versions) {
+    this.#id = config.raft.id;
+    this.#isTrusted = config.trustsWallClock === true;
+    this.#raft = raft;
+    this.#versions = versions;
+  }
+
+  /** Handles the start of a peer, which has no readings yet. */
+  peerStarted(): void {
+    this.#reported = undefined;
+  }
+
+  receive({ from, wallMs }: WallClockMessage, { monotonicMs }: Now): void {
+    if (!this.#raft.configuration.members.has(from)) return;
+    this.#peers.set(from, { offsetMs: wallMs - monotonicMs, atMs: monotonicMs });
+    this.#hasNewReading = true;
+  }
+
+  /** Reads this node's clock, and returns the reports that are due. Call it in every turn, before `correct`. */
+  observe({ monotonicMs, wallMs }: Now): readonly Message[] {
+    const offsetMs = wallMs - monotonicMs;
+    const isDue =
+      this.#reported?.term !== this.#raft.term ||
+      monotonicMs - this.#reported.atMs >= REPORT_INTERVAL_MS ||
+      Math.abs(offsetMs - this.#reported.offsetMs) > CLOCK_SKEW_MS;
+    if (isDue || this.#hasNewReading) this.#compare({ offsetMs, atMs: monotonicMs });
+    if (!isDue) return NO_MESSAGES;
+    const { configuration, term } = this.#raft;
+    this.#reported = { offsetMs, atMs: monotonicMs, term };
+    if (this.#versions.local < SINCE.clusterClock) return NO_MESSAGES;
+    const report = {
+      kind: 'wall-clock',
+      from: this.#id,
+      term,
+      wallMs: Math.max(0, Math.floor(wallMs)),
+    } as const;
+    return [...configuration.members.keys()]
+      .filter((to) => to !== this.#id && this.#versions.supports(to, SINCE.clusterClock))
+      .map((to) => ({ ...report, to }));
+  }
+
+  /** Returns the clock readings with the cluster's wall-clock time. */
+  correct(now: Now): Now {
+    if (this.#correctedOffsetMs === undefined) return now;
+    return { monotonicMs: now.monotonicMs, wallMs: Math.floor(now.monotonicMs + this.#correctedOffsetMs) };
+  }
+
+  #compare(own: Reading): void {
+    const isFresh = ({ atMs }: Reading): boolean => own.atMs - atMs < READING_TTL_MS;
+    for (const [id, reading] of this.#peers) if (!isFresh(reading)) this.#peers.delete(id);
+    const readings = [own, ...this.#peers.values()];
+    const before = this.#agreed;
+    const hasJumped = before !== undefined && Math.abs(own.offsetMs - before.offsetMs) > CLOCK_SKEW_MS;
+    if (readings.length < 3 && hasJumped && isFresh(before)) readings.push(before);
+    const offsets = readings.map(({ offsetMs }) => offsetMs).sort((left, right) => left - right);
+    const medianMs = offsets[(offsets.length - 1) >> 1] ?? own.offsetMs;
+    const agrees = this.#isTrusted || Math.abs(own.offsetMs - medianMs) <= CLOCK_SKEW_MS;
+    if (agrees) this.#agreed = own;
+    this.#correctedOffsetMs = agrees ? undefined : medianMs;
+    this.#hasNewReading = false;
+  }
+}

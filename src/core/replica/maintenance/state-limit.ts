@@ -1,0 +1,178 @@
+import type { NodeId } from '../../../lib/base/flavor.ts';
+import { SINCE } from '../../../lib/base/version.ts';
+import type { SetStateLimit } from '../../machine/framework/internal-command.ts';
+import { readStateLimit, type StateLimitRecord } from '../../machine/framework/root-records.ts';
+import type { MemoryMessage, Message } from '../../raft/message.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+import type { ReplicaConfig } from '../shared/config.ts';
+import type { Versions } from './versions.ts';
+
+const MIB = 1_024 * 1_024;
+/** Headroom: the store's size limit is never set below `times` × the store's current size + `bytes`. */
+const HEADROOM = { times: 1.25, bytes: 64 * MIB } as const;
+
+const NO_MESSAGES: readonly Message[] = [];
+
+const GIB = 1_024 * MIB;
+
+/** Memory that a node needs besides its records: for its code, its log, and responses in flight. */
+const PROCESS_BYTES: number = 512 * MIB;
+/** Memory use of a record as a multiple of its size, including table overhead and old values that are still being read. */
+const RECORD_OVERHEAD_FACTOR = 1.5;
+/** The part of `RECORD_OVERHEAD_FACTOR` that `RecordTree.memoryBytes` may use. The rest is for free slots and old values. */
+const COUNTED_OVERHEAD_FACTOR = 1.4;
+/**
+ * Minimum store size limit for members that share a host's memory. Applies only as far as a single member could hold
+ * this much on that host.
+ */
+const SHARED_HOST_BYTES: number = GIB;
+const CAPACITY_BYTES_MIN: number = 64 * MIB;
+/** Maximum store size limit. Arena handles for small records can address only 16 GiB, and part of that stays unused. */
+const CAPACITY_BYTES_MAX: number = 8 * GIB;
+
+export interface MemberMemory {
+  readonly id: NodeId;
+  /** `host:port` of the member. */
+  readonly address: string;
+  /** Memory of the host, or of the container if that is less. */
+  readonly bytes: number;
+}
+
+/**
+ * The size limit for a node's records. An operator can configure the limit per node. Otherwise the limit is the size
+ * that fits into the memory of the smallest member, and it is stored in a record so that all nodes agree.
+ *
+ * The leader asks each member for its memory limit, and writes the size limit to the log whenever that changes.
+ */
+export class StateLimit {
+  readonly #config: ReplicaConfig;
+  readonly #raft: Raft;
+  readonly #versions: Versions;
+  #record: StateLimitRecord | undefined;
+  /** Memory limit of each peer, according to its last response. */
+  readonly #peers = new Map<NodeId, number>();
+  #ticks = 0;
+
+  constructor(config: ReplicaConfig, raft: Raft, versions: Versions, tree: RecordTree) {
+    this.#config = config;
+    this.#raft = raft;
+    this.#versions = versions;
+    this.#record = readStateLimit(tree);
+  }
+
+  /** The store size limit in effect on this node, in bytes. */
+  get bytes(): number {
+    const { stateBytesMax, fitsMemory } = this.#config;
+    return fitsMemory === true ? (this.#record?.bytes ?? stateBytesMax) : stateBytesMax;
+  }
+
+  /**
+   * The member whose memory determines the store size limit; undefined if the limit comes from this node's configuration.
+   */
+  get member(): NodeId | undefined {
+    return this.#config.fitsMemory === true ? this.#record?.member : undefined;
+  }
+
+  /**
+   * Returns the size of the records that counts towards the limit. A limit that is derived from memory assumes
+   * `RECORD_OVERHEAD_FACTOR`, so records that take more memory than that count for more than their size.
+   */
+  countedBytes({ settledBytes, memoryBytes }: RecordTree): number {
+    if (this.#config.fitsMemory !== true) return settledBytes;
+    return Math.max(settledBytes, Math.floor(memoryBytes / COUNTED_OVERHEAD_FACTOR));
+  }
+
+  /** Reloads the store size limit from its record, after a clock command was applied or a snapshot was installed. */
+  follow(tree: RecordTree): void {
+    this.#record = readStateLimit(tree);
+  }
+
+  /** Handles the start of a peer, whose memory limit may have changed. */
+  changed(peer: NodeId): void {
+    this.#peers.delete(peer);
+  }
+
+  /** Records a peer's memory limit. Returns the response if the sender requests one. */
+  receive({ from, bytes, asks }: MemoryMessage): Message | undefined {
+    this.#peers.set(from, bytes);
+    return asks ? this.#message(from, { asks: false }) : undefined;
+  }
+
+  /** On a leader, asks the members whose memory limit is not known yet. */
+  tick(): readonly Message[] {
+    if (!this.#decides || this.#ticks++ % this.#config.raft.heartbeatTicks !== 0) return NO_MESSAGES;
+    const { id: self } = this.#config.raft;
+    const unknown = [...this.#raft.configuration.members.keys()].filter(
+      (id) => id !== self && !this.#peers.has(id),
+    );
+    return unknown.map((id) => this.#message(id, { asks: true }));
+  }
+
+  /**
+   * Returns the store size limit that this leader should propose now; undefined if the limit is unchanged.
+   *
+   * @param usedBytes - returns the size of the records, excluding the event history
+   * @param proposed - the limit that this leader has last proposed
+   */
+  due(usedBytes: () => number, proposed: Fitting | undefined): SetStateLimit | undefined {
+    if (!this.#decides) return undefined;
+    const memories = this.#memories;
+    const fitting = memories && storeCapacity(memories);
+    if (fitting === undefined || isSame(fitting, this.#record) || isSame(fitting, proposed)) return undefined;
+    const withHeadroom = Math.ceil((HEADROOM.times * usedBytes() + HEADROOM.bytes) / MIB) * MIB;
+    return { stateLimit: { ...fitting, bytes: Math.max(fitting.fits, withHeadroom) } };
+  }
+
+  /** Whether this node sets the store size limit: it is the leader, knows its memory, and the cluster version allows it. */
+  get #decides(): boolean {
+    const { memoryBytes = 0 } = this.#config;
+    return memoryBytes > 0 && this.#raft.role === 'leader' && this.#versions.cluster >= SINCE.stateLimit;
+  }
+
+  /** Memory of all members; undefined if a member has not responded yet. */
+  get #memories(): readonly MemberMemory[] | undefined {
+    const { raft, memoryBytes } = this.#config;
+    const memories: MemberMemory[] = [];
+    for (const { id, address } of this.#raft.configuration.members.values()) {
+      const bytes = id === raft.id ? memoryBytes : this.#peers.get(id);
+      if (bytes === undefined) return undefined;
+      // A member that does not know its memory limit is ignored.
+      if (bytes > 0) memories.push({ id, address, bytes });
+    }
+    return memories;
+  }
+
+  #message(to: NodeId, { asks }: { readonly asks: boolean }): MemoryMessage {
+    const { raft, memoryBytes = 0 } = this.#config;
+    return { kind: 'memory', from: raft.id, to, term: this.#raft.term, bytes: memoryBytes, asks };
+  }
+}
+
+type Fitting = Pick<StateLimitRecord, 'fits' | 'member'>;
+
+function isSame(fitting: Fitting, known: Fitting | undefined): boolean {
+  return fitting.fits === known?.fits && fitting.member === known.member;
+}
+
+/** Returns how many bytes of records fit into the smallest member's memory, and that member; undefined without members. */
+export function storeCapacity(members: readonly MemberMemory[]): Fitting | undefined {
+  const hosts = members.map(({ address }) => hostOf(address));
+  let least: Fitting | undefined;
+  members.forEach(({ id, bytes }, at) => {
+    const membersOnHost = hosts.filter((host) => host === hosts[at]).length;
+    const fits = Math.max(recordsIn(bytes / membersOnHost), Math.min(SHARED_HOST_BYTES, recordsIn(bytes)));
+    if (least === undefined || fits < least.fits) least = { fits, member: id };
+  });
+  return least;
+}
+
+/** Returns how many bytes of records fit into this memory, rounded down to whole MiB to ignore small differences. */
+function recordsIn(memoryBytes: number): number {
+  const bytes = Math.floor((memoryBytes - PROCESS_BYTES) / RECORD_OVERHEAD_FACTOR / MIB) * MIB;
+  return Math.min(CAPACITY_BYTES_MAX, Math.max(CAPACITY_BYTES_MIN, bytes));
+}
+
+function hostOf(address: string): string {
+  return address.replace(/:\d+$/, '');
+}

@@ -1,0 +1,76 @@
+import type { Position } from '../../raft/entry.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+import type { DiskReclaimer } from '../maintenance/disk-reclaimer.ts';
+import type { ReplicaContext } from '../shared/context.ts';
+import type { Output, StateWrite } from '../shared/output.ts';
+import type { Restored } from '../shared/restored.ts';
+import type { SnapshotReceiver } from '../snapshots/snapshot-receiver.ts';
+import type { Snapshots } from '../snapshots/snapshots.ts';
+import { LogCompactor } from './log-compactor.ts';
+import { Purger } from './purger.ts';
+import { StateWrites } from './state-writes.ts';
+
+/** The components that decide when the disk may be written. */
+export interface PersistenceDependencies extends ReplicaContext {
+  readonly snapshots: Snapshots;
+  readonly receiver: SnapshotReceiver;
+  readonly diskReclaimer: DiskReclaimer;
+  /** Returns the current records. */
+  readonly tree: () => RecordTree;
+}
+
+/** The disk work of one turn that concerns the stored state. */
+export type StateWork = Pick<Output, 'state' | 'syncState' | 'purge'>;
+
+const NO_WORK: StateWork = { state: undefined, syncState: false, purge: undefined };
+
+/** Orders the work that follows from applied entries: storing the state, compacting the log, and purging both. */
+export class Persistence {
+  readonly stateWrites: StateWrites;
+  readonly logCompactor: LogCompactor;
+  readonly purger: Purger;
+  readonly #parts: PersistenceDependencies;
+
+  constructor(parts: PersistenceDependencies, restored: Restored) {
+    const { config, raft, root, snapshots, receiver, tree } = parts;
+    this.#parts = parts;
+    this.stateWrites = new StateWrites(config, restored.applied);
+    const logCompactor = new LogCompactor(config, raft, snapshots, tree, root.builtIn);
+    this.logCompactor = logCompactor;
+    const isReceiving = (): boolean => receiver.position !== undefined;
+    this.purger = new Purger({ ...parts, logCompactor, isReceiving }, restored.purged ?? 0);
+    this.purger.tick(restored.tree);
+  }
+
+  tick(): void {
+    this.stateWrites.tick();
+    this.logCompactor.tick();
+    this.purger.tick(this.#parts.tree());
+  }
+
+  /**
+   * Returns the work that is due now.
+   *
+   * @param isPartial - whether the records contain part of an entry, so that they must not be stored
+   */
+  take(applied: Position, isPartial: boolean): StateWork {
+    const { stateWrites, purger } = this;
+    const tree = this.#parts.tree();
+    if (
+      isPartial ||
+      this.#parts.diskReclaimer.postpones(tree, stateWrites.writtenIndex) ||
+      purger.isRewriting
+    )
+      return NO_WORK;
+    const syncState = this.logCompactor.startSync(applied.index, tree);
+    const state = stateWrites.take(tree, applied, syncState || purger.needsStateWrite);
+    return { state, syncState, purge: purger.take(tree, applied.index) };
+  }
+
+  /** Returns the changes to store at shutdown, unless the disk has no space for them. */
+  takeLast(applied: Position): StateWrite | undefined {
+    const tree = this.#parts.tree();
+    if (this.#parts.diskReclaimer.postpones(tree, this.stateWrites.writtenIndex)) return undefined;
+    return this.stateWrites.take(tree, applied, true);
+  }
+}

@@ -1,0 +1,115 @@
+import type { Index } from '../../../lib/base/flavor.ts';
+import { RisingMap } from '../../../lib/base/rising-map.ts';
+import type { ReadyRead } from '../../raft/read-rounds.ts';
+import type { QueryInput } from '../shared/input.ts';
+
+interface PendingQuery {
+  /** When the read was requested, by this node's monotonic clock. Undefined if the read index may come from a lease. */
+  readonly askedMs: number | undefined;
+  readonly queries: readonly QueryInput[];
+}
+
+interface Confirmed extends PendingQuery {
+  readonly index: Index;
+  ticks: number;
+}
+
+/** Queries that may be run against the current state. */
+export interface Answerable {
+  readonly queries: readonly QueryInput[];
+  /**
+   * Freshness of the state, by this node's monotonic clock: the state reflects every write acknowledged before this
+   * time. Undefined if no ReadIndex read has confirmed a time.
+   */
+  readonly asOfMs: number | undefined;
+}
+
+/**
+ * Queries that wait for a read index (ReadIndex). Queries that arrive in the same batch of inputs share one Raft read.
+ * They are served once the log is applied up to that read's index (thesis, section 6.4).
+ *
+ * If a node is partitioned after it has learned the read index, it may never apply that far, so such queries are
+ * aborted after `ticksMax`.
+ */
+export class PendingQueries {
+  readonly #max: number;
+  readonly #ticksMax: number;
+  #size = 0;
+  #nextRead = 1;
+  readonly #asked = new RisingMap<PendingQuery>();
+  #confirmed: Confirmed[] = [];
+
+  /**
+   * @param max - at most this many queries wait
+   * @param ticksMax - a query is aborted if the state has not reached its index after this many ticks
+   */
+  constructor(max: number, ticksMax: number) {
+    this.#max = max;
+    this.#ticksMax = ticksMax;
+  }
+
+  get waiting(): number {
+    return this.#size;
+  }
+
+  /** Number of further queries that may wait. */
+  get remainingCapacity(): number {
+    return this.#max - this.#size;
+  }
+
+  /**
+   * Adds queries that share one read, and returns the id of that read.
+   *
+   * @param askedMs - the current time by this node's monotonic clock; undefined if the read index may come from a
+   *   lease, which does not prove how fresh the state is
+   */
+  add(queries: readonly QueryInput[], askedMs: number | undefined): number {
+    const read = this.#nextRead++;
+    this.#asked.set(read, { askedMs, queries });
+    this.#size += queries.length;
+    return read;
+  }
+
+  /** Records the read index of a read: the leader has confirmed its leadership after the read's queries arrived. */
+  confirmed({ id, index }: ReadyRead): void {
+    const asked = this.#asked.get(id);
+    if (asked === undefined) return;
+    this.#asked.delete(id);
+    const { askedMs, queries } = asked;
+    this.#confirmed.push({ askedMs, queries, index, ticks: 0 });
+  }
+
+  /** Removes and returns the queries that may be served from the state as of `applied`. */
+  takeAnswerable(applied: Index): Answerable {
+    if (this.#confirmed.length === 0) return NOTHING;
+    const reached = this.#confirmed.filter(({ index }) => index <= applied);
+    if (reached.length === 0) return NOTHING;
+    this.#confirmed = this.#confirmed.filter(({ index }) => index > applied);
+    const queries = reached.flatMap((each) => each.queries);
+    this.#size -= queries.length;
+    const askedMs = reached.flatMap((each) => each.askedMs ?? []);
+    return { queries, asOfMs: askedMs.length === 0 ? undefined : Math.max(...askedMs) };
+  }
+
+  /** Removes and returns the queries of a read that will not be confirmed. */
+  abort(read: number): readonly QueryInput[] {
+    const queries = this.#asked.get(read)?.queries ?? [];
+    this.#asked.delete(read);
+    this.#size -= queries.length;
+    return queries;
+  }
+
+  /** Counts one tick. Removes and returns the queries whose index the state has not reached in time. */
+  tick(): readonly QueryInput[] {
+    if (this.#confirmed.length === 0) return [];
+    for (const each of this.#confirmed) each.ticks++;
+    const expired = this.#confirmed
+      .filter(({ ticks }) => ticks >= this.#ticksMax)
+      .flatMap(({ queries }) => queries);
+    this.#confirmed = this.#confirmed.filter(({ ticks }) => ticks < this.#ticksMax);
+    this.#size -= expired.length;
+    return expired;
+  }
+}
+
+const NOTHING: Answerable = { queries: [], asOfMs: undefined };

@@ -1,0 +1,282 @@
+import type { Index, NodeId } from '../../../lib/base/flavor.ts';
+import { authMode } from '../../machine/root/auth/authorize.ts';
+import type { QueryOutcome } from '../../machine/root/execute-query.ts';
+import type { Root } from '../../machine/root/root.ts';
+import type { TimedRoot } from '../../machine/root/time-limit/timed-root.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { Ready } from '../../raft/ready.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+import type { ReplicaConfig } from '../shared/config.ts';
+import type { QueryInput } from '../shared/input.ts';
+import { notLeader, type ReplicaReply } from '../shared/output.ts';
+import type { Permissions } from '../shared/permissions.ts';
+import { NO_TIMER, type QueryTimer } from '../shared/query-timer.ts';
+import { type DueQuery, LongQueries, workToSend } from './long-queries.ts';
+import { PendingQueries } from './pending-queries.ts';
+
+/**
+ * The read path: holds a node's queries until its state is fresh enough for them. A stale query is served immediately
+ * if the state has recovered from the last restart, and meets the query's staleness bound. For any other query, the node
+ * requests a read index (ReadIndex) and waits until the log is applied up to it. The leader determines that index itself;
+ * other nodes ask the leader.
+ */
+export class Reads {
+  readonly #config: ReplicaConfig;
+  readonly #raft: Raft;
+  readonly #pending: PendingQueries;
+  readonly #freshness: Freshness;
+  readonly #long: LongQueries;
+  readonly #permissions: Permissions;
+  readonly #timer: QueryTimer;
+  #toConfirm: QueryInput[] = [];
+  #stale: QueryInput[] = [];
+  /** Work units that single-step queries have used in the current `Replica.turn`; see `queryWorkPerTurn`. */
+  #work = 0;
+
+  constructor(config: ReplicaConfig, raft: Raft, permissions: Permissions, timer: QueryTimer = NO_TIMER) {
+    this.#config = config;
+    this.#raft = raft;
+    this.#pending = new PendingQueries(config.pendingQueriesMax, config.raft.readTicksMax);
+    this.#freshness = new Freshness(config.raft.clockDriftMax);
+    this.#long = new LongQueries(config, timer);
+    this.#permissions = permissions;
+    this.#timer = timer;
+  }
+
+  /** Whether any query is waiting for the state. */
+  get hasWaitingQueries(): boolean {
+    return this.#toConfirm.length > 0 || this.#stale.length > 0 || this.#pending.waiting > 0;
+  }
+
+  /** Whether a long query needs another `Replica.turn` to continue. */
+  get hasMore(): boolean {
+    return this.#long.size > 0 && !this.#raft.isStateLost && !this.#raft.isSnapshotUnstored;
+  }
+
+  /** Accepts a new query. Returns a reply only if the query is rejected. */
+  take(query: QueryInput, state: { readonly isRecovered: boolean }, nowMs: number): ReplicaReply | undefined {
+    const { pendingQueriesMax } = this.#config;
+    const isStale = query.consistency === 'stale' && state.isRecovered && this.#isFreshFor(query, nowMs);
+    const waiting = this.#long.size + (isStale ? 0 : this.#toConfirm.length + this.#pending.waiting);
+    if (waiting >= pendingQueriesMax) return this.#busy(query, `${pendingQueriesMax} queries wait already`);
+    if (isStale) this.#stale.push(query);
+    else this.#toConfirm.push(query);
+    return undefined;
+  }
+
+  /**
+   * Requests read indexes from Raft for the new queries: one for all lease reads, and one for all other queries.
+   * Returns error replies for the queries that Raft rejects.
+   */
+  requestReadIndexes(nowMs: number): readonly ReplicaReply[] {
+    if (this.#toConfirm.length === 0) return [];
+    const queries = this.#toConfirm;
+    this.#toConfirm = [];
+    const lease = queries.filter(({ consistency }) => consistency === 'lease');
+    const others = queries.filter(({ consistency }) => consistency !== 'lease');
+    return [
+      ...this.#requestReadIndex(lease, { lease: true }, nowMs),
+      ...this.#requestReadIndex(others, { lease: false }, nowMs),
+    ];
+  }
+
+  /** Counts one tick. Returns errors for the queries that have waited too long. */
+  tick(nowMs: number): readonly ReplicaReply[] {
+    const lagging = "this node did not catch up with the leader's commit index in time";
+    const unconfirmed = this.#pending.tick().map((query) => this.#unconfirmed(query, lagging));
+    const long = 'the answer takes too long: ask for less at a time';
+    return [...unconfirmed, ...this.#long.tick(nowMs).map((query) => this.#busy(query, long))];
+  }
+
+  /** Handles the reads that this Ready confirms or aborts. Returns error replies for the aborted ones. */
+  confirm({ reads, abortedReads }: Ready): readonly ReplicaReply[] {
+    if (reads.length === 0 && abortedReads.length === 0) return [];
+    for (const read of reads) this.#pending.confirmed(read);
+    const refused = abortedReads.flatMap((read) => this.#pending.abort(read));
+    return refused.map((query) => this.#unconfirmed(query, 'the leader did not confirm the read in time'));
+  }
+
+  /** Restarts the long queries, because the state was replaced by a snapshot or discarded for one. */
+  stateReplaced(): void {
+    this.#long.stateReplaced();
+  }
+
+  /**
+   * Serves the queries for which the state at index `applied` is fresh enough. Long queries and queries with large
+   * results continue in the next `Replica.turn`.
+   */
+  answer(root: TimedRoot, tree: RecordTree, applied: Index, nowMs: number): readonly ReplicaReply[] {
+    const { leader, isSnapshotUnstored } = this.#raft;
+    if (isSnapshotUnstored) return [];
+    const replies: ReplicaReply[] = [];
+    const custom: DueQuery[] = [];
+    this.#work = 0;
+    for (const due of this.#takeDue(applied, nowMs)) {
+      const { deadlineMs = Infinity } = due.query;
+      if (deadlineMs <= nowMs) {
+        replies.push(this.#busy(due.query, 'the query waited until its deadline'));
+        continue;
+      }
+      const denial = this.#deny(tree, due.query);
+      if (denial !== undefined) {
+        replies.push(denial);
+        continue;
+      }
+      if (root.ownMachines.includes(due.query.machine)) {
+        custom.push(due);
+        continue;
+      }
+      const outcome = root.shortQuery(tree, due.query.machine, due.query.body);
+      if (outcome === undefined) this.#long.add(due);
+      else if (this.#isFull && workToSend(outcome) > 0) this.#long.postpone(due);
+      else {
+        this.#work += workToSend(outcome);
+        replies.push(queryReply(due, outcome, applied, leader));
+      }
+    }
+    if (custom.length > 0)
+      this.#answerCustom(root, tree, custom, (due, outcome) =>
+        replies.push(queryReply(due, outcome, applied, leader)),
+      );
+    // A node that waits for a snapshot has no state from which to serve long queries.
+    if (this.#raft.isStateLost) return replies;
+    for (const { due, outcome, index } of this.#long.runTurn(root, tree, applied))
+      replies.push(this.#deny(tree, due.query) ?? queryReply(due, outcome, index, leader));
+    return replies;
+  }
+
+  /** Whether single-step queries have used up the work budget of this turn. */
+  get #isFull(): boolean {
+    return this.#work >= this.#config.queryWorkPerTurn;
+  }
+
+  /** Serves queries of custom state machines under the time limit. After an overrun, the rest wait for a later turn. */
+  #answerCustom(
+    root: TimedRoot,
+    tree: RecordTree,
+    queries: readonly DueQuery[],
+    reply: (due: DueQuery, outcome: QueryOutcome) => void,
+  ): void {
+    const run = (due: DueQuery): void => {
+      if (this.#isFull) return this.#long.postpone(due);
+      const outcome = this.#runCustomQuery(root, tree, due.query);
+      if (outcome === undefined) return this.#long.add(due);
+      this.#work += workToSend(outcome);
+      reply(due, outcome);
+    };
+    const limit = root.timed?.limit;
+    if (limit === undefined) return queries.forEach(run);
+    const failed = limit.runEach(queries, {
+      run,
+      limitMs: ({ query }) => limit.limitFor(query.machine, query.body),
+    });
+    if (failed === undefined) return;
+    queries.slice(failed.at).forEach((due, nth) => {
+      if (nth > 0) this.#long.postpone(due);
+      else reply(due, { kind: 'refused', code: 'MACHINE_FAILED', message: limit.refuse(failed.overrun) });
+    });
+  }
+
+  /** Rejects a query if its user lacks permission in the current state. A long query is checked again when it completes. */
+  #deny(tree: RecordTree, { caller, by, machine, body }: QueryInput): ReplicaReply | undefined {
+    if (by === undefined || authMode(tree) === 'off') return undefined;
+    const message = this.#permissions.refuse(tree, by, { kind: 'query', machine, body });
+    if (message === undefined) return undefined;
+    return { kind: 'error', caller, code: 'DENIED', message, leader: this.#raft.leader };
+  }
+
+  /** Runs a query of a custom state machine, which may read many records even in a single step. */
+  #runCustomQuery(root: Root, tree: RecordTree, query: QueryInput): QueryOutcome | undefined {
+    const records = tree.space(query.machine);
+    const readsBefore = records.reads;
+    const sinceMs = this.#timer.nowMs();
+    const outcome = root.shortQuery(tree, query.machine, query.body);
+    this.#timer.worked(query, sinceMs);
+    this.#work += records.reads - readsBefore;
+    return outcome;
+  }
+
+  #takeDue(applied: Index, nowMs: number): readonly DueQuery[] {
+    const { queries, asOfMs } = this.#pending.takeAnswerable(applied);
+    if (asOfMs !== undefined) this.#freshness.confirmed(asOfMs);
+    if (queries.length === 0 && this.#stale.length === 0) return [];
+    const staleMs = this.#freshness.staleMs(nowMs);
+    const stale = this.#stale;
+    this.#stale = [];
+    const confirmed = queries.map((query) => ({ query, staleMs: 0 }));
+    return [...confirmed, ...stale.map((query) => ({ query, staleMs }))];
+  }
+
+  #requestReadIndex(
+    queries: readonly QueryInput[],
+    how: { readonly lease: boolean },
+    nowMs: number,
+  ): readonly ReplicaReply[] {
+    if (queries.length === 0) return [];
+    const read = this.#pending.add(queries, how.lease ? undefined : nowMs);
+    const asked = this.#raft.readIndex(read, how);
+    if (asked.kind === 'accepted') return [];
+    this.#pending.abort(read);
+    if (asked.code === 'NO_LEADER') return queries.map(({ caller }) => notLeader(caller, undefined));
+    return queries.map((query) => this.#busy(query, 'too many reads wait for the leader'));
+  }
+
+  #isFreshFor({ maxStaleMs }: QueryInput, nowMs: number): boolean {
+    if (maxStaleMs === undefined) return true;
+    const staleMs = this.#freshness.staleMs(nowMs);
+    return staleMs !== undefined && staleMs <= maxStaleMs;
+  }
+
+  #busy({ caller }: QueryInput, message: string): ReplicaReply {
+    return { kind: 'error', caller, code: 'TOO_BUSY', message, leader: this.#raft.leader };
+  }
+
+  #unconfirmed({ caller }: QueryInput, message: string): ReplicaReply {
+    const { leader } = this.#raft;
+    if (leader === undefined) return notLeader(caller, leader);
+    return { kind: 'error', caller, code: 'READ_UNCONFIRMED', message, leader };
+  }
+}
+
+function queryReply(
+  { query: { caller }, staleMs }: DueQuery,
+  outcome: QueryOutcome,
+  index: Index,
+  leader: NodeId | undefined,
+): ReplicaReply {
+  if (outcome.kind === 'answered') {
+    const { result, revision } = outcome;
+    return { kind: 'result', caller, result, revision, index, staleMs };
+  }
+  const { code, message } = outcome;
+  return { kind: 'error', caller, code, message, leader };
+}
+
+/**
+ * Tracks an upper bound on the staleness of this node's state, by its own monotonic clock.
+ *
+ * A read index covers everything that was acknowledged before the node requested it. Once the state has applied that
+ * index, the state is as fresh as the time of the request (thesis, section 6.4, from the follower's side).
+ *
+ * This node's clock may run too slowly, so the measured staleness is multiplied by `1 / (1 - clockDriftMax)`.
+ */
+class Freshness {
+  readonly #stretch: number;
+  #asOfMs: number | undefined;
+
+  /** @param clockDriftMax - maximum clock drift, from 0 to below 1 */
+  constructor(clockDriftMax: number) {
+    this.#stretch = 1 / (1 - clockDriftMax);
+  }
+
+  /** Records that the log is applied up to a read index that this node requested at the time `askedMs`. */
+  confirmed(askedMs: number): void {
+    this.#asOfMs = Math.max(askedMs, this.#asOfMs ?? askedMs);
+  }
+
+  /** Returns an upper bound on the state's staleness, in whole ms; undefined while it is unknown. */
+  staleMs(nowMs: number): number | undefined {
+    if (this.#asOfMs === undefined) return undefined;
+    return Math.ceil((nowMs - this.#asOfMs) * this.#stretch);
+  }
+}

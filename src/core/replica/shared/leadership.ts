@@ -1,0 +1,124 @@
+import { assert, present } from '../../../lib/base/assert.ts';
+import type { Term } from '../../../lib/base/flavor.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { Now } from './input.ts';
+
+/** State that exists only while this node leads. */
+interface LeaderTerm {
+  readonly term: Term;
+  /** Clock for command timestamps. Undefined until an entry of this term is applied, when the leader starts serving. */
+  clock: LogClock | undefined;
+  /** Whether this leader has asked another node to take over. */
+  handedOver: boolean;
+}
+
+/**
+ * Tracks whether this node leads and may serve, and where to redirect requests otherwise.
+ *
+ * Right after a leadership transfer, no leader is known for a short time. Requests that arrive during that time wait
+ * for the new leader, so that clients need not search for it.
+ */
+export class Leadership {
+  readonly #raft: Raft;
+  readonly #handoverTicksMax: number;
+  #leading: LeaderTerm | undefined;
+  #handoverTicks = 0;
+
+  /** @param handoverTicksMax - ticks to wait for the new leader after a handover */
+  constructor(raft: Raft, handoverTicksMax: number) {
+    this.#raft = raft;
+    this.#handoverTicksMax = handoverTicksMax;
+  }
+
+  /** Whether this node leads, and has applied an entry of its own term. */
+  get isServing(): boolean {
+    return this.#leading?.clock !== undefined;
+  }
+
+  /**
+   * Whether this node accepts requests that need the leader: it is the leader, or has just transferred its leadership
+   * and will redirect them once the new leader is known.
+   */
+  get isOpen(): boolean {
+    return this.#raft.role === 'leader' || this.#handoverTicks > 0;
+  }
+
+  /** Whether this node has handed over leadership, and the new leader is not known yet. */
+  get isAwaitingNewLeader(): boolean {
+    return this.#handoverTicks > 0;
+  }
+
+  tick(): void {
+    if (this.#handoverTicks > 0) this.#handoverTicks -= 1;
+  }
+
+  /** Adopts Raft's current role and term. `hasEnded` is true if this node has just lost the leadership. */
+  follow(): { readonly hasEnded: boolean } {
+    const { role, leader, term } = this.#raft;
+    const isOver = this.#leading !== undefined && (role !== 'leader' || term !== this.#leading.term);
+    if (isOver) {
+      this.#handoverTicks = this.#leading?.handedOver === true ? this.#handoverTicksMax : 0;
+      this.#leading = undefined;
+    }
+    if (leader !== undefined) this.#handoverTicks = 0;
+    if (role === 'leader' && this.#leading === undefined) {
+      this.#raft.recordConfiguration();
+      this.#leading = { term, clock: undefined, handedOver: false };
+    }
+    return { hasEnded: isOver };
+  }
+
+  /** Records whether this leader has asked another node to take over. Call after each `Raft.ready`. */
+  recordHandover(): void {
+    if (this.#leading !== undefined) this.#leading.handedOver ||= this.#raft.hasHandedOver;
+  }
+
+  /** Records that this term's noop is applied. The leader now knows the commit index and log time, so it starts serving. */
+  noopApplied(term: Term, logTimeMs: number, now: Now): void {
+    if (this.#leading?.term === term) this.#leading.clock = new LogClock(logTimeMs, now);
+  }
+
+  /** Log time for commands that are proposed now. Only call it while `isServing`. */
+  stampMs(now: Now): number {
+    return present(this.#leading?.clock, 'only a leader that serves stamps commands').stamp(now);
+  }
+
+  /** Stops log time up to `now`, because this leader cannot apply anything, so that clients cannot renew their leases. */
+  holdClock(now: Now): void {
+    if (this.#leading?.clock !== undefined)
+      this.#leading.clock = new LogClock(this.#leading.clock.lastMs, now);
+  }
+}
+
+/**
+ * Log time: the timestamp that a leader puts on commands. It continues from the last timestamp in the log and advances
+ * with the leader's monotonic clock.
+ *
+ * So log time never decreases, and wall-clock jumps do not affect it. Log time stands still while there is no leader,
+ * so a TTL may expire late, but never early.
+ */
+export class LogClock {
+  readonly #baseMs: number;
+  readonly #startedMs: number;
+  #lastMs: number;
+
+  /** @param baseMs - the last timestamp in the log */
+  constructor(baseMs: number, now: Now) {
+    this.#baseMs = baseMs;
+    this.#startedMs = now.monotonicMs;
+    this.#lastMs = baseMs;
+  }
+
+  /** The latest timestamp. */
+  get lastMs(): number {
+    return this.#lastMs;
+  }
+
+  /** Log time in whole ms. */
+  stamp(now: Now): number {
+    const stampMs = this.#baseMs + Math.floor(now.monotonicMs - this.#startedMs);
+    assert(stampMs >= this.#lastMs, 'log time never goes back');
+    this.#lastMs = stampMs;
+    return stampMs;
+  }
+}

@@ -1,0 +1,59 @@
+import type { Permission, Principal } from '../../machine/framework/requests.ts';
+import {
+  type AccessRequest,
+  authMode,
+  missingPermission,
+  describeDenial,
+} from '../../machine/root/auth/authorize.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+
+/** A request that would have been denied, recorded while permissions are only observed and not enforced. */
+export interface ObservedDenial extends Principal {
+  readonly lack: Permission;
+  /** Message that names the missing permission. */
+  readonly message: string;
+  readonly count: number;
+}
+
+/** Maximum number of distinct denials that are recorded. */
+const OBSERVED_MAX = 1_000;
+
+/**
+ * Checks RBAC permissions: rejects requests that the permissions in the current state do not allow. While permissions
+ * are only observed and not enforced, allows such requests and records them instead.
+ */
+export class Permissions {
+  readonly #observed = new Map<string, ObservedDenial>();
+
+  /** Requests that would have been refused since this node started. */
+  get observed(): readonly ObservedDenial[] {
+    return [...this.#observed.values()];
+  }
+
+  /**
+   * Checks RBAC permissions: returns why the user may not make the request; undefined if it is allowed.
+   *
+   * @param by - the user; undefined for the node's own requests
+   */
+  refuse(tree: RecordTree, by: Principal | undefined, wanted: AccessRequest): string | undefined {
+    if (by === undefined) return undefined;
+    const mode = authMode(tree);
+    if (mode === 'off') return undefined;
+    const lack = missingPermission(tree, by.user, wanted);
+    if (lack === undefined) {
+      // The server's own permissions count too. Otherwise it could change the password of the user that it acts for.
+      if (by.via === undefined || wanted.kind !== 'command') return undefined;
+      return this.refuse(tree, { user: by.via, address: by.address }, wanted);
+    }
+    const message = describeDenial(by.user, lack);
+    if (mode === 'on') return message;
+    this.#recordDenial(by, lack, message);
+    return undefined;
+  }
+
+  #recordDenial({ user, address }: Principal, lack: Permission, message: string): void {
+    const known = this.#observed.get(message);
+    if (known === undefined && this.#observed.size >= OBSERVED_MAX) return;
+    this.#observed.set(message, { user, address, lack, message, count: (known?.count ?? 0) + 1 });
+  }
+}

@@ -1,0 +1,174 @@
+/** The leader's checks of a command before it enters the log. */
+
+import type { ErrorCode } from '../../../lib/base/errors.ts';
+import { PROTOCOL_VERSION } from '../../../lib/base/version.ts';
+import type { Command } from '../../machine/framework/command.ts';
+import { authMode } from '../../machine/root/auth/authorize.ts';
+import { refuseWrites, wholeRefusal } from '../../machine/root/batch/admit-batch.ts';
+import type { RequestRefusal, WriteRefusal } from '../../machine/root/batch/batch-requests.ts';
+import { isBatch } from '../../machine/root/built-in-requests.ts';
+import { freesSpace, whyOverBudget } from '../../machine/root/txn/txn-budget.ts';
+import { commandsIn } from '../../machine/root/txn/txn.ts';
+import { isSessionOwner } from '../../machine/store/sessions/exactly-once.ts';
+import { sessions, type SessionsCommand } from '../../machine/store/sessions/sessions.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
+import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
+import type { ReplicaContext } from '../shared/context.ts';
+import type { CommandInput } from '../shared/input.ts';
+
+interface Parts extends ReplicaContext {
+  readonly maintenance: ClusterMaintenance;
+}
+
+/** The turn in which commands are appended to the log. */
+interface AppendTurn {
+  readonly tree: RecordTree;
+  readonly monotonicMs: number;
+  /** The transactions that have returned from `TxnStaging`, and are checked for the second time. */
+  readonly staged: Pick<ReadonlySet<CommandInput>, 'has'>;
+}
+
+/** The command that may enter the log, in which refusals replace some writes of a batch; or why nothing may. */
+type Checked = Command | RequestRefusal;
+type Checks<State> = readonly ((
+  command: Command,
+  parts: Parts,
+  state: State,
+  input: CommandInput,
+) => Checked)[];
+
+/**
+ * All checks of a single command, in order. A command that has waited for a large transaction passes both stages again.
+ * What remains are the commands of a turn together: the limit on pending ones, and their `DryRuns`.
+ */
+export const CHECKS: { readonly arrival: Checks<RecordTree>; readonly append: Checks<AppendTurn> } = {
+  /** Before the command is queued. */
+  arrival: [hasSpace, isSupported, isRolledOut],
+  /** When the command leaves the queue, which may be much later. */
+  append: [isBeforeDeadline, isAuthorized],
+};
+
+const SESSIONS = sessions.name;
+const TOO_LATE = 'the command waited until its deadline';
+
+/** Runs the checks of a stage, up to the first that refuses the command. */
+export function checkCommand<State>(
+  checks: Checks<State>,
+  input: CommandInput,
+  parts: Parts,
+  state: State,
+): Checked {
+  let checked: Checked = input.command;
+  for (const check of checks) {
+    checked = check(checked, parts, state, input);
+    if ('code' in checked) break;
+  }
+  return checked;
+}
+
+function hasSpace(command: Command, parts: Parts, tree: RecordTree): Checked {
+  if (lackOfSpace(command, parts, tree) === undefined) return command;
+  return admitted(command, 'NO_SPACE', (each) => lackOfSpace(each, parts, tree));
+}
+
+/**
+ * Returns why the store or the leader's disk has no space for a command; undefined if they have.
+ *
+ * A full store and a disk below its reserve reject new data. They accept commands that free space or keep a session
+ * alive, and keep a reserve for those that finish or maintain existing work.
+ */
+function lackOfSpace(command: Command, { root, maintenance }: Parts, tree: RecordTree): string | undefined {
+  const { spaceReclaimer, stateLimit, diskReclaimer } = maintenance;
+  if (spaceReclaimer.isFull(tree) && root.mayGrow(command) && !freesSpace(command, root.builtIn, tree)) {
+    const message = `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
+    if (!root.usesReserve(command)) return message;
+    if (spaceReclaimer.isReserveUsed(tree)) return `${message}, and the reserve for existing work is used up`;
+  }
+  const { diskSpace } = diskReclaimer;
+  if (diskSpace === 'full') return "the leader's disk is full";
+  if (
+    diskSpace === 'low' &&
+    root.mayGrow(command) &&
+    (diskReclaimer.isReserveUsed || !(root.usesReserve(command) || freesSpace(command, root.builtIn, tree)))
+  )
+    return "the leader's disk is below its reserve";
+  return whyOverBudget(command, root.builtIn, tree, stateLimit.bytes);
+}
+
+/** Refuses a command that needs a later cluster version. At this release's version, every command is supported. */
+function isSupported(command: Command, { root, maintenance: { versions } }: Parts): Checked {
+  if (versions.cluster >= PROTOCOL_VERSION) return command;
+  return versions.refuse(`this command of ${command.machine}`, root.versionNeeded(command)) ?? command;
+}
+
+/** Refuses a custom command that not every member can apply, or a transaction that contains one. */
+function isRolledOut(command: Command, { maintenance: { rollout } }: Parts, tree: RecordTree): Checked {
+  let refusal = rollout.refuse(command, tree);
+  for (const part of commandsIn(command)) refusal ??= rollout.refuse(part, tree);
+  return refusal ?? command;
+}
+
+function isBeforeDeadline(
+  command: Command,
+  _parts: Parts,
+  { monotonicMs }: AppendTurn,
+  input: CommandInput,
+): Checked {
+  const { deadlineMs = Infinity, writeDeadlinesMs } = input;
+  if (deadlineMs <= monotonicMs) return { code: 'TOO_BUSY', message: TOO_LATE };
+  if (writeDeadlinesMs?.some((ms) => ms <= monotonicMs) !== true) return command;
+  return admitted(command, 'TOO_BUSY', (_, at) =>
+    (writeDeadlinesMs[at] ?? Infinity) <= monotonicMs ? TOO_LATE : undefined,
+  );
+}
+
+/**
+ * Refuses a command that uses another user's session, or for which its user lacks permission. The check is up to date,
+ * because a serving leader's state includes every acknowledged permission change.
+ */
+function isAuthorized(
+  command: Command,
+  { permissions }: Parts,
+  { tree, staged }: AppendTurn,
+  input: CommandInput,
+): Checked {
+  const { by } = input;
+  if (by === undefined) return command;
+  const mode = authMode(tree);
+  // An observed denial counts once.
+  if (mode !== 'on' && staged.has(input)) return command;
+  const { machine, session, body } = command;
+  const id = session?.id ?? (machine === SESSIONS ? sessionIn(body as SessionsCommand) : undefined);
+  if (id !== undefined && !isSessionOwner(tree.space(SESSIONS), id, by.user, mode))
+    return { code: 'SESSION_EXPIRED', message: `session ${id} does not belong to ${by.user}` };
+  if (mode === 'off') return command;
+  return admitted(command, 'DENIED', (each) =>
+    permissions.refuse(tree, by, { kind: 'command', machine, body: each.body }),
+  );
+}
+
+/**
+ * Returns the command if it passes a check, and otherwise its refusal. Each write of a batch is checked separately, and
+ * the batch is refused only if none passes.
+ *
+ * @param check - returns why a command, or the write at a position of a batch, is refused; undefined if it passes
+ */
+function admitted(
+  command: Command,
+  code: ErrorCode,
+  check: (command: Command, at: number) => string | undefined,
+): Checked {
+  const { machine, session, body } = command;
+  const refuse = (each: Command, at: number): WriteRefusal | undefined => {
+    const message = check(each, at);
+    return message === undefined ? undefined : { kind: 'refused', code, message };
+  };
+  if (!isBatch(machine, body)) return refuse(command, 0) ?? command;
+  const rest = refuseWrites(body, (write, at) => refuse({ machine, session, body: write }, at));
+  return wholeRefusal(rest) ?? { machine, session, body: rest };
+}
+
+/** Returns the session id in a `keep-alive` or `close` command; undefined for `open`. */
+function sessionIn(command: SessionsCommand): number | undefined {
+  return command.kind === 'open' ? undefined : command.id;
+}

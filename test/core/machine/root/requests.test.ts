@@ -1,0 +1,113 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { REGISTRY_REQUESTS } from '../../../../src/core/machine/features/registry/registry-requests.ts';
+import {
+  type Requests,
+  versionNeeded,
+  withoutNewerFields,
+} from '../../../../src/core/machine/framework/requests.ts';
+import {
+  BUILT_IN_REQUESTS,
+  isBuiltIn,
+  countsTowardsQuota,
+} from '../../../../src/core/machine/root/built-in-requests.ts';
+import type { KvCommand, KvQueryRequest } from '../../../../src/core/machine/store/keys/kv-types.ts';
+import { KV_REQUESTS } from '../../../../src/core/machine/store/kv/kv-requests.ts';
+import { FIRST_VERSION, PROTOCOL_12, PROTOCOL_11 } from '../../../../src/lib/base/version.ts';
+import { importsOf } from '../../../lint/layers.ts';
+import { RELEASED } from './released-requests.ts';
+
+const ROOT = resolve(import.meta.dirname, '../../../..');
+
+/** Formats each kind and its fields, with the version that each requires. */
+function written(requests: Requests): string {
+  const kinds = Object.entries({ ...requests.commands, ...requests.queries });
+  const lines = kinds.map(([kind, { fields = {} }]) => {
+    const needed = versionNeeded(requests, { kind });
+    const names = Object.keys(fields).map((name) => {
+      const since = versionNeeded(requests, { kind, [name]: '' });
+      return since > PROTOCOL_11 ? '' : since > needed ? ` ${name}@${since}` : ` ${name}`;
+    });
+    return needed > PROTOCOL_11 ? '' : `${kind}@${needed}${names.join('')}`;
+  });
+  return lines.filter((line) => line !== '').join('\n');
+}
+
+test('requests that released nodes know keep their versions, and newer ones require a newer version', () => {
+  const found = Array.from(BUILT_IN_REQUESTS.values(), (each) => [each.name, written(each)]);
+  expect(Object.fromEntries(found.filter(([, kinds]) => kinds !== ''))).toEqual(RELEASED);
+});
+
+test("clients omit an agent's host note for a cluster of an older release", () => {
+  const request = { kind: 'register', service: 'web', hostNote: '{}' };
+  expect(versionNeeded(REGISTRY_REQUESTS, request)).toBeGreaterThan(PROTOCOL_11);
+  const said = withoutNewerFields(REGISTRY_REQUESTS, request, PROTOCOL_11);
+  expect(versionNeeded(REGISTRY_REQUESTS, said)).toBe(FIRST_VERSION);
+  expect(versionNeeded(REGISTRY_REQUESTS, { ...said, service: 'my web' })).toBeGreaterThan(PROTOCOL_11);
+});
+
+type FieldOf<Request> = Request extends unknown ? Exclude<keyof Request & string, 'kind'> : never;
+
+/** The compiler requires every new field to be listed here. */
+const KV_FIELDS: Readonly<Record<FieldOf<KvCommand | KvQueryRequest>, number>> = {
+  key: FIRST_VERSION,
+  value: FIRST_VERSION,
+  expect: FIRST_VERSION,
+  previous: FIRST_VERSION,
+  from: FIRST_VERSION,
+  to: FIRST_VERSION,
+  prefix: FIRST_VERSION,
+  limit: FIRST_VERSION,
+  reverse: FIRST_VERSION,
+  keysOnly: FIRST_VERSION,
+  countOnly: FIRST_VERSION,
+  ttlMs: PROTOCOL_11,
+  lease: PROTOCOL_11,
+  keepTtl: PROTOCOL_11,
+  endsAfterMs: PROTOCOL_12,
+  fence: PROTOCOL_11,
+  whole: PROTOCOL_11,
+  revision: PROTOCOL_11,
+  createRevisionMin: PROTOCOL_11,
+  createRevisionMax: PROTOCOL_11,
+  modRevisionMin: PROTOCOL_11,
+  modRevisionMax: PROTOCOL_11,
+  sortBy: PROTOCOL_11,
+  // Fields of kinds that were introduced in protocol version 11.
+  by: FIRST_VERSION,
+  min: FIRST_VERSION,
+  max: FIRST_VERSION,
+  delimiter: FIRST_VERSION,
+  after: FIRST_VERSION,
+  before: FIRST_VERSION,
+};
+
+test.each(Object.entries(KV_FIELDS))(
+  'the field %s of a key-value request requires version %i',
+  (name, version) => {
+    expect(versionNeeded(KV_REQUESTS, { kind: 'put', [name]: 1 })).toBe(version);
+  },
+);
+
+test("clients can load the request declarations without the state machines' code", () => {
+  const shared =
+    /^src\/(?:lib\/base\/|core\/machine\/(?:.*[/-])?(?:requests|fields?|limits|types|parse|email-address)\.ts$)/;
+  const files = readdirSync(join(ROOT, 'src/core/machine'), { recursive: true, encoding: 'utf8' });
+  const declarations = files
+    .filter((name) => name.endsWith('requests.ts'))
+    .map((name) => `src/core/machine/${name}`);
+  expect(declarations.length).toBeGreaterThanOrEqual(BUILT_IN_REQUESTS.size);
+  const others = declarations.flatMap((path) =>
+    importsOf(path, readFileSync(join(ROOT, path), 'utf8'))
+      .filter(({ target, isType }) => !isType && !shared.test(target))
+      .map(({ target }) => `${path} imports ${target}`),
+  );
+  expect(others).toEqual([]);
+});
+
+test('a malformed request counts towards quotas, and names such as `constructor` are not machines', () => {
+  for (const body of [undefined, null, 1, 'a', {}, { kind: {} }, { kind: 'constructor' }])
+    expect(countsTowardsQuota({ machine: 'kvorum-lease', body })).toBe(true);
+  expect(isBuiltIn('constructor')).toBe(false);
+});

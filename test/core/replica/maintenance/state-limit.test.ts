@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest';
+import { storeCapacity } from '../../../../src/core/replica/maintenance/state-limit.ts';
+import type { ReplicaStatus } from '../../../../src/core/replica/shared/status.ts';
+import type { NodeId } from '../../../../src/lib/base/flavor.ts';
+import { members, ReplicaCluster } from '../replica-cluster.ts';
+
+const GIB = 1_024 ** 3;
+
+/** Starts a cluster whose nodes have these amounts of memory. */
+function startWith(gibs: readonly number[], protocols: readonly number[] = []): ReplicaCluster {
+  const cluster = new ReplicaCluster(protocols);
+  members.forEach((id, at) => restartWith(cluster, id, (gibs[at] ?? 0) * GIB));
+  cluster.tick(100);
+  return cluster;
+}
+
+function restartWith(cluster: ReplicaCluster, id: NodeId, memoryBytes: number): void {
+  cluster.node(id).memoryBytes = memoryBytes;
+  cluster.node(id).restart();
+  cluster.introduce(id);
+}
+
+function limits(cluster: ReplicaCluster): readonly ReplicaStatus['stateLimit'][] {
+  return members.map((id) => cluster.node(id).replica.status().stateLimit);
+}
+
+test("the store's size limit follows the memory of the smallest member", () => {
+  const cluster = startWith([8, 5, 16]);
+  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 3 * GIB, member: 2 })));
+  restartWith(cluster, 2, 6.5 * GIB);
+  cluster.tick(100);
+  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 4 * GIB, member: 2 })));
+  restartWith(cluster, 3, 3.5 * GIB);
+  cluster.tick(100);
+  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 2 * GIB, member: 3 })));
+});
+
+test('the limit stays unchanged while a member does not respond, or runs an earlier release', () => {
+  const old = startWith([8, 8, 8], [10, 9, 10]);
+  expect(limits(old)).toEqual(members.map(() => ({ bytes: 1_000_000, member: undefined })));
+  const cluster = new ReplicaCluster();
+  for (const id of members) cluster.node(id).memoryBytes = 8 * GIB;
+  cluster.node(1).restart();
+  cluster.node(2).restart();
+  cluster.cut.add(3);
+  cluster.tick(100);
+  expect(limits(cluster)[0]).toEqual({ bytes: 1_000_000, member: undefined });
+});
+
+test("a lowered limit still leaves headroom above the store's current size", () => {
+  const cluster = startWith([8, 8, 8]);
+  const session = { id: cluster.open(), ackedBelow: 1 };
+  const value = new Uint8Array(1_500_000);
+  for (let sequence = 1; sequence <= 40; sequence++)
+    cluster.command('kv', { kind: 'put', key: `${sequence}`, value }, { ...session, sequence });
+  restartWith(cluster, 1, 0.5 * GIB);
+  cluster.tick(100);
+  const { stateBytes, stateShare, stateLimit } = cluster.leader.replica.status();
+  expect(stateBytes).toBeGreaterThan(60_000_000);
+  expect(stateLimit.member).toBe(1);
+  expect(stateShare).toBeLessThan(0.5);
+});
+
+test('members on one host share its memory', () => {
+  const on = (host: string, id: number, gib: number): { id: number; address: string; bytes: number } => ({
+    id,
+    address: `${host}:750${id}`,
+    bytes: gib * GIB,
+  });
+  expect(storeCapacity([])).toBeUndefined();
+  expect(storeCapacity([on('a', 1, 32), on('b', 2, 64)])).toEqual({ fits: 8 * GIB, member: 1 });
+  expect(storeCapacity([on('a', 1, 15), on('a', 2, 15), on('a', 3, 15)])).toEqual({
+    fits: 3 * GIB,
+    member: 1,
+  });
+  expect(storeCapacity([on('a', 1, 4), on('a', 2, 4), on('a', 3, 4)])).toEqual({ fits: GIB, member: 1 });
+  expect(storeCapacity([on('a', 1, 8), on('b', 2, 1)])?.fits).toBeLessThan(GIB);
+});
+
+test.each([
+  ['tiny records', 1, 5],
+  ['text of three bytes per character', '語'.repeat(300), 2],
+])('%s count by their memory towards a limit that is derived from memory', (_, value, factor) => {
+  const { replica } = startWith([8, 8, 8]).leader;
+  for (let key = 0; key < 2_000; key++) replica.records.put(`a/${key}`, value);
+  const { stateBytes, stateShare, stateLimit } = replica.status();
+  expect((stateShare * stateLimit.bytes) / stateBytes).toBeGreaterThan(0.8 * factor);
+});
