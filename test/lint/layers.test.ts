@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { importsOf, LAYERS, wrongImports } from './layers.ts';
+import { FEATURE_IMPORTS, importsOf, LAYERS, ORDERED, wrongImports } from './layers.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 /** Text of each source file, by its path. */
@@ -27,6 +27,20 @@ test('a layer imports only layers that come earlier in the table', () => {
   for (const [position, { path, imports }] of LAYERS.entries()) {
     const earlier = LAYERS.slice(0, position).map((layer) => layer.path);
     expect([path, imports.filter((other) => !earlier.includes(other))]).toEqual([path, []]);
+  }
+});
+
+test('every entry of an ordered directory has its position', () => {
+  for (const [directory, entries] of Object.entries(ORDERED))
+    expect(readdirSync(join(ROOT, directory)).toSorted()).toEqual(entries.toSorted());
+});
+
+test('every exception for the import of a feature is needed', () => {
+  for (const { file, features } of FEATURE_IMPORTS) {
+    const imported = importsOf(file, SOURCES.get(file)!).map(
+      ({ target }) => /\/features\/(\w+)/.exec(target)?.[1],
+    );
+    if (features !== 'all') expect(imported).toEqual(expect.arrayContaining([...features]));
   }
 });
 
@@ -58,6 +72,13 @@ test.each([
   ['src/testing/simulation/run.ts', "import { test } from '../../../test/support/setup.ts';"],
   ['src/lib/files/atomic-file.ts', "import type { Raft } from '../../core/raft/raft.ts';"],
   ['src/apps/shop/serve-shop.ts', "import { runSeed } from '../../testing/simulation/run.ts';"],
+  ['src/core/machine/framework/machine.ts', "import type { Root } from '../root/root.ts';"],
+  ['src/core/machine/store/history/history.ts', "import { createKv } from '../kv/kv.ts';"],
+  ['src/core/machine/store/auth/auth.ts', "import { shop } from '../../features/shop/shop.ts';"],
+  ['src/core/machine/root/root.ts', "import { shop } from '../features/shop/shop.ts';"],
+  ['src/core/machine/features/queue/queue.ts', "import { shop } from '../shop/shop.ts';"],
+  ['src/core/replica/replica.ts', "import { queue } from '../machine/features/queue/queue.ts';"],
+  ['src/core/replica/reads/reads.ts', "import { Proposals } from '../writes/proposals.ts';"],
   ['src/newcomer/file.ts', ''],
 ])('%s is refused: %s', (path, source) => {
   expect(wrongImports(path, source)).toHaveLength(1);

@@ -89,6 +89,59 @@ const INDEPENDENT: readonly (readonly string[])[] = [
   ['alerts', 'consul', 'dashboard', 'etcd', 'gateway', 'play', 'shop'].map((name) => `src/apps/${name}`),
 ];
 
+const MACHINE = 'src/core/machine';
+const REPLICA = 'src/core/replica';
+const FEATURES = `${MACHINE}/features`;
+
+/** The entries of these directories, lowest first. Each may import only earlier ones. */
+export const ORDERED: Readonly<Record<string, readonly string[]>> = {
+  [MACHINE]: ['framework', 'store', 'features', 'root'],
+  [`${MACHINE}/store`]: ['keys', 'history', 'auth', 'sessions', 'quota', 'lock', 'kv', 'lease', 'mvcc'],
+  [REPLICA]: [
+    'shared',
+    'snapshots',
+    'audits',
+    'maintenance',
+    'persistence',
+    'reads',
+    'writes',
+    'apply',
+    'replica.ts',
+  ],
+};
+
+/**
+ * Within `src/core`, only these files may import another feature's directory. All others ask a feature through
+ * `BuiltInMachine` and `Requests`.
+ */
+export const FEATURE_IMPORTS: readonly {
+  readonly file: string;
+  readonly features: readonly string[] | 'all';
+  readonly reason: string;
+}[] = [
+  {
+    file: `${MACHINE}/root/built-in-requests.ts`,
+    features: 'all',
+    reason: 'lists the request declarations, which clients need too',
+  },
+  {
+    file: `${FEATURES}/spare/apply-observation.ts`,
+    features: ['alerts', 'maintenance'],
+    reason: 'a replacement waits for maintenance mode to end, and is recorded as an alert event',
+  },
+  {
+    file: `${REPLICA}/maintenance/spare-monitor.ts`,
+    features: ['spare', 'maintenance'],
+    reason: "the leader's half of spares, which needs Raft",
+  },
+  { file: `${REPLICA}/maintenance/spare-rules.ts`, features: ['spare'], reason: 'the rules of that monitor' },
+  {
+    file: `${REPLICA}/maintenance/preferred-leaders.ts`,
+    features: ['leader', 'maintenance'],
+    reason: "the leader's half of preferred leaders, which needs Raft",
+  },
+];
+
 export interface Import {
   /** A path from the root of the repository, `node:…`, or a package. */
   readonly target: string;
@@ -127,7 +180,8 @@ function isAllowed(path: string, layer: Layer, { target, isType }: Import): bool
   if (target.startsWith('node:')) return layer.deterministic !== true;
   const isAmong = (paths: readonly string[] = []): boolean => paths.some((each) => isWithin(target, each));
   if (!/^(src|cli|cluster|bench|test)\//.test(target)) return isAmong(layer.packages);
-  if (areIndependent(path, target)) return false;
+  if (areIndependent(path, target) || isOutOfOrder(path, target) || isForeignFeature(path, target))
+    return false;
   if (isAmong([layer.path, ...layer.imports])) return true;
   return layer.declarations === true && isAmong(['src/core']) && (isType || DECLARATIONS.test(target));
 }
@@ -137,6 +191,26 @@ function areIndependent(path: string, target: string): boolean {
     const [from, to] = [path, target].map((each) => parts.find((part) => isWithin(each, part)));
     return from !== undefined && to !== undefined && from !== to;
   });
+}
+
+function isOutOfOrder(path: string, target: string): boolean {
+  return Object.entries(ORDERED).some(([directory, entries]) => {
+    const [from, to] = [entryOf(path, directory), entryOf(target, directory)];
+    return from !== undefined && to !== undefined && entries.indexOf(from) < entries.indexOf(to);
+  });
+}
+
+function isForeignFeature(path: string, target: string): boolean {
+  const feature = entryOf(target, FEATURES);
+  if (feature === undefined || !isWithin(path, 'src/core') || feature === entryOf(path, FEATURES))
+    return false;
+  const allowed = FEATURE_IMPORTS.find(({ file }) => file === path)?.features ?? [];
+  return allowed !== 'all' && !allowed.includes(feature);
+}
+
+/** Returns the entry of a directory that contains the path; undefined if the path is elsewhere. */
+function entryOf(path: string, directory: string): string | undefined {
+  return isWithin(path, directory) ? path.slice(directory.length + 1).split('/')[0] : undefined;
 }
 
 function isWithin(path: string, directory: string): boolean {
