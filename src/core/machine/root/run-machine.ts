@@ -12,7 +12,7 @@ import { appendHistory, type EventHistoryLimits } from '../store/history/history
 import { newRevision, type NewRevision } from '../store/history/revision-record.ts';
 import { KV, type KvCommand } from '../store/keys/kv-types.ts';
 import { addGrowth, quotaViolation } from '../store/quota/key-growth.ts';
-import { applyPlainPut, isPlainPut } from './batch/plain-put.ts';
+import { isPlainPut, PlainPuts } from './batch/plain-put.ts';
 import { isBuiltIn } from './built-in-requests.ts';
 import { checkEvents, checkResult, recordLimits } from './custom-value-limits.ts';
 import {
@@ -47,7 +47,7 @@ export function runCommand(
   const put = command as KvCommand;
   let fast: MachineStep | undefined;
   if (machine.name === KV && isPlainPut(put))
-    fast = applyPlainPut(tree, state, put.key, put.value, at, history);
+    fast = new PlainPuts(tree, at, history).apply(state, put.key, put.value);
   else if (machine.name === TXN) fast = runTxnOfPuts(machine, tree, state, command as Txn, at, history);
   if (fast !== undefined) return fast;
   const records = tree.space(machine.name);

@@ -73,7 +73,7 @@ const NOTHING: Received = { response: undefined, steps: [], complete: undefined 
  * the last chunk has arrived and the overall digest is correct.
  *
  * If a transfer (stream) is interrupted, the received ranges are retained. The sender of the next stream, even another
- * leader, is told about them and sends only what has changed (see `SnapshotChunk`).
+ * leader, learns of them and sends only what has changed (see `SnapshotChunk`).
  *
  * Backpressure: a chunk is acknowledged only once it is stored, so the leader's send window also limits the number of
  * chunks that wait for the disk.

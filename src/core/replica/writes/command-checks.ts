@@ -16,7 +16,8 @@ import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
 import type { ReplicaContext } from '../shared/context.ts';
 import type { CommandInput } from '../shared/input.ts';
 
-interface Parts extends ReplicaContext {
+/** What the leader's write path depends on. */
+export interface WriteContext extends ReplicaContext {
   readonly maintenance: ClusterMaintenance;
 }
 
@@ -32,7 +33,7 @@ interface AppendTurn {
 type Checked = Command | RequestRefusal;
 type Checks<State> = readonly ((
   command: Command,
-  parts: Parts,
+  parts: WriteContext,
   state: State,
   input: CommandInput,
 ) => Checked)[];
@@ -55,7 +56,7 @@ const TOO_LATE = 'the command waited until its deadline';
 export function checkCommand<State>(
   checks: Checks<State>,
   input: CommandInput,
-  parts: Parts,
+  parts: WriteContext,
   state: State,
 ): Checked {
   let checked: Checked = input.command;
@@ -66,7 +67,7 @@ export function checkCommand<State>(
   return checked;
 }
 
-function hasSpace(command: Command, parts: Parts, tree: RecordTree): Checked {
+function hasSpace(command: Command, parts: WriteContext, tree: RecordTree): Checked {
   if (lackOfSpace(command, parts, tree) === undefined) return command;
   return admitted(command, 'NO_SPACE', (each) => lackOfSpace(each, parts, tree));
 }
@@ -77,7 +78,11 @@ function hasSpace(command: Command, parts: Parts, tree: RecordTree): Checked {
  * A full store and a disk below its reserve reject new data. They accept commands that free space or keep a session
  * alive, and keep a reserve for those that finish or maintain existing work.
  */
-function lackOfSpace(command: Command, { root, maintenance }: Parts, tree: RecordTree): string | undefined {
+function lackOfSpace(
+  command: Command,
+  { root, maintenance }: WriteContext,
+  tree: RecordTree,
+): string | undefined {
   const { spaceReclaimer, stateLimit, diskReclaimer } = maintenance;
   if (spaceReclaimer.isFull(tree) && root.mayGrow(command) && !freesSpace(command, root.builtIn, tree)) {
     const message = `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
@@ -96,13 +101,17 @@ function lackOfSpace(command: Command, { root, maintenance }: Parts, tree: Recor
 }
 
 /** Refuses a command that needs a later cluster version. At this release's version, every command is supported. */
-function isSupported(command: Command, { root, maintenance: { versions } }: Parts): Checked {
+function isSupported(command: Command, { root, maintenance: { versions } }: WriteContext): Checked {
   if (versions.cluster >= PROTOCOL_VERSION) return command;
   return versions.refuse(`this command of ${command.machine}`, root.versionNeeded(command)) ?? command;
 }
 
 /** Refuses a custom command that not every member can apply, or a transaction that contains one. */
-function isRolledOut(command: Command, { maintenance: { rollout } }: Parts, tree: RecordTree): Checked {
+function isRolledOut(
+  command: Command,
+  { maintenance: { rollout } }: WriteContext,
+  tree: RecordTree,
+): Checked {
   let refusal = rollout.refuse(command, tree);
   for (const part of commandsIn(command)) refusal ??= rollout.refuse(part, tree);
   return refusal ?? command;
@@ -110,7 +119,7 @@ function isRolledOut(command: Command, { maintenance: { rollout } }: Parts, tree
 
 function isBeforeDeadline(
   command: Command,
-  _parts: Parts,
+  _parts: WriteContext,
   { monotonicMs }: AppendTurn,
   input: CommandInput,
 ): Checked {
@@ -128,7 +137,7 @@ function isBeforeDeadline(
  */
 function isAuthorized(
   command: Command,
-  { permissions }: Parts,
+  { permissions }: WriteContext,
   { tree, staged }: AppendTurn,
   input: CommandInput,
 ): Checked {

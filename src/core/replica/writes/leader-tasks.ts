@@ -5,9 +5,8 @@ import { readRootState } from '../../machine/framework/root-records.ts';
 import { DISCARD_CHUNKS, hasStagedChunks } from '../../machine/root/txn/txn-chunks.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
-import type { ReplicaContext } from '../shared/context.ts';
 import { isDiskSpaceLow, type Now } from '../shared/input.ts';
+import type { WriteContext } from './command-checks.ts';
 import type { TxnStaging } from './txn-staging.ts';
 
 /** What a serving leader knows when it looks for due tasks. */
@@ -47,8 +46,7 @@ export interface DueTask {
   readonly body: unknown;
 }
 
-export interface LeaderTasksOptions extends ReplicaContext {
-  readonly maintenance: ClusterMaintenance;
+export interface LeaderTasksOptions extends WriteContext {
   readonly staging: TxnStaging;
 }
 

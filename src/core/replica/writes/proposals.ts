@@ -14,8 +14,6 @@ import { commandCount, isBatch } from '../../machine/root/built-in-requests.ts';
 import { KV } from '../../machine/store/keys/kv-types.ts';
 import type { Entry } from '../../raft/entry.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
-import type { ReplicaContext } from '../shared/context.ts';
 import {
   type CallerId,
   type CommandInput,
@@ -24,15 +22,11 @@ import {
   type Now,
 } from '../shared/input.ts';
 import { errorReply, NO_REPLIES, notLeader, type ReplicaReply } from '../shared/output.ts';
-import { checkCommand, CHECKS } from './command-checks.ts';
+import { checkCommand, CHECKS, type WriteContext } from './command-checks.ts';
 import { DryRuns } from './dry-runs.ts';
 import { type DueTask, LeaderTasks, NO_TASKS, type TaskTurn } from './leader-tasks.ts';
 import { PendingCommands, type Proposal } from './pending-commands.ts';
 import { NOTHING_RELEASED, type Released, type StagedTxn, TxnStaging } from './txn-staging.ts';
-
-export interface ProposalsOptions extends ReplicaContext {
-  readonly maintenance: ClusterMaintenance;
-}
 
 /**
  * The leader's write path: accepts or rejects commands, proposes all commands of one `Replica.turn` as one batch, and
@@ -40,7 +34,7 @@ export interface ProposalsOptions extends ReplicaContext {
  */
 export class Proposals {
   readonly tasks: LeaderTasks;
-  readonly #parts: ProposalsOptions;
+  readonly #parts: WriteContext;
   readonly #commands: PendingCommands;
   readonly #staging: TxnStaging;
   readonly #dryRuns: DryRuns | undefined;
@@ -51,7 +45,7 @@ export class Proposals {
   /** Whether this node's disk is short of space, and no other node has been asked to take over yet. */
   #wantsOtherLeader = false;
 
-  constructor(parts: ProposalsOptions) {
+  constructor(parts: WriteContext) {
     const { config, root, codec } = parts;
     this.#parts = parts;
     this.#dryRuns = root.timed && new DryRuns(root.timed, codec, config);

@@ -63,26 +63,7 @@ export function isPlainPut(command: { readonly kind: string }): command is KvPut
   return fields === 3;
 }
 
-/**
- * Applies a put under the next revision. The caller checks permissions first. No reference to `value` is retained.
- *
- * Returns undefined, and changes nothing, if the put needs the general path: the key has a TTL or lease, a size is
- * above this file's limits, a quota refuses the put, or the cluster version is below 11.
- *
- * @param at - position of the command; its `revision` is ignored, so several puts may share it
- */
-export function applyPlainPut(
-  tree: RecordTree,
-  state: RootState,
-  key: string,
-  value: Uint8Array,
-  at: At,
-  limits: EventHistoryLimits,
-): PlainPutStep | undefined {
-  return new PlainPuts(tree, at, limits).apply(state, key, value);
-}
-
-/** Applies the puts of one command or batch like `applyPlainPut`, and looks up only once what they have in common. */
+/** Applies the puts of one command or batch, and looks up only once what they have in common. */
 export class PlainPuts {
   readonly #tree: RecordTree;
   readonly #at: At;
@@ -92,6 +73,7 @@ export class PlainPuts {
   readonly #hasQuotas: boolean;
   readonly #hasImport: boolean;
 
+  /** @param at - position of the command; its `revision` is ignored, so several puts may share it */
   constructor(tree: RecordTree, at: At, limits: EventHistoryLimits) {
     this.#tree = tree;
     this.#at = at;
@@ -102,6 +84,12 @@ export class PlainPuts {
     this.#hasImport = hasImportSource(at);
   }
 
+  /**
+   * Applies a put under the next revision. The caller checks permissions first. No reference to `value` is retained.
+   *
+   * Returns undefined, and changes nothing, if the put needs the general path: the key has a TTL or lease, a size is
+   * above this file's limits, a quota refuses the put, or the cluster version is below 11.
+   */
   apply(state: RootState, key: string, value: Uint8Array): PlainPutStep | undefined {
     const tree = this.#tree;
     const records = this.#records;

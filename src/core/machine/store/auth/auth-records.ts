@@ -194,9 +194,9 @@ export class AuthState {
     const known = this.#permissions.get(user);
     if (known !== undefined) return known;
     const found = getUser(this.#records, user);
-    const rights = found?.active === true ? this.permissionSetFor(found.roles) : NO_PERMISSIONS;
-    this.#permissions.set(user, rights);
-    return rights;
+    const permissions = found?.active === true ? this.permissionSetFor(found.roles) : NO_PERMISSIONS;
+    this.#permissions.set(user, permissions);
+    return permissions;
   }
 
   permissionSetFor(roles: readonly string[]): PermissionSet {

@@ -78,7 +78,7 @@ const anyPermission = field.object({
   from: withDefault(key, ''),
   to: field.optional(key),
 });
-const right: Field<Permission> = {
+const permission: Field<Permission> = {
   read: (fields, name) => {
     // The cast is safe, since missing fields are omitted rather than set to undefined.
     const read = anyPermission.read(fields, name) as Permission;
@@ -132,7 +132,7 @@ export const AUTH_REQUESTS: Requests<AuthCommand, AuthResult, AuthQuery, AuthQue
     'put-role': {
       fields: {
         name: userName,
-        rights: field.list(right, { max: limits.PERMISSIONS_EACH_MAX }),
+        rights: field.list(permission, { max: limits.PERMISSIONS_EACH_MAX }),
         roles,
         isNew: flag,
       },

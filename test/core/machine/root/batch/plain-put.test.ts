@@ -9,7 +9,7 @@ import {
   packBatch,
   unpackOutcomes,
 } from '../../../../../src/core/machine/root/batch/batch-requests.ts';
-import { applyPlainPut } from '../../../../../src/core/machine/root/batch/plain-put.ts';
+import { PlainPuts } from '../../../../../src/core/machine/root/batch/plain-put.ts';
 import { packTxn, unpackTxnResult } from '../../../../../src/core/machine/root/txn/txn-batch-requests.ts';
 import {
   DEFAULT_HISTORY_LIMITS,
@@ -294,7 +294,7 @@ test('the fast path applies puts under a quota, and leaves the others to the gen
   const state = readRootState(store.tree);
   const at = new AppliedAt(store.tree, state, { timeMs: store.timeMs, wallMs: 0 }, { index: 99, term: 1 });
   const apply = (name: string, bytes: number): unknown =>
-    applyPlainPut(store.tree, state, name, new Uint8Array(bytes), at, DEFAULT_HISTORY_LIMITS)?.outcome;
+    new PlainPuts(store.tree, at, DEFAULT_HISTORY_LIMITS).apply(state, name, new Uint8Array(bytes))?.outcome;
   const before = hex(all(store.tree));
   const left = [apply('expires', 1), apply('large', 1), apply('new', 20_000), apply('q/1', 98)];
   expect(left).toEqual([undefined, undefined, undefined, undefined]);
