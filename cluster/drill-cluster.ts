@@ -42,7 +42,7 @@ export class DrillCluster implements AsyncDisposable {
     this.header = restored.header;
     this.counts = counts;
     this.address = node.address;
-    this.tokenFile = counts.hasRights ? join(folder, OPERATOR_FILE) : undefined;
+    this.tokenFile = counts.hasAuth ? join(folder, OPERATOR_FILE) : undefined;
     this.#folder = folder;
     this.#node = node;
   }

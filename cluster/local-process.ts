@@ -2,8 +2,7 @@ import { isObject } from '../src/lib/base/is-object.ts';
 import { ClusterError } from './cluster-error.ts';
 import { updateJsonBestEffort, readJson, writeJson } from './json-file.ts';
 import { lastLines, logSize } from './last-lines.ts';
-import { signal, stateOf } from './process-identity.ts';
-import type { ProcessIdentity, ProcessState } from './process-identity.ts';
+import { type ProcessIdentity, type ProcessState, signal, stateOf } from './process-identity.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** Graceful shutdown timeout in ms. A process that is still running after this time is killed. */

@@ -3,8 +3,7 @@ import { StoreError } from '../src/lib/base/errors.ts';
 import type { MemberReport } from '../src/wire/admin-frames.ts';
 import type { LocalCluster } from './local-cluster.ts';
 import { fetchStatus } from './node-http.ts';
-import { evaluateLocalCluster, reportedLeader } from './node-report.ts';
-import type { NodeReport } from './node-report.ts';
+import { evaluateLocalCluster, type NodeReport, reportedLeader } from './node-report.ts';
 
 const LIST_TIMEOUT_MS = 1_000;
 

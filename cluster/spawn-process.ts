@@ -4,8 +4,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { present } from '../src/lib/base/assert.ts';
 import { ClusterError } from './cluster-error.ts';
-import { identify } from './process-identity.ts';
-import type { ProcessIdentity } from './process-identity.ts';
+import { identify, type ProcessIdentity } from './process-identity.ts';
 
 export interface ProcessStart {
   /** Name in messages, such as `node 2`. */

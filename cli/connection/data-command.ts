@@ -108,12 +108,8 @@ export async function withClient(
       (await http)?.close();
     }
   } catch (error) {
-    context().setExitStatus(
-      reportFailure(error, {
-        json: flags.json === true,
-        advice: await adviceOn(error, flags),
-      }),
-    );
+    const advice = await adviceOn(error, flags);
+    context().setExitStatus(reportFailure(error, { json: flags.json, advice }));
   }
 }
 

@@ -1,5 +1,4 @@
-import { InvalidArgumentError, Option } from 'commander';
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { ReadConsistency, ReadOptions } from '../../src/client/options.ts';
 import { NODE_FORMS, nodeIdOf, parseNode } from '../input/node-name.ts';
 import { parseTime } from '../input/parsers.ts';

@@ -110,3 +110,11 @@ function printDryRun({ json = false }: ConfirmFlags, gone: readonly string[]): v
   for (const line of gone) print(printable(line));
   note('This was a dry run: nothing was changed.');
 }
+
+/** Asks whether an import may overwrite values, given one line for each. Returns undefined if there are none. */
+export function overwritePrompt(gone: readonly string[]): ConfirmationPrompt | undefined {
+  if (gone.length === 0) return undefined;
+  const values = gone.length === 1 ? 'this value' : `these ${gone.length} values`;
+  const question = `Overwrite ${values}? With --keep, existing keys are left unchanged.`;
+  return { question, gone: gone.toSorted() };
+}

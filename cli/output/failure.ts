@@ -1,10 +1,10 @@
-import { StoreError } from '../../src/lib/base/errors.ts';
-import type { Outcome } from '../../src/lib/base/errors.ts';
+import type { Command } from 'commander';
+import { type Outcome, StoreError } from '../../src/lib/base/errors.ts';
 import { OperationError } from '../../src/lib/base/operation-error.ts';
 import { diskAdvice } from '../../src/lib/files/disk-error.ts';
 import { rewordStored } from '../../src/lib/text/reword-stored.ts';
-import { EXIT, EXIT_STATUS, OPERATION_STATUS } from './exit-status.ts';
-import type { ExitStatus } from './exit-status.ts';
+import { context } from '../context.ts';
+import { EXIT, EXIT_STATUS, type ExitStatus, OPERATION_STATUS } from './exit-status.ts';
 import { red, printStderr } from './output.ts';
 
 /** An error that makes a command fail with a given exit status. */
@@ -73,6 +73,17 @@ export function reportFailure(error: unknown, options: ReportOptions = {}): Exit
     printStderr('The outcome is unknown: the request may or may not have taken effect.');
   if (advice !== '') printStderr(advice);
   return status;
+}
+
+/** Wraps a command's action: a failure is printed on stderr, and sets the exit status. */
+export function reported<Typed extends readonly unknown[]>(
+  act: (...typed: Typed) => Promise<void>,
+): (this: Command, ...typed: Typed) => Promise<void> {
+  return function (...typed) {
+    return act(...typed).catch((error: unknown) =>
+      context().setExitStatus(reportFailure(error, this.opts())),
+    );
+  };
 }
 
 /** Adds the exit status to an error. Rethrows a bug. */

@@ -1,5 +1,5 @@
 import type { Recoverable } from '../../src/core/machine/features/backup/backup-requests.ts';
-import { formatTimestamp } from '../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../src/lib/text/timestamp.ts';
 
 /** Formats a recoverable range. Its times are rounded inwards, so that `--time` accepts both. */
 export function formatRecoverable({ from, to }: Recoverable): string {

@@ -1,8 +1,13 @@
+import { isUtf8 } from 'node:buffer';
 import { styleText } from 'node:util';
 import { context, type OutputStream } from '../context.ts';
 import { printable } from './printable.ts';
+import { signs } from './signs.ts';
 import { widthOf } from './text-width.ts';
 import { wrapCells } from './wrap-cells.ts';
+
+/** Bytes in JSON output: a string if they are valid UTF-8, otherwise `{ base64 }`. */
+export type JsonBytes = string | { readonly base64: string };
 
 /** Prints one line of data on stdout, for scripts and for humans. */
 export function print(line: string): void {
@@ -73,4 +78,44 @@ export function red(text: string): string {
 function styled(style: 'dim' | 'red', text: string, stream: OutputStream): string {
   const { NO_COLOR: noColor = '' } = context().env;
   return stream.isTTY && noColor === '' ? styleText(style, text) : text;
+}
+
+/** Formats a duration, such as 42s, 7m12s or 3h05m. */
+export function formatTime(timeMs: number): string {
+  const seconds = Math.floor(timeMs / 1_000);
+  const minutes = Math.floor(seconds / 60);
+  const hours = Math.floor(minutes / 60);
+  if (hours > 0) return `${hours}h${twoDigits(minutes % 60)}m`;
+  return minutes > 0 ? `${minutes}m${twoDigits(seconds % 60)}s` : `${seconds}s`;
+}
+
+function twoDigits(value: number): string {
+  return String(value).padStart(2, '0');
+}
+
+/** Converts bytes to a string if they are valid UTF-8, otherwise to `{ base64 }`. */
+export function toJsonBytes(bytes: Uint8Array): JsonBytes {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return isUtf8(bytes) ? buffer.toString('utf8') : { base64: buffer.toString('base64') };
+}
+
+/** Formats bytes on one line. Text with control characters is quoted; bytes that are not UTF-8 become base64. */
+export function toLine(bytes: Uint8Array): string {
+  const json = toJsonBytes(bytes);
+  if (typeof json !== 'string') return `base64:${json.base64}`;
+  return /\p{Cc}/u.test(json) ? JSON.stringify(json) : json;
+}
+
+/** Formats a key as one word of a line. An empty key, or a key with a space, is quoted. */
+export function toWord(bytes: Uint8Array): string {
+  const line = toLine(bytes);
+  return line === '' || line.includes(' ') ? JSON.stringify(line) : line;
+}
+
+/** Truncates a line to at most `length` characters, for a table cell. */
+export function shorten(line: string, length = 60): string {
+  const characters = Array.from(line);
+  return characters.length <= length
+    ? line
+    : `${characters.slice(0, length - signs().ellipsis.length).join('')}${signs().ellipsis}`;
 }

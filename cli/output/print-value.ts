@@ -1,7 +1,6 @@
 import type { KeyValue } from '../../src/client/kv/key-value.ts';
 import { context } from '../context.ts';
-import { toJsonBytes } from './bytes-text.ts';
-import { printJson } from './output.ts';
+import { printJson, toJsonBytes } from './output.ts';
 
 /** Prints the bytes of a value unchanged, adding a newline only on a terminal. */
 export function printValue(value: Uint8Array): void {

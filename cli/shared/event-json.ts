@@ -1,5 +1,5 @@
 import type { KvEvent } from '../../src/client/kv/key-value.ts';
-import { type JsonBytes, toJsonBytes } from '../output/bytes-text.ts';
+import { type JsonBytes, toJsonBytes } from '../output/output.ts';
 
 interface EventJson {
   readonly kind: KvEvent['kind'];

@@ -1,7 +1,6 @@
 import type { Client } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
-import { withClient } from '../connection/data-command.ts';
-import type { DataFlags } from '../connection/data-command.ts';
+import { type DataFlags, withClient } from '../connection/data-command.ts';
 import { context } from '../context.ts';
 import { note } from '../output/output.ts';
 

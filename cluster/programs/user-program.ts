@@ -2,15 +2,16 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
+import type { Readable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as pause } from 'node:timers/promises';
 import { OperationError } from '../../src/lib/base/operation-error.ts';
 import { hasTerminal, type StopSignal } from '../../src/lib/process/stop-signals.ts';
 import { type Exit, Subprocess } from '../../src/lib/process/subprocess.ts';
-import { mapLines } from '../../src/operations/logs/line-splitter.ts';
+import { LineSplitter, mapLines } from '../../src/operations/logs/line-splitter.ts';
 import { type Fields, jsonLineOf } from '../../src/operations/logs/log-line.ts';
 import type { Workload } from '../../src/service/service.ts';
 import type { ParentProcess } from '../supervisor/parent-process.ts';
-import type { LastLine } from './last-line.ts';
 
 /** Exit statuses that shells use for a program that does not exist, and for one that cannot be executed. */
 export const COMMAND_NOT_FOUND = 127;
@@ -38,6 +39,11 @@ export interface UserProgramOptions {
  * `$1` is a process group.
  */
 const SCRIPT = 'read -r _; kill -s TERM -- "$1"; sleep "$2"; kill -s KILL -- "$1"';
+
+/** Maximum wait in ms for remaining output after a process exits. Its child processes may keep the stream open longer. */
+const OUTPUT_DRAIN_MS = 500;
+/** Matches the lines that follow an error message: stack frames, further fields and the Node.js version. */
+const DETAIL = /^(?:\s|[}\])]|Node\.js v\d)/;
 
 /**
  * A user's program running as a child process, together with its descendants. Descendants can be signalled only if the
@@ -195,4 +201,33 @@ function stopIfKilled(target: number, graceMs: number): () => void {
   const input = shell.stdin as Socket | null;
   input?.on('error', () => undefined).unref();
   return () => void shell.kill('SIGKILL');
+}
+
+/** Captures the last line that a process writes, such as its error message. */
+export class LastLine {
+  readonly #decoder = new StringDecoder('utf8');
+  readonly #splitter = new LineSplitter();
+  #message = '';
+  #detail = '';
+  #closed: Promise<unknown> = Promise.resolve();
+
+  follow(output: Readable): void {
+    output.on('data', (part: Buffer) => this.#take(this.#splitter.add(this.#decoder.write(part))));
+    this.#closed = once(output, 'close');
+  }
+
+  /** Returns the line after the process has exited; empty if it wrote none. */
+  async read(): Promise<string> {
+    await Promise.race([this.#closed, pause(OUTPUT_DRAIN_MS, undefined, { ref: false })]);
+    this.#take(this.#splitter.end());
+    return this.#message || this.#detail;
+  }
+
+  #take(lines: readonly string[]): void {
+    for (const line of lines) {
+      if (line.trim() === '') continue;
+      if (DETAIL.test(line)) this.#detail = line.trim();
+      else this.#message = line.trim();
+    }
+  }
 }

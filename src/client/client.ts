@@ -30,8 +30,7 @@ import type { BuiltInMachineClient, TypedMachineClient, WatchKeys } from './mach
 import { LeaderClient, MembersClient } from './members-client.ts';
 import { Mirror, type MirrorOptions } from './mirror/mirror.ts';
 import { HistoryClient } from './mvcc/history-client.ts';
-import { socketSettings } from './options.ts';
-import type { CallOptions, ClientOptions, ReadOptions } from './options.ts';
+import { type CallOptions, type ClientOptions, type ReadOptions, socketSettings } from './options.ts';
 import { listQueues, Queue } from './queue/queue.ts';
 import { QuotasClient } from './quota/quotas-client.ts';
 import { RegistryClient } from './registry-client.ts';

@@ -10,8 +10,7 @@ import type { OfKind, Requests, WithKind } from '../core/machine/framework/reque
 import type { CompleteAnswer } from '../core/machine/framework/steps.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
-import { binaryText, toBinary } from './bytes.ts';
-import type { Bytes } from './bytes.ts';
+import { binaryText, type Bytes, toBinary } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseEnd, parseStart } from '../../cli/input/moment.ts';
+import { parseEnd, parseStart } from '../../cli/input/parsers.ts';
 
 const NOON = Date.UTC(2026, 0, 31, 12);
 const HOUR_MS = 3_600_000;

@@ -30,7 +30,7 @@ function respond(view: Pick<MembershipView, 'active' | 'committed'>, protocol = 
     cluster: () => ({ status, members: [], ...view }),
     ask: () => Promise.reject(new Error('proposed')),
   });
-  return handler.serve(JOIN, { protocol, visitor: {} });
+  return handler.serve(JOIN, { protocol, principal: {} });
 }
 
 test('a joining node that repeats its request too early is asked to wait', async () => {

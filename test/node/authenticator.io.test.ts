@@ -33,14 +33,14 @@ test('a node without its records admits no new caller, but keeps the callers tha
   authenticator.follow(tree);
   const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
   const verdict = await authenticator.admit(ada);
-  if (!('visitor' in verdict)) throw new Error(verdict.refusal);
+  if (!('principal' in verdict)) throw new Error(verdict.refusal);
   records = undefined;
   expect(await authenticator.admit(ada)).toHaveProperty('isUnsure', true);
   expect(await authenticator.admit({ ...ada, authorization: undefined })).toHaveProperty('isUnsure', true);
-  expect(authenticator.refuse(verdict.visitor, 'read', 'status')).toContain('try another one');
-  expect(verdict.visitor.revalidate()).toBeUndefined();
+  expect(authenticator.refuse(verdict.principal, 'read', 'status')).toContain('try another one');
+  expect(verdict.principal.revalidate()).toBeUndefined();
   records = tree;
-  expect(await authenticator.admit(ada)).toHaveProperty('visitor');
+  expect(await authenticator.admit(ada)).toHaveProperty('principal');
   expect(await authenticator.admit({ ...ada, authorization: undefined })).not.toHaveProperty('isUnsure');
 });
 
@@ -97,7 +97,7 @@ function authenticatorOf({ tree }: Store): { checked(certificate: CheckedCertifi
         address: '::1',
         certificate: known,
       });
-      return 'visitor' in verdict ? verdict.visitor.user : verdict.refusal;
+      return 'principal' in verdict ? verdict.principal.user : verdict.refusal;
     },
   };
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
 import { addLimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';

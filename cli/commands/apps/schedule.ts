@@ -4,7 +4,7 @@ import { ATTEMPTS_MAX } from '../../../src/core/machine/features/queue/queue-lim
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { context } from '../../context.ts';
 import { timeParser, wholeParser } from '../../input/parsers.ts';
-import { badUsage, reportFailure } from '../../output/failure.ts';
+import { badUsage, reported } from '../../output/failure.ts';
 import { printDone } from '../../output/output.ts';
 import { ANY_INPUT } from './queue/any-input.ts';
 import { workByCommand, workCommand, type WorkFlags } from './queue/command-worker.ts';
@@ -46,13 +46,11 @@ export function addScheduleCommand(program: Command): void {
       parseAttempts,
       JOB_ATTEMPTS_DEFAULT,
     )
-    .action(async (name: string, words: readonly string[], flags: ScheduleFlags) => {
-      try {
+    .action(
+      reported(async (name: string, words: readonly string[], flags: ScheduleFlags) => {
         await runAtTimes(name, words, flags);
-      } catch (error) {
-        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
-      }
-    });
+      }),
+    );
 }
 
 function runAtTimes(name: string, words: readonly string[], flags: ScheduleFlags): Promise<void> {

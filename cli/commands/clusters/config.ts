@@ -2,8 +2,7 @@ import type { Command } from 'commander';
 import { shellWord } from '../../../cluster/dir-flag.ts';
 import type { Setting } from '../../../cluster/site/resolve-fields.ts';
 import type { LoadedSite } from '../../../cluster/site/resolve-site.ts';
-import { context } from '../../context.ts';
-import { reportFailure } from '../../output/failure.ts';
+import { reported } from '../../output/failure.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
 
@@ -18,17 +17,15 @@ export function addConfigCommand(program: Command): void {
   const add = (name: string, summary: string, show: (site: LoadedSite, json: boolean) => void): void => {
     addSiteFlags(config.command(name).description(summary))
       .option('--json', 'print JSON')
-      .action(async ({ config: file, host, json = false, allHosts }: ConfigFlags) => {
-        try {
+      .action(
+        reported(async ({ config: file, host, json = false, allHosts }: ConfigFlags) => {
           if (allHosts === true) return await checkAll(file, json);
           const { loadSite } = await import('./up/load-site.ts');
           const loaded = await loadSite(file, { host });
           show(loaded, json);
           if (name === 'check' && !json) await reportOutdatedHosts(loaded);
-        } catch (error) {
-          context().setExitStatus(reportFailure(error, { json }));
-        }
-      });
+        }),
+      );
   };
   add('check', 'List all errors with their line numbers', showCheck);
   config.commands[0]

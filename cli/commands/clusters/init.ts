@@ -10,7 +10,7 @@ import { hostOf, parseHosts } from '../../../src/operations/node/hosts.ts';
 import { context } from '../../context.ts';
 import { promptUser } from '../../input/prompt-user.ts';
 import { EXIT } from '../../output/exit-status.ts';
-import { badUsage, CommandFailure, reportFailure } from '../../output/failure.ts';
+import { badUsage, CommandFailure, reported } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note, print, printJson } from '../../output/output.ts';
 
@@ -45,17 +45,15 @@ export function addInitCommand(program: Command): void {
       'npx kvorum init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --names shop.example.org --backups /mnt/backups',
     ],
     EXAMPLES,
-  ).action(async (flags: InitFlags) => {
-    const { json = false, out } = flags;
-    try {
+  ).action(
+    reported(async (flags: InitFlags) => {
+      const { json = false, out } = flags;
       const answers = await readAnswers(flags);
       const files = await writeSite(answers, out);
       if (json) printJson({ files });
       else printNextSteps(files, answers, out);
-    } catch (error) {
-      context().setExitStatus(reportFailure(error, { json }));
-    }
-  });
+    }),
+  );
 }
 
 async function readAnswers({ hosts, names, backups, clusterId }: InitFlags): Promise<SiteAnswers> {

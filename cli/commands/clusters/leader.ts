@@ -8,8 +8,7 @@ import { findMember } from '../../connection/find-member.ts';
 import { NODE_FORMS, parseNode } from '../../input/node-name.ts';
 import { timeOption, timeParser } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
-import { formatTime } from '../../output/format-time.ts';
-import { note, print, printDone, printJson } from '../../output/output.ts';
+import { formatTime, note, print, printDone, printJson } from '../../output/output.ts';
 
 interface PreferFlags extends DataFlags {
   readonly after: number;

@@ -1,10 +1,9 @@
 import type { Command } from 'commander';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import type { Survivor } from '../../../src/node/disk/recover-directory.ts';
-import { context } from '../../context.ts';
 import { addConfirmFlags, askYes, canAsk, type ConfirmFlags } from '../../input/confirm.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
-import { CommandFailure, reportFailure } from '../../output/failure.ts';
+import { CommandFailure, reported } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note, printJson } from '../../output/output.ts';
 
@@ -28,30 +27,26 @@ export function addRecoverCommand(program: Command): void {
       .option('--json', 'print JSON'),
     ['npx kvorum recover /var/lib/kvorum', 'npx kvorum recover /var/lib/kvorum --yes'],
     HELP,
-  ).action((directory: string, flags: ConfirmFlags) => recover(directory, flags));
+  ).action(reported(recover));
 }
 
 async function recover(directory: string, flags: ConfirmFlags): Promise<void> {
   const { yes = false, dryRun = false, json = false } = flags;
   process.umask(0o077);
-  try {
-    const { recoverDirectory } = await import('../../../src/node/disk/recover-directory.ts');
-    const begun = await recoverDirectory(directory, (survivor) => {
-      if (json) printJson(report(survivor));
-      else for (const line of describe(survivor)) note(line);
-      if (dryRun || yes || json || !canAsk()) return yes && !dryRun;
-      return askYes('Start a new cluster from this node?');
-    });
-    if (begun === undefined && dryRun) return note('This was a dry run: nothing was changed.');
-    if (begun === undefined) throw notAgreed();
-    const { clusterId, nodeId } = begun;
-    if (json) return printJson({ recovered: true, clusterId, node: nodeId });
-    note(`Done: this is now node ${nodeId}, the only member of the new cluster ${clusterId}.`);
-    note(`Start it: npx kvorum node --dir ${directory}`);
-    note('Then add nodes with npx kvorum node --join, each with an empty directory.');
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json }));
-  }
+  const { recoverDirectory } = await import('../../../src/node/disk/recover-directory.ts');
+  const begun = await recoverDirectory(directory, (survivor) => {
+    if (json) printJson(report(survivor));
+    else for (const line of describe(survivor)) note(line);
+    if (dryRun || yes || json || !canAsk()) return yes && !dryRun;
+    return askYes('Start a new cluster from this node?');
+  });
+  if (begun === undefined && dryRun) return note('This was a dry run: nothing was changed.');
+  if (begun === undefined) throw notAgreed();
+  const { clusterId, nodeId } = begun;
+  if (json) return printJson({ recovered: true, clusterId, node: nodeId });
+  note(`Done: this is now node ${nodeId}, the only member of the new cluster ${clusterId}.`);
+  note(`Start it: npx kvorum node --dir ${directory}`);
+  note('Then add nodes with npx kvorum node --join, each with an empty directory.');
 }
 
 function describe({ identity, nextId, others, last, writtenMs }: Survivor): readonly string[] {

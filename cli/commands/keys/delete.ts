@@ -11,9 +11,8 @@ import {
 } from '../../input/confirm.ts';
 import { addRangeFlags, rangeAdvice, type RangeFlags, rangeOf } from '../../input/key-range.ts';
 import { parseWhole } from '../../input/parsers.ts';
-import { shorten, toLine, toWord } from '../../output/bytes-text.ts';
 import { badUsage, conditionFalse, noKey, notFound } from '../../output/failure.ts';
-import { note, printResult } from '../../output/output.ts';
+import { note, printResult, shorten, toLine, toWord } from '../../output/output.ts';
 import { printPrevious } from '../../output/print-value.ts';
 import {
   countInternalKeys,

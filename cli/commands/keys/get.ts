@@ -5,10 +5,19 @@ import { addReadFlags, type ReadFlags, readOptions } from '../../connection/read
 import { context } from '../../context.ts';
 import { addRangeFlags, rangeAdvice, type RangeFlags, rangeOf } from '../../input/key-range.ts';
 import { parseWhole } from '../../input/parsers.ts';
-import { type JsonBytes, shorten, toJsonBytes, toLine } from '../../output/bytes-text.ts';
 import { noKey, notFound } from '../../output/failure.ts';
-import { formatTime } from '../../output/format-time.ts';
-import { note, print, printJson, printResult, printTable } from '../../output/output.ts';
+import {
+  formatTime,
+  type JsonBytes,
+  note,
+  print,
+  printJson,
+  printResult,
+  printTable,
+  shorten,
+  toJsonBytes,
+  toLine,
+} from '../../output/output.ts';
 import { printValue } from '../../output/print-value.ts';
 import type { TextRange } from '../../shared/internal-keys.ts';
 import { formatLeaseId } from './lease/lease-id.ts';

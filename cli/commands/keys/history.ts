@@ -3,16 +3,14 @@ import type { HistoryLimits } from '../../../src/core/machine/store/history/mvcc
 import { durationText } from '../../../src/lib/text/duration.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
-import { parseBytes } from '../../input/byte-size.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../input/confirm.ts';
-import { parseTime, parseWhole } from '../../input/parsers.ts';
-import { formatTime } from '../../output/format-time.ts';
-import { printResult, printDone } from '../../output/output.ts';
+import { parseBytes, parseTime, parseWhole } from '../../input/parsers.ts';
+import { formatTime, printDone, printResult } from '../../output/output.ts';
 
 interface RetentionFlags extends DataFlags, ConfirmFlags {
   readonly age?: number;

@@ -1,22 +1,24 @@
 import type { Command } from 'commander';
 import { toValue } from '../../../src/client/bytes.ts';
 import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
-import { type ErrorCode, StoreError } from '../../../src/lib/base/errors.ts';
+import { type ErrorCode, errorMessage, StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { ifAllowed } from '../../connection/if-allowed.ts';
 import { linesOf, writeSteps } from '../../connection/write-steps.ts';
 import {
   addConfirmFlags,
+  type ConfirmationPrompt,
   type ConfirmFlags,
   isConfirmed,
-  type ConfirmationPrompt,
+  overwritePrompt,
 } from '../../input/confirm.ts';
-import { shorten, toLine, toWord } from '../../output/bytes-text.ts';
-import { printDone } from '../../output/output.ts';
+import { badUsage } from '../../output/failure.ts';
+import { printDone, shorten, toLine, toWord } from '../../output/output.ts';
+import { printable } from '../../output/printable.ts';
 import { signs } from '../../output/signs.ts';
-import { type EntryLine, fromJsonBytes } from '../../shared/transfer/entry-line.ts';
-import { type ReadEntry, readEntries } from '../../shared/transfer/read-entries.ts';
+import { checkEntryLine, type EntryLine, fromJsonBytes } from '../../shared/transfer/entry-line.ts';
+import { parseChunk, readJsonChunks } from '../../shared/transfer/json-chunks.ts';
 import { parseLeaseId } from './lease/lease-id.ts';
 
 interface ImportFlags extends DataFlags, ConfirmFlags {
@@ -33,6 +35,13 @@ The whole file is validated first: if a line is invalid, nothing is imported. Ex
 given; on a terminal, the command lists them and asks first. Kvorum's internal records under ${INTERNAL_KEY_PREFIX} are overwritten only if the file has
 no other keys, since gateways have newer ones. A lease that no longer exists is granted again, with its full TTL; its holder
 must renew it. If the import is interrupted, run it again.`;
+
+const ERRORS_MAX = 10;
+
+/** An entry, with the line of the file on which it starts. */
+interface ReadEntry extends EntryLine {
+  readonly line: number;
+}
 
 /** Adds `kvorum import`, which writes the keys from a file created by `kvorum export`. */
 export function addImportCommand(parent: Command): void {
@@ -91,12 +100,7 @@ async function lossOf(
     gone.push(`${toWord(found.keyBytes)}: ${before} ${signs().arrow} ${after}`);
   });
   if (error !== undefined) throw error;
-  if (gone.length === 0) return undefined;
-  const values = gone.length === 1 ? 'this value' : `these ${gone.length} values`;
-  return {
-    question: `Overwrite ${values}? With --keep, existing keys are left unchanged.`,
-    gone: gone.toSorted(),
-  };
+  return overwritePrompt(gone);
 }
 
 interface Imported {
@@ -202,4 +206,27 @@ async function grantLeases({ client, call }: CliContext, entries: readonly Entry
     if ((await client.leases.timeToLive(id, call)) !== undefined) continue;
     await client.leases.grant({ id, ttlMs, ...call });
   }
+}
+
+/**
+ * Reads a file written by `kvorum export`, even if an editor has saved it since. Validates the whole file before
+ * returning, so that nothing is imported from a file with an error.
+ *
+ * @param file - path, or `-` for standard input
+ * @throws CommandFailure BAD_USAGE with the invalid lines
+ */
+async function readEntries(file: string): Promise<readonly ReadEntry[]> {
+  const entries: ReadEntry[] = [];
+  const faults: string[] = [];
+  for await (const { line, text } of readJsonChunks(file)) {
+    try {
+      for (const each of parseChunk(text, 'JSON as `kvorum export` writes it'))
+        entries.push({ ...checkEntryLine(each), line });
+    } catch (error) {
+      faults.push(`line ${line}: ${printable(errorMessage(error))}`);
+      if (faults.length >= ERRORS_MAX) break;
+    }
+  }
+  if (faults.length > 0) throw badUsage(`nothing was imported. ${faults.join('\n')}`);
+  return entries;
 }

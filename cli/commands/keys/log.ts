@@ -1,16 +1,14 @@
 import type { Command } from 'commander';
 import type { KvEvent } from '../../../src/client/kv/key-value.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import type { AuditEntry } from '../../../src/node/audit/audit-line.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { addReadFlags, readOptions, type ReadFlags } from '../../connection/read-flags.ts';
-import { parseStart } from '../../input/moment.ts';
-import { parseWhole } from '../../input/parsers.ts';
-import { shorten, toLine } from '../../output/bytes-text.ts';
+import { parseStart, parseWhole } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure, notFound } from '../../output/failure.ts';
-import { note, printJson, printTable } from '../../output/output.ts';
+import { note, printJson, printTable, shorten, toLine } from '../../output/output.ts';
 import { eventJson } from '../../shared/event-json.ts';
 import { readAuditEntries } from '../security/audit/read-audit-entries.ts';
 

@@ -1,16 +1,15 @@
 import { type Command, Option } from 'commander';
+import { exitStatusOfSignal, UserProgram } from '../../../cluster/programs/user-program.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { KvEvent } from '../../../src/client/kv/key-value.ts';
-import { dataCommand } from '../../connection/data-command.ts';
-import type { DataFlags } from '../../connection/data-command.ts';
+import type { StopSignal } from '../../../src/lib/process/stop-signals.ts';
+import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { addRangeFlags, type RangeFlags } from '../../input/key-range.ts';
 import { parseWhole } from '../../input/parsers.ts';
-import { toLine, toWord } from '../../output/bytes-text.ts';
 import { badUsage, reportFailure } from '../../output/failure.ts';
-import { print, printJson } from '../../output/output.ts';
+import { note, print, printJson, toLine, toWord } from '../../output/output.ts';
 import { eventJson } from '../../shared/event-json.ts';
-import { runForEvent } from '../../shared/run-for-event.ts';
 import { streamEvents, type WatchEventHandler } from '../../shared/watch-stream.ts';
 
 interface WatchFlags extends DataFlags, RangeFlags {
@@ -49,10 +48,7 @@ export function addWatchCommand(parent: Command): void {
     )
     .action((key: string | undefined, flags: WatchFlags) => {
       const wrong = usageError(key, flags);
-      if (wrong !== undefined) {
-        context().setExitStatus(reportFailure(badUsage(wrong), { json: flags.json === true }));
-        return Promise.resolve();
-      }
+      if (wrong !== undefined) throw badUsage(wrong);
       const { exec } = flags;
       const show = flags.json === true ? printEventJson : printEvent;
       return streamEvents(
@@ -107,4 +103,48 @@ function printEvent(event: KvEvent): void {
 
 function printEventJson(event: KvEvent): void {
   printJson(eventJson(event));
+}
+
+/**
+ * Runs a program for a key change, and waits for it to exit. No shell is involved, so a key or value cannot inject commands.
+ * The value is passed on standard input, and the other event fields in environment variables. A failure is reported, and the
+ * watch continues. Returns the shell exit status if the program cannot be started, and otherwise undefined.
+ *
+ * A stop signal is forwarded to the program, and this process exits only after the program has exited.
+ *
+ * @param interrupted - aborted by Ctrl-C. No program starts after that, even if more changes have arrived
+ */
+async function runForEvent(
+  name: string,
+  event: KvEvent,
+  interrupted: AbortSignal,
+): Promise<number | undefined> {
+  if (interrupted.aborted) return undefined;
+  const { kind, keyBytes, revision, version, value = new Uint8Array() } = event;
+  const environment = {
+    KVORUM_EVENT: kind,
+    KVORUM_KEY: toLine(keyBytes),
+    KVORUM_REVISION: String(revision),
+    KVORUM_KEY_VERSION: String(version),
+  };
+  let stoppedBy: StopSignal | undefined;
+  const forget = context().onStopSignal((signal, isAgain) => {
+    if (isAgain) context().exit(exitStatusOfSignal(signal, false));
+    stoppedBy = signal;
+    program.forwardSignal(signal);
+  });
+  const program = new UserProgram([name], { parent: context(), environment, input: value });
+  try {
+    const fault = await program.checkSpawn(reportFailure);
+    if (fault !== undefined) return fault;
+    const [status, endedBy] = await program.ended;
+    if (stoppedBy !== undefined) await program.waitForGroupExit();
+    else if (status !== 0)
+      note(`${name} exited with ${endedBy ?? `status ${status}`} at revision ${revision}`);
+  } finally {
+    forget();
+  }
+  // Ctrl-C stops the watch gracefully. Any other signal is re-raised, and kills this process because its listener is gone.
+  if (stoppedBy !== undefined && stoppedBy !== 'SIGINT') process.kill(process.pid, stoppedBy);
+  return undefined;
 }

@@ -1,10 +1,9 @@
 import type { Command } from 'commander';
 import { dashboardOptions } from '../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
-import { context } from '../../context.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { parseListenPort } from '../../input/parsers.ts';
-import { reportFailure } from '../../output/failure.ts';
+import { reported } from '../../output/failure.ts';
 import { note, print, printJson } from '../../output/output.ts';
 
 interface DashboardFlags extends DataFlags {
@@ -32,26 +31,22 @@ export function addDashboardCommand(program: Command): void {
     .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
     .option('--tls-key <file>', 'its private key')
     .addHelpText('after', HELP)
-    .action(serve);
+    .action(reported(serve));
   bindEnvironmentVariables(command, 'KVORUM_DASHBOARD_');
 }
 
 async function serve(flags: DashboardFlags): Promise<void> {
   const { host, port, tlsCert: cert, tlsKey: key, json = false } = flags;
-  try {
-    const { serveDashboard } = await import('../../../src/apps/dashboard/serve-dashboard.ts');
-    const { url, closed } = await serveDashboard({
-      ...(await dashboardOptions(flags)),
-      host,
-      port,
-      ...((cert ?? key) !== undefined && { certificate: { cert, key } }),
-      onCertificateFault: note,
-      onWait: note,
-    });
-    if (json) printJson({ url });
-    else print(`dashboard: open ${url} in a browser`);
-    await closed;
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json }));
-  }
+  const { serveDashboard } = await import('../../../src/apps/dashboard/serve-dashboard.ts');
+  const { url, closed } = await serveDashboard({
+    ...(await dashboardOptions(flags)),
+    host,
+    port,
+    ...((cert ?? key) !== undefined && { certificate: { cert, key } }),
+    onCertificateFault: note,
+    onWait: note,
+  });
+  if (json) printJson({ url });
+  else print(`dashboard: open ${url} in a browser`);
+  await closed;
 }

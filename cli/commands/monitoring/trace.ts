@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { RegistryClient } from '../../../src/client/registry-client.ts';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { GATEWAY_NAME } from '../../../src/service/gateway-name.ts';
 import {
   findRequest,
@@ -12,8 +12,7 @@ import type { HandledRequest, RequestSummary } from '../../../src/service/reques
 import { barOf, requestTree, type TreeRow } from '../../../src/service/requests/request-tree.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
-import { parseWhole } from '../../input/parsers.ts';
-import { addPeriodFlags, isWithin, type PeriodFlags } from '../../input/period.ts';
+import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { CommandFailure } from '../../output/failure.ts';
 import { formatTable, note, print, printJson } from '../../output/output.ts';

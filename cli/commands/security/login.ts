@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { connectNamed } from '../../connection/connect-named.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { saveLogin, loginsFile, type SavedLogin } from '../../connection/saved-logins.ts';
-import { context, withCommandEnvironment } from '../../context.ts';
+import { withCommandEnvironment } from '../../context.ts';
 import { parseTime, timeOption } from '../../input/parsers.ts';
 import { askName, PASSWORD_FLAG, PASSWORD_HELP, readPassword } from '../../input/password.ts';
-import { reportFailure } from '../../output/failure.ts';
+import { reported } from '../../output/failure.ts';
 import { note, printJson } from '../../output/output.ts';
 
 interface Flags extends DataFlags {
@@ -28,8 +28,8 @@ export function addLoginCommand(program: Command): void {
     .option(PASSWORD_FLAG, PASSWORD_HELP)
     .addOption(timeOption('--ttl <time>', 'time until the login expires', { parse: parseTime, usual: '12h' }))
     .addHelpText('after', HELP)
-    .action(async (name: string | undefined, flags: Flags) => {
-      try {
+    .action(
+      reported(async (name: string | undefined, flags: Flags) => {
         const login = await logIn(name ?? (await askName('name: ')), flags);
         await saveLogin(login);
         const { user, endsAt } = login;
@@ -37,10 +37,8 @@ export function addLoginCommand(program: Command): void {
         note(
           `Logged in as ${user} until ${formatTimestamp(Date.parse(endsAt))}. The login is saved in ${loginsFile()}.`,
         );
-      } catch (error) {
-        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
-      }
-    });
+      }),
+    );
 }
 
 async function logIn(user: string, flags: Flags): Promise<SavedLogin> {

@@ -7,14 +7,13 @@ import type { KeyQuota } from '../../../src/core/machine/store/quota/quota-reque
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
-import { parseBytes } from '../../input/byte-size.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../input/confirm.ts';
-import { addLimitFlag, type LimitFlag, parseWhole } from '../../input/parsers.ts';
+import { addLimitFlag, type LimitFlag, parseBytes, parseWhole } from '../../input/parsers.ts';
 import { badUsage, type CommandFailure, notFound } from '../../output/failure.ts';
 import { note, print, printDone, printJson, printTable } from '../../output/output.ts';
 

@@ -63,14 +63,16 @@ function addAddRoleCommand(parent: Command): void {
   addConfirmFlags(command);
   onCluster(command, async (work, name: string, flags: AddFlags) => {
     const { read = [], write = [], own = [], include: roles = [], replace } = flags;
-    const rights = { read, write, own, roles };
-    if (Object.values(rights).every((each) => each.length === 0))
+    const granted = { read, write, own, roles };
+    if (Object.values(granted).every((each) => each.length === 0))
       throw badUsage('a role needs --read, --write, --own or --include');
-    if (!(await isConfirmed(flags, () => lostBy(work, name, rights, flags)))) return;
+    if (!(await isConfirmed(flags, () => lostBy(work, name, granted, flags)))) return;
     const { call } = work;
     const { auth } = work.client;
-    accepted(await (replace === true ? auth.setRole(name, rights, call) : auth.addRole(name, rights, call)));
-    if (flags.json === true) return printJson({ name, ...rights });
+    accepted(
+      await (replace === true ? auth.setRole(name, granted, call) : auth.addRole(name, granted, call)),
+    );
+    if (flags.json === true) return printJson({ name, ...granted });
     note(`${replace === true ? 'replaced' : 'added'} the role ${name}`);
     if (replace !== true) note(`Next, grant it to a user: npx kvorum user grant NAME ${name}`);
   });
@@ -80,14 +82,14 @@ function addAddRoleCommand(parent: Command): void {
 async function lostBy(
   work: CliContext,
   name: string,
-  rights: Required<RolePermissions>,
+  granted: Required<RolePermissions>,
   { replace = false }: AddFlags,
 ): Promise<ConfirmationPrompt | undefined> {
   const former = replace && (await findRole(work, name));
   if (!former) return undefined;
-  const retained = new Set(permissionsOf(rights).map((right) => right.join(' ')));
+  const retained = new Set(permissionsOf(granted).map((each) => each.join(' ')));
   const gone = permissionsOf(former)
-    .map((right) => right.join(' '))
+    .map((each) => each.join(' '))
     .filter((right) => !retained.has(right));
   return gone.length === 0
     ? undefined
@@ -107,7 +109,7 @@ function addListRolesCommand(parent: Command): void {
       roles.map((role) => [
         role.name,
         permissionsOf(role)
-          .map((right) => right.join(' '))
+          .map((each) => each.join(' '))
           .join(', '),
       ]),
     );
@@ -147,7 +149,7 @@ function addDeleteRoleCommand(parent: Command): void {
     const findLoss = async (): Promise<ConfirmationPrompt | undefined> => {
       const role = await findRole(work, name);
       const question = `Delete the role ${name} with these permissions?`;
-      return role && { question, gone: permissionsOf(role).map((right) => right.join(' ')) };
+      return role && { question, gone: permissionsOf(role).map((each) => each.join(' ')) };
     };
     if (!(await isConfirmed(flags, findLoss))) return;
     accepted(await client.auth.deleteRole(name, call));

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { AuthToken } from '../../../src/core/machine/store/auth/auth-types.ts';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import {

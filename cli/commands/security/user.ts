@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { AuthUser } from '../../../src/core/machine/store/auth/auth-types.ts';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accepted } from '../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import {

@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { expectOk } from '../../../src/client/access/request-node.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
-import { formatTimestamp } from '../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import type { Whoami } from '../../../src/node/auth/whoami-route.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { note, print, printJson } from '../../output/output.ts';

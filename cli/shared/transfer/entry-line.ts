@@ -1,7 +1,7 @@
 import { toKey } from '../../../src/client/bytes.ts';
 import { TTL_MAX_MS } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { isRecord } from '../../../src/lib/base/is-object.ts';
-import type { JsonBytes } from '../../output/bytes-text.ts';
+import type { JsonBytes } from '../../output/output.ts';
 
 /** One key in an exported file: a line of JSON. */
 export interface EntryLine {

@@ -1,5 +1,4 @@
-import { createServer } from 'node:http';
-import type { RequestListener, Server, ServerResponse } from 'node:http';
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createPlainServer, type Server as PlainServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { isHttp1, OTHER_VERSION } from '../../lib/process/is-http-1.ts';

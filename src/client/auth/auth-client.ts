@@ -296,13 +296,13 @@ function toCommand(
   { isNew }: { readonly isNew: boolean },
 ): AuthCommand {
   checkOptionNames(given, { call: 'a role', known: { read: true, write: true, own: true, roles: true } });
-  const { roles, ...rights } = given;
-  const all = VERBS.flatMap((may) => (rights[may] ?? []).map((text) => parsePermissionText(may, text)));
+  const { roles, ...byVerb } = given;
+  const all = VERBS.flatMap((may) => (byVerb[may] ?? []).map((text) => parsePermissionText(may, text)));
   return { kind: 'put-role', name, isNew, rights: all, ...(roles !== undefined && { roles }) };
 }
 
-function toRole({ name, rights, roles }: AuthRole): ListedRole {
+function toRole({ name, rights: permissions, roles }: AuthRole): ListedRole {
   const words = (verb: Verb): readonly string[] =>
-    rights.filter(({ may }) => may === verb).map((right) => formatPermission(right));
+    permissions.filter(({ may }) => may === verb).map((each) => formatPermission(each));
   return { name, read: words('read'), write: words('write'), own: words('own'), roles };
 }

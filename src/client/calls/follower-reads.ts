@@ -1,7 +1,6 @@
 import type { RequestId } from '../../wire/client-frames.ts';
 import type { ServerFrame } from '../../wire/frames.ts';
-import { ReadConnection } from '../connections/read-connection.ts';
-import type { NodeDirectory, ReadTarget } from '../connections/read-connection.ts';
+import { type NodeDirectory, ReadConnection, type ReadTarget } from '../connections/read-connection.ts';
 import type { CallOptions, ClientSettings } from '../options.ts';
 import type { Reply } from './call.ts';
 import { Calls } from './calls.ts';

@@ -1,5 +1,4 @@
-import { StoreError } from '../../lib/base/errors.ts';
-import type { Outcome } from '../../lib/base/errors.ts';
+import { type Outcome, StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 
 /**

@@ -34,7 +34,7 @@ export class Session {
 
   /** Allocates the sequence number for a new command. */
   take(): number {
-    assert(this.hasCapacity, 'a session has room for another command');
+    assert(this.hasCapacity, 'a session has capacity for another command');
     this.#settled[this.#next % this.#capacity] = 0;
     return this.#next++;
   }

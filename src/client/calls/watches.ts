@@ -1,6 +1,5 @@
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import type { ErrorCode } from '../../lib/base/errors.ts';
+import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId, Revision } from '../../lib/base/flavor.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
@@ -9,8 +8,7 @@ import { rewordStored } from '../../lib/text/reword-stored.ts';
 import type { RequestId, WatchEventsFrame, WatchStartedFrame } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
 import type { ClientSettings } from '../options.ts';
-import { Watch } from '../watch.ts';
-import type { Subscriber, WatchHost } from '../watch.ts';
+import { type Subscriber, Watch, type WatchHost } from '../watch.ts';
 import { EventBatch, type Shape } from './event-batch.ts';
 import { onAbort } from './on-abort.ts';
 import { checkCallOptions } from './option-names.ts';

@@ -2,8 +2,7 @@ import type { StoreError } from '../../lib/base/errors.ts';
 import { requiredVersionOf } from '../../wire/downgrade-frame.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
 import type { ClientSettings } from '../options.ts';
-import { probeStatus } from './status-probe.ts';
-import type { StatusProbe } from './status-probe.ts';
+import { probeStatus, type StatusProbe } from './status-probe.ts';
 import { versionUnsupportedError } from './version-unsupported-error.ts';
 
 /** Time in ms that each node has to report its version. */

@@ -6,8 +6,7 @@ import type { WelcomeFrame } from '../../wire/client-frames.ts';
 import type { CallLinks } from '../calls/call-links.ts';
 import type { ClientSettings } from '../options.ts';
 import type { Connection, ConnectionHandler } from './connection.ts';
-import { Link } from './link.ts';
-import type { LinkHandler } from './link.ts';
+import { Link, type LinkHandler } from './link.ts';
 import { atEndpoint, isRefusal } from './refused-client.ts';
 
 /**

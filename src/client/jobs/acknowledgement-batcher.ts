@@ -9,7 +9,7 @@ import type { QueueMessage } from '../queue/queue-message.ts';
 /** Jobs that completed together, and the promise of their shared acknowledgement. */
 interface Batch {
   readonly messages: QueueMessage[];
-  readonly told: Promise<void>;
+  readonly acknowledged: Promise<void>;
 }
 
 /**
@@ -33,10 +33,10 @@ export class AcknowledgementBatcher {
   add(message: QueueMessage): Promise<void> {
     if (this.#batch === undefined || this.#batch.messages.length === RECEIVE_MAX) {
       const messages: QueueMessage[] = [];
-      this.#batch = { messages, told: this.#flush(messages) };
+      this.#batch = { messages, acknowledged: this.#flush(messages) };
     }
     this.#batch.messages.push(message);
-    return this.#batch.told;
+    return this.#batch.acknowledged;
   }
 
   async #flush(messages: readonly QueueMessage[]): Promise<void> {

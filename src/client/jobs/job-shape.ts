@@ -82,17 +82,17 @@ function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {
   };
   const parseText = (text: string): unknown => fromJson(JSON.parse(text === '' ? '{}' : text), fields);
   return {
-    write: (value) => JSON.stringify(toJson(check(value, true))),
+    write: (value) => JSON.stringify(withBase64(check(value, true))),
     read: (text) => check(readJson(what, text, parseText), false),
   };
 }
 
 /** Converts bytes to `{ base64 }`, the form that the command line shows. */
-function toJson(value: unknown): unknown {
+export function withBase64(value: unknown): unknown {
   if (value instanceof Uint8Array) return { base64: Buffer.from(value).toString('base64') };
-  if (Array.isArray(value)) return value.map(toJson);
+  if (Array.isArray(value)) return value.map(withBase64);
   if (!isObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, toJson(each)]));
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, withBase64(each)]));
 }
 
 /** Converts `{ base64 }` to bytes, except where the definition expects an object with `fields`. */

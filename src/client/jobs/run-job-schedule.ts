@@ -47,11 +47,11 @@ export async function runJobSchedule(
     return reply.kind === 'skipped' ? reply.wallMs : undefined;
   };
   const times = new ScheduleTimes(schedule);
-  const goOn = async (): Promise<void> => {
+  const enqueueNext = async (): Promise<void> => {
     const nowMs = clock.nowMs();
     const dueMs = times.due(nowMs);
     if (dueMs === undefined) await clock.until(times.next(nowMs), signal);
     else times.onResult(dueMs, nowMs, await send(dueMs, times.isJoining));
   };
-  while (!signal.aborted) await retryTransient(signal, goOn);
+  while (!signal.aborted) await retryTransient(signal, enqueueNext);
 }

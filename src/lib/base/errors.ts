@@ -248,3 +248,8 @@ export class StoreError extends Error {
 export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
+
+/** Describes a bug for a log: the stack trace of an `Error`, or any other thrown value as a string. */
+export function errorStack(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}

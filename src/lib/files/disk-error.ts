@@ -1,4 +1,5 @@
 import { statfsSync } from 'node:fs';
+import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { StoreError } from '../base/errors.ts';
 import { isObject } from '../base/is-object.ts';
@@ -82,4 +83,15 @@ export function diskError(error: unknown, doing: string): StoreError {
   const code = isDiskFull(error) ? 'DISK_FULL' : 'DISK_FAILED';
   const advice = diskAdvice(error);
   return new StoreError(code, `${doing}: ${reason}`, { cause: error, outcome: 'unknown', advice });
+}
+
+/** Whether a file or directory exists. Throws if that cannot be known, as without permission. */
+export async function exists(path: string): Promise<boolean> {
+  try {
+    await access(path);
+    return true;
+  } catch (error) {
+    if (systemCode(error) === 'ENOENT') return false;
+    throw error;
+  }
 }

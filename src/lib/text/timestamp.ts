@@ -26,3 +26,8 @@ export function parseDate(text: string): number | undefined {
 export function timestampText(timeMs: number): string {
   return new Date(timeMs).toISOString().slice(0, 'yyyy-mm-ddThh:mm:ss'.length).replace('T', ' ');
 }
+
+/** Formats a timestamp for display, in a form that every time flag accepts: `2026-01-31T12:00:00Z`. */
+export function formatTimestamp(moment: Date | number): string {
+  return new Date(moment).toISOString().replace(/\.\d+Z$/, 'Z');
+}

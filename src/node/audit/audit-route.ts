@@ -1,5 +1,4 @@
-import type { HttpRoute } from '../http/http.ts';
-import { refusal } from '../http/http.ts';
+import { type HttpRoute, refusal } from '../http/http.ts';
 import { readFilter } from './audit-filter.ts';
 import type { AuditTrail } from './audit-trail.ts';
 

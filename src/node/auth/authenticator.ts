@@ -55,7 +55,7 @@ export interface AuthenticatedClient extends Principal {
 }
 
 export type AuthenticationResult =
-  | { readonly visitor: AuthenticatedClient }
+  | { readonly principal: AuthenticatedClient }
   | {
       readonly refusal: string;
       /** Whether the rejection may be wrong, because this node cannot catch up with the cluster now. A retry may succeed. */
@@ -100,10 +100,10 @@ export class Authenticator {
    */
   admit(credentials: Credentials): AuthenticationResult | Promise<AuthenticationResult> {
     const verdict = this.#authenticate(credentials);
-    if ('visitor' in verdict || verdict.isFinal === true) return verdict;
+    if ('principal' in verdict || verdict.isFinal === true) return verdict;
     return this.#options.catchUp().then((isUpToDate) => {
       const late = this.#authenticate(credentials);
-      return 'visitor' in late || isUpToDate ? late : { refusal: late.refusal, isUnsure: true };
+      return 'principal' in late || isUpToDate ? late : { refusal: late.refusal, isUnsure: true };
     });
   }
 
@@ -126,7 +126,7 @@ export class Authenticator {
     if (refusal !== undefined) return { refusal };
     // The audit log shows the address, so it also shows which server has acted for the user.
     const address = found.via === undefined ? credentials.address : `${credentials.address} via ${found.via}`;
-    return { visitor: { ...found, address, revalidate: () => this.#revalidate(credentials) } };
+    return { principal: { ...found, address, revalidate: () => this.#revalidate(credentials) } };
   }
 
   #revalidate(credentials: Credentials): string | undefined {

@@ -84,7 +84,7 @@ export class NodeAuth {
       const answer = refusal(status, code, message);
       return status === 401 ? { ...answer, headers: { 'www-authenticate': 'Bearer' } } : answer;
     }
-    const message = this.authenticator.refuse(verdict.visitor, writes ? 'write' : 'read', part);
+    const message = this.authenticator.refuse(verdict.principal, writes ? 'write' : 'read', part);
     return message === undefined ? undefined : refusal(403, 'DENIED', message);
   }
 }

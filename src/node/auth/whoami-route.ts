@@ -39,7 +39,7 @@ export function whoamiRoute({ clusterId, records, admit }: WhoamiSource): HttpRo
         return refusal(status, code, message);
       }
       if (space === undefined) return refusal(503, 'NO_LEADER', 'this node is starting: try another one');
-      const { user } = verdict.visitor;
+      const { user } = verdict.principal;
       const { mode } = readAuth(space);
       const roles = getUser(space, user)?.roles ?? [];
       const body: Whoami = { user, by: meansOf(request, user), roles, mode, clusterId };

@@ -24,7 +24,7 @@ export class BackupCounts {
   products = 0;
   orders = 0;
   /** Whether the cluster has users and permissions. */
-  hasRights = false;
+  hasAuth = false;
   readonly #services = new Set<string>();
 
   /** Number of services that had an instance. */
@@ -45,7 +45,7 @@ export class BackupCounts {
       else if (key.startsWith('shop/u/')) this.users++;
       else if (key.startsWith('shop/p/')) this.products++;
       else if (key.startsWith('shop/o/')) this.orders++;
-      else if (key === 'kvorum-auth/secret') this.hasRights = true;
+      else if (key === 'kvorum-auth/secret') this.hasAuth = true;
     }
   }
 }

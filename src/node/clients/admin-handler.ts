@@ -65,8 +65,8 @@ export class AdminHandler {
     frame: AdminFrame,
     {
       protocol,
-      visitor,
-    }: Pick<ClientTraits, 'protocol'> & { readonly visitor: Pick<AuthenticatedClient, 'invitation'> },
+      principal,
+    }: Pick<ClientTraits, 'protocol'> & { readonly principal: Pick<AuthenticatedClient, 'invitation'> },
   ): Promise<ServerFrame> {
     switch (frame.kind) {
       case 'member-list':
@@ -83,7 +83,7 @@ export class AdminHandler {
         );
       }
       case 'join':
-        return this.#tooOld(frame, protocol) ?? this.#join(frame, visitor);
+        return this.#tooOld(frame, protocol) ?? this.#join(frame, principal);
       default:
         return unreachable(frame);
     }

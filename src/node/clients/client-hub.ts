@@ -104,7 +104,7 @@ export class ClientHub implements ClientConnectionHandler {
   get clients(): readonly ConnectedClient[] {
     const found = new Map<string, ConnectedClient>();
     for (const { name, greeted, client } of this.#connections) {
-      const { user, address } = client.visitor;
+      const { user, address } = client.principal;
       const each = { name, user, address };
       if (greeted) found.set(JSON.stringify(each), each);
     }
@@ -199,7 +199,7 @@ export class ClientHub implements ClientConnectionHandler {
 
   /** Closes a connection whose credentials are no longer valid, and returns whether it did. */
   #closeIfUnauthenticated(connection: ClientConnection): boolean {
-    const reason = connection.client.visitor.revalidate();
+    const reason = connection.client.principal.revalidate();
     if (reason !== undefined) connection.close('DENIED', reason);
     return reason !== undefined;
   }
@@ -244,7 +244,7 @@ export class ClientHub implements ClientConnectionHandler {
   onRequest(connection: ClientConnection, frame: RequestFrame, bytes: number): void {
     switch (frame.kind) {
       case 'status-request': {
-        const denial = this.#options.refuse(connection.client.visitor, 'read', 'status');
+        const denial = this.#options.refuse(connection.client.principal, 'read', 'status');
         if (denial !== undefined)
           return this.#refuse(connection, frame.request, { code: 'DENIED', message: denial });
         return connection.push({
@@ -288,15 +288,15 @@ export class ClientHub implements ClientConnectionHandler {
     const refused = refusal();
     if (refused !== undefined) return this.#refuse(connection, frame.request, refused);
     const may = frame.kind === 'member-list' ? 'read' : 'write';
-    const { visitor } = connection.client;
-    const isInvited = frame.kind === 'join' && visitor.invitation !== undefined;
-    const denial = isInvited ? undefined : this.#options.refuse(visitor, may, 'members');
+    const { principal } = connection.client;
+    const isInvited = frame.kind === 'join' && principal.invitation !== undefined;
+    const denial = isInvited ? undefined : this.#options.refuse(principal, may, 'members');
     if (denial !== undefined)
       return this.#refuse(connection, frame.request, { code: 'DENIED', message: denial });
     connection.inFlight++;
     void this.#adminHandler.serve(frame, connection.client).then((answer) => {
       connection.inFlight--;
-      if (may === 'write' && answer.kind !== 'error') onAdministered(frame, visitor);
+      if (may === 'write' && answer.kind !== 'error') onAdministered(frame, principal);
       connection.push(answer);
       connection.flush();
     });

@@ -102,7 +102,7 @@ export class ClientRequests {
       connection.reportedInFlightMax ??= limits.requestsInFlightMax;
       this.load.arrived(bytes, connection.inFlight, size);
     }
-    const by = connection.client.visitor;
+    const by = connection.client.principal;
     if (frame.kind === 'command') {
       const command = { machine, session: frame.session, body };
       const writeDeadlinesMs = frame.writesLeftMs?.map((leftMs) => arrivedMs + leftMs);
@@ -132,7 +132,7 @@ export class ClientRequests {
   #admit(connection: ClientConnection, frame: CommandFrame | QueryFrame, nowMs: number): Admitted {
     const { root } = this.#options;
     const { kind, machine, body } = frame;
-    const { user } = connection.client.visitor;
+    const { user } = connection.client.principal;
     if (kind === 'command' && isBatch(machine, body)) return this.#admitBatch(user, frame, nowMs);
     const early = this.#quotas.take(user, frame, nowMs);
     if (early !== undefined) return { code: 'TOO_BUSY', ...early };

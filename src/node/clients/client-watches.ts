@@ -56,7 +56,7 @@ export class ClientWatches {
     const watch = ++this.#lastId;
     connection.watches.set(request, watch);
     this.#watchers.set(watch, { connection, request });
-    const by = connection.client.visitor;
+    const by = connection.client.principal;
     onInput({ kind: 'watch', watch, selection: { machine, ...wanted }, fromRevision, by });
     if (connection.slow) onInput({ kind: 'watch-pause', watch });
   }

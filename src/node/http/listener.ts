@@ -59,7 +59,7 @@ export interface ClientTraits {
   readonly isOperator: boolean;
   /** Latest protocol version that the client supports. */
   readonly protocol: number;
-  readonly visitor: AuthenticatedClient;
+  readonly principal: AuthenticatedClient;
 }
 
 const HEADER_BYTES_MAX = 8 * 1024;
@@ -219,7 +219,7 @@ export class Listener {
     if ('refusal' in verdict) return refuse(socket, refusalBy(verdict));
     const { headers } = request;
     const isOperator = headers[OPERATOR_HEADER] !== undefined;
-    const client = { isOperator, protocol: protocolOfClient(headers), visitor: verdict.visitor };
+    const client = { isOperator, protocol: protocolOfClient(headers), principal: verdict.principal };
     this.#clients.handleUpgrade(request, socket, head, (web) =>
       this.#options.onClient(web, request.socket, client),
     );

@@ -4,7 +4,7 @@ import { errorMessage } from '../../lib/base/errors.ts';
 import { OperationError } from '../../lib/base/operation-error.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { splitList } from '../../lib/text/split-list.ts';
-import { parseHostPort } from '../../service/registry/reachable-address.ts';
+import { isLoopback, parseHostPort } from '../../service/registry/reachable-address.ts';
 
 /** Default port for a host that is given without one. */
 export const NODE_PORT = 7_401;
@@ -73,10 +73,6 @@ export async function findLocalHosts(
     hosts.map(async (host) => isIP(host) === 0 && (await lookup(host)).some(isLocalAddress)),
   );
   return hosts.filter((_, at) => found[at] === true);
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith('127.') || address === '::1';
 }
 
 /** Whether two host names refer to the same host. Either name may omit the domain, as with `kv1` and `kv1.example.org`. */

@@ -60,9 +60,8 @@ async function reportOf(client: Client, id: number): Promise<MemberReport | unde
 
 async function requestPromotion(client: Client, node: RunningNode): Promise<StoreError | undefined> {
   const id = node.status().nodeId;
-  const { wish } = node;
-  if (wish === undefined) return undefined;
-  const { replaces } = wish;
+  if (node.wish === undefined) return undefined;
+  const { replaces } = node.wish;
   try {
     const isThere = replaces !== undefined && node.members.some((member) => member.id === replaces);
     if (isThere) await client.members.replace(replaces, id);

@@ -59,7 +59,8 @@ export async function isLoopbackOnly(
   return isLoopback(address) && !isLoopback(await addressTowards([store].flat()).catch(() => address));
 }
 
-function isLoopback(address: string): boolean {
+/** Whether an IP address is one of the loopback interface. */
+export function isLoopback(address: string): boolean {
   return address.startsWith('127.') || address === '::1';
 }
 

@@ -1,6 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import type { AdminRequest, Reply } from '../../client/calls/call.ts';
-import { LazyBody } from '../../client/calls/call.ts';
+import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
 import { checkCallOptions } from '../../client/calls/option-names.ts';
 import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep-alive.ts';

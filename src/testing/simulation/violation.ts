@@ -14,3 +14,10 @@ export class Violation extends Error {
 export function claim(holds: boolean, property: string, detail: () => string): asserts holds {
   if (!holds) throw new Violation(property, detail());
 }
+
+/** Formats a value for a violation message, decoding byte arrays as text. */
+export function toText(value: unknown): string {
+  return JSON.stringify(value, (_, each: unknown) =>
+    each instanceof Uint8Array ? new TextDecoder().decode(each) : each,
+  );
+}

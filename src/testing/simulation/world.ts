@@ -346,7 +346,7 @@ export class World {
     }
     for (const reply of output.replies) this.requests.answered(node, this.plant.answered?.(reply) ?? reply);
     if (output.removed && !node.gone) this.#removed(node);
-    for (const watchOutput of output.watches) this.requests.told(watchOutput);
+    for (const watchOutput of output.watches) this.requests.onWatchOutput(watchOutput);
   }
 
   /** Crashes the node and restarts it later, as a process supervisor would. */

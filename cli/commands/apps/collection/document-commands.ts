@@ -9,9 +9,16 @@ import { type CliContext, dataCommand, type DataFlags } from '../../../connectio
 import { context } from '../../../context.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { collect, type LimitFlag, wholeParser } from '../../../input/parsers.ts';
-import { shorten } from '../../../output/bytes-text.ts';
 import { badUsage, type CommandFailure, notFound } from '../../../output/failure.ts';
-import { formatTable, note, print, printDone, printResult, printTable } from '../../../output/output.ts';
+import {
+  formatTable,
+  note,
+  print,
+  printDone,
+  printResult,
+  printTable,
+  shorten,
+} from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { widthOf } from '../../../output/text-width.ts';
 import { noIndex, onCollection, statusOf } from './on-collection.ts';

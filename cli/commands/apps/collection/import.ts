@@ -17,10 +17,9 @@ import {
   isConfirmed,
 } from '../../../input/confirm.ts';
 import { parseTime } from '../../../input/parsers.ts';
-import { shorten } from '../../../output/bytes-text.ts';
 import { EXIT, EXIT_STATUS } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
-import { printDone } from '../../../output/output.ts';
+import { printDone, shorten } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { noCollection, onCollection } from './on-collection.ts';
 import { startProgress } from './progress.ts';

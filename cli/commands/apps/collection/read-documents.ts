@@ -12,8 +12,8 @@ import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { isObject, isRecord } from '../../../../src/lib/base/is-object.ts';
 import { fromTaggedValue, toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { parseDate } from '../../../../src/lib/text/timestamp.ts';
-import { shorten } from '../../../output/bytes-text.ts';
 import { CommandFailure } from '../../../output/failure.ts';
+import { shorten } from '../../../output/output.ts';
 import { parseChunk, readJsonChunks, withoutStrings } from '../../../shared/transfer/json-chunks.ts';
 
 /** A document, with the line of the file on which it starts. */

@@ -11,17 +11,16 @@ import { dataCommand, type DataFlags, onCluster } from '../../../connection/data
 import { context } from '../../../context.ts';
 import {
   addConfirmFlags,
+  type ConfirmationPrompt,
   type ConfirmFlags,
   isConfirmed,
-  type ConfirmationPrompt,
+  overwritePrompt,
 } from '../../../input/confirm.ts';
-import { shorten, toLine } from '../../../output/bytes-text.ts';
 import { badUsage } from '../../../output/failure.ts';
-import { printDone } from '../../../output/output.ts';
+import { printDone, shorten, toLine } from '../../../output/output.ts';
 import { AGENT_URL, requestAgent } from './request-agent.ts';
 
 interface ImportFlags extends DataFlags, ConfirmFlags {
-  readonly json?: boolean;
   readonly http: string;
   readonly keep?: boolean;
 }
@@ -86,12 +85,7 @@ async function lossOf(
     if (state?.entry !== undefined && !equalBytes(state.entry.value, value))
       gone.push(`${key}: ${shorten(toLine(state.entry.value), 40)} becomes ${shorten(toLine(value), 40)}`);
   });
-  if (gone.length === 0) return undefined;
-  const values = gone.length === 1 ? 'this value' : `these ${gone.length} values`;
-  return {
-    question: `Overwrite ${values}? With --keep, existing keys are left unchanged.`,
-    gone: gone.toSorted(),
-  };
+  return overwritePrompt(gone);
 }
 
 async function read(file: string): Promise<ReturnType<typeof readExport>> {

@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
-import { Argument } from 'commander';
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 import type { ExportedConfig, ProxyKind } from '../../../../src/apps/gateway/export/export-services.ts';
 import type { FileUpdate } from '../../../../src/apps/gateway/export/exported-file.ts';
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';

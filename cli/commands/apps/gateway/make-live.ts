@@ -21,7 +21,6 @@ export interface ChangeFlags extends DataFlags, ConfirmFlags {
   /** Former name of `reason`. */
   readonly message?: string;
   readonly author?: string;
-  readonly json?: boolean;
 }
 
 export function addChangeFlags(command: Command): Command {

@@ -1,13 +1,10 @@
 import { type Command, Option } from 'commander';
 import { diffLines } from '../../../../src/lib/text/diff-lines.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../../connection/data-command.ts';
-import { context } from '../../../context.ts';
-import { parseWhole } from '../../../input/parsers.ts';
-import { addPeriodFlags, isWithin, type PeriodFlags } from '../../../input/period.ts';
-import { shorten } from '../../../output/bytes-text.ts';
-import { notFound, reportFailure } from '../../../output/failure.ts';
-import { note, print, printJson, printTable } from '../../../output/output.ts';
+import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
+import { notFound, reported } from '../../../output/failure.ts';
+import { note, print, printJson, printTable, shorten } from '../../../output/output.ts';
 import { signs } from '../../../output/signs.ts';
 import {
   checkSamples,
@@ -51,15 +48,13 @@ function addPlanCommand(parent: Command): void {
   ])
     .addHelpText('after', FILE_HELP)
     .option('--no-store', 'check only the file, without a cluster, as for a gateway that loads it directly')
-    .action(async (file: string, flags: PlanFlags) => {
-      if (flags.store)
-        return withClient(flags, async (work) => printDraft(await readDraft(work, file), flags));
-      try {
+    .action(
+      reported(async (file: string, flags: PlanFlags) => {
+        if (flags.store)
+          return withClient(flags, async (work) => printDraft(await readDraft(work, file), flags));
         printDraft(await readDraftOffline(file), flags);
-      } catch (error) {
-        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
-      }
-    });
+      }),
+    );
 }
 
 function printDraft({ plan, base }: Draft, { json }: PlanFlags): void {

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import type { SettingsSource } from '../../../../src/apps/gateway/settings-source.ts';
 import type { ConnectionEvent } from '../../../../src/client/options.ts';
+import { errorStack } from '../../../../src/lib/base/errors.ts';
 import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';
@@ -172,7 +173,7 @@ async function start(flags: StartFlags): Promise<void> {
       keep: beside('instances'),
       keepCertificates: beside('certificates'),
       limits: { noticeMs: notice, responseMs: flags.responseTimeout, connectionsMax: flags.maxConnections },
-      onBug: (error, requestId) => note(`request ${requestId} failed: ${describe(error)}`),
+      onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
     });
     if (json) printJson({ url: gateway.url });
     else note(`gateway: ${settings.table.routes.length} routes on ${gateway.url}`);
@@ -182,10 +183,6 @@ async function start(flags: StartFlags): Promise<void> {
     settings.close();
   });
   reporter.close();
-}
-
-function describe(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
 
 /** Reports the events of a running gateway on stderr: new configurations, rejected configurations and store outages. */

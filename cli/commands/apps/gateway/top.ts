@@ -5,10 +5,9 @@ import type { GatewayReport } from '../../../../src/apps/gateway/traffic/gateway
 import { isObject } from '../../../../src/lib/base/is-object.ts';
 import { retry, sleep } from '../../../../src/lib/process/retry.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
-import { context } from '../../../context.ts';
 import { drawTables } from '../../../output/draw-tables.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import { CommandFailure, reportFailure } from '../../../output/failure.ts';
+import { CommandFailure, reported, reportFailure } from '../../../output/failure.ts';
 import { printJson } from '../../../output/output.ts';
 import { ratesBetween } from './traffic-rates.ts';
 import { viewOf } from './traffic-tables.ts';
@@ -33,36 +32,32 @@ export function addGatewayTopCommand(parent: Command): void {
     .option('--once', 'show one second, and exit')
     .option('--json', 'print JSON: one object per second')
     .addHelpText('after', `\n${exitStatusHelp(EXIT_MEANINGS)}`)
-    .action(top);
+    .action(reported(top));
 }
 
 async function top(flags: TopFlags): Promise<void> {
   const { once = false, json = false } = flags;
   // As in curl, an address without a scheme defaults to HTTP.
   const url = /^https?:\/\//i.test(flags.url) ? flags.url : `http://${flags.url}`;
-  try {
-    let before = await read(url);
-    let beforeMs = performance.now();
-    let drawn = 0;
-    for (;;) {
-      await sleep(INTERVAL_MS);
-      const after = await read(url).catch((error: unknown) => {
-        if (once) throw error;
-        reportFailure(error, { json, advice: 'This command resumes when the gateway responds again.' });
-        drawn = 0;
-        return waitUntilReachable(url);
-      });
-      const nowMs = performance.now();
-      const seconds = (nowMs - beforeMs) / 1_000;
-      const routes = ratesBetween(before, after, seconds, 'routes');
-      const instances = ratesBetween(before, after, seconds, 'instances');
-      [before, beforeMs] = [after, nowMs];
-      if (json) printJson({ ...after, routes, instances });
-      else drawn = drawTables(viewOf(after, routes, instances), drawn);
-      if (once) return;
-    }
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json }));
+  let before = await read(url);
+  let beforeMs = performance.now();
+  let drawn = 0;
+  for (;;) {
+    await sleep(INTERVAL_MS);
+    const after = await read(url).catch((error: unknown) => {
+      if (once) throw error;
+      reportFailure(error, { json, advice: 'This command resumes when the gateway responds again.' });
+      drawn = 0;
+      return waitUntilReachable(url);
+    });
+    const nowMs = performance.now();
+    const seconds = (nowMs - beforeMs) / 1_000;
+    const routes = ratesBetween(before, after, seconds, 'routes');
+    const instances = ratesBetween(before, after, seconds, 'instances');
+    [before, beforeMs] = [after, nowMs];
+    if (json) printJson({ ...after, routes, instances });
+    else drawn = drawTables(viewOf(after, routes, instances), drawn);
+    if (once) return;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { ListedLock } from '../../../../src/client/lock/locks-client.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { readWords } from '../../../input/argument-aliases.ts';

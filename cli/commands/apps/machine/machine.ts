@@ -1,22 +1,33 @@
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { toBinary } from '../../../../src/client/bytes.ts';
+import { withBase64 } from '../../../../src/client/jobs/job-shape.ts';
 import {
   MACHINE_RECORDS_PAGE_MAX,
   type MachineRecord,
   MACHINES_REQUESTS,
 } from '../../../../src/core/machine/root/versions/machines-requests.ts';
-import { isRecord } from '../../../../src/lib/base/is-object.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
-import { addLimitFlag, type LimitFlag } from '../../../input/parsers.ts';
-import { toJsonBytes, toWord } from '../../../output/bytes-text.ts';
-import { note, print, printJson, printTable } from '../../../output/output.ts';
+import { addLimitFlag, type LimitFlag, parseTime, timeOption } from '../../../input/parsers.ts';
+import { CONNECTION_GROUP } from '../../../output/help-page.ts';
+import {
+  note,
+  print,
+  printDone,
+  printJson,
+  printTable,
+  toJsonBytes,
+  toWord,
+} from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { inspectCluster } from '../../../shared/inspect-cluster.ts';
 import { modulesText, stateText, summarizeMachines } from './describe-machines.ts';
-import { addSkipCommand } from './skip.ts';
+
+interface SkipFlags extends DataFlags {
+  readonly force?: boolean;
+}
 
 /** Adds `kvorum machine`, the commands for custom state machines. */
 export function addMachineCommand(program: Command): void {
@@ -102,14 +113,42 @@ function addDumpCommand(parent: Command): void {
 
 function printRecord({ key, value, isUnmigrated }: MachineRecord, { json }: DataFlags): void {
   const keyBytes = Buffer.from(key, 'latin1');
-  if (json === true) return printJson({ key: toJsonBytes(keyBytes), value: toJson(value), isUnmigrated });
-  const text = printable(JSON.stringify(toJson(value)));
+  if (json === true) return printJson({ key: toJsonBytes(keyBytes), value: withBase64(value), isUnmigrated });
+  const text = printable(JSON.stringify(withBase64(value)));
   return print(`${toWord(keyBytes)} ${text}${isUnmigrated ? ' (not migrated yet)' : ''}`);
 }
 
-function toJson(value: unknown): unknown {
-  if (value instanceof Uint8Array) return { base64: Buffer.from(value).toString('base64') };
-  if (Array.isArray(value)) return value.map(toJson);
-  if (!isRecord(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, toJson(each)]));
+/** Adds `kvorum machine skip`, the way out of a log entry that exceeds the time limit. */
+function addSkipCommand(parent: Command): void {
+  const timeout = timeOption('--timeout <time>', 'how long to wait for the members to agree', {
+    parse: parseTime,
+    usual: '60s',
+  }).helpGroup(CONNECTION_GROUP);
+  const command = dataCommand(
+    parent,
+    'skip',
+    'Skip a log entry that exceeds the time limit, if no member has applied it',
+    ['npx kvorum machine skip 1042'],
+    { timeout },
+  )
+    .argument('<index>', 'the log entry that `npx kvorum status` names', parseIndex)
+    .option(
+      '--force',
+      'skip even if a member is down or has restarted; safe only if the code can never finish',
+    );
+  onCluster(command, async ({ client, call }, index: number, flags: SkipFlags) => {
+    const skipped = await client.members.skipEntry(index, { ...call, force: flags.force === true });
+    const { machine, what, kind } = skipped;
+    const effect =
+      what === 'command'
+        ? `the command ${kind} of ${machine} failed with MACHINE_FAILED`
+        : `${what} of ${machine} is suspended until you deploy a higher version`;
+    printDone(flags, skipped, `skipped in entry ${index}: ${effect}`);
+  });
+}
+
+function parseIndex(text: string): number {
+  if (!/^[1-9]\d{0,14}$/.test(text))
+    throw new InvalidArgumentError('Give the number of a log entry, such as 1042.');
+  return Number(text);
 }

@@ -4,12 +4,10 @@ import { durationText } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
-import { parseBytes } from '../../../input/byte-size.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
-import { parsePause, parseTime, parseWhole } from '../../../input/parsers.ts';
-import { shorten, toLine } from '../../../output/bytes-text.ts';
+import { parseBytes, parsePause, parseTime, parseWhole } from '../../../input/parsers.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
-import { printDone } from '../../../output/output.ts';
+import { printDone, shorten, toLine } from '../../../output/output.ts';
 import { noMessage } from './list.ts';
 
 type Flags = DataFlags & ConfirmFlags;

@@ -20,8 +20,7 @@ import {
 import { context } from '../../../context.ts';
 import { timeOption, timeParser } from '../../../input/parsers.ts';
 import { reportFailure } from '../../../output/failure.ts';
-import { formatTime } from '../../../output/format-time.ts';
-import { note, printDone } from '../../../output/output.ts';
+import { formatTime, note, printDone } from '../../../output/output.ts';
 import { KILL_GRACE_MS, runForJob } from './run-for-job.ts';
 
 /** Time in ms after SIGKILL at which the worker stops waiting for a command to exit. */

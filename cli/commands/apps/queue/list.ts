@@ -8,14 +8,13 @@ import type {
   QueueSummary,
 } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import { durationText } from '../../../../src/lib/text/duration.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { addLimitFlag, parseWhole } from '../../../input/parsers.ts';
-import { shorten, toJsonBytes, toLine } from '../../../output/bytes-text.ts';
 import { notFound } from '../../../output/failure.ts';
-import { print, printJson, printTable } from '../../../output/output.ts';
+import { print, printJson, printTable, shorten, toJsonBytes, toLine } from '../../../output/output.ts';
 import { storedCell } from '../../../output/stored-cell.ts';
 import { nextRunMs } from './schedule-times.ts';
 

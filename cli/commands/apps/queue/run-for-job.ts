@@ -1,5 +1,4 @@
-import { LastLine } from '../../../../cluster/programs/last-line.ts';
-import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
+import { exitStatusOfSignal, LastLine, UserProgram } from '../../../../cluster/programs/user-program.ts';
 import { onAbort } from '../../../../src/client/calls/on-abort.ts';
 import type { JobRun } from '../../../../src/client/jobs/job-run.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';

@@ -6,9 +6,8 @@ import type {
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
 import { addLimitFlag, collect } from '../../../input/parsers.ts';
-import { shorten } from '../../../output/bytes-text.ts';
 import { notFound } from '../../../output/failure.ts';
-import { printJson, printTable } from '../../../output/output.ts';
+import { printJson, printTable, shorten } from '../../../output/output.ts';
 import { addressOf } from './address.ts';
 import { parseMeta } from './instance-flags.ts';
 

@@ -23,7 +23,6 @@ interface RegisterFlags extends DataFlags, InstanceFlags, ConfirmFlags {
   readonly check?: readonly string[];
   readonly every: number;
   readonly agent?: string;
-  readonly json?: boolean;
 }
 
 /** Adds `kvorum service add`, which registers an instance of a service. */

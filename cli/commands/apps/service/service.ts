@@ -4,8 +4,7 @@ import { dataCommand, type DataFlags, onCluster } from '../../../connection/data
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { parseWhole } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
-import { formatTime } from '../../../output/format-time.ts';
-import { print, printDone, printJson, printTable } from '../../../output/output.ts';
+import { formatTime, print, printDone, printJson, printTable } from '../../../output/output.ts';
 import { streamEvents } from '../../../shared/watch-stream.ts';
 import { addressOf } from './address.ts';
 import { findInstance, isLastPassing, lossOf, instanceNotFound } from './find-instance.ts';
@@ -67,7 +66,6 @@ function addHeartbeatCommand(parent: Command): void {
 }
 
 interface DrainFlags extends DataFlags, ConfirmFlags {
-  readonly json?: boolean;
   readonly undo?: boolean;
 }
 

@@ -1,28 +1,28 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { checkDirectory } from '../../../../src/apps/shop/archive/archive-directory.ts';
-import { archiveOrders } from '../../../../src/apps/shop/archive/archive-run.ts';
-import { countOrders } from '../../../../src/apps/shop/archive/select-orders.ts';
+import { archiveOrders, countOrders } from '../../../../src/apps/shop/archive/archive-run.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
+import type { ArchiveFile, ArchivePage } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { MINUTE_MS } from '../../../../src/lib/base/time-units.ts';
 import { makeSchedule, type Schedule } from '../../../../src/lib/calendar/schedule.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { durationWithin } from '../../../../src/lib/text/duration.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { abortOnStop } from '../../../connection/abort-on-stop.ts';
 import {
   dataCommand,
   type DataFlags,
+  onCluster,
   serveWithClient,
   withClient,
 } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
-import { parseMoment } from '../../../input/moment.ts';
-import { timeParser } from '../../../input/parsers.ts';
+import { parseMoment, timeParser, wholeParser } from '../../../input/parsers.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure, reportFailure } from '../../../output/failure.ts';
-import { note, printDone } from '../../../output/output.ts';
+import { note, printDone, printJson, printTable } from '../../../output/output.ts';
 
 interface Flags extends DataFlags, ConfirmFlags {
   readonly to: string;
@@ -44,6 +44,14 @@ const SLEEP_MS_MAX: number = MINUTE_MS;
 const HELP = `
 Orders are deleted from the store only after their file is on disk and verified. After an interruption, run the command
 again with the same directory: each order is archived exactly once. Orders with an open payment or refund stay.`;
+
+interface Flags extends DataFlags {
+  readonly order?: number;
+  readonly user?: number;
+}
+
+const HEADINGS = ['ARCHIVED', 'ORDERS', 'IDS', 'CREATED', 'HOST', 'FILE'];
+const parseId = wholeParser(1, Number.MAX_SAFE_INTEGER);
 
 /** Adds `kvorum shop order archive`. */
 export function addArchiveCommand(parent: Command): void {
@@ -148,4 +156,46 @@ async function serve(client: Client, flags: Flags): Promise<void> {
     while (!signal.aborted && Date.now() < dueMs)
       await sleep(Math.min(dueMs - Date.now(), SLEEP_MS_MAX), { signal });
   }
+}
+
+/** Adds `kvorum shop order archives`. */
+export function addListArchivesCommand(parent: Command): void {
+  const command = dataCommand(parent, 'archives', 'List the files that hold archived orders', [
+    'npx kvorum shop order archives',
+    'npx kvorum shop order archives --order 31 --json',
+  ])
+    .option('--order <id>', 'only files that may hold this order', parseId)
+    .option('--user <id>', 'only files that may hold orders of this user', parseId);
+  onCluster(command, async ({ client, call }, { order, user, json }: Flags) => {
+    const filter = {
+      ...(order !== undefined && { orderId: order }),
+      ...(user !== undefined && { userId: user }),
+    };
+    const files: ArchiveFile[] = [];
+    let page: ArchivePage;
+    do {
+      page = await client.shop.orders.archives(filter, { ...call, after: files.at(-1)?.sequence ?? 0 });
+      files.push(...page.files);
+    } while (page.more);
+    const { totals } = page;
+    if (json === true) return printJson({ files, totals });
+    if (files.length > 0) printTable(HEADINGS, files.map(rowOf));
+    const unlisted = totals.unlisted === 0 ? '' : `; the oldest ${totals.unlisted} are no longer listed`;
+    note(`the archive has ${plural(totals.orders, 'order')} in ${plural(totals.files, 'file')}${unlisted}`);
+  });
+}
+
+function rowOf({
+  archivedWallMs,
+  count,
+  orderIds,
+  createdWallMs,
+  host,
+  path,
+}: ArchiveFile): readonly string[] {
+  const days = [createdWallMs.first, createdWallMs.last].map((wallMs) =>
+    formatTimestamp(wallMs).slice(0, 10),
+  );
+  const ids = `${orderIds.first} to ${orderIds.last}`;
+  return [formatTimestamp(archivedWallMs), String(count), ids, days.join(' to '), host, path];
 }

@@ -3,8 +3,7 @@ import { formatPrice } from '../../../../src/apps/shop/csv/format-products.ts';
 import type { ListError } from '../../../../src/apps/shop/csv/list-error.ts';
 import type { ImportStep } from '../../../../src/apps/shop/csv/plan-import.ts';
 import { context } from '../../../context.ts';
-import { shorten } from '../../../output/bytes-text.ts';
-import { note, print, printTable } from '../../../output/output.ts';
+import { note, print, printTable, shorten } from '../../../output/output.ts';
 import { signs } from '../../../output/signs.ts';
 
 const HEADINGS = ['LINE', 'SKU', 'NAME', 'IMPORT'];

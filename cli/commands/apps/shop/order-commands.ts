@@ -4,8 +4,7 @@ import { dataCommand, type DataFlags, onCluster } from '../../../connection/data
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { parseWhole } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
-import { addArchiveCommand } from './archive.ts';
-import { addListArchivesCommand } from './list-archives.ts';
+import { addArchiveCommand, addListArchivesCommand } from './archive.ts';
 import { findUser, namedLines, parseId, productIdOf, userIdOf } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
 import { addListOrdersCommand } from './order-list.ts';

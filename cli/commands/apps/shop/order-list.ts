@@ -9,8 +9,7 @@ import type {
   OrderState,
 } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { parseWhole } from '../../../input/parsers.ts';
-import { addPeriodFlags, type PeriodFlags } from '../../../input/period.ts';
+import { addPeriodFlags, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
 import { printJson } from '../../../output/output.ts';
 import { userIdOf } from './named-records.ts';
 import { printOrders } from './rows.ts';

@@ -18,7 +18,6 @@ import { accepted } from './refusal.ts';
 import { readShopCatalog, type ShopCatalog } from './shop-catalog.ts';
 
 interface Flags extends DataFlags, ConfirmFlags {
-  readonly json?: boolean;
   readonly encoding?: string;
   readonly decimal?: DecimalSign;
   readonly overwrite?: boolean;

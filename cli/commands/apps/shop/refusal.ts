@@ -1,6 +1,5 @@
 import type { ShopRefusal } from '../../../../src/core/machine/features/shop/shop-types.ts';
-import { EXIT } from '../../../output/exit-status.ts';
-import type { ExitStatus } from '../../../output/exit-status.ts';
+import { EXIT, type ExitStatus } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
 
 const EXIT_STATUS: Readonly<Record<ShopRefusal, ExitStatus>> = {

@@ -1,10 +1,9 @@
 import type { Order, Product, User } from '../../../../src/core/machine/features/shop/shop-types.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { DataFlags, CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { shorten } from '../../../output/bytes-text.ts';
 import { fitColumns } from '../../../output/fit-columns.ts';
-import { printJson, printTable } from '../../../output/output.ts';
+import { printJson, printTable, shorten } from '../../../output/output.ts';
 import { type PriceStyle, priceStyle } from './price.ts';
 
 const USER_HEADINGS = ['USER', 'NAME', 'EMAIL', 'ROLE', 'REGISTERED'];

@@ -1,10 +1,9 @@
 import { Argument, type Command } from 'commander';
 import { SHOP_SERVICES, type ShopServiceName } from '../../../../src/apps/shop/shop-services.ts';
 import type { Client } from '../../../../src/client/client.ts';
-import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { errorStack, StoreError } from '../../../../src/lib/base/errors.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
-import { dataCommand, serveWithClient } from '../../../connection/data-command.ts';
-import type { DataFlags } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { parseListenPort, parsePause, timeOption } from '../../../input/parsers.ts';
@@ -60,7 +59,7 @@ async function serve(names: readonly ShopServiceName[], flags: ServeFlags): Prom
       noticeMs: notice,
       onLoginFailed: (name, requestId) =>
         note(`login of ${JSON.stringify(name)} failed: request ${requestId}`),
-      onBug: (error, requestId) => note(`request ${requestId} failed: ${describe(error)}`),
+      onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
     });
     if (json) printJson({ services, url });
     else print(`shop: ${services.join(', ')} on ${url}`);
@@ -78,8 +77,4 @@ async function untilReady(client: Client): Promise<void> {
       note(`${error.message}: still trying`);
     }
   }
-}
-
-function describe(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

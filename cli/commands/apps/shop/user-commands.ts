@@ -1,6 +1,6 @@
 import { Argument, type Command, Option } from 'commander';
 import type { Role, User } from '../../../../src/core/machine/features/shop/shop-types.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { addLimitFlag, type LimitFlag, parseWhole } from '../../../input/parsers.ts';

@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander';
 import type { Client } from '../../../../src/client/client.ts';
 import { DEFAULT_ENDPOINTS } from '../../../../src/client/default-endpoints.ts';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
 import type { LogReplay } from '../../../../src/node/backup/log-replay.ts';
 import { decryptStream, type Identities } from '../../../../src/operations/backup/age-stream.ts';
@@ -23,8 +23,7 @@ import { accessOf } from '../../../connection/access-flags.ts';
 import { connectNamed } from '../../../connection/connect-named.ts';
 import type { DataFlags } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { parseStart } from '../../../input/moment.ts';
-import { collect, parseWhole } from '../../../input/parsers.ts';
+import { collect, parseStart, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { note, printJson, printStderr } from '../../../output/output.ts';
 

@@ -2,14 +2,13 @@ import type { Command } from 'commander';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { context } from '../../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmationPrompt,
   type ConfirmFlags,
   isConfirmed,
 } from '../../../input/confirm.ts';
-import { notFound, reportFailure } from '../../../output/failure.ts';
+import { notFound, reported } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { printDone } from '../../../output/output.ts';
 import { openBackupInput, printBackupSummary } from './backup-source.ts';
@@ -43,16 +42,14 @@ function addVerifyBackupCommand(parent: Command): void {
   ])
     .argument('<file>', 'the backup; - reads standard input')
     .option('--json', 'print JSON')
-    .action(async (file: string, flags: IdentityFlags & { readonly json?: boolean }) => {
-      const { json = false } = flags;
-      try {
+    .action(
+      reported(async (file: string, flags: IdentityFlags & { readonly json?: boolean }) => {
+        const { json = false } = flags;
         const { TrialNode } = await import('../../../../src/node/backup/trial-node.ts');
         const input = await openBackupInput(file, flags, await identitiesOf(flags));
         printBackupSummary('whole', await checkBackup(input, new TrialNode()), json);
-      } catch (error) {
-        context().setExitStatus(reportFailure(error, { json }));
-      }
-    });
+      }),
+    );
 }
 
 /** Adds `kvorum backup unplan`, which deletes a backup plan that is no longer run, so that it raises no alarm. */

@@ -7,9 +7,8 @@ import type { Identities } from '../../../../src/operations/backup/age-stream.ts
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { reportFailure } from '../../../output/failure.ts';
-import { formatTime } from '../../../output/format-time.ts';
-import { note, print, printJson, printTable } from '../../../output/output.ts';
+import { reported } from '../../../output/failure.ts';
+import { formatTime, note, print, printJson, printTable } from '../../../output/output.ts';
 import { addPointFlags, backupOpener, hasPoint, type PointFlags } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 
@@ -36,15 +35,13 @@ export function addDrillCommand(parent: Command): void {
     .addOption(new Option('--to <dir>', 'backup directory, as given to `backup run`').env('KVORUM_BACKUP_TO'))
     .option('--check', 'exit after the check')
     .addHelpText('after', HELP)
-    .action(async (given: string | undefined, flags: DrillFlags) => {
-      try {
+    .action(
+      reported(async (given: string | undefined, flags: DrillFlags) => {
         const identities = await identitiesOf(flags);
         const file = given ?? (await (hasPoint(flags) ? findDirectory : findBackup)(flags, identities));
         if (file !== undefined) await drill(file, flags, identities);
-      } catch (error) {
-        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
-      }
-    });
+      }),
+    );
 }
 
 /** Finds the directory to replay: `--to`, or that of the newest backup. */

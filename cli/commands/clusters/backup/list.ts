@@ -5,16 +5,14 @@ import {
   type LogRange,
   recoverable,
 } from '../../../../src/core/machine/features/backup/backup-requests.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { parseWhole } from '../../../input/parsers.ts';
-import { addPeriodFlags, isWithin, type PeriodFlags } from '../../../input/period.ts';
+import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
 import { fitColumns } from '../../../output/fit-columns.ts';
 import { formatRecoverable } from '../../../output/format-recoverable.ts';
-import { formatTime } from '../../../output/format-time.ts';
-import { note, printJson, printTable } from '../../../output/output.ts';
+import { formatTime, note, printJson, printTable } from '../../../output/output.ts';
 
 interface ListFlags extends DataFlags, PeriodFlags {
   readonly limit?: number;

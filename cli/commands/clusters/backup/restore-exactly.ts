@@ -1,4 +1,4 @@
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { Backup, BackupHeader } from '../../../../src/node/backup/backup-file.ts';
 import { allKeysOf, type BackedUpKey } from '../../../../src/node/backup/backup-keys.ts';
 import { PROGRESS_INTERVAL_MS } from '../../../../src/operations/backup/backup-input.ts';
@@ -10,10 +10,9 @@ import {
 } from '../../../../src/operations/backup/exact-restore.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { askYes, canAsk, type ConfirmFlags } from '../../../input/confirm.ts';
-import { toJsonBytes, toWord } from '../../../output/bytes-text.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
-import { note, print, printDone, printJson } from '../../../output/output.ts';
+import { note, print, printDone, printJson, toJsonBytes, toWord } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 
 /** A backup that has been verified, and that can be read several times. */

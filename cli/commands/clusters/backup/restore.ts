@@ -2,14 +2,13 @@ import type { Command } from 'commander';
 import type { Backup } from '../../../../src/node/backup/backup-file.ts';
 import { checkBackup } from '../../../../src/operations/backup/backup-input.ts';
 import { dataCommand, withClient, type CliContext } from '../../../connection/data-command.ts';
-import { context } from '../../../context.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
-import { badUsage, reportFailure } from '../../../output/failure.ts';
+import { badUsage, reported } from '../../../output/failure.ts';
 import { note, printJson } from '../../../output/output.ts';
 import {
   addPointFlags,
@@ -62,42 +61,38 @@ export function addRestoreBackupCommand(parent: Command): void {
     .option('--overwrite', 'with --prefix: also overwrite existing keys')
     .option('--exact', 'with --prefix: also overwrite keys, and remove those that the backup lacks')
     .addHelpText('after', HELP)
-    .action(async (file: string, directory: string | undefined, flags: RestoreFlags) => {
-      const { prefix } = flags;
-      if (directory !== undefined && prefix === undefined && flags.exact !== true)
-        return restoreAll(file, directory, flags);
-      return withClient(flags, async (work) => {
-        if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix');
-        if (directory !== undefined || prefix === undefined)
-          throw badUsage('give either a directory or --prefix');
-        await restorePrefix(file, prefix, flags, work);
-      });
-    });
+    .action(
+      reported(async (file: string, directory: string | undefined, flags: RestoreFlags) => {
+        const { prefix } = flags;
+        if (directory !== undefined && prefix === undefined && flags.exact !== true)
+          return restoreAll(file, directory, flags);
+        return withClient(flags, async (work) => {
+          if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix');
+          if (directory !== undefined || prefix === undefined)
+            throw badUsage('give either a directory or --prefix');
+          await restorePrefix(file, prefix, flags, work);
+        });
+      }),
+    );
 }
 
 async function restoreAll(file: string, directory: string, flags: RestoreFlags): Promise<void> {
   const { json = false, dryRun = false } = flags;
   process.umask(0o077);
-  try {
-    if (dryRun && hasPoint(flags)) await replayLog(file, flags, await identitiesOf(flags));
-    // A dry run reports no losses, because a full restore accepts only an empty directory.
-    if (dryRun) return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
-    const { restoreBackup } = await import('../../../../src/node/backup/restore-backup.ts');
-    const { header, clusterId, nodeId } = await restoreBackup(
-      await backupOpener(file, flags, await identitiesOf(flags))(),
-      directory,
-    );
-    if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags);
-    if (json) return printJson({ clusterId, node: nodeId, revision: header.revision });
-    note(
-      `restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`,
-    );
-    note(
-      `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT`,
-    );
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json }));
-  }
+  if (dryRun && hasPoint(flags)) await replayLog(file, flags, await identitiesOf(flags));
+  // A dry run reports no losses, because a full restore accepts only an empty directory.
+  if (dryRun) return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
+  const { restoreBackup } = await import('../../../../src/node/backup/restore-backup.ts');
+  const { header, clusterId, nodeId } = await restoreBackup(
+    await backupOpener(file, flags, await identitiesOf(flags))(),
+    directory,
+  );
+  if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags);
+  if (json) return printJson({ clusterId, node: nodeId, revision: header.revision });
+  note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);
+  note(
+    `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT`,
+  );
 }
 
 /** Restores the keys with a prefix. A first pass verifies the file, so that nothing is written from a corrupt backup. */

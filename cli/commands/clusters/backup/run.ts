@@ -3,7 +3,7 @@ import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { requestBackup } from '../../../../src/client/cluster/request-backup.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import type { LogShipperEvent } from '../../../../src/operations/backup/log/log-shipper.ts';
 import type {
@@ -17,8 +17,7 @@ import { dataCommand, type DataFlags, serveWithClient } from '../../../connectio
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
-import { formatTime } from '../../../output/format-time.ts';
-import { note, printJson } from '../../../output/output.ts';
+import { formatTime, note, printJson } from '../../../output/output.ts';
 import { recipientsOf } from './key-flags.ts';
 import {
   addRunOptions,

@@ -9,8 +9,7 @@ import { supervisorLogPath } from '../../../../cluster/supervisor-process.ts';
 import { lineLog } from '../../../../src/node/event-log.ts';
 import { context } from '../../../context.ts';
 import { type LiveTableOptions, showLiveTable } from './live-table.ts';
-import { reportingFailure } from './run.ts';
-import type { ClusterFlags } from './run.ts';
+import { type ClusterFlags, reportingFailure } from './run.ts';
 
 /** Interval in ms at which the supervisor checks whether any process is left to supervise. */
 const POLL_INTERVAL_MS = 1_000;

@@ -1,13 +1,11 @@
 import type { Command } from 'commander';
-import { ClusterError } from '../../../../cluster/cluster-error.ts';
-import type { ClusterErrorKind } from '../../../../cluster/cluster-error.ts';
+import { ClusterError, type ClusterErrorKind } from '../../../../cluster/cluster-error.ts';
 import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { context } from '../../../context.ts';
-import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import type { ExitStatus } from '../../../output/exit-status.ts';
+import { EXIT, EXIT_MEANINGS, type ExitStatus, exitStatusHelp } from '../../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { printDone } from '../../../output/output.ts';

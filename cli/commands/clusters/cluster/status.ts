@@ -9,8 +9,7 @@ import { EXIT } from '../../../output/exit-status.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 import { notRunningMessage } from './find-part.ts';
 import { formatProcesses, toRow } from './node-table.ts';
-import { clusterCommand, withCluster } from './run.ts';
-import type { ClusterFlags } from './run.ts';
+import { clusterCommand, type ClusterFlags, withCluster } from './run.ts';
 import { printConsulHint, printEtcdHint } from './what-to-try.ts';
 
 /** Adds `kvorum cluster status`, which shows the role, term and progress of every node, and the shop. */

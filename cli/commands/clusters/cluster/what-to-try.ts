@@ -4,8 +4,7 @@ import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findLogin } from '../../../connection/saved-logins.ts';
 import { note } from '../../../output/output.ts';
 import type { OpenShop } from './open-shop.ts';
-import { DEFAULT_PORT } from './start-options.ts';
-import type { StartFlags } from './start-options.ts';
+import { DEFAULT_PORT, type StartFlags } from './start-options.ts';
 
 interface CurlOptions {
   /** Address of the shop, such as `http://127.0.0.1:7404`. */

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { note, print, printJson, printStderr, printTable } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import type { ArchiveCopies, BackupCopies, Copies } from './find-copies.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { poll } from '../../../../src/lib/process/retry.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { CatchUpTracker } from '../../../../src/operations/node/catch-up-tracker.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { findMember } from '../../../connection/find-member.ts';

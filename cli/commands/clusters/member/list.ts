@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { MemberList } from '../../../../src/client/members-client.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { describeSnapshotProgress } from '../../../../src/operations/node/catch-up-tracker.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';

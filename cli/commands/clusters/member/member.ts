@@ -1,8 +1,25 @@
+import { text } from 'node:stream/consumers';
 import type { Command } from 'commander';
+import { expectOk as requireAccepted } from '../../../../src/client/access/request-node.ts';
+import { eitherSignal } from '../../../../src/lib/process/either-signal.ts';
+import { accepted } from '../../../connection/auth-refusal.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { parseTime, timeOption } from '../../../input/parsers.ts';
+import { note, print, printJson } from '../../../output/output.ts';
 import { addAddMemberCommand, addMemberMaintenanceCommands, addVoteCommands } from './change-commands.ts';
-import { addInviteMemberCommand } from './invite.ts';
 import { addListMembersCommand } from './list.ts';
 import { addSpareMemberCommand } from './spare.ts';
+
+interface Flags extends DataFlags {
+  readonly ttl: number;
+  readonly label?: string;
+}
+
+const HELP = `
+The token is valid for one node. It contains the hash of the cluster's CA, so the new node needs no other file. Its holder can
+join as a node, with full access: treat it like a password.
+
+Nodes that sign certificates need the CA key: \`npx kvorum node --ca-key ca-key.pem ...\`.`;
 
 /** Adds `kvorum member`, which lists and changes the members of a running cluster. */
 export function addMemberCommand(program: Command): void {
@@ -15,4 +32,45 @@ export function addMemberCommand(program: Command): void {
   addVoteCommands(member);
   addSpareMemberCommand(member);
   addMemberMaintenanceCommands(member);
+}
+
+/** Adds `kvorum member invite`, which prints a join token for a new node. */
+function addInviteMemberCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'invite',
+    'Print a token that lets one new node join a cluster with TLS',
+    ['npx kvorum member invite > join.token', 'npx kvorum member invite --ttl 24h --label "rack 7"'],
+  )
+    .addOption(timeOption('--ttl <time>', 'time until the token expires', { parse: parseTime, usual: '1h' }))
+    .option('--label <text>', 'what the token is for')
+    .addHelpText('after', HELP);
+  onCluster(command, async (work, flags: Flags) => {
+    const { label, ttl: ttlMs } = flags;
+    const options = { ...work.call, ttlMs, ...(label !== undefined && { label }) };
+    const { id, token } = accepted(await work.client.auth.invite(await authorityOf(work), options));
+    if (flags.json === true) return printJson({ id, token });
+    print(token);
+    note('Copy it to the host of the new node, and start the node with an empty directory:');
+    note(`  npx kvorum node --join ${flags.endpoints} --token-file FILE --address HOST:PORT --dir DIR`);
+  });
+}
+
+/** Requests the CA from all nodes in parallel and uses the first response, so that one hanging node causes no delay. */
+async function authorityOf({ client, call, http }: CliContext): Promise<string> {
+  await client.ready(call);
+  const nodes = await http();
+  const answered = new AbortController();
+  const signal = eitherSignal([call.signal, answered.signal, AbortSignal.timeout(call.timeoutMs)]);
+  const ask = async (endpoint: string): Promise<string> => {
+    const answer = await nodes.request(endpoint, { method: 'GET', path: '/certificate', signal });
+    return (JSON.parse(await text(await requireAccepted(answer))) as { readonly ca: string }).ca;
+  };
+  try {
+    return await Promise.any(client.endpoints.map(ask));
+  } catch (error) {
+    throw error instanceof AggregateError ? error.errors[0] : error;
+  } finally {
+    answered.abort();
+  }
 }

@@ -1,5 +1,5 @@
 import type { SpareReport } from '../../../../src/client/spares-client.ts';
-import { formatTime } from '../../../output/format-time.ts';
+import { formatTime } from '../../../output/output.ts';
 
 /** Describes which members are unresponsive, and which spare will replace each. */
 export function spareNotes({ spares, silent, replacing }: SpareReport): readonly string[] {

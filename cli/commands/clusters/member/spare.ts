@@ -5,8 +5,7 @@ import { findMember } from '../../../connection/find-member.ts';
 import { NODE_FORMS, parseNode } from '../../../input/node-name.ts';
 import { timeOption, timeParser } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
-import { formatTime } from '../../../output/format-time.ts';
-import { note, printJson } from '../../../output/output.ts';
+import { formatTime, note, printJson } from '../../../output/output.ts';
 
 interface SpareFlags extends DataFlags {
   readonly after: number;

@@ -3,9 +3,15 @@ import type { LogFormat } from '../../../../src/node/event-log.ts';
 import { parseHosts } from '../../../../src/operations/node/hosts.ts';
 import type { LaunchOptions } from '../../../../src/operations/node/launch-options.ts';
 import type { MemberAddress } from '../../../../src/wire/client-frames.ts';
-import { parseBytes } from '../../../input/byte-size.ts';
 import { parseNodeId } from '../../../input/node-name.ts';
-import { collect, flagParser, parseTime, parseWhole, timeParser } from '../../../input/parsers.ts';
+import {
+  collect,
+  flagParser,
+  parseBytes,
+  parseTime,
+  parseWhole,
+  timeParser,
+} from '../../../input/parsers.ts';
 import { parseSpareAfter } from '../member/spare.ts';
 
 /** Flags of `kvorum node`. */

@@ -6,7 +6,7 @@ import type { Client } from '../../../../src/client/client.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { hasTerminal } from '../../../../src/lib/process/stop-signals.ts';
 import { context } from '../../../context.ts';
-import { reportFailure } from '../../../output/failure.ts';
+import { reported, reportFailure } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { note } from '../../../output/output.ts';
 import { addSiteFlags, type SiteFlags } from './site-flags.ts';
@@ -23,59 +23,55 @@ export function addUpCommand(program: Command): void {
     addSiteFlags(command),
     ['npx kvorum up', 'npx kvorum up --config /etc/kvorum/kvorum.yaml'],
     HELP,
-  ).action((flags: SiteFlags) => runSite(flags));
+  ).action(reported(runSite));
 }
 
 async function runSite({ config, host }: SiteFlags): Promise<void> {
-  try {
-    requireNodeJs();
-    const { loadSite } = await import('./load-site.ts');
-    const { claimSite, SiteSupervisor } = await import('../../../../cluster/site/site-supervisor.ts');
-    const load = async (): Promise<LoadedSite> => {
-      const next = await loadSite(config, { host, onWait: (reason) => note(`still waiting: ${reason}`) });
-      await renew(next);
-      return next;
-    };
-    let loaded = await load();
-    for (const stream of [context().stdout, context().stderr]) stream.setMaxListeners(0);
-    const folder = await runtimeDirectoryOf(loaded);
-    const { logsFolder } = await import('../../../../cluster/site/site-hosts.ts');
-    claimSite(folder, note);
-    const logs = logsFolder(loaded.site);
-    const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note });
-    let shown: Promise<Client | undefined> | undefined;
-    context().onStopSignal((_, isAgain) => {
-      if (isAgain) return programs.kill();
-      // Deregister this host before stopping the processes, because deregistration needs its node to be running.
-      void shown?.then((client) => client?.close());
-      void programs.stop();
-    });
-    const follow = async (): Promise<void> => {
-      note(`up: ${loaded.programs.map(({ name }) => name).join(', ')}`);
-      await programs.follow(loaded.programs);
-      await (await shown)?.close();
-      shown = publishHost(loaded).catch(() => undefined);
-    };
-    const reload = async (): Promise<void> => {
-      try {
-        loaded = await load();
-      } catch (error) {
-        reportFailure(error, { json: false });
-        note('the previous configuration stays in effect');
-        return;
-      }
-      await follow();
-    };
-    if (!hasTerminal()) process.on('SIGHUP', () => void reload());
-    setInterval(() => {
-      renew(loaded).catch((error: unknown) => reportFailure(error, { json: false }));
-    }, RENEW_INTERVAL_MS).unref();
-    await follow();
-    context().setExitStatus(await programs.ended());
+  requireNodeJs();
+  const { loadSite } = await import('./load-site.ts');
+  const { claimSite, SiteSupervisor } = await import('../../../../cluster/site/site-supervisor.ts');
+  const load = async (): Promise<LoadedSite> => {
+    const next = await loadSite(config, { host, onWait: (reason) => note(`still waiting: ${reason}`) });
+    await renew(next);
+    return next;
+  };
+  let loaded = await load();
+  for (const stream of [context().stdout, context().stderr]) stream.setMaxListeners(0);
+  const folder = await runtimeDirectoryOf(loaded);
+  const { logsFolder } = await import('../../../../cluster/site/site-hosts.ts');
+  claimSite(folder, note);
+  const logs = logsFolder(loaded.site);
+  const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note });
+  let shown: Promise<Client | undefined> | undefined;
+  context().onStopSignal((_, isAgain) => {
+    if (isAgain) return programs.kill();
+    // Deregister this host before stopping the processes, because deregistration needs its node to be running.
+    void shown?.then((client) => client?.close());
+    void programs.stop();
+  });
+  const follow = async (): Promise<void> => {
+    note(`up: ${loaded.programs.map(({ name }) => name).join(', ')}`);
+    await programs.follow(loaded.programs);
     await (await shown)?.close();
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json: false }));
-  }
+    shown = publishHost(loaded).catch(() => undefined);
+  };
+  const reload = async (): Promise<void> => {
+    try {
+      loaded = await load();
+    } catch (error) {
+      reportFailure(error, { json: false });
+      note('the previous configuration stays in effect');
+      return;
+    }
+    await follow();
+  };
+  if (!hasTerminal()) process.on('SIGHUP', () => void reload());
+  setInterval(() => {
+    renew(loaded).catch((error: unknown) => reportFailure(error, { json: false }));
+  }, RENEW_INTERVAL_MS).unref();
+  await follow();
+  context().setExitStatus(await programs.ended());
+  await (await shown)?.close();
 }
 
 /** Registers this host's configuration in the cluster, and warns of configuration drift. A failure is not fatal. */

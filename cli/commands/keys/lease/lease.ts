@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import type { LeaseId } from '../../../../src/client/lease/lease-id.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
 import {
@@ -13,9 +13,16 @@ import {
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
 import { addLimitFlag, type LimitFlag, parseTime } from '../../../input/parsers.ts';
-import { toLine, toWord } from '../../../output/bytes-text.ts';
-import { formatTime } from '../../../output/format-time.ts';
-import { print, printResult, printDone, printJson, printTable } from '../../../output/output.ts';
+import {
+  formatTime,
+  print,
+  printDone,
+  printJson,
+  printResult,
+  printTable,
+  toLine,
+  toWord,
+} from '../../../output/output.ts';
 import { formatLeaseId, leaseNotFound, parseLeaseId } from './lease-id.ts';
 
 /** Adds `kvorum lease`, the commands for leases. */

@@ -4,8 +4,8 @@ import type { Txn } from '../../../../src/client/txn/txn.ts';
 import type { TxnDone } from '../../../../src/core/machine/root/txn/txn-requests.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { parseTime, parseWhole } from '../../../input/parsers.ts';
-import { toJsonBytes, toLine, toWord } from '../../../output/bytes-text.ts';
 import { badUsage } from '../../../output/failure.ts';
+import { toJsonBytes, toLine, toWord } from '../../../output/output.ts';
 import { type TextRange, withoutInternalKeys } from '../../../shared/internal-keys.ts';
 import { parseLeaseId } from '../lease/lease-id.ts';
 

@@ -13,10 +13,9 @@ import {
   type ConfirmFlags,
   isConfirmed,
 } from '../../../input/confirm.ts';
-import { toWord } from '../../../output/bytes-text.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
-import { note, print, printJson, printStderr } from '../../../output/output.ts';
+import { note, print, printJson, printStderr, toWord } from '../../../output/output.ts';
 import { keysToDelete } from '../delete.ts';
 import { readTxn, type TypedTxn } from './read-txn.ts';
 

@@ -5,9 +5,8 @@ import { builtModule } from '../../../../src/lib/base/built-module.ts';
 import { MUTANT_NAMES, type MutantName } from '../../../../src/testing/simulation/play/mutants.ts';
 import { NODES_MAX, readRun } from '../../../../src/testing/simulation/play/saved-run.ts';
 import { scenarioFrames, isScenario } from '../../../../src/testing/simulation/scenario/scenario-frames.ts';
-import { context } from '../../../context.ts';
 import { parseListenPort, wholeParser } from '../../../input/parsers.ts';
-import { reportFailure } from '../../../output/failure.ts';
+import { reported } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 import { readText } from '../sim/replay.ts';
@@ -58,7 +57,7 @@ export function addPlayCommand(program: Command): void {
       .option('--json', 'print one object'),
     ['npx kvorum play', 'npx kvorum play --nodes 3 --bug ash'],
     HELP,
-  ).action(play);
+  ).action(reported(play));
 }
 
 async function play({
@@ -70,25 +69,21 @@ async function play({
   port,
   json = false,
 }: PlayFlags): Promise<void> {
-  try {
-    // Load the `--test` module now, so that an error in it is reported once here rather than on each browser page.
-    await loadSubject(test);
-    const text = scenario === undefined ? undefined : await readScenario(scenario);
-    const { servePlay } = await import('../../../../src/apps/play/serve-play.ts');
-    const { url, closed } = await servePlay({
-      setup: { seed, nodes, ...(bug !== undefined && { bug }) },
-      text,
-      startThread: (setup) => startThread({ setup, test }),
-      port,
-      signals: true,
-      onBug: (error) => note(String(error)),
-    });
-    if (json) printJson({ url });
-    else print(`play: open ${url} in a browser`);
-    await closed;
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json }));
-  }
+  // Load the `--test` module now, so that an error in it is reported once here rather than on each browser page.
+  await loadSubject(test);
+  const text = scenario === undefined ? undefined : await readScenario(scenario);
+  const { servePlay } = await import('../../../../src/apps/play/serve-play.ts');
+  const { url, closed } = await servePlay({
+    setup: { seed, nodes, ...(bug !== undefined && { bug }) },
+    text,
+    startThread: (setup) => startThread({ setup, test }),
+    port,
+    signals: true,
+    onBug: (error) => note(String(error)),
+  });
+  if (json) printJson({ url });
+  else print(`play: open ${url} in a browser`);
+  await closed;
 }
 
 /** Reads a saved run or a scenario, and rejects an invalid file before any page is opened. */

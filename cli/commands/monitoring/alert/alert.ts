@@ -4,17 +4,22 @@ import { MONITOR_ELECTION } from '../../../../src/apps/alerts/election-names.ts'
 import type { Alert, PendingAlert } from '../../../../src/client/alerts/alerts-client.ts';
 import { dismissAlert } from '../../../../src/client/alerts/dismiss-alert.ts';
 import { SERVICE_DOWN } from '../../../../src/client/alerts/dismissal-names.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { findMember } from '../../../connection/find-member.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
-import { parseTime, parseWhole, timeOption } from '../../../input/parsers.ts';
-import { addPeriodFlags, isWithin, type PeriodFlags } from '../../../input/period.ts';
+import {
+  addPeriodFlags,
+  isWithin,
+  parseTime,
+  parseWhole,
+  type PeriodFlags,
+  timeOption,
+} from '../../../input/parsers.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
-import { formatTime } from '../../../output/format-time.ts';
 import { addExamples } from '../../../output/help-page.ts';
-import { note, print, printDone, printJson } from '../../../output/output.ts';
+import { formatTime, note, print, printDone, printJson } from '../../../output/output.ts';
 import { printSentences } from '../../../output/print-sentences.ts';
 import { readWithStaleFallback } from '../../../shared/read-with-stale-fallback.ts';
 import { rulesFile } from './alert-rules.ts';

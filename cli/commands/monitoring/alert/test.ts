@@ -5,7 +5,7 @@ import type { AlertList } from '../../../../src/client/alerts/alerts-client.ts';
 import { silencesOf } from '../../../../src/client/alerts/silences-of.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';

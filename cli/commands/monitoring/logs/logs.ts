@@ -10,10 +10,9 @@ import { findLogs } from '../../../../src/operations/logs/find-logs.ts';
 import { LogFile, type SourcedLogLine } from '../../../../src/operations/logs/log-file.ts';
 import { type Level, LEVELS } from '../../../../src/operations/logs/log-line.ts';
 import { context } from '../../../context.ts';
-import { parseWhole } from '../../../input/parsers.ts';
-import { addPeriodFlags, isWithin, type PeriodFlags } from '../../../input/period.ts';
+import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import { CommandFailure, reportFailure } from '../../../output/failure.ts';
+import { CommandFailure, reported } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { note } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
@@ -76,13 +75,11 @@ export function addLogsCommand(parent: Command): void {
       .option('--json', 'print one object per line'),
     ['npx kvorum logs', 'npx kvorum logs gateway --since 5m --level warn', 'npx kvorum logs --follow'],
     exitStatusHelp(EXIT_MEANINGS),
-  ).action(async (service: string | undefined, flags: LogsFlags) => {
-    try {
+  ).action(
+    reported(async (service: string | undefined, flags: LogsFlags) => {
       await showLogs(service, flags);
-    } catch (error) {
-      context().setExitStatus(reportFailure(error, { json: flags.json === true }));
-    }
-  });
+    }),
+  );
 }
 
 async function showLogs(service: string | undefined, flags: LogsFlags): Promise<void> {

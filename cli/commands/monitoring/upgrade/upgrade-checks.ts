@@ -1,7 +1,7 @@
 import type { NodeReport } from '../../../../src/client/client.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
-import { formatTime } from '../../../output/format-time.ts';
+import { formatTime } from '../../../output/output.ts';
 import { describeMachine, summarizeMachines } from '../../apps/machine/describe-machines.ts';
 
 /** The result of one pre-upgrade check. */

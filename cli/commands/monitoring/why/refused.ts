@@ -14,9 +14,9 @@ import { findRequest } from '../../../../src/service/requests/find-requests.ts';
 import type { HandledRequest } from '../../../../src/service/requests/handled-request.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
 import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';
-import { context, withCommandEnvironment } from '../../../context.ts';
+import { withCommandEnvironment } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { CommandFailure, reportFailure } from '../../../output/failure.ts';
+import { CommandFailure, reported } from '../../../output/failure.ts';
 import { trustOf } from '../../../shared/trust-of.ts';
 import { type Finding, printFinding } from './finding.ts';
 
@@ -38,13 +38,11 @@ export function addRefusedCommand(parent: Command): void {
   ])
     .option('--log <file>', 'log of a gateway (default: query the gateways, then the logs in --dir)')
     .option('--dir <path>', 'directory of a local cluster', DEFAULT_DIRECTORY)
-    .action(async (id: string, flags: RefusedFlags) => {
-      try {
+    .action(
+      reported(async (id: string, flags: RefusedFlags) => {
         printFinding(explainRequest(id, await findRefused(id, flags)), flags);
-      } catch (error) {
-        context().setExitStatus(reportFailure(error, { json: flags.json === true }));
-      }
-    });
+      }),
+    );
 }
 
 /** Looks a request up at the gateways, or else in their logs. */

@@ -11,8 +11,8 @@ import {
 } from '../../../../src/client/cluster/cluster-state.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
 import { rewordStored } from '../../../../src/lib/text/reword-stored.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { localNodeAdvice } from '../../../connection/local-advice.ts';
 import { NODE_FORMS, nodeIdOf, parseNode } from '../../../input/node-name.ts';

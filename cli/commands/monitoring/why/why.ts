@@ -5,9 +5,9 @@ import {
   type EvaluatedNode,
   PROBLEMS,
 } from '../../../../src/client/cluster/cluster-state.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
-import { formatTime } from '../../../output/format-time.ts';
+import { formatTime } from '../../../output/output.ts';
 import { inspectCluster, requireAccess } from '../../../shared/inspect-cluster.ts';
 import { type Finding, printFinding } from './finding.ts';
 import { addNotInRotationCommand } from './not-in-rotation.ts';

@@ -1,12 +1,10 @@
 import type { Command } from 'commander';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { AuditFilter } from '../../../../src/node/audit/audit-filter.ts';
 import type { AuditedKey, AuditEntry } from '../../../../src/node/audit/audit-line.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
-import { parseEnd, parseStart } from '../../../input/moment.ts';
-import { parseWhole } from '../../../input/parsers.ts';
-import { shorten, toWord } from '../../../output/bytes-text.ts';
-import { note, printJson, printTable } from '../../../output/output.ts';
+import { parseEnd, parseStart, parseWhole } from '../../../input/parsers.ts';
+import { note, printJson, printTable, shorten, toWord } from '../../../output/output.ts';
 import { readAuditEntries } from './read-audit-entries.ts';
 
 interface AuditFlags extends DataFlags {

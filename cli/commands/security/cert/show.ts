@@ -2,10 +2,10 @@ import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { readSecret } from '../../../../src/lib/files/read-secret.ts';
-import { formatTimestamp } from '../../../../src/lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { context } from '../../../context.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import { reportFailure } from '../../../output/failure.ts';
+import { reported } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { print, printJson } from '../../../output/output.ts';
 
@@ -40,13 +40,11 @@ export function addShowCertCommand(parent: Command): void {
       'npx kvorum cert show shop.pem --ca ca.pem --key shop-key.pem --host shop.example.org',
     ],
     HELP,
-  ).action(async (file: string, flags: ShowFlags) => {
-    try {
+  ).action(
+    reported(async (file: string, flags: ShowFlags) => {
       await show(file, flags);
-    } catch (error) {
-      context().setExitStatus(reportFailure(error, { json: flags.json === true }));
-    }
-  });
+    }),
+  );
 }
 
 async function show(file: string, flags: ShowFlags): Promise<void> {

@@ -3,10 +3,8 @@
 import type { Command } from 'commander';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
 import type { CertificateRequest, KeyedCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
-import { context } from '../../../context.ts';
 import { timeParser } from '../../../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import { reportFailure } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { print, printJson } from '../../../output/output.ts';
 
@@ -62,11 +60,7 @@ export function issueCommand(
 }
 
 /** Writes a certificate signed by the CA that the flags name. On failure, reports the error and returns undefined. */
-export function issueFrom(
-  flags: IssueFlags,
-  name: string,
-  request: CertificateRequest,
-): Promise<CertFiles | undefined> {
+export function issueFrom(flags: IssueFlags, name: string, request: CertificateRequest): Promise<CertFiles> {
   return writeCertificate(flags, name, async () => {
     const { issueCertificate } = await import('../../../../src/lib/tls/issue-certificate.ts');
     const authority = { cert: await readAuthority(flags.ca), key: await readAuthority(flags.caKey) };
@@ -74,28 +68,23 @@ export function issueFrom(
   });
 }
 
-/** Writes the certificate and key from `make`, and prints the file names. On failure, reports it and returns undefined. */
+/** Writes the certificate and key from `make`, and prints the file names. */
 export async function writeCertificate(
   { out, json = false }: CertFlags,
   name: string,
   make: () => Promise<KeyedCertificate>,
-): Promise<CertFiles | undefined> {
-  try {
-    const { writeNewFiles } = await import('../../../../src/lib/files/new-files.ts');
-    const path = out ?? fileName(name);
-    const files = { cert: `${path}.pem`, key: `${path}-key.pem` };
-    const { cert, key } = await make();
-    await writeNewFiles([
-      { path: files.key, text: key, mode: 0o600 },
-      { path: files.cert, text: cert, mode: 0o644 },
-    ]);
-    if (json) printJson(files);
-    else for (const file of [files.cert, files.key]) print(file);
-    return files;
-  } catch (error) {
-    context().setExitStatus(reportFailure(error, { json }));
-    return undefined;
-  }
+): Promise<CertFiles> {
+  const { writeNewFiles } = await import('../../../../src/lib/files/new-files.ts');
+  const path = out ?? fileName(name);
+  const files = { cert: `${path}.pem`, key: `${path}-key.pem` };
+  const { cert, key } = await make();
+  await writeNewFiles([
+    { path: files.key, text: key, mode: 0o600 },
+    { path: files.cert, text: cert, mode: 0o644 },
+  ]);
+  if (json) printJson(files);
+  else for (const file of [files.cert, files.key]) print(file);
+  return files;
 }
 
 async function readAuthority(file: string): Promise<Uint8Array> {

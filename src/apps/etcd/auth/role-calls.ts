@@ -36,8 +36,8 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     request: 'AuthRoleNamed',
     answer: 'AuthRoleGetResponse',
     handle: async ({ role }, context) => {
-      const { rights } = await findRole(role, context);
-      return { header: context.header(), perm: toEtcdPermissions(rights) };
+      const { rights: permissions } = await findRole(role, context);
+      return { header: context.header(), perm: toEtcdPermissions(permissions) };
     },
   }),
   unary({
@@ -64,10 +64,10 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     answer: 'EmptyResponse',
     handle: async ({ name, perm }, context) => {
       if (perm === undefined) throw new EtcdError('invalid-argument', 'permission is not given');
-      const { rights, roles } = await findRole(name, context);
+      const { rights: permissions, roles } = await findRole(name, context);
       // A new permission replaces the one for the same key range.
       return putRole(
-        { name, roles, rights: [...without(rights, perm), ...fromEtcdPermission(perm)] },
+        { name, roles, rights: [...without(permissions, perm), ...fromEtcdPermission(perm)] },
         context,
       );
     },
@@ -78,9 +78,9 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     request: 'AuthRoleRevokePermissionRequest',
     answer: 'EmptyResponse',
     handle: async ({ role: name, ...keys }, context) => {
-      const { rights, roles } = await findRole(name, context);
-      const left = without(rights, keys);
-      if (left.length === rights.length)
+      const { rights: permissions, roles } = await findRole(name, context);
+      const left = without(permissions, keys);
+      if (left.length === permissions.length)
         throw new EtcdError('failed-precondition', 'permission is not granted to the role');
       return putRole({ name, roles, rights: left }, context);
     },
@@ -138,19 +138,21 @@ function fromEtcdPermission({ permType, ...keys }: EtcdPermission): readonly Per
   return verbs.map((may) => ({ machine: KV_MACHINE, may, ...boundsOf(keys) }));
 }
 
-/** Returns `rights` without the key permissions for exactly this key range. */
+/** Returns `permissions` without the key permissions for exactly this key range. */
 function without(
-  rights: readonly Permission[],
+  permissions: readonly Permission[],
   keys: Omit<EtcdPermission, 'permType'>,
 ): readonly Permission[] {
   const { from, to } = boundsOf(keys);
-  return rights.filter((right) => right.machine !== KV_MACHINE || right.from !== from || right.to !== to);
+  return permissions.filter(
+    (right) => right.machine !== KV_MACHINE || right.from !== from || right.to !== to,
+  );
 }
 
 /** Converts key permissions to etcd's format, sorted by key. Other permissions have no etcd equivalent and are omitted. */
-function toEtcdPermissions(rights: readonly Permission[]): readonly Draft<'Permission'>[] {
+function toEtcdPermissions(permissions: readonly Permission[]): readonly Draft<'Permission'>[] {
   const verbs = new Map<string, { readonly right: Permission; readonly may: Set<Verb> }>();
-  for (const right of rights) {
+  for (const right of permissions) {
     if (right.machine !== KV_MACHINE && right.machine !== '*') continue;
     const name = JSON.stringify([right.from, right.to]);
     const known = verbs.get(name) ?? { right, may: new Set<Verb>() };

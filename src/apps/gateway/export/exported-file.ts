@@ -1,8 +1,9 @@
 import { once } from 'node:events';
-import { access, readFile, realpath, rm, stat } from 'node:fs/promises';
+import { readFile, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StoreError } from '../../../lib/base/errors.ts';
+import { exists } from '../../../lib/files/disk-error.ts';
 import { persistFile, checkOutputPath } from '../../../lib/files/persist-file.ts';
 import { type Exit, Subprocess } from '../../../lib/process/subprocess.ts';
 
@@ -109,16 +110,6 @@ function hiddenSibling(file: string, ending: string): string {
 
 async function modeOf(file: string): Promise<number> {
   return (await exists(file)) ? (await stat(file)).mode & 0o777 : MODE;
-}
-
-async function exists(file: string): Promise<boolean> {
-  try {
-    await access(file);
-    return true;
-  } catch (error) {
-    if (isMissing(error)) return false;
-    throw error;
-  }
 }
 
 function isMissing(error: unknown): boolean {

@@ -1,16 +1,13 @@
 import { present } from '../../../lib/base/assert.ts';
 import type { OpenFile } from './file-system.ts';
-import type { FrameHeader } from './frame.ts';
-import { FRAME_HEADER_BYTES, frameBody, readFrameHeader, SECTOR_BYTES } from './frame.ts';
-import type { LogRecord } from './log-records.ts';
-import { decodeRecords, describeRecord } from './log-records.ts';
+import { FRAME_HEADER_BYTES, frameBody, type FrameHeader, readFrameHeader, SECTOR_BYTES } from './frame.ts';
+import { decodeRecords, describeRecord, type LogRecord } from './log-records.ts';
 import { summariesAgree, type LogSummary } from './log-summary.ts';
 import { LogTail } from './log-tail.ts';
 import { RecoveredEntries } from './recovered-entries.ts';
 import type { Seal } from './seal.ts';
 import { SEGMENT_HEADER_BYTES } from './segment-header.ts';
-import type { Corruption, Segment } from './segment.ts';
-import { corrupt, framesEnd } from './segment.ts';
+import { corrupt, type Corruption, framesEnd, type Segment } from './segment.ts';
 
 /** End of the log, where reading stopped. */
 export interface LogEnd {

@@ -1,8 +1,7 @@
 /** The log's dedicated thread. It avoids libuv's thread pool, so state writes and password hashes cannot delay it. */
 
 import { randomInt } from 'node:crypto';
-import type { MessagePort } from 'node:worker_threads';
-import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
+import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import type { Entry } from '../../../core/raft/entry.ts';
 import type { DiskCapacity } from '../../../core/replica/shared/input.ts';
 import { present } from '../../../lib/base/assert.ts';

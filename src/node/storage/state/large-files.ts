@@ -1,5 +1,4 @@
-import { open, readdir, rename, stat, unlink } from 'node:fs/promises';
-import type { FileHandle } from 'node:fs/promises';
+import { type FileHandle, open, readdir, rename, stat, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { present } from '../../../lib/base/assert.ts';
 import { loadNativeCrc32 } from '../../../lib/codec/native-crc32.ts';

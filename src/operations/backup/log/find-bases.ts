@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { clusterName } from '../../../lib/text/cluster-name.ts';
-import { formatTimestamp } from '../../../lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import type { RecoveryTarget } from '../../../node/backup/log-replay.ts';
 import type { BackupReading } from '../backup-input.ts';

@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
-import { systemCode } from '../../../lib/files/disk-error.ts';
+import { exists, systemCode } from '../../../lib/files/disk-error.ts';
 import { persistFile, persistFileBy } from '../../../lib/files/persist-file.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import { encryptStream, type Recipients } from '../age-stream.ts';
@@ -162,14 +162,4 @@ async function readLabel(path: string): Promise<BackupLabel> {
   const text = await readFile(path, 'utf8');
   if (/^\{"index":\d+,"revision":\d+,"wallMs":\d+\}\n$/.test(text)) return JSON.parse(text) as BackupLabel;
   throw new Error(`${path} is damaged, so nothing was pruned: delete it`);
-}
-
-async function exists(path: string): Promise<boolean> {
-  try {
-    await access(path);
-    return true;
-  } catch (error) {
-    if (systemCode(error) === 'ENOENT') return false;
-    throw error;
-  }
 }

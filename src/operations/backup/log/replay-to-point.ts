@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
-import { formatTimestamp } from '../../../lib/text/format-timestamp.ts';
+import { formatTimestamp } from '../../../lib/text/timestamp.ts';
 import { type BackupHeader, readBackup } from '../../../node/backup/backup-file.ts';
 import { decodeLogChunks, type LogChunk } from '../../../node/backup/log-chunk.ts';
 import { LogReplay, type RecoveryTarget } from '../../../node/backup/log-replay.ts';

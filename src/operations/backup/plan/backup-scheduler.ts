@@ -14,7 +14,6 @@ import { sleep } from '../../../lib/process/retry.ts';
 import { BackupsClient } from '../backups-client.ts';
 import { BackupNames, type BackupClusterIdentity } from './backup-names.ts';
 import type { BackupTarget } from './backup-target.ts';
-import { latestErasure, nextErasure } from './latest-erasure.ts';
 import { isDue, type BackupCadence, type Slot, slotAt } from './slots.ts';
 import { whileLocked } from './while-locked.ts';
 
@@ -60,6 +59,9 @@ const CLOCK_POLL_INTERVAL_MS = 30_000;
 const STALL_TIMEOUT_MS = 15 * 60_000;
 /** Retry backoff: minimum and maximum delay in ms after a failed backup. Each consecutive failure doubles the delay. */
 const RETRY_BACKOFF_MS = { min: 60_000, max: 3_600_000 } as const;
+
+/** Interval in ms at which a waiting backup scheduler asks for erasures. */
+const ERASURE_POLL_MS = 3_000;
 
 /** Takes the scheduled backups of a plan. A distributed lock ensures that only one scheduler per plan is active. */
 export class BackupScheduler {
@@ -304,5 +306,20 @@ export class Watchdog {
   stop(): void {
     clearTimeout(this.#timer);
     this.#unlisten();
+  }
+}
+
+/** Reads the cluster's latest erasure; undefined if there is none. Waits for the cluster as long as necessary. */
+async function latestErasure(client: Client, signal: AbortSignal): Promise<Erasure | undefined> {
+  return (await client.past.erasures({ timeoutMs: Infinity, signal })).erasures[0];
+}
+
+/** Resolves once the cluster has an erasure after the known one, or the signal is aborted. */
+async function nextErasure(client: Client, known: Erasure | undefined, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    await sleep(ERASURE_POLL_MS, { signal });
+    if (signal.aborted) return;
+    const latest = await latestErasure(client, signal).catch(() => known);
+    if (latest?.index !== known?.index) return;
   }
 }

@@ -1,7 +1,9 @@
+import { Readable } from 'node:stream';
 import { TrialNode } from '../../../node/backup/trial-node.ts';
 import { decryptStream, encryptStream, type Recipients } from '../age-stream.ts';
 import { checkBackup } from '../backup-input.ts';
-import { PipeLog } from '../log/pipe-log.ts';
+import type { LogTarget, SegmentTask } from '../log/log-target.ts';
+import { segmentName } from '../log/segment-names.ts';
 import type { BackupTarget, BackupTask, StoredBackup } from './backup-target.ts';
 import type { UserCommand } from './user-command.ts';
 
@@ -50,5 +52,27 @@ export class PipeTarget implements BackupTarget {
 
   prune(): Promise<undefined> {
     return Promise.resolve(undefined);
+  }
+}
+
+/** Pipes each log segment to a user command, which is also responsible for retention. */
+class PipeLog implements LogTarget {
+  readonly #command: UserCommand;
+  readonly #recipients: Recipients;
+
+  constructor(command: UserCommand, recipients: Recipients) {
+    this.#command = command;
+    this.#recipients = recipients;
+  }
+
+  store(task: SegmentTask): Promise<void> {
+    return this.#command.pipe(segmentName(task, this.#recipients), task.signal, async (running) => {
+      const { bytes } = await encryptStream(Readable.from(task.chunks), this.#recipients);
+      for await (const piece of bytes) await running.write(piece);
+    });
+  }
+
+  holds(): Promise<boolean> {
+    return Promise.resolve(true);
   }
 }

@@ -9,8 +9,7 @@ import type {
 } from '../../../core/machine/store/keys/kv-types.ts';
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
-import { toText } from '../to-text.ts';
-import { claim } from '../violation.ts';
+import { claim, toText } from '../violation.ts';
 
 const NAME = 'past';
 

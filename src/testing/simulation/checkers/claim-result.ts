@@ -1,7 +1,6 @@
 import { deepEqual } from '../deep-equal.ts';
 import type { ReferenceEntry } from '../monitors/reference.ts';
-import { toText } from '../to-text.ts';
-import { claim } from '../violation.ts';
+import { claim, toText } from '../violation.ts';
 
 /** Compares the result of a command with the result that a model expects. @throws Violation that shows both */
 export function claimResult(

@@ -10,8 +10,7 @@ import type {
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
-import { toText } from '../to-text.ts';
-import { claim } from '../violation.ts';
+import { claim, toText } from '../violation.ts';
 import { commandsOf } from './batch-writes.ts';
 import { claimResult } from './claim-result.ts';
 import { CompletedQueries, type CompletedQuery } from './completed-queries.ts';

@@ -184,9 +184,9 @@ function after(before: State = EMPTY, command: AuthCommand): State {
 
 function may(state: State | undefined, user: string, touched: readonly KeyAccess[]): boolean {
   if (state === undefined || !state.isOn) return true;
-  const rights = (state.users.get(user) ?? []).flatMap((role) => state.roles.get(role) ?? []);
+  const permissions = (state.users.get(user) ?? []).flatMap((role) => state.roles.get(role) ?? []);
   return touched.every(({ may: verb, from, to }) =>
-    rights.some(
+    permissions.some(
       (right) =>
         right.machine === 'kv' && right.may === verb && right.from <= from && to <= (right.to ?? '\xff'),
     ),

@@ -9,8 +9,7 @@ import type {
 import type { CallRecord } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
-import { toText } from '../to-text.ts';
-import { claim } from '../violation.ts';
+import { claim, toText } from '../violation.ts';
 import { claimResult } from './claim-result.ts';
 import { isOfCollections } from './collection/collection-history.ts';
 import { CompletedQueries, type CompletedQuery } from './completed-queries.ts';

@@ -74,7 +74,8 @@ class GuardedWatch implements WatchReader {
       claim(
         mayReadSecrets(records, this.#user),
         NAME,
-        () => `node ${node} told ${this.#user}, who had no right: ${JSON.stringify(output).slice(0, 300)}`,
+        () =>
+          `node ${node} notified ${this.#user}, who had no permission: ${JSON.stringify(output).slice(0, 300)}`,
       );
     this.#watcher.take(watch, output);
   }
@@ -85,10 +86,10 @@ function mayReadSecrets(records: ReadRecords, user: string): boolean {
   const auth = machineRecords(records, 'kvorum-auth');
   if (auth.get('mode') !== 'on') return true;
   const { roles = [] } = auth.get<{ readonly roles: readonly string[] }>(`u${user}`) ?? {};
-  const rights = roles.flatMap(
+  const permissions = roles.flatMap(
     (role) => auth.get<{ readonly rights: readonly Permission[] }>(`r${role}`)?.rights ?? [],
   );
-  return rights.some(
+  return permissions.some(
     ({ machine, may, from, to }) =>
       machine === 'kv' && may === 'read' && from === SECRETS.from && to === SECRETS.to,
   );

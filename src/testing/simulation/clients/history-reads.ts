@@ -1,6 +1,6 @@
 import type { KvQuery } from '../../../core/machine/store/keys/kv-types.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
-import { drawReadKind } from '../workloads/read-kinds.ts';
+import { drawReadKind } from '../workloads/workload.ts';
 import type { World } from '../world.ts';
 
 const INTERVAL_MS = 400;

@@ -128,7 +128,7 @@ export class Requests {
   }
 
   /** Delivers a node's watch output to the readers of those watches. */
-  told(output: WatchOutput): void {
+  onWatchOutput(output: WatchOutput): void {
     const watches = output.kind === 'events' ? output.watches : [output.watch];
     if (watches.length > 1) this.#dependencies.marks.count('watches told together');
     for (const watch of watches) this.#watches.get(watch)?.take(watch, output);

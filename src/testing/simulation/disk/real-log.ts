@@ -74,7 +74,7 @@ export class RealLog {
   append(write: LogWrite): void {
     const log = this.#log;
     assert(log !== undefined, 'an open log is written to');
-    assert(log.append([encodeRecords(write)]) === 'written', 'the disk has room');
+    assert(log.append([encodeRecords(write)]) === 'written', 'the disk has space');
     log.seal();
     log.maintain();
   }

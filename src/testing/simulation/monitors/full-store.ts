@@ -21,7 +21,7 @@ export interface SpaceInfo {
   readonly isReserveUsed?: boolean;
   /** Whether queue messages have used up their share of the node's storage limit. */
   readonly isFullOfMessages?: boolean;
-  readonly room: DiskCapacity;
+  readonly diskSpace: DiskCapacity;
 }
 
 /**
@@ -61,21 +61,21 @@ export function isStoreFull(tree: RecordTree, bytesMax: number, share = 0): bool
  * @throws Violation
  */
 export function checkSpace(inputs: readonly Input[], { replies }: Output, space: SpaceInfo): void {
-  const { isFull, isReserveUsed = false, isFullOfMessages = false, room } = space;
+  const { isFull, isReserveUsed = false, isFullOfMessages = false, diskSpace } = space;
   for (const input of inputs) {
     if (input.kind !== 'command') continue;
     const { machine } = input.command;
     const reply = replies.find(({ caller }) => caller === input.caller);
     const isRefused = reply?.kind === 'error' && reply.code === 'NO_SPACE';
     const isTaken = reply === undefined || reply.kind === 'result';
-    const isShort = isFull || room !== 'ample' || (isFullOfMessages && MAY_SEND.includes(machine));
+    const isShort = isFull || diskSpace !== 'ample' || (isFullOfMessages && MAY_SEND.includes(machine));
     claim(
       !isRefused || isShort,
       NAME,
       () => `a command of ${machine} was refused, and there is enough space`,
     );
     claim(
-      !isRefused || room === 'full' || !isOf(FREES, input.command),
+      !isRefused || diskSpace === 'full' || !isOf(FREES, input.command),
       NAME,
       () => `a command of ${machine} that needs no space was refused`,
     );
@@ -85,7 +85,7 @@ export function checkSpace(inputs: readonly Input[], { replies }: Output, space:
       () => `a command of ${machine} that needs space was taken`,
     );
     claim(
-      !isOf(MAINTAINS, input.command) || (isReserveUsed ? !isTaken : !isRefused || room === 'full'),
+      !isOf(MAINTAINS, input.command) || (isReserveUsed ? !isTaken : !isRefused || diskSpace === 'full'),
       NAME,
       () =>
         `a command of ${machine} was ${isRefused ? 'refused before' : 'taken after'} the reserve was used up`,
@@ -107,10 +107,10 @@ const FREE_BYTES: Readonly<Record<DiskCapacity, number>> = {
 const RESERVE_BYTES = 1_000;
 
 /** Returns the inputs that report a disk's free space to a replica. */
-export function spaceInputs(room: DiskCapacity): readonly Input[] {
+export function spaceInputs(diskSpace: DiskCapacity): readonly Input[] {
   return [
-    { kind: 'free-space', bytes: FREE_BYTES[room], reserveBytes: RESERVE_BYTES },
-    { kind: 'disk-space', diskSpace: room },
+    { kind: 'free-space', bytes: FREE_BYTES[diskSpace], reserveBytes: RESERVE_BYTES },
+    { kind: 'disk-space', diskSpace },
   ];
 }
 

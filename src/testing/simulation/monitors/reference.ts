@@ -9,7 +9,7 @@ import { RecordTree } from '../../../core/records/record-tree.ts';
 import type { RecordChange } from '../../../core/records/records.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
-import type { Ledger } from '../properties/ledger.ts';
+import type { Ledger } from '../properties/property.ts';
 import type { Changed, CommittedChanges } from '../properties/state-follows-log.ts';
 import { claim } from '../violation.ts';
 

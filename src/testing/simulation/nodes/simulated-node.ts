@@ -252,15 +252,15 @@ export class SimulatedNode {
     );
   }
 
-  get room(): DiskCapacity {
+  get diskSpace(): DiskCapacity {
     return this.#diskSpace;
   }
 
   /** Sets the free space of the disk. With `full`, log writes wait until there is space again. */
-  setCapacity(room: DiskCapacity): void {
-    if (room === this.#diskSpace) return;
-    this.#diskSpace = room;
-    for (const input of spaceInputs(room)) this.give(input);
+  setCapacity(capacity: DiskCapacity): void {
+    if (capacity === this.#diskSpace) return;
+    this.#diskSpace = capacity;
+    for (const input of spaceInputs(capacity)) this.give(input);
     this.#releaseWrites();
   }
 
@@ -358,7 +358,7 @@ export class SimulatedNode {
       isFull: isStoreFull(records, stateBytesMax),
       isReserveUsed,
       isFullOfMessages,
-      room: this.#diskSpace,
+      diskSpace: this.#diskSpace,
     };
   }
 

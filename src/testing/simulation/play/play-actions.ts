@@ -5,7 +5,7 @@ import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
 import { linksWhere, type NodeLink } from '../faults/links.ts';
 import { FAULT_KINDS, type FaultKind } from '../faults/swarm.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
-import { toText } from '../to-text.ts';
+import { toText } from '../violation.ts';
 import { keyOf, leaderOf, parseLinks, nodeOf, numberOf, refuse } from './action-arguments.ts';
 import { guard, lock, unlock } from './lock-actions.ts';
 import type { Stage } from './stage.ts';

@@ -143,9 +143,9 @@ function nodeView(node: SimulatedNode, isMember: boolean): NodeView {
   };
 }
 
-function diskOf({ lies, room, isDiskSlow }: SimulatedNode): NodeView['disk'] {
+function diskOf({ lies, diskSpace, isDiskSlow }: SimulatedNode): NodeView['disk'] {
   if (lies) return 'lies';
-  if (room !== 'ample') return 'full';
+  if (diskSpace !== 'ample') return 'full';
   return isDiskSlow ? 'slow' : 'well';
 }
 

@@ -2,8 +2,7 @@ import type { Configuration } from '../../../core/raft/configuration.ts';
 import { present } from '../../../lib/base/assert.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
-import type { Ledger } from './ledger.ts';
-import { isQuorum, type Property, type TurnView } from './property.ts';
+import { isQuorum, type Ledger, type Property, type TurnView } from './property.ts';
 
 /**
  * An entry is committed only after a quorum has it on stable storage. The quorum is taken from the configuration

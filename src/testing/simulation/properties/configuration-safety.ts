@@ -5,8 +5,7 @@ import type { Entry } from '../../../core/raft/entry.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { NodeId, Term } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
-import type { Ledger } from './ledger.ts';
-import { type ClusterView, isQuorum, type Property, type TurnView } from './property.ts';
+import { type ClusterView, isQuorum, type Ledger, type Property, type TurnView } from './property.ts';
 
 /**
  * Rules that make a membership change safe, including joint consensus (Raft thesis, sections 4.1 to 4.3):

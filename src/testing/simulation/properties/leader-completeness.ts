@@ -1,8 +1,7 @@
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
-import type { Ledger } from './ledger.ts';
-import { type Property, type TurnView } from './property.ts';
+import type { Ledger, Property, TurnView } from './property.ts';
 
 /**
  * An entry that was committed in a term is in the logs of the leaders of all higher terms (Raft paper, figure 3).

@@ -2,8 +2,7 @@ import type { Entry } from '../../../core/raft/entry.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
-import { sameEntry } from './ledger.ts';
-import { type Property, type TurnView } from './property.ts';
+import { type Property, sameEntry, type TurnView } from './property.ts';
 
 interface Known {
   readonly entry: Entry;

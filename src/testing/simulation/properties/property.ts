@@ -1,9 +1,11 @@
 import type { Configuration } from '../../../core/raft/configuration.ts';
-import type { HardState, Position } from '../../../core/raft/entry.ts';
+import type { Entry, HardState, Position } from '../../../core/raft/entry.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { Input } from '../../../core/replica/shared/input.ts';
 import type { Output } from '../../../core/replica/shared/output.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
+import { sameBytes } from '../deep-equal.ts';
+import { claim } from '../violation.ts';
 
 /** The part of a node's log that is guaranteed to survive a power failure at this point. */
 export interface DurableLog {
@@ -20,6 +22,12 @@ export interface DurableLog {
 
 /** Exclusive upper bound on node ids. */
 const NODES_MAX = 1024;
+
+export interface Committed {
+  readonly entry: Entry;
+  /** Term of the leader that first committed the entry. It can be higher than the entry's term. */
+  readonly inTerm: Term;
+}
 
 /** Combines a node and a term into one number, as a key for maps. */
 export function keyInTerm(id: NodeId, term: Term): number {
@@ -75,4 +83,32 @@ function isMajorityOf(side: readonly NodeId[], ids: readonly NodeId[]): boolean 
   let among = 0;
   for (const id of side) if (ids.includes(id)) among++;
   return side.length === 0 || 2 * among > side.length;
+}
+
+/** All entries that the cluster has committed, in order. They never change, and every node must have the same entries. */
+export class Ledger {
+  readonly #committed: Committed[] = [];
+
+  get lastIndex(): Index {
+    return this.#committed.length;
+  }
+
+  at(index: Index): Committed | undefined {
+    return this.#committed[index - 1];
+  }
+
+  append(entry: Entry, inTerm: Term): void {
+    claim(
+      entry.index === this.lastIndex + 1,
+      'ledger',
+      () => `entry ${entry.index} does not follow ${this.lastIndex}`,
+    );
+    this.#committed.push({ entry, inTerm });
+  }
+}
+
+/** Whether both entries have the same index, term, kind and data. */
+export function sameEntry(a: Entry, b: Entry): boolean {
+  if (a === b) return true;
+  return a.index === b.index && a.term === b.term && a.kind === b.kind && sameBytes(a.data, b.data);
 }

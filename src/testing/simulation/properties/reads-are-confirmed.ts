@@ -4,8 +4,7 @@ import type { Message } from '../../../core/raft/message.ts';
 import type { CallerId, Consistency } from '../../../core/replica/shared/input.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
-import type { Ledger } from './ledger.ts';
-import { isQuorum, type Property, type TurnView } from './property.ts';
+import { isQuorum, type Ledger, type Property, type TurnView } from './property.ts';
 
 /** The cluster's state when a read arrived. A read is a query at any node, or a ReadIndex request at the leader. */
 interface ArrivedRead {

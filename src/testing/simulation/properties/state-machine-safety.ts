@@ -1,8 +1,7 @@
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { claim } from '../violation.ts';
-import { type Ledger, sameEntry } from './ledger.ts';
-import { type Property, type TurnView } from './property.ts';
+import { type Ledger, type Property, sameEntry, type TurnView } from './property.ts';
 
 /**
  * If a node has applied an entry at an index, no other node ever applies a different one there (Raft paper, figure 3).

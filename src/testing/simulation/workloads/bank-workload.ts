@@ -7,8 +7,7 @@ import { versionIn } from '../cluster-version.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
 import { type BankTransfer, checkBankRecords, checkGained, OPENING_BALANCE } from './bank.ts';
-import { drawReadKind } from './read-kinds.ts';
-import type { Submit, Workload } from './workload.ts';
+import { drawReadKind, type Submit, type Workload } from './workload.ts';
 
 const ACCOUNTS = ['a', 'b', 'c'] as const;
 const NAME = 'bank model';

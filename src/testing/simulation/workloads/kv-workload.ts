@@ -6,8 +6,7 @@ import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkKvHistory } from '../checkers/kv-history.ts';
 import type { ClientSwarm } from '../faults/swarm.ts';
 import { claim } from '../violation.ts';
-import { drawReadKind } from './read-kinds.ts';
-import type { FinishedRun, Submit, Workload } from './workload.ts';
+import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
 
 export type KvWorkloadOptions = Pick<ClientSwarm, 'keys' | 'readShare' | 'valueBytesMax'>;
 

@@ -1,7 +1,6 @@
 import type { Random } from '../../../lib/base/random.ts';
 import { checkLeaseHistory, LEASED_KEYS } from '../checkers/lease-history.ts';
-import { drawReadKind } from './read-kinds.ts';
-import type { FinishedRun, Submit, Workload } from './workload.ts';
+import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
 
 /** Some TTLs are short enough to expire during the idle phase at the end of a run. Others outlast most faults. */
 const TTLS_MS: readonly number[] = [300, 1000, 5000, 20_000];

@@ -6,8 +6,7 @@ import type {
 import type { Random } from '../../../lib/base/random.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkRegistryHistory } from '../checkers/registry-history.ts';
-import { drawReadKind } from './read-kinds.ts';
-import type { FinishedRun, Submit, Workload } from './workload.ts';
+import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
 
 /** Services that register, send heartbeats, stop responding and deregister, and clients that look them up. */
 export class RegistryWorkload implements Workload {

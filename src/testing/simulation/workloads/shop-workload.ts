@@ -4,7 +4,6 @@ import type { CallRecord } from '../calls.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkShopHistory } from '../checkers/shop-history.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
-import { drawReadKind } from './read-kinds.ts';
 import { archive } from './shop/archiving.ts';
 import { buy, checkOut, drawSku, setLine } from './shop/buying.ts';
 import { LoginTraffic } from './shop/login-traffic.ts';
@@ -12,7 +11,7 @@ import { refund, repeatReport, reportPayment, settleRefund } from './shop/paying
 import { RegistrationTraffic } from './shop/registration-traffic.ts';
 import { ShopChannel } from './shop/shop-channel.ts';
 import { addProduct, changeProduct } from './shop/stocking.ts';
-import type { Submit, Workload } from './workload.ts';
+import { drawReadKind, type Submit, type Workload } from './workload.ts';
 
 const USERS_MIN = 3;
 const PRODUCTS_MIN = 3;

@@ -11,8 +11,7 @@ import type { CallRecord } from '../calls.ts';
 import { checkTxnHistory } from '../checkers/txn-history.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
-import { drawReadKind } from './read-kinds.ts';
-import type { Submit, Workload } from './workload.ts';
+import { drawReadKind, type Submit, type Workload } from './workload.ts';
 
 const KEYS = 6;
 const ALL = { from: 't/', to: 't0' } as const;

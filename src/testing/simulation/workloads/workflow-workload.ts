@@ -142,7 +142,7 @@ export class WorkflowWorkload implements Workload {
       };
       world.events.after(tookMs * 1_000, () => random.pick(world.clients).submit(call, done));
     };
-    const goOn = (history: ReadonlySet<string>): void => {
+    const resume = (history: ReadonlySet<string>): void => {
       const effect = (name: string): string => `${EFFECTS}${delivery.id}/${name}`;
       const next = nextStep(history);
       if (next === 'end')
@@ -152,16 +152,16 @@ export class WorkflowWorkload implements Workload {
       if (next === 'wait')
         return submit(command({ kind: 'wait', ...delivery, name: 'paid', timeoutMs: WAIT_MS }), (result) => {
           const { step } = result as QueueResult & { kind: 'waited' };
-          if (step.state !== 'waiting') goOn(new Set([...history, labelOf(step)]));
+          if (step.state !== 'waiting') resume(new Set([...history, labelOf(step)]));
         });
       const key = effect(next.state === 'undone' ? `undo-${next.name}` : next.name);
       submit(withPut(key, { kind: 'step', ...delivery, ...next }), () =>
-        goOn(new Set([...history, labelOf(next)])),
+        resume(new Set([...history, labelOf(next)])),
       );
     };
     const body = { kind: 'steps', queue: QUEUE, id: delivery.id };
     submit({ kind: 'query', machine: QUEUES, body, consistency: 'linearizable' }, (result) =>
-      goOn(new Set((result as QueueQueryResult & { kind: 'steps' }).steps.map(labelOf))),
+      resume(new Set((result as QueueQueryResult & { kind: 'steps' }).steps.map(labelOf))),
     );
   }
 }

@@ -1,3 +1,4 @@
+import type { Consistency } from '../../../core/replica/shared/input.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../calls.ts';
 import type { Reference } from '../monitors/reference.ts';
@@ -19,4 +20,19 @@ export interface Workload {
   next(random: Random, submit: Submit): void;
   /** @throws Violation */
   check?(run: FinishedRun): void;
+}
+
+/** The consistency level of a query. */
+export interface ReadKind {
+  readonly consistency: Consistency;
+  readonly maxStaleMs?: number;
+}
+
+/** Draws a consistency level. Most reads are linearizable or lease reads. */
+export function drawReadKind(random: Random): ReadKind {
+  const choice = random.integer(1, 10);
+  if (choice <= 4) return { consistency: 'linearizable' };
+  if (choice <= 7) return { consistency: 'lease' };
+  if (choice === 8) return { consistency: 'stale' };
+  return { consistency: 'stale', maxStaleMs: random.pick([0, 20, 200, 1000, 5000]) };
 }

@@ -12,8 +12,8 @@ import {
   spaceInputs,
 } from '../../../../src/testing/simulation/monitors/full-store.ts';
 
-const FULL: SpaceInfo = { isFull: true, room: 'ample' };
-const EMPTY: SpaceInfo = { isFull: false, room: 'ample' };
+const FULL: SpaceInfo = { isFull: true, diskSpace: 'ample' };
+const EMPTY: SpaceInfo = { isFull: false, diskSpace: 'ample' };
 
 /** Checks the response to one command. No reply means that the node accepted it. */
 function check(machine: string, kind: string, isRefused: boolean, space: SpaceInfo): void {
@@ -41,9 +41,9 @@ test('a full store that rejects the wrong commands is detected', () => {
 });
 
 test('a full disk rejects all commands, and a nearly full disk those that need space', () => {
-  check('kv', 'delete', true, { isFull: false, room: 'full' });
-  check('kv', 'put', true, { isFull: false, room: 'low' });
-  expect(() => check('kv', 'delete', true, { isFull: false, room: 'low' })).toThrow('was refused');
+  check('kv', 'delete', true, { isFull: false, diskSpace: 'full' });
+  check('kv', 'put', true, { isFull: false, diskSpace: 'low' });
+  expect(() => check('kv', 'delete', true, { isFull: false, diskSpace: 'low' })).toThrow('was refused');
 });
 
 test('the size of the history does not make a store full', () => {
@@ -56,7 +56,7 @@ test('the size of the history does not make a store full', () => {
 });
 
 test('a store that is full of queue messages may reject only further messages', () => {
-  const space: SpaceInfo = { isFull: false, isFullOfMessages: true, room: 'ample' };
+  const space: SpaceInfo = { isFull: false, isFullOfMessages: true, diskSpace: 'ample' };
   check('kvorum-queue', 'send', true, space);
   expect(() => check('kv', 'put', true, space)).toThrow('there is enough space');
 });
@@ -71,12 +71,12 @@ test('a full store that keeps no reserve for existing work, or an unlimited one,
 
 test('a node that stores deleted values again on a low disk is detected', () => {
   const status = { lastIndex: 2, revision: 2, compactedRevision: 0 } as ReplicaStatus;
-  const store = (room: DiskCapacity) => (): void => {
+  const store = (diskSpace: DiskCapacity) => (): void => {
     const tree = new RecordTree();
     tree.space(DELETED_RECORDS).put('k', new Uint8Array(2_000));
     const state = { changes: tree.takeChanges(2), applied: { index: 2, term: 1 } };
     const limits = { stateBytesMax: 10_000, logEntriesMax: 50 };
-    new LowDiskCheck(1).afterTurn(spaceInputs(room), { state }, { status: () => status }, limits);
+    new LowDiskCheck(1).afterTurn(spaceInputs(diskSpace), { state }, { status: () => status }, limits);
   };
   expect(store('ample')).not.toThrow();
   expect(store('low')).toThrow('bytes of deleted values');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { CommittedIsDurable } from '../../../../src/testing/simulation/properties/committed-is-durable.ts';
-import { Ledger } from '../../../../src/testing/simulation/properties/ledger.ts';
+import { Ledger } from '../../../../src/testing/simulation/properties/property.ts';
 import { disk, entry, log, raft, turn } from './synthetic.ts';
 
 test('an entry on two of three disks may be committed', () => {

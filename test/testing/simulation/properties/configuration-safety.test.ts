@@ -3,7 +3,7 @@ import { encodeConfiguration } from '../../../../src/core/raft/configuration-cod
 import { bootstrapConfiguration, type Configuration } from '../../../../src/core/raft/configuration.ts';
 import type { Entry } from '../../../../src/core/raft/entry.ts';
 import { ConfigurationSafety } from '../../../../src/testing/simulation/properties/configuration-safety.ts';
-import { Ledger } from '../../../../src/testing/simulation/properties/ledger.ts';
+import { Ledger } from '../../../../src/testing/simulation/properties/property.ts';
 import { disk, entry, raft, turn, write } from './synthetic.ts';
 
 function of(voters: readonly number[], outgoing: readonly number[] = []): Configuration {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { LeaderCompleteness } from '../../../../src/testing/simulation/properties/leader-completeness.ts';
-import { Ledger } from '../../../../src/testing/simulation/properties/ledger.ts';
+import { Ledger } from '../../../../src/testing/simulation/properties/property.ts';
 import { entry, log, raft, turn } from './synthetic.ts';
 
 test('a leader of a later term that lacks a committed entry is detected', () => {

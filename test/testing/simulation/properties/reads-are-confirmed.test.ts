@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { RaftInspection } from '../../../../src/core/raft/inspection.ts';
 import type { Message } from '../../../../src/core/raft/message.ts';
 import type { Input } from '../../../../src/core/replica/shared/input.ts';
-import { Ledger } from '../../../../src/testing/simulation/properties/ledger.ts';
+import { Ledger } from '../../../../src/testing/simulation/properties/property.ts';
 import { ReadsAreConfirmed } from '../../../../src/testing/simulation/properties/reads-are-confirmed.ts';
 import { entry, log, raft, turn } from './synthetic.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Ledger } from '../../../../src/testing/simulation/properties/ledger.ts';
+import { Ledger } from '../../../../src/testing/simulation/properties/property.ts';
 import { StateMachineSafety } from '../../../../src/testing/simulation/properties/state-machine-safety.ts';
 import { entry, log, raft, turn } from './synthetic.ts';
 

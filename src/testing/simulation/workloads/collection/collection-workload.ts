@@ -20,8 +20,7 @@ import { checkCollectionReads, type ViewRead } from '../../checkers/collection/c
 import { checkRacingInserts } from '../../checkers/collection/racing-inserts.ts';
 import type { CommittedHistory } from '../../monitors/reference.ts';
 import { CoverageMarks } from '../../reports/coverage-marks.ts';
-import { drawReadKind } from '../read-kinds.ts';
-import type { Submit, Workload } from '../workload.ts';
+import { drawReadKind, type Submit, type Workload } from '../workload.ts';
 import {
   ACCOUNTS,
   ACCOUNTS_DEFINITION,

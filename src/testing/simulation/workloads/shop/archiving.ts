@@ -4,8 +4,7 @@ import type {
   ShopQueryResult,
 } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
-import { drawReadKind } from '../read-kinds.ts';
-import type { Submit } from '../workload.ts';
+import { drawReadKind, type Submit } from '../workload.ts';
 import type { ShopChannel } from './shop-channel.ts';
 
 /** Archives the closed orders that a query finds, or a recent order that may be open or outdated. */

@@ -1,8 +1,7 @@
 import type { ShopQueryResult, ShopCommand } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
 import type { Random } from '../../../../lib/base/random.ts';
-import { drawReadKind } from '../read-kinds.ts';
-import type { Submit } from '../workload.ts';
+import { drawReadKind, type Submit } from '../workload.ts';
 import type { ShopChannel } from './shop-channel.ts';
 
 export const PASSWORD_HASH: PasswordHash = {
