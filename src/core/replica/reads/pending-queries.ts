@@ -32,29 +32,19 @@ export interface Answerable {
  * aborted after `ticksMax`.
  */
 export class PendingQueries {
-  readonly #max: number;
   readonly #ticksMax: number;
   #size = 0;
   #nextRead = 1;
   readonly #asked = new RisingMap<PendingQuery>();
   #confirmed: Confirmed[] = [];
 
-  /**
-   * @param max - at most this many queries wait
-   * @param ticksMax - a query is aborted if the state has not reached its index after this many ticks
-   */
-  constructor(max: number, ticksMax: number) {
-    this.#max = max;
+  /** @param ticksMax - a query is aborted if the state has not reached its index after this many ticks */
+  constructor(ticksMax: number) {
     this.#ticksMax = ticksMax;
   }
 
   get waiting(): number {
     return this.#size;
-  }
-
-  /** Number of further queries that may wait. */
-  get remainingCapacity(): number {
-    return this.#max - this.#size;
   }
 
   /**

@@ -36,7 +36,7 @@ export class Reads {
   constructor(config: ReplicaConfig, raft: Raft, permissions: Permissions, timer: QueryTimer = NO_TIMER) {
     this.#config = config;
     this.#raft = raft;
-    this.#pending = new PendingQueries(config.pendingQueriesMax, config.raft.readTicksMax);
+    this.#pending = new PendingQueries(config.raft.readTicksMax);
     this.#freshness = new Freshness(config.raft.clockDriftMax);
     this.#long = new LongQueries(config, timer);
     this.#permissions = permissions;
