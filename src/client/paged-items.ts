@@ -6,29 +6,33 @@ type ReadPage<Field extends string, Item> = (
 ) => Promise<Readonly<Record<Field, readonly Item[]>> & { readonly more: boolean }>;
 
 /** Yields the items of a listing, and reads each page when it is needed. */
-export function eachItem<Field extends string, Item>(
+export async function* eachItem<Field extends string, Item>(
   field: Field,
   read: ReadPage<Field, Item>,
-): PagedItems<Item> {
-  let last: Item | undefined;
-  let hasMore = true;
-  return new PagedItems(async () => {
-    if (!hasMore) return undefined;
-    const page = await read(last);
-    last = page[field].at(-1);
-    hasMore = page.more && last !== undefined;
-    return page[field];
-  });
+): AsyncGenerator<Item, void, undefined> {
+  for await (const page of eachPage(field, read)) yield* page;
 }
 
-/** Reads all items of a listing. */
+/** Reads all items of a listing. The first request is sent at once, so that it keeps its order among the client's calls. */
 export async function allItems<Field extends string, Item>(
   field: Field,
   read: ReadPage<Field, Item>,
 ): Promise<Item[]> {
-  const all: Item[] = [];
-  for await (const item of eachItem(field, read)) all.push(item);
-  return all;
+  const pages = [];
+  for await (const page of eachPage(field, read)) pages.push(page);
+  return pages.flat();
+}
+
+async function* eachPage<Field extends string, Item>(
+  field: Field,
+  read: ReadPage<Field, Item>,
+): AsyncGenerator<readonly Item[], void, undefined> {
+  let last: Item | undefined;
+  do {
+    const page = await read(last);
+    yield page[field];
+    last = page.more ? page[field].at(-1) : undefined;
+  } while (last !== undefined);
 }
 
 /**
