@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { formatTable } from '../../cli/output/output.ts';
+import { refusingEndpoint } from '../client/fixture.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { PROGRAM } from './run-cli.ts';
+import { PROGRAM, run } from './run-cli.ts';
 
 test('a table can have 200,000 rows', () => {
   const rows = Array.from({ length: 200_000 }, (_, at) => [String(at), 'x']);
@@ -40,4 +41,14 @@ test('a partial write of the output makes a command fail with an error', () => {
 
 test('a command exits silently if its reader has closed the pipe', () => {
   expect(printPage('"$0" "$1" --help | true')).toMatchObject({ stderr: '' });
+});
+
+test.for([
+  { line: 'watch -qo json', isJson: true },
+  { line: 'run --service a --port 1 --meta bad -qo json -- true', isJson: true },
+  { line: 'run --service a --port 1 --meta bad -- true --json', isJson: false },
+])('the parsed flags of `$line` choose the format of its usage error', async ({ line, isJson }) => {
+  const { status, stderr } = await run(line.split(' '), { endpoints: [await refusingEndpoint()] });
+  expect(status).toBe(2);
+  expect(stderr).toMatch(isJson ? /^\{"error":\{"code":"BAD_USAGE"/ : /^error: .* \(BAD_USAGE\)\n/);
 });
