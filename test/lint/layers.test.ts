@@ -79,6 +79,8 @@ test.each([
   ['src/core/machine/features/queue/queue.ts', "import { shop } from '../shop/shop.ts';"],
   ['src/core/replica/replica.ts', "import { queue } from '../machine/features/queue/queue.ts';"],
   ['src/core/replica/reads/reads.ts', "import { Proposals } from '../writes/proposals.ts';"],
+  ['src/node/backup/log-replay.ts', "import { shop } from '../../core/machine/features/shop/shop.ts';"],
+  ['src/operations/backup/a.ts', "import { SHOP } from '../../core/machine/features/shop/shop-requests.ts';"],
   ['src/newcomer/file.ts', ''],
 ])('%s is refused: %s', (path, source) => {
   expect(wrongImports(path, source)).toHaveLength(1);

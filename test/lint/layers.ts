@@ -92,6 +92,8 @@ const INDEPENDENT: readonly (readonly string[])[] = [
 const MACHINE = 'src/core/machine';
 const REPLICA = 'src/core/replica';
 const FEATURES = `${MACHINE}/features`;
+/** The parts of the backup feature that are outside the core. */
+const BACKUP_DIRECTORIES = ['src/node/backup', 'src/operations/backup'];
 
 /** The entries of these directories, lowest first. Each may import only earlier ones. */
 export const ORDERED: Readonly<Record<string, readonly string[]>> = {
@@ -111,8 +113,8 @@ export const ORDERED: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Within `src/core`, only these files may import another feature's directory. All others ask a feature through
- * `BuiltInMachine` and `Requests`.
+ * Within `src/core`, `src/operations` and `src/node/backup`, only these files may import another feature's directory. All
+ * others ask a feature through `BuiltInMachine` and `Requests`.
  */
 export const FEATURE_IMPORTS: readonly {
   readonly file: string;
@@ -139,6 +141,11 @@ export const FEATURE_IMPORTS: readonly {
     file: `${REPLICA}/maintenance/preferred-leaders.ts`,
     features: ['leader', 'maintenance'],
     reason: "the leader's half of preferred leaders, which needs Raft",
+  },
+  {
+    file: 'src/node/backup/backup-counts.ts',
+    features: ['collection'],
+    reason: 'counts encoded records as a file streams by; `BuiltInMachine.counts` needs a loaded state',
   },
 ];
 
@@ -202,8 +209,9 @@ function isOutOfOrder(path: string, target: string): boolean {
 
 function isForeignFeature(path: string, target: string): boolean {
   const feature = entryOf(target, FEATURES);
-  if (feature === undefined || !isWithin(path, 'src/core') || feature === entryOf(path, FEATURES))
-    return false;
+  const own = BACKUP_DIRECTORIES.some((each) => isWithin(path, each)) ? 'backup' : entryOf(path, FEATURES);
+  const isRestricted = own !== undefined || isWithin(path, 'src/core') || isWithin(path, 'src/operations');
+  if (feature === undefined || !isRestricted || feature === own) return false;
   const allowed = FEATURE_IMPORTS.find(({ file }) => file === path)?.features ?? [];
   return allowed !== 'all' && !allowed.includes(feature);
 }
