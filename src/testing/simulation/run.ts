@@ -14,6 +14,7 @@ import { builtInMachines } from '../../node/built-in-machines.ts';
 import type { CallRecord, SimulatedCall } from './calls.ts';
 import { checkHistoryReads } from './checkers/check-history-reads.ts';
 import { checkExactlyOnce } from './checkers/exactly-once.ts';
+import { checkLogOrder, type IndexedOperation } from './checkers/log-order.ts';
 import { checkLogTime } from './checkers/log-time.ts';
 import { checkRestoredLog } from './checkers/restored-log.ts';
 import { checkRolloutHistory } from './checkers/rollout-history.ts';
@@ -21,7 +22,6 @@ import { checkSessionsLive } from './checkers/sessions-live.ts';
 import { checkShopRecords } from './checkers/shop-records.ts';
 import { markShop } from './checkers/shop/mark-shop.ts';
 import { checkWatch } from './checkers/watch-events.ts';
-import { checkWitnessOrder, type Witnessed } from './checkers/witness-order.ts';
 import { driveJobRunners } from './clients/drive-job-runners.ts';
 import { driveGuardedWatches } from './clients/guarded-watch.ts';
 import { driveHistoryReads } from './clients/history-reads.ts';
@@ -336,13 +336,13 @@ function checkHistory(world: World, { workloads }: Subject, revision: Revision):
 
 /** Checks that calls took effect in an order consistent with real time. */
 export function checkOrder(calls: readonly CallRecord[]): void {
-  const witnessed: Witnessed[] = [];
+  const indexed: IndexedOperation[] = [];
   for (const { call, answer, client, callUs, returnUs } of calls) {
     if (answer.kind !== 'ok' || (call.kind === 'query' && !isUpToDate(call, answer.staleMs))) continue;
     const kind = call.kind === 'command' ? 'write' : 'read';
-    witnessed.push({ client, callUs, returnUs, index: answer.index, kind });
+    indexed.push({ client, callUs, returnUs, index: answer.index, kind });
   }
-  checkWitnessOrder(witnessed);
+  checkLogOrder(indexed);
 }
 
 /** Updates the coverage counters for the situations that appear in the committed log. */

@@ -28,7 +28,7 @@ const STEPS_MAX = 5_000_000;
  * Checks linearizability: whether some order of the operations, each taking effect between its call and its return,
  * explains all their results.
  *
- * Use `checkWitnessOrder` instead if replies contain a log index. The search time grows exponentially with the number
+ * Use `checkLogOrder` instead if replies contain a log index. The search time grows exponentially with the number
  * of overlapping calls, so use only a few clients per key.
  *
  * Each key is checked separately, since a store is linearizable if each of its keys is. The algorithm is that of Wing

@@ -71,7 +71,7 @@ function isUnchangedRegistration(model: Model, command: RegistryCommand): boolea
 function checkNoEvent(command: RegistryCommand, index: number, events: readonly StoreEvent[]): void {
   const key = keyOf(command);
   const hasEvent = events.some((event) => event.machine === 'registry' && event.kind === 'register');
-  claim(!hasEvent, NAME, () => `entry ${index} registers ${key} as it was, and watchers were told`);
+  claim(!hasEvent, NAME, () => `entry ${index} registers ${key} as it was, and watchers were notified`);
 }
 
 function keyOf({ service, id }: RegistryCommand): string {

@@ -130,7 +130,7 @@ export class Requests {
   /** Delivers a node's watch output to the readers of those watches. */
   onWatchOutput(output: WatchOutput): void {
     const watches = output.kind === 'events' ? output.watches : [output.watch];
-    if (watches.length > 1) this.#dependencies.marks.count('watches told together');
+    if (watches.length > 1) this.#dependencies.marks.count('watches notified together');
     for (const watch of watches) this.#watches.get(watch)?.take(watch, output);
   }
 }

@@ -205,7 +205,7 @@ export class Safety {
     for (const message of send) {
       this.#snapshotMarks.observe(message);
       if (message.kind === 'append-request') this.#appendMarks.sent(message, node.replica?.inspect());
-      if (message.kind === 'state-hash') this.#marks.count('audit told to another');
+      if (message.kind === 'state-hash') this.#marks.count('state hash sent to a peer');
     }
     if (write?.truncateFrom !== undefined) {
       this.#marks.count('conflicting entries cut');
@@ -279,7 +279,7 @@ class SnapshotMarks {
     const answer = decodeAck(this.#codec, message.data);
     if (answer?.verdict === 'again') this.#marks.count('snapshot chunk asked for again');
     if (answer?.verdict === 'unusable') this.#marks.count('snapshot stream refused');
-    if (answer?.holdsMore === true) this.#marks.count('snapshot held of which a part was told');
+    if (answer?.holdsMore === true) this.#marks.count('snapshot held of which a part was reported');
   }
 
   #request(request: SnapshotRequest): void {

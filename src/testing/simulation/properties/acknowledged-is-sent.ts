@@ -30,7 +30,7 @@ export class AcknowledgedIsSent implements Property {
       matchIndex <= Math.max(sent, raft.commitIndex),
       this.name,
       () =>
-        `node ${id} told node ${to} in term ${term} that it holds entry ${matchIndex}; it was sent entries up to ${sent}`,
+        `node ${id} reported to node ${to} in term ${term} that it holds entry ${matchIndex}; it was sent entries up to ${sent}`,
     );
     const leader = cluster.raft(to);
     if (leader?.role !== 'leader' || leader.term !== term || raft.term !== term) return;
@@ -40,7 +40,7 @@ export class AcknowledgedIsSent implements Property {
       held === led || held === undefined || led === undefined,
       this.name,
       () =>
-        `node ${id} told node ${to} that it holds entry ${matchIndex}: its own is of term ${held}, the leader's of term ${led}`,
+        `node ${id} reported to node ${to} that it holds entry ${matchIndex}: its own is of term ${held}, the leader's of term ${led}`,
     );
   }
 }

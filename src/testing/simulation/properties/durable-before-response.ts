@@ -27,7 +27,7 @@ export class DurableBeforeResponse implements Property {
       safe,
       this.name,
       () =>
-        `node ${id} told node ${to} of its vote in term ${term}, but has term ${hardState.term} and vote ${hardState.vote} on disk`,
+        `node ${id} notified node ${to} of its vote in term ${term}, but has term ${hardState.term} and vote ${hardState.vote} on disk`,
     );
   }
 
@@ -36,7 +36,7 @@ export class DurableBeforeResponse implements Property {
       durable.lastIndex >= matchIndex,
       this.name,
       () =>
-        `node ${id} told node ${to} that it holds entry ${matchIndex}, but its disk ends at ${durable.lastIndex}`,
+        `node ${id} reported to node ${to} that it holds entry ${matchIndex}, but its disk ends at ${durable.lastIndex}`,
     );
     claim(
       durable.hardState.term >= term,

@@ -5,7 +5,7 @@ import { checkLeases } from './leases.ts';
 import { checkLocks } from './locks.ts';
 import { checkPermissions } from './permissions.ts';
 import { checkQueues } from './queues.ts';
-import { checkAgainstEvents, checkRegisters, checkStaleness, checkWitnesses } from './registers.ts';
+import { checkAgainstEvents, checkRegisters, checkStaleness, checkOrderOfLog } from './registers.ts';
 import { checkRegistry } from './registry.ts';
 import { checkCounters, checkSets } from './sets-and-counters.ts';
 import { checkShop } from './shop.ts';
@@ -16,7 +16,7 @@ import { checkWatches } from './watches.ts';
 /** The checks of a run, keyed by the guarantee that each verifies. */
 export const CHECKS: Readonly<Record<string, Check>> = {
   'registers are linearizable, key by key': checkRegisters,
-  'all answers agree with one order of the log and with real time': checkWitnesses,
+  'all answers agree with one order of the log and with real time': checkOrderOfLog,
   'every answer is what the order of all changes says': checkAgainstEvents,
   'stale reads are no staler than they may be': checkStaleness,
   'lists hold every acknowledged element once, in order': checkAppends,

@@ -1,7 +1,7 @@
 import type { HistoryOperation } from '../../../../src/testing/simulation/checkers/history.ts';
 import { checkLinearizable } from '../../../../src/testing/simulation/checkers/linearizability.ts';
-import { checkWitnessOrder } from '../../../../src/testing/simulation/checkers/witness-order.ts';
-import type { Witnessed } from '../../../../src/testing/simulation/checkers/witness-order.ts';
+import { checkLogOrder } from '../../../../src/testing/simulation/checkers/log-order.ts';
+import type { IndexedOperation } from '../../../../src/testing/simulation/checkers/log-order.ts';
 import { Violation } from '../../../../src/testing/simulation/violation.ts';
 import { type Operation, READS } from '../history.ts';
 import { allEvents } from './all-events.ts';
@@ -35,8 +35,8 @@ export function checkRegisters(evidence: Evidence): readonly string[] {
  * Checks all keys together: the order of the log entries that the responses name must not contradict real time. Only the
  * writes of a batch may share an entry, and their revisions must rise in the order of the calls.
  */
-export function checkWitnesses({ operations }: Evidence): readonly string[] {
-  const witnessed: Witnessed[] = [];
+export function checkOrderOfLog({ operations }: Evidence): readonly string[] {
+  const indexed: IndexedOperation[] = [];
   const lastWrites = new Map<number, Operation>();
   for (const operation of operations.toSorted((a, b) => a.callNs - b.callNs)) {
     const { client, op, outcome, index, revision = 0, output, callNs, returnNs } = operation;
@@ -46,10 +46,10 @@ export function checkWitnesses({ operations }: Evidence): readonly string[] {
     const continuesBatch = before?.client === client && (before.revision ?? Infinity) < revision;
     if (isWrite) lastWrites.set(index, operation);
     const kind = isWrite && !continuesBatch ? 'write' : 'read';
-    witnessed.push({ client, callUs: callNs / 1000, returnUs: returnNs / 1000, index, kind });
+    indexed.push({ client, callUs: callNs / 1000, returnUs: returnNs / 1000, index, kind });
   }
   try {
-    checkWitnessOrder(witnessed);
+    checkLogOrder(indexed);
     return [];
   } catch (error) {
     if (!(error instanceof Violation)) throw error;

@@ -21,10 +21,10 @@ test('a node may send votes and acknowledgements that are on its disk', () => {
 test('a vote that is not on disk is detected', () => {
   const property = new DurableBeforeResponse();
   expect(() => property.afterTurn(sending(vote, disk([], { term: 2, vote: 2 })))).toThrow(
-    'told node 2 of its vote',
+    'notified node 2 of its vote',
   );
   expect(() => property.afterTurn(sending(vote, disk([], { term: 3, vote: 1 })))).toThrow(
-    'told node 2 of its vote',
+    'notified node 2 of its vote',
   );
 });
 
@@ -34,7 +34,7 @@ test('a candidate that requests votes before its own vote is on disk is detected
   const property = new DurableBeforeResponse();
   property.afterTurn(sending(asking, disk([], { term: 3, vote: 1 })));
   expect(() => property.afterTurn(sending(asking, disk([], { term: 2, vote: 1 })))).toThrow(
-    'told node 1 of its vote',
+    'notified node 1 of its vote',
   );
 });
 

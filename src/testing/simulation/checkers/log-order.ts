@@ -1,6 +1,6 @@
 import { claim } from '../violation.ts';
 
-export interface Witnessed {
+export interface IndexedOperation {
   readonly client: number | string;
   readonly callUs: number;
   readonly returnUs: number;
@@ -20,8 +20,8 @@ const NAME = 'linearizability';
  *
  * @throws Violation if the order of the indexes contradicts real time, or if two writes have the same index
  */
-export function checkWitnessOrder(operations: readonly Witnessed[]): void {
-  const writes = new Map<number, Witnessed>();
+export function checkLogOrder(operations: readonly IndexedOperation[]): void {
+  const writes = new Map<number, IndexedOperation>();
   for (const each of operations) {
     if (each.kind === 'read') continue;
     const other = writes.get(each.index);
@@ -36,7 +36,7 @@ export function checkWitnessOrder(operations: readonly Witnessed[]): void {
   const byCall = [...operations].sort((a, b) => a.callUs - b.callUs);
   const byReturn = [...operations].sort((a, b) => a.returnUs - b.returnUs);
   let returned = 0;
-  let latest: Witnessed | undefined;
+  let latest: IndexedOperation | undefined;
   for (const each of byCall) {
     for (
       let next = byReturn[returned];
@@ -57,6 +57,6 @@ export function checkWitnessOrder(operations: readonly Witnessed[]): void {
   }
 }
 
-function describeOperation({ client, kind, index, callUs, returnUs }: Witnessed): string {
+function describeOperation({ client, kind, index, callUs, returnUs }: IndexedOperation): string {
   return `the ${kind} at index ${index} of client ${client} (${callUs} to ${returnUs} µs)`;
 }
