@@ -37,7 +37,8 @@ export async function readSiteFile(name: string): Promise<SiteFile> {
   const path = resolve(name);
   const fail = (detail: string): SettingsError => new SettingsError(name, [{ path: [], detail }]);
   const content = await readFile(path).catch((error: NodeJS.ErrnoException) => {
-    throw fail(REASONS[error.code ?? ''] ?? `cannot be read: ${error.message}`);
+    const detail = REASONS[error.code ?? ''] ?? `cannot be read: ${error.message}`;
+    throw new SettingsError(name, [{ path: [], detail, code: error.code }]);
   });
   if (content.length > FILE_BYTES_MAX) throw fail('is larger than 1 MiB');
   const text = decodeText(content);

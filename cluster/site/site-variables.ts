@@ -3,6 +3,7 @@ import { basename, resolve } from 'node:path';
 import { errorMessage } from '../../src/lib/base/errors.ts';
 import { isRecord } from '../../src/lib/base/is-object.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { systemCode } from '../../src/lib/files/disk-error.ts';
 import { textOf } from '../../src/lib/text/decode-text.ts';
 import { readEnvironment, type ReadEnvironment } from './read-environment.ts';
 import type { Environment, Setting } from './resolve-fields.ts';
@@ -39,7 +40,11 @@ export function readVariables(
     for (const detail of wrong) faults.push({ path: [found.name], detail: `${basename(path)}, ${detail}` });
     return variables;
   } catch (error) {
-    faults.push({ path: [found.name], detail: `cannot be read: ${errorMessage(error)}` });
+    faults.push({
+      path: [found.name],
+      detail: `cannot be read: ${errorMessage(error)}`,
+      code: systemCode(error),
+    });
     return {};
   }
 }

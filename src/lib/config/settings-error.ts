@@ -9,6 +9,8 @@ export interface SettingsIssue {
   /** Line number in the file, starting at 1. Absent if the configuration does not come from text. */
   readonly line?: number;
   readonly detail: string;
+  /** The system's error code, such as EACCES, if a file could not be read. */
+  readonly code?: string | undefined;
 }
 
 /** Thrown for an invalid configuration, with all its validation errors. Its code is CONFIG_INVALID. */

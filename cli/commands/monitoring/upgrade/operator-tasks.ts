@@ -4,8 +4,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { INSTALL_DIRECTORY, UNIT, UNIT_PATH } from '../../../../cluster/site/site-files.ts';
 import type { ListedRole } from '../../../../src/client/auth/auth-client.ts';
 import { parsePermissionText } from '../../../../src/client/auth/permission-text.ts';
-import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { PUBLIC_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-keys.ts';
+import { SettingsError } from '../../../../src/lib/config/settings-error.ts';
+import { systemCode } from '../../../../src/lib/files/disk-error.ts';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { ifAllowed } from '../../../connection/if-allowed.ts';
@@ -162,7 +163,7 @@ export async function checkSiteFiles(
     return { check, state: 'note', detail: `add to ${unit}: ${missing.map(([line]) => line).join(', ')}` };
   } catch (error) {
     // Only the site's own user may read its secrets, so another user cannot tell.
-    if (/EACCES|permission denied/i.test(errorMessage(error)))
+    if (error instanceof SettingsError ? error.faults.some(isUnreadable) : isUnreadable(error))
       return { check, state: 'note', detail: 'not known: run this with sudo' };
     return {
       check,
@@ -170,4 +171,8 @@ export async function checkSiteFiles(
       detail: `${site} is not valid: \`npx kvorum config check --all-hosts --config ${site}\` says why`,
     };
   }
+}
+
+function isUnreadable(failure: unknown): boolean {
+  return systemCode(failure) === 'EACCES';
 }
