@@ -1,4 +1,5 @@
 import { isObject } from '../src/lib/base/is-object.ts';
+import { parseJsonFields } from '../src/lib/base/parse-json.ts';
 import { ClusterError } from './cluster-error.ts';
 import { updateJsonBestEffort, readJson, writeJson } from './json-file.ts';
 import { lastLines, logSize } from './last-lines.ts';
@@ -211,18 +212,9 @@ export function readExitReason(logPath: string, fromByte: number): ExitReason {
 
 /** Formats a JSON log event as text, if it is an error. */
 function textOfEvent(line: string): string | undefined {
-  const event = parse(line);
+  const event = parseJsonFields(line); // The line may be truncated, or not JSON.
   if (event?.['level'] !== 'error') return undefined;
   const { event: name, code, message, advice } = event;
   const parts = [name, code, message ?? advice].filter((part) => typeof part === 'string');
   return parts.join(': ');
-}
-
-function parse(line: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined; // The line is truncated, or is not JSON.
-  }
 }

@@ -4,7 +4,7 @@
 
 import { createPublicKey, type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
 import { StoreError } from '../base/errors.ts';
-import { isObject } from '../base/is-object.ts';
+import { parseJsonFields } from '../base/parse-json.ts';
 import { readKey } from './read-pem.ts';
 
 /** Body of `POST /certificate`. */
@@ -69,7 +69,7 @@ export function formerCertificate({ publicKey, certificate, signature }: Renewal
  * @throws StoreError BAD_REQUEST
  */
 export function parseSigningRequest(text: string): SigningRequest {
-  const fields = fieldsOf(text);
+  const fields = { ...parseJsonFields(text) };
   const { publicKey, token, incarnation, certificate, signature } = fields;
   const count = Object.keys(fields).length;
   if (typeof publicKey === 'string' && count === 3) {
@@ -98,15 +98,6 @@ export function readPublicKey(text: string): KeyObject {
     // The error below says what is expected.
   }
   throw new StoreError('BAD_REQUEST', '`publicKey` must be a public EC key in PEM format');
-}
-
-function fieldsOf(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const body: unknown = JSON.parse(text);
-    return isObject(body) ? { ...body } : {};
-  } catch {
-    return {};
-  }
 }
 
 /** Returns the text to sign. Its fixed prefix makes the signature useless for any other purpose (domain separation). */

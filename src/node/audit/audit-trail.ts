@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { gunzipSync } from 'node:zlib';
 import type { AppliedChange } from '../../core/machine/root/applied-change.ts';
+import { parseJsonOr } from '../../lib/base/parse-json.ts';
 import type { EventLog } from '../event-log.ts';
 import { type AuditFile, fileName, listFiles, openFile, applyRetention } from './audit-files.ts';
 import { type AuditFilter, matchesFilter } from './audit-filter.ts';
@@ -173,11 +174,7 @@ function append(file: number, lines: Uint8Array): number {
 }
 
 function parseLine(line: string): AuditEntry | undefined {
-  try {
-    return JSON.parse(line) as AuditEntry;
-  } catch {
-    return undefined; // a line truncated by a crash
-  }
+  return parseJsonOr<AuditEntry | undefined>(line, undefined); // A crash may have truncated the line.
 }
 
 /** Returns the position of the last recorded change, and truncates any partial line that a crash left after it. */

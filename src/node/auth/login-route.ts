@@ -6,7 +6,7 @@ import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import { backoffMs } from '../../lib/base/backoff-ms.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { isObject } from '../../lib/base/is-object.ts';
+import { parseJsonFields } from '../../lib/base/parse-json.ts';
 import { setWithEviction } from '../../lib/base/set-with-eviction.ts';
 import { verifyPassword } from '../../lib/passwords/password.ts';
 import { type NodeHttpResponse, type HttpRoute, refusal } from '../http/http.ts';
@@ -93,7 +93,7 @@ async function check(
 
 /** @throws StoreError BAD_REQUEST */
 function parseLoginRequest(text: string): LoginRequest {
-  const body = parseJson(text);
+  const body = { ...parseJsonFields(text) };
   const { user, password, ttlMs = LOGIN_TTL_MS, ...rest } = body;
   const isTime = typeof ttlMs === 'number' && ttlMs >= LOGIN_MIN_MS && ttlMs <= LOGIN_MAX_MS;
   if (typeof user !== 'string' || typeof password !== 'string' || !isTime || Object.keys(rest).length > 0) {
@@ -102,15 +102,6 @@ function parseLoginRequest(text: string): LoginRequest {
     throw new StoreError('BAD_REQUEST', message);
   }
   return { user: user.normalize('NFC'), password, ttlMs };
-}
-
-function parseJson(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const body: unknown = JSON.parse(text);
-    return isObject(body) ? { ...body } : {};
-  } catch {
-    return {};
-  }
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import { parseJsonOr } from '../../../lib/base/parse-json.ts';
 
 /** An address for one kind of caller, such as those in the same network (`lan`). */
 export interface TaggedAddress {
@@ -45,18 +46,10 @@ export function noteOf(instance: ServiceInstance): HostNote {
   if (instance.hostNote === undefined) return EMPTY;
   const before = known.get(instance);
   if (before !== undefined) return before;
-  const note = readNote(instance.hostNote);
+  // Ignore invalid JSON, because any client can write `hostNote`.
+  const note = parseJsonOr<HostNote>(instance.hostNote, EMPTY);
   known.set(instance, note);
   return note;
-}
-
-function readNote(text: string): HostNote {
-  try {
-    return JSON.parse(text) as HostNote;
-  } catch {
-    // Ignore invalid JSON, because any client can write `hostNote`.
-    return EMPTY;
-  }
 }
 
 /** Returns the address of an instance's host. */

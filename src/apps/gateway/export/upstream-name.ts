@@ -1,3 +1,5 @@
+import { parseJsonOr } from '../../../lib/base/parse-json.ts';
+
 /**
  * Returns a service's unique upstream name for nginx and HAProxy. The `kvorum-` prefix avoids clashes with the user's
  * own hosts and sections. Characters outside `a-z0-9_-` are hex-encoded; this includes capitals, because nginx ignores
@@ -26,11 +28,8 @@ export function serviceComment(service: string): string {
 
 /** Returns the services of an exported file. */
 export function servicesIn(text: string): readonly string[] {
-  return Array.from(text.matchAll(/^# Service ("(?:[^"\\\n]|\\.)*")$/gm), ([, name = '""']) => {
-    try {
-      return String(JSON.parse(name));
-    } catch {
-      return ''; // the line was edited by hand
-    }
-  }).filter((name) => name !== '');
+  return Array.from(
+    text.matchAll(/^# Service ("(?:[^"\\\n]|\\.)*")$/gm),
+    ([, name = '""']) => String(parseJsonOr(name, '')), // Invalid if the line was edited by hand.
+  ).filter((name) => name !== '');
 }

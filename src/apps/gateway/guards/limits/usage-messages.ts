@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Client } from '../../../../client/client.ts';
+import { parseJsonOr } from '../../../../lib/base/parse-json.ts';
 import { sleep } from '../../../../lib/process/retry.ts';
 import { watchWithRetry } from '../../../../service/watch-with-retry.ts';
 import type { BucketSize } from './token-buckets.ts';
@@ -110,11 +111,7 @@ export class UsageMessages {
 
 /** Parses a gateway's message. Malformed text counts as an empty message. */
 function readMessage(text: string): Message {
-  try {
-    return { from: '', ...(JSON.parse(text) as Partial<Message> | null) };
-  } catch {
-    return { from: '' };
-  }
+  return { from: '', ...parseJsonOr<Partial<Message> | null>(text, null) };
 }
 
 function usesIn(list: unknown): readonly CallerUsage[] {

@@ -3,6 +3,7 @@
 import { createHash, createHmac, createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContext } from 'node:tls';
+import { parseJsonOr } from '../../../../lib/base/parse-json.ts';
 import { type KeyedCertificate, requestCertificate } from '../../../../lib/tls/issue-certificate.ts';
 import { retryAfterMs } from '../../../../service/calls/retry-after.ts';
 import { type AcmeResponse, sendAcmeRequest } from './acme-request.ts';
@@ -194,7 +195,7 @@ export class AcmeClient {
       const answer = await sendAcmeRequest(url, { method: 'POST', body, trust, signal });
       this.#nonce = nonceIn(answer);
       if (answer.status < 400) return answer;
-      const problem = readProblem(answer.text);
+      const problem = parseJsonOr<ProblemDocument>(answer.text, { detail: answer.text.slice(0, 200) });
       if (problem.type === BAD_NONCE && attempt < NONCE_ATTEMPTS_MAX) continue;
       this.#countsAgainstLimits = true;
       throw new AcmeError(describe(problem), retryAfterMs(answer.headers['retry-after']));
@@ -239,14 +240,6 @@ function encode(text: string): string {
 function nonceIn({ headers }: AcmeResponse): string | undefined {
   const nonce = headers['replay-nonce'];
   return typeof nonce === 'string' ? nonce : undefined;
-}
-
-function readProblem(text: string): ProblemDocument {
-  try {
-    return JSON.parse(text) as ProblemDocument;
-  } catch {
-    return { detail: text.slice(0, 200) };
-  }
 }
 
 function describe({ type, detail, subproblems = [] }: ProblemDocument = {}): string {

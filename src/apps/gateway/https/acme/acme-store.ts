@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import type { Client } from '../../../../client/client.ts';
 import type { CallOptions } from '../../../../client/options.ts';
 import { GATEWAY_SECRETS } from '../../../../lib/base/gateway-store-keys.ts';
+import { parseJsonOr } from '../../../../lib/base/parse-json.ts';
 
 /** Key prefix of all ACME data. Only gateways may read it. */
 const ACME_PREFIX = `${GATEWAY_SECRETS}acme/`;
@@ -50,7 +51,8 @@ export class AcmeStore {
     const states = new Map<string, StoredState>();
     for await (const entry of this.#client.kv.scan({ prefix: HOSTS_PREFIX }, call))
       states.set(entry.key.slice(HOSTS_PREFIX.length), {
-        state: readState(entry.text()),
+        // A corrupt state counts as empty, so that the host gets a new certificate.
+        state: parseJsonOr<HostState>(entry.text(), EMPTY_HOST_STATE),
         modRevision: entry.modRevision,
       });
     return states;
@@ -99,14 +101,5 @@ export class AcmeStore {
     for await (const entry of this.#client.kv.scan({ prefix: CHALLENGES_PREFIX }, call))
       challengeResponses.set(entry.key.slice(CHALLENGES_PREFIX.length), entry.text());
     return challengeResponses;
-  }
-}
-
-/** Parses a state. A corrupt one counts as empty, so that the host gets a new certificate. */
-function readState(text: string): HostState {
-  try {
-    return JSON.parse(text) as HostState;
-  } catch {
-    return EMPTY_HOST_STATE;
   }
 }

@@ -1,6 +1,7 @@
 /** Readers for the fields of collection requests. */
 
 import { isObject, isRecord } from '../../../../lib/base/is-object.ts';
+import { parseJsonOr } from '../../../../lib/base/parse-json.ts';
 import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
 import { type Field, field, withDefault } from '../../framework/field.ts';
 import { malformed } from '../../framework/parse.ts';
@@ -58,7 +59,7 @@ const jsonText = field.text({ min: 2, max: DOCUMENT_BYTES_MAX });
 export const documentText: Field<string> = {
   read(fields, name) {
     const text = jsonText.read(fields, name);
-    const value = parseJson(text);
+    const value = parseJsonOr<unknown>(text, undefined);
     if (!isRecord(value)) malformed(`${name} must be a JSON object`);
     // A tagged value, such as a map, adds up to three levels.
     if (isDeeperThan(value, 3 * DOCUMENT_DEPTH_MAX)) malformed(`${name} is nested too deeply`);
@@ -97,12 +98,4 @@ export function isDocumentKey(key: unknown): key is DocumentKey {
 function isDeeperThan(value: unknown, depthMax: number): boolean {
   if (!isObject(value)) return false;
   return depthMax === 0 || Object.values(value).some((inner) => isDeeperThan(inner, depthMax - 1));
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,3 +1,4 @@
+import { parseJsonFields } from '../../../../lib/base/parse-json.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { type Field, field } from '../../framework/field.ts';
 import { malformed } from '../../framework/parse.ts';
@@ -107,11 +108,5 @@ export const GATEWAY_REQUESTS: Requests<GatewayCommand, GatewayResult, GatewayQu
 };
 
 function isJsonObject(text: string): boolean {
-  if (!text.startsWith('{')) return false;
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return text.startsWith('{') && parseJsonFields(text) !== undefined;
 }
