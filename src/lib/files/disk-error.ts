@@ -87,11 +87,13 @@ export function diskError(error: unknown, doing: string): StoreError {
 
 /** Whether a file or directory exists. Throws if that cannot be known, as without permission. */
 export async function exists(path: string): Promise<boolean> {
-  try {
-    await access(path);
-    return true;
-  } catch (error) {
-    if (systemCode(error) === 'ENOENT') return false;
+  return (await unlessMissing(access(path).then(() => true))) ?? false;
+}
+
+/** Awaits a file operation. Returns undefined if the file or directory does not exist. */
+export function unlessMissing<T>(operation: Promise<T>): Promise<T | undefined> {
+  return operation.catch((error: unknown) => {
+    if (systemCode(error) === 'ENOENT') return undefined;
     throw error;
-  }
+  });
 }

@@ -3,21 +3,12 @@
  * these functions complete: first the contents are synced, then the directory entry.
  */
 
-import {
-  closeSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  rmSync,
-  type Stats,
-  writeFileSync,
-} from 'node:fs';
+import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { StoreError } from '../base/errors.ts';
 import { replaceFileBy, type ReplaceOptions, syncDirectory } from './atomic-file.ts';
-import { systemCode } from './disk-error.ts';
+import { systemCode, unlessMissing } from './disk-error.ts';
 
 /**
  * Error codes of a directory sync that the system does not support, or that fails because the user cannot read the
@@ -31,20 +22,11 @@ const CANNOT_SYNC: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EINVAL', '
  * @throws StoreError CONFIG_INVALID if the path is a directory or a device, or if its directory is missing
  */
 export async function checkOutputPath(file: string): Promise<boolean> {
-  if ((await find(dirname(file)))?.isDirectory() !== true)
+  if ((await unlessMissing(stat(dirname(file))))?.isDirectory() !== true)
     throw new StoreError('CONFIG_INVALID', `${file} cannot be written: its directory does not exist`);
-  const found = await find(file);
+  const found = await unlessMissing(stat(file));
   if (found?.isFile() === false) throw new StoreError('CONFIG_INVALID', `${file} is not a regular file`);
   return found !== undefined;
-}
-
-async function find(path: string): Promise<Stats | undefined> {
-  try {
-    return await stat(path);
-  } catch (error) {
-    if (systemCode(error) === 'ENOENT') return undefined;
-    throw error;
-  }
 }
 
 /** Replaces a file atomically and durably. */

@@ -4,7 +4,7 @@ import { describeDivergence } from '../../core/replica/audits/state-audit.ts';
 import type { Divergence } from '../../core/replica/shared/status.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { replaceFile, syncDirectory } from '../../lib/files/atomic-file.ts';
-import { diskError, systemCode } from '../../lib/files/disk-error.ts';
+import { diskError, unlessMissing } from '../../lib/files/disk-error.ts';
 import type { StopReason } from '../stop-reason.ts';
 
 const NAME = 'diverged';
@@ -31,10 +31,7 @@ export async function checkDivergence(
 ): Promise<string | undefined> {
   const path = join(directory, NAME);
   try {
-    const message = await readFile(path, 'utf8').catch((error: unknown) => {
-      if (systemCode(error) === 'ENOENT') return undefined;
-      throw error;
-    });
+    const message = await unlessMissing(readFile(path, 'utf8'));
     if (!rebuild && message === undefined) return undefined;
     if (!rebuild) throw new StoreError('STATE_CORRUPT', `${path}: ${message?.trim()}`);
     await rm(path, { force: true });

@@ -1,6 +1,7 @@
 import type { Dirent } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { unlessMissing } from '../../lib/files/disk-error.ts';
 
 /** A log file, and the name of the process that writes it. */
 export interface FoundLog {
@@ -37,10 +38,5 @@ export async function findLogs(folder: string): Promise<readonly FoundLog[]> {
 }
 
 async function entriesOf(folder: string): Promise<readonly Dirent[]> {
-  try {
-    return await readdir(folder, { withFileTypes: true });
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
-  }
+  return (await unlessMissing(readdir(folder, { withFileTypes: true }))) ?? [];
 }

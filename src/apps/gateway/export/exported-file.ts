@@ -3,7 +3,7 @@ import { readFile, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { exists } from '../../../lib/files/disk-error.ts';
+import { exists, unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFile, checkOutputPath } from '../../../lib/files/persist-file.ts';
 import { type Exit, Subprocess } from '../../../lib/process/subprocess.ts';
 
@@ -67,12 +67,7 @@ export class ExportedFile {
 
   /** Returns the current content; empty if the file does not exist. */
   async read(): Promise<string> {
-    try {
-      return await readFile(this.#file, 'utf8');
-    } catch (error) {
-      if (isMissing(error)) return '';
-      throw error;
-    }
+    return (await unlessMissing(readFile(this.#file, 'utf8'))) ?? '';
   }
 
   /**
@@ -110,10 +105,6 @@ function hiddenSibling(file: string, ending: string): string {
 
 async function modeOf(file: string): Promise<number> {
   return (await exists(file)) ? (await stat(file)).mode & 0o777 : MODE;
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }
 
 /**

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import type { Order } from '../../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { replaceFileBy, syncDirectory } from '../../../lib/files/atomic-file.ts';
-import { systemCode } from '../../../lib/files/disk-error.ts';
+import { unlessMissing } from '../../../lib/files/disk-error.ts';
 
 /** A complete file that is not part of the archive yet, because the cluster may still reject it. */
 export interface PendingFile {
@@ -106,11 +106,4 @@ export async function checkDirectory(path: string): Promise<void> {
 
 function sha256Of(data: string | Uint8Array): string {
   return createHash('sha256').update(data).digest('hex');
-}
-
-function unlessMissing<T>(promise: Promise<T>): Promise<T | undefined> {
-  return promise.catch((error: unknown) => {
-    if (systemCode(error) === 'ENOENT') return undefined;
-    throw error;
-  });
 }

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Index } from '../../../lib/base/flavor.ts';
-import { systemCode } from '../../../lib/files/disk-error.ts';
+import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { AGE_SUFFIX, type Recipients } from '../age-stream.ts';
 import type { SegmentTask } from './log-target.ts';
 
@@ -51,9 +51,6 @@ export async function listSegments(...directories: readonly string[]): Promise<r
 }
 
 /** Lists a directory. A missing directory is empty. */
-export function listNames(directory: string): Promise<readonly string[]> {
-  return readdir(directory).catch((error: unknown) => {
-    if (systemCode(error) !== 'ENOENT') throw error;
-    return [];
-  });
+export async function listNames(directory: string): Promise<readonly string[]> {
+  return (await unlessMissing(readdir(directory))) ?? [];
 }

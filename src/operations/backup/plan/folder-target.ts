@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { DAY_MS } from '../../../lib/base/time-units.ts';
 import { type TimeZone } from '../../../lib/calendar/time-zone.ts';
-import { systemCode } from '../../../lib/files/disk-error.ts';
+import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFileBy } from '../../../lib/files/persist-file.ts';
 import { recordedRuns } from '../../../node/backup/recorded-runs.ts';
 import { TrialNode } from '../../../node/backup/trial-node.ts';
@@ -53,9 +53,7 @@ export class FolderTarget implements BackupTarget {
    * @throws StoreError CONFIG_INVALID
    */
   async check(): Promise<void> {
-    const found = await stat(this.place).catch((error: unknown) => {
-      if (systemCode(error) !== 'ENOENT') throw error;
-    });
+    const found = await unlessMissing(stat(this.place));
     if (found?.isDirectory() === true) return;
     const what = found === undefined ? 'there is no directory' : 'not a directory:';
     const advice = `Mount its disk, or create it: mkdir -m 700 ${this.place}`;
