@@ -1,4 +1,5 @@
 import { Type, type TProperties, type TSchema } from 'typebox';
+import { groupBy } from '../../lib/base/group-by.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { type ProblemCode, PROBLEMS } from './problem-codes.ts';
 import type { Route } from './route.ts';
@@ -134,7 +135,7 @@ function responses(route: Route): object {
     const content = schema === undefined ? {} : { content: { [contentType]: { schema } } };
     all[status] = { description: 'Success', ...content };
   }
-  for (const [status, codes] of byStatus(problemsOf(route))) {
+  for (const [status, codes] of groupBy(new Set(problemsOf(route)), (code) => PROBLEMS[code].status)) {
     const schema = { allOf: [PROBLEM, { properties: { code: { enum: codes } } }] };
     all[status] = {
       description: codes.map((code) => `\`${code}\`: ${PROBLEMS[code].title}`).join('. '),
@@ -142,15 +143,6 @@ function responses(route: Route): object {
     };
   }
   return all;
-}
-
-function byStatus(codes: readonly ProblemCode[]): ReadonlyMap<number, readonly ProblemCode[]> {
-  const groups = new Map<number, ProblemCode[]>();
-  for (const code of new Set(codes)) {
-    const { status } = PROBLEMS[code];
-    groups.set(status, [...(groups.get(status) ?? []), code]);
-  }
-  return groups;
 }
 
 /** Copies a value, replacing each schema that has a title with a `$ref`. */

@@ -1,3 +1,4 @@
+import { groupBy } from '../../lib/base/group-by.ts';
 import type { GaugeName } from '../../lib/metrics/recent-metrics.ts';
 import { HourSlots } from './hour-slots.ts';
 import type { MetricsSource, UnresponsiveSource, ReportedMetrics } from './reported-metrics.ts';
@@ -71,15 +72,12 @@ function matchesService(service = '', only: string): boolean {
 }
 
 function serviceDrafts(subjects: RowsBySubject): readonly TrafficRowDraft<ServiceTraffic>[] {
-  const looks = new Map<string, (readonly ReportedRow[])[]>();
-  for (const instance of subjects.all('instance')) {
-    const { service = '' } = instance.labels;
-    const ofService = looks.get(service) ?? [];
-    ofService.push(allRows(instance));
-    looks.set(service, ofService);
-  }
+  const looks = groupBy(subjects.all('instance'), ({ labels }) => labels.service ?? '');
   const availabilities = new Map(
-    Array.from(looks, ([service, instances]) => [service, availabilityOf(instances)] as const),
+    Array.from(
+      looks,
+      ([service, instances]) => [service, availabilityOf(instances.map((each) => allRows(each)))] as const,
+    ),
   );
   const told = new Map(subjects.all('service').map((each) => [each.labels.service ?? '', each]));
   const names = new Set([...told.keys(), ...looks.keys()]);

@@ -1,4 +1,5 @@
 /** Encodes spans as an OTLP JSON `ExportTraceServiceRequest`: ids in hex, enums as numbers, 64-bit integers as strings. */
+import { groupBy } from '../../lib/base/group-by.ts';
 import type { HandledRequest, RequestPart } from '../requests/handled-request.ts';
 import { newSpanId, type TraceContext } from './trace-context.ts';
 
@@ -25,15 +26,9 @@ const ERROR = { code: 2 };
 
 /** Encodes requests, and all calls made on their behalf, as OTLP spans. */
 export function otlpSpans(requests: readonly TracedRequest[], source: SpanSource): object {
-  const byPlace = new Map<string, TracedRequest[]>();
-  for (const traced of requests) {
-    const place = `${traced.request.service}\n${traced.request.instance}`;
-    const group = byPlace.get(place);
-    if (group === undefined) byPlace.set(place, [traced]);
-    else group.push(traced);
-  }
+  const byPlace = groupBy(requests, ({ request }) => `${request.service}\n${request.instance}`);
   const resourceSpans = Array.from(byPlace.values(), (group) => {
-    const { service, instance } = group[0]?.request ?? { service: '', instance: '' };
+    const { service, instance } = group[0].request;
     const resource = {
       'service.name': source.service ?? service,
       'service.instance.id': instance || undefined,

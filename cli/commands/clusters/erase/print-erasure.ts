@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
+import { groupBy } from '../../../../src/lib/base/group-by.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { note, print, printJson, printStderr, printTable } from '../../../output/output.ts';
@@ -60,16 +61,12 @@ function backupRows(backups: BackupCopies | undefined): readonly Row[] {
 }
 
 function archiveRows(archives: ArchiveCopies | undefined): readonly Row[] {
-  const directories = new Map<string, Row[]>();
-  for (const { host, path } of archives?.files ?? []) {
-    const place = dirname(path);
-    const rows = directories.get(`${host}:${place}`) ?? [];
-    directories.set(`${host}:${place}`, rows);
-    rows.push(['archive', host, place, path.slice(place.length + 1)]);
-  }
-  return [...directories.values()].flatMap((rows): readonly Row[] => {
-    const [kind = '', host = '', place = ''] = rows[0] ?? [];
-    return rows.length > NAMED_MAX ? [[kind, host, place, `${rows.length} files; --json lists them`]] : rows;
+  const directories = groupBy(archives?.files ?? [], ({ host, path }) => `${host}:${dirname(path)}`);
+  return [...directories.values()].flatMap((files): readonly Row[] => {
+    const [{ host }, place] = [files[0], dirname(files[0].path)];
+    if (files.length > NAMED_MAX)
+      return [['archive', host, place, `${files.length} files; --json lists them`]];
+    return files.map(({ path }) => ['archive', host, place, path.slice(place.length + 1)]);
   });
 }
 

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../lib/base/group-by.ts';
 import type { GatewayRoute, RoutedRequest } from '../gateway-route.ts';
 import type { Preflight } from './preflight.ts';
 import { compareMatches, matchesRequest, matchKey, type RouteMatch } from './route-match.ts';
@@ -54,14 +55,7 @@ export function* settle(node: PathNode, versioned: Set<GatewayRoute>): Slices<vo
 }
 
 function noteVersions(node: PathNode, routes: readonly IndexedRoute[], versioned: Set<GatewayRoute>): void {
-  const groups = new Map<string, IndexedRoute[]>();
-  for (const each of routes) {
-    const key = matchKey(each.match);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [each]);
-    else group.push(each);
-  }
-  for (const group of groups.values()) {
+  for (const group of groupBy(routes, ({ match }) => matchKey(match)).values()) {
     if (new Set(group.map(versionOf)).size === 1) continue;
     for (const each of group) {
       const versions = group.filter((other) => areVersions(each, other));

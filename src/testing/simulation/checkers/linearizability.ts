@@ -1,3 +1,4 @@
+import { groupBy } from '../../../lib/base/group-by.ts';
 import type { History, HistoryOperation, RegisterValue } from './history.ts';
 
 export interface LinearizabilityOptions {
@@ -40,23 +41,13 @@ export function checkLinearizable(
 ): LinearizabilityResult {
   const violations: LinearizabilityViolation[] = [];
   const undecided: string[] = [];
-  for (const [key, all] of byKey(history)) {
+  for (const [key, all] of groupBy(history, (operation) => operation.key)) {
     const operations = relevant(all);
     const verdict = new Search(operations, options.stepsMax ?? STEPS_MAX).run();
     if (verdict.kind === 'illegal') violations.push({ key, operations, explained: verdict.explained });
     if (verdict.kind === 'undecided') undecided.push(key);
   }
   return { ok: violations.length === 0, violations, undecided, operations: history.length };
-}
-
-function byKey(history: History): Map<string, HistoryOperation[]> {
-  const keys = new Map<string, HistoryOperation[]>();
-  for (const operation of history) {
-    const operations = keys.get(operation.key);
-    if (operations === undefined) keys.set(operation.key, [operation]);
-    else operations.push(operation);
-  }
-  return keys;
 }
 
 /** Removes operations that had no visible effect, since they would only lengthen the search. */

@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../../core/records/records.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
+import { groupBy } from '../../../lib/base/group-by.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { deepEqual, sameBytes } from '../deep-equal.ts';
 import { claim } from '../violation.ts';
@@ -22,12 +23,7 @@ const NAME = 'replicas are equal';
  * @throws Violation
  */
 export function checkReplicasEqual<State extends ReplicaState>(states: readonly State[]): readonly State[] {
-  const groups = new Map<Index, [State, ...State[]]>();
-  for (const state of states) {
-    const group = groups.get(state.appliedIndex);
-    if (group === undefined) groups.set(state.appliedIndex, [state]);
-    else group.push(state);
-  }
+  const groups = groupBy(states, (state) => state.appliedIndex);
   return Array.from(groups.values(), (group) => {
     compare(group);
     return group[0];
