@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { PutOptions } from '../../../src/client/kv/key-types.ts';
 import type { LeaseId } from '../../../src/client/lease/lease-id.ts';
+import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { parseTime, parseWhole } from '../../input/parsers.ts';
 import { readValue } from '../../input/read-value.ts';
@@ -69,9 +70,5 @@ export function addPutCommand(parent: Command): void {
 function expiryOptionsOf({ ttl, lease, keepTtl }: PutFlags): Pick<PutOptions, 'ttlMs' | 'lease' | 'keepTtl'> {
   const given = [ttl, lease, keepTtl].filter((flag) => flag !== undefined);
   if (given.length > 1) throw badUsage('give only one of --ttl, --lease and --keep-ttl');
-  return {
-    ...(ttl !== undefined && { ttlMs: ttl }),
-    ...(lease !== undefined && { lease }),
-    ...(keepTtl !== undefined && { keepTtl }),
-  };
+  return withoutUndefined({ ttlMs: ttl, lease, keepTtl });
 }

@@ -11,6 +11,7 @@ import type {
   AuthUser,
 } from '../../core/machine/store/auth/auth-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { hashPassword } from '../../lib/passwords/password.ts';
 import { subjectHashOf } from '../../lib/tls/certificate-parts.ts';
 import { subjectOf } from '../../lib/tls/certificate-problem.ts';
@@ -253,8 +254,7 @@ export class AuthClient {
       kind: 'add-token',
       ...fields,
       hash: createHash('sha256').update(token).digest(),
-      ...(label !== undefined && { label }),
-      ...(ttlMs !== undefined && { ttlMs }),
+      ...withoutUndefined({ label, ttlMs }),
     };
     const reply = await this.#command('token', command, options);
     return reply.kind === 'refused' ? reply : { ...reply, token };
@@ -272,8 +272,7 @@ export class AuthClient {
       kind: 'put-user',
       name,
       isNew,
-      ...(roles !== undefined && { roles }),
-      ...(active !== undefined && { active }),
+      ...withoutUndefined({ roles, active }),
       ...(password === null && { password }),
       ...(typeof password === 'string' && { password: await hashPassword(password) }),
     };

@@ -10,6 +10,7 @@ import type {
   KvRangeDetails,
 } from '../../core/machine/store/keys/kv-types.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toKey, toValue } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
 import { toLeaseId } from '../lease/lease-id.ts';
@@ -121,15 +122,6 @@ function detailsOf(options: KvRangeDetails): KvRangeDetails {
     modRevisionMin,
     modRevisionMax,
   });
-}
-
-/** Omits undefined fields, since nodes of older releases reject unknown fields. */
-function withoutUndefined<Fields extends object>(
-  fields: Fields,
-): { [Name in keyof Fields]?: NonNullable<Fields[Name]> } {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
-    [Name in keyof Fields]?: NonNullable<Fields[Name]>;
-  };
 }
 
 type Bounds = { readonly prefix: string } | { readonly from: string; readonly to?: string };

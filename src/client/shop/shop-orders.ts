@@ -15,6 +15,7 @@ import type {
   PaymentReport,
   WantedLine,
 } from '../../core/machine/features/shop/shop-types.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
@@ -178,12 +179,7 @@ export class ShopOrders {
 
   /** Returns one page of the recorded archive files, oldest first. `after` is a file's `sequence`. */
   archives(filter: ArchiveFilter = {}, { after, limit, ...options }: PageOptions = {}): Promise<ArchivePage> {
-    const query = {
-      kind: 'list-archives',
-      ...filter,
-      ...(after !== undefined && { after }),
-      ...(limit !== undefined && { limit }),
-    } as const;
+    const query = { kind: 'list-archives', ...filter, ...withoutUndefined({ after, limit }) } as const;
     return this.#shop.query('archives', query, options);
   }
 
@@ -192,13 +188,7 @@ export class ShopOrders {
     userId: number,
     { carts, after, limit, ...options }: PageOptions & { readonly carts?: boolean } = {},
   ): Promise<OrderPage> {
-    const query = {
-      kind: 'list-orders',
-      userId,
-      ...(carts !== undefined && { carts }),
-      ...(after !== undefined && { after }),
-      ...(limit !== undefined && { limit }),
-    } as const;
+    const query = { kind: 'list-orders', userId, ...withoutUndefined({ carts, after, limit }) } as const;
     return this.#shop.query('orders', query, options);
   }
 
@@ -212,13 +202,7 @@ export class ShopOrders {
     filter: OrderFilter = {},
     { after, limit, newest, ...options }: FindOrdersOptions = {},
   ): Promise<OrderPage> {
-    const query = {
-      kind: 'find-orders',
-      ...filter,
-      ...(after !== undefined && { after }),
-      ...(limit !== undefined && { limit }),
-      ...(newest !== undefined && { newest }),
-    } as const;
+    const query = { kind: 'find-orders', ...filter, ...withoutUndefined({ after, limit, newest }) } as const;
     return this.#shop.query('orders', query, options);
   }
 }

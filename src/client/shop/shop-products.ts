@@ -4,6 +4,7 @@ import type {
   ProductChange,
   ProductFilter,
 } from '../../core/machine/features/shop/shop-types.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
@@ -61,10 +62,7 @@ export class ShopProducts {
   }> {
     const query = {
       kind: 'list-products',
-      ...(after !== undefined && { after }),
-      ...(limit !== undefined && { limit }),
-      ...(namePrefix !== undefined && { namePrefix }),
-      ...(active !== undefined && { active }),
+      ...withoutUndefined({ after, limit, namePrefix, active }),
     } as const;
     return this.#shop.query('products', query, options);
   }

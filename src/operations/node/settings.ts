@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { readRelease } from '../../lib/process/release.ts';
 import { type NodeConfig, nodeConfig, type NodeLimits, type NodeSettings } from '../../node/config.ts';
 import { loadMachines } from '../../node/load-machines.ts';
@@ -40,10 +41,7 @@ export async function settingsFrom(
     // Resolve the path now, because the node's working directory may be replaced later.
     directory: resolve(dir),
     version: readRelease(),
-    ...(members === undefined ? {} : { members }),
-    ...(address === undefined ? {} : { address }),
-    ...(listen === undefined ? {} : { listen }),
-    ...(options.clockDriftMax === undefined ? {} : { clockDriftMax: options.clockDriftMax }),
+    ...withoutUndefined({ members, address, listen, clockDriftMax: options.clockDriftMax }),
     tickMs,
     heartbeatTicks: Math.round(options.heartbeatMs / tickMs),
     electionTicksMin,

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import type { Client } from '../../../../src/client/client.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
 import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import { readHostPort } from '../../../../src/lib/text/read-host-port.ts';
@@ -125,15 +126,13 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
       place: dns,
       domain: dnsDomain,
       negativeTtl: dnsNegativeTtl / 1_000,
-      ...(dnsTtl !== undefined && { ttls: dnsTtl }),
-      ...(recursor !== undefined && { recursors: recursor }),
+      ...withoutUndefined({ ttls: dnsTtl, recursors: recursor }),
     },
     node,
     address,
     directory,
     runsScripts: enableScriptChecks === true,
-    ...(allowCheck !== undefined && { checkable: allowCheck }),
-    ...(allowHost !== undefined && { names: allowHost }),
+    ...withoutUndefined({ checkable: allowCheck, names: allowHost }),
     version: readRelease(),
     onNote: note,
     onBug: (error) => note(`a request failed: ${error instanceof Error ? error.stack : String(error)}`),

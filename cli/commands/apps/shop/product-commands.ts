@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Product } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { addLimitFlag, parseSigned, parseWhole } from '../../../input/parsers.ts';
@@ -46,11 +47,7 @@ function addAddProductCommand(parent: Command): void {
     const { client, call } = work;
     const { price, stock, description, sku, inactive } = flags;
     const priceMinor = await toMinor(work, price);
-    const more = {
-      ...(description !== undefined && { description }),
-      ...(sku !== undefined && { sku }),
-      ...(inactive === true && { active: false }),
-    };
+    const more = { ...withoutUndefined({ description, sku }), ...(inactive === true && { active: false }) };
     const reply = await client.shop.products.add({ name, priceMinor, stock, ...more }, call);
     await printProduct(accepted(reply).product, flags, work);
   });
@@ -84,12 +81,9 @@ function addUpdateProductCommand(parent: Command): void {
     const { client, call } = work;
     const { name, description, price, restock, sku, active, ifRev: ifRevision } = flags;
     const change = {
-      ...(name === undefined ? {} : { name }),
-      ...(description === undefined ? {} : { description }),
+      ...withoutUndefined({ name, description }),
       ...(price === undefined ? {} : { priceMinor: await toMinor(work, price) }),
-      ...(restock === undefined ? {} : { restock }),
-      ...(sku === undefined ? {} : { sku }),
-      ...(active === undefined ? {} : { active }),
+      ...withoutUndefined({ restock, sku, active }),
     };
     if (Object.keys(change).length === 0) throw badUsage('name at least one change, such as --price');
     const productId = await productIdOf(client, word, call);
@@ -161,10 +155,7 @@ function addListProductsCommand(parent: Command): void {
     const { client, call } = work;
     const { limit = Infinity } = flags;
     const products: Product[] = [];
-    const filter = {
-      ...(flags.name !== undefined && { namePrefix: flags.name }),
-      ...(flags.active !== undefined && { active: flags.active }),
-    };
+    const filter = withoutUndefined({ namePrefix: flags.name, active: flags.active });
     for await (const product of client.shop.products.list({ ...call, ...filter })) {
       if (products.length >= limit) break;
       products.push(product);

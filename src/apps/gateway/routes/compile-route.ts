@@ -1,4 +1,5 @@
 import { GRPC_TIMEOUT_MS } from '../../../http/grpc.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { readSize } from '../../../lib/text/size.ts';
 import { parseTimestamp } from '../../../lib/text/timestamp.ts';
 import { compileFilters } from '../filters/compile-filters.ts';
@@ -34,8 +35,7 @@ export function compileRoute(
   return {
     name,
     targets,
-    ...(route.redirect === undefined ? {} : { redirect: route.redirect }),
-    ...(route.status === undefined ? {} : { redirectStatus: route.status }),
+    ...withoutUndefined({ redirect: route.redirect, redirectStatus: route.status }),
     // Drop the query when a route that matches on it redirects; otherwise a redirect to the same path would loop.
     ...(route.redirect === undefined || route.query === undefined ? {} : { keepsQuery: false }),
     strip: (route.strip === true && isPrefix) || route.redirect?.endsWith('/*') === true ? path : '',
@@ -55,8 +55,7 @@ export function compileRoute(
           ),
         }),
     ...(policy.hideKeys === true ? { hidesKeys: true } : {}),
-    ...(api === undefined ? {} : { api }),
-    ...(filters === undefined ? {} : { filters }),
+    ...withoutUndefined({ api, filters }),
   };
 }
 

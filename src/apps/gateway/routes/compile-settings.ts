@@ -1,3 +1,4 @@
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { durationWithin } from '../../../lib/text/duration.ts';
 import { AddressList } from '../filters/address-list.ts';
 import { compileHeaders, isCredential } from '../filters/header-rules.ts';
@@ -79,9 +80,7 @@ export function* compileSteps(
     serviceOf,
     trustedProxies: settings.trustedProxies ?? [],
     ...(settings.proxyProtocol !== undefined && { proxyProtocol: new AddressList(settings.proxyProtocol) }),
-    ...(errorPages !== undefined && { errorPages }),
-    ...(settings.maxTransfers !== undefined && { transfersMax: settings.maxTransfers }),
-    ...(settings.sharedKey !== undefined && { sharedKey: settings.sharedKey }),
+    ...withoutUndefined({ errorPages, transfersMax: settings.maxTransfers, sharedKey: settings.sharedKey }),
     ...(settings.https !== undefined && { https: compileHttps(settings.https) }),
     issuers: settings.issuers ?? {},
     consumers: settings.consumers ?? {},
@@ -132,10 +131,7 @@ function matchesPathOnly({ host, method, headers, cookies, query }: RouteSetting
 function compileService(name: string, settings: ServiceSettings): GatewayService {
   const { urls = [], balance = 'adaptive', sticky = false, timeout, host, health, protocol, tls } = settings;
   const { maxRequests, maxStreams } = settings;
-  const limits = {
-    ...(maxRequests !== undefined && { requestsInFlightMax: maxRequests }),
-    ...(maxStreams !== undefined && { streamsMax: maxStreams }),
-  };
+  const limits = withoutUndefined({ requestsInFlightMax: maxRequests, streamsMax: maxStreams });
   return {
     name,
     urls,
@@ -143,9 +139,7 @@ function compileService(name: string, settings: ServiceSettings): GatewayService
     sticky: sticky === 'strict' ? 'strict' : sticky ? 'yes' : 'no',
     ...(timeout === undefined ? {} : { timeoutMs: parseOrThrow(timeout, readTimeout, 'time') }),
     ...((maxRequests ?? maxStreams) === undefined ? {} : { limits }),
-    ...(health === undefined ? {} : { health }),
-    ...(protocol === undefined ? {} : { protocol }),
-    ...(tls === undefined ? {} : { tls }),
+    ...withoutUndefined({ health, protocol, tls }),
     ...(host === 'address' ? { hasOwnHost: true } : {}),
     ...(host === undefined || host === 'address' || host === 'client' ? {} : { hostHeader: host }),
     ...compileHeaders(settings),

@@ -1,6 +1,7 @@
 import { Type } from 'typebox';
 import { QUANTITY_MAX } from '../../../core/machine/features/shop/shop-limits.ts';
 import type { OrderFilter, WantedLine } from '../../../core/machine/features/shop/shop-types.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { invalidFieldsProblem } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { type RouteResponse, type Route, route } from '../../shared/route.ts';
@@ -46,9 +47,7 @@ export function orderRoutes(shop: ShopDependencies): readonly Route[] {
         const { state, refundDue, after } = query;
         const userId = userOf(caller, query.userId);
         const filter: OrderFilter = {
-          ...(userId !== undefined && { userId }),
-          ...(state !== undefined && { state }),
-          ...(refundDue !== undefined && { refundDue }),
+          ...withoutUndefined({ userId, state, refundDue }),
           ...(query.from !== undefined && { fromWallMs: parseRangeStartMs('from', query.from) }),
           ...(query.until !== undefined && { untilWallMs: parseRangeEndMs('until', query.until) }),
         };
