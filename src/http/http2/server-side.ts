@@ -15,7 +15,7 @@ export interface ServerSideOptions {
 }
 
 /** Discards the rest of a refused request. */
-const DISCARDING_HANDLER: BodyHandler = {
+export const DISCARDING_HANDLER: BodyHandler = {
   onBody: () => {},
   onTrailers: () => {},
   onWritable: () => {},

@@ -11,12 +11,7 @@ import type { JobRun } from '../../../../src/client/jobs/job-run.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { DAY_MS, SECOND_MS } from '../../../../src/lib/base/time-units.ts';
-import {
-  type DataCommandOptions,
-  dataCommand,
-  type DataFlags,
-  withClient,
-} from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { timeOption, timeParser } from '../../../input/parsers.ts';
 import { reportFailure } from '../../../output/failure.ts';
@@ -40,7 +35,6 @@ export function workCommand(
   usage: string,
   summary: string,
   examples: readonly string[],
-  options: DataCommandOptions = {},
 ): Command {
   const timeout = timeOption(
     '--timeout <time>',
@@ -50,7 +44,7 @@ export function workCommand(
       usual: '1h',
     },
   );
-  return dataCommand(parent, usage, summary, examples, { ...options, timeout }).addOption(
+  return dataCommand(parent, usage, summary, examples, { timeout }).addOption(
     timeOption('--notice <time>', 'grace period for running commands after SIGTERM or Ctrl-C', {
       parse: timeParser({ min: 0, max: COMMAND_TIMEOUT_MS_MAX }),
       usual: '25s',

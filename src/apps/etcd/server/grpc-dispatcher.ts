@@ -1,4 +1,4 @@
-import type { BodyHandler } from '../../../http/message.ts';
+import { DISCARDING_HANDLER } from '../../../http/http2/server-side.ts';
 import type { LinkedRequestHandler } from '../../shared/http-port.ts';
 import type { EtcdCall, RefusedCall } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
@@ -11,14 +11,6 @@ import { GrpcStream } from './grpc-stream.ts';
 import { GrpcUnary } from './grpc-unary.ts';
 import type { RunningCalls } from './running-calls.ts';
 import { UnreadResponses } from './unread-responses.ts';
-
-/** Body handler that discards the request of a call that was rejected immediately. */
-const DISCARD_BODY: BodyHandler = {
-  onBody: () => {},
-  onTrailers: () => {},
-  onWritable: () => {},
-  onReset: () => {},
-};
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -55,7 +47,7 @@ export class GrpcDispatcher {
     const answer = new GrpcResponse(exchange, link, tally, this.#responses);
     if (call === undefined || call.kind === 'refused') {
       answer.refuse(this.#refusalOf(call, head.path));
-      return DISCARD_BODY;
+      return DISCARDING_HANDLER;
     }
     const handler =
       call.kind === 'unary'

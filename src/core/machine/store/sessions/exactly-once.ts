@@ -8,8 +8,6 @@ import { present } from '../../../../lib/base/assert.ts';
 import type { RecordSpace } from '../../../records/record-space.ts';
 import type { CommandOutcome, CommandRefusal, SessionStamp } from '../../framework/command.ts';
 import { SESSION_WINDOW } from '../../framework/limits.ts';
-import type { Parsed } from '../../framework/machine.ts';
-import { Fields, parse } from '../../framework/parse.ts';
 import type { Principal } from '../../framework/requests.ts';
 import type { AuthMode } from '../auth/auth-types.ts';
 import { sessionDraft } from './session-draft.ts';
@@ -69,19 +67,6 @@ export function isSessionOwner(records: RecordSpace, id: number, user: string, m
   const session = sessionDraft(records).session(id);
   if (session === undefined || session.user === user) return true;
   return !session.hasOwner && mode !== 'on';
-}
-
-/** Parses a client's session stamp: the session id, the command's sequence number, and `ackedBelow`. */
-export function parseStamp(value: unknown): Parsed<SessionStamp> {
-  return parse(() => {
-    const fields = new Fields('session', value);
-    const sequence = fields.integer('sequence', { min: 1, max: Number.MAX_SAFE_INTEGER - SESSION_WINDOW });
-    return fields.finish({
-      id: fields.integer('id', { min: 1, max: Number.MAX_SAFE_INTEGER }),
-      sequence,
-      ackedBelow: fields.integer('ackedBelow', { min: 1, max: sequence }),
-    });
-  });
 }
 
 /**

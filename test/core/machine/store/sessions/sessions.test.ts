@@ -5,7 +5,6 @@ import { SESSION_WINDOW, SESSIONS_MAX } from '../../../../../src/core/machine/fr
 import type { AnyMachine } from '../../../../../src/core/machine/framework/machine.ts';
 import { bodyForLog } from '../../../../../src/core/machine/root/body-for-log.ts';
 import { openSessions } from '../../../../../src/core/machine/root/state-metrics.ts';
-import { parseStamp } from '../../../../../src/core/machine/store/sessions/exactly-once.ts';
 import { REPLIES_PER_RECORD } from '../../../../../src/core/machine/store/sessions/session-records.ts';
 import type { SessionsQueryResult } from '../../../../../src/core/machine/store/sessions/sessions.ts';
 import { RecordTree } from '../../../../../src/core/records/record-tree.ts';
@@ -254,12 +253,7 @@ test('a command with a missing session or an invalid stamp is rejected', () => {
   ];
   for (const stamp of wrong) {
     expect(codeOf(store.applyRaw('journal', 0, stamp))).toBe('SEQUENCE_STALE');
-    expect(parseStamp(stamp).kind).toBe('malformed');
   }
-  expect(parseStamp({ id, sequence: 1, ackedBelow: 1 })).toEqual({
-    kind: 'parsed',
-    value: { id, sequence: 1, ackedBelow: 1 },
-  });
   expect(store.ask('journal', null)).toEqual([]);
 });
 
