@@ -1,7 +1,7 @@
 import type { Client } from '../../src/client/client.ts';
+import { ifAllowed } from '../../src/client/if-allowed.ts';
 import type { CallOptions } from '../../src/client/options.ts';
 import { INTERNAL_KEY_PREFIX } from '../../src/core/machine/store/keys/kv-limits.ts';
-import { ifAllowed } from '../connection/if-allowed.ts';
 
 /** The first key after all keys with the internal prefix. */
 const INTERNAL_KEYS_END = 'kvorum0';

@@ -12,6 +12,7 @@ import { SINCE } from '../lib/base/version.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
+import { ifAllowed } from './if-allowed.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
 import { RegistryClient } from './registry-client.ts';
@@ -75,11 +76,8 @@ export class GatewayClient {
     options: CallOptions = {},
   ): Promise<GatewayResult> {
     const command = { kind: 'rollback', revision, ...withDefaults(change) } as const;
-    const earlier = await this.read({ ...options, revision }).catch((error: unknown) => {
-      // A rollback needs only write permission.
-      if (error instanceof StoreError && error.code === 'DENIED') return undefined;
-      throw error;
-    });
+    // A rollback needs only write permission.
+    const earlier = await ifAllowed(this.read({ ...options, revision }));
     if (earlier !== undefined && usesForwardAuth(JSON.parse(earlier.document)))
       await this.#checkGateways(options);
     return (await this.#machine.command(command, options)).result;

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
+import { ifAllowed } from '../../../src/client/if-allowed.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
-import { ifAllowed } from '../../connection/if-allowed.ts';
 import {
   addConfirmFlags,
   type ConfirmFlags,

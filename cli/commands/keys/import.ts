@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { toValue } from '../../../src/client/bytes.ts';
+import { ifAllowed } from '../../../src/client/if-allowed.ts';
 import { INTERNAL_KEY_PREFIX } from '../../../src/core/machine/store/keys/kv-limits.ts';
 import { type ErrorCode, errorMessage, StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
-import { ifAllowed } from '../../connection/if-allowed.ts';
 import { linesOf, writeSteps } from '../../connection/write-steps.ts';
 import {
   addConfirmFlags,

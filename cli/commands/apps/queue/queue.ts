@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { awaitedSignal } from '../../../../src/client/jobs/describe-steps.ts';
 import type { SendOptions } from '../../../../src/client/queue/queue.ts';
@@ -6,7 +7,6 @@ import type { QueueRate } from '../../../../src/core/machine/features/queue/queu
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { fromTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { ifAllowed } from '../../../connection/if-allowed.ts';
 import {
   parseMoment,
   parsePause,
@@ -89,15 +89,13 @@ function addSendCommand(parent: Command): void {
   onCluster(command, async ({ client, call }, name: string, word: string, flags: SendFlags) => {
     const { group, delay, at, unique, attempts } = flags;
     const delivery = deliveryOptions(flags);
-    const id = await client
-      .queue(name)
-      .send(await readValue(word), {
-        ...call,
-        ...withoutUndefined({ group, delayMs: delay }),
-        ...(at !== undefined && { at: new Date(at) }),
-        ...withoutUndefined({ unique, attempts }),
-        ...delivery,
-      });
+    const id = await client.queue(name).send(await readValue(word), {
+      ...call,
+      ...withoutUndefined({ group, delayMs: delay }),
+      ...(at !== undefined && { at: new Date(at) }),
+      ...withoutUndefined({ unique, attempts }),
+      ...delivery,
+    });
     printResult(flags, { queue: name, id }, String(id));
   });
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { Erasure, ErasureStep } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { ifAllowed } from '../../../connection/if-allowed.ts';
 import { context } from '../../../context.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { parsePause, parseWhole, timeOption } from '../../../input/parsers.ts';

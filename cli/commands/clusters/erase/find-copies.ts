@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type {
   BackupList,
   BackupRun,
@@ -11,7 +12,6 @@ import type { OrderPosition } from '../../../../src/core/machine/features/shop/o
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
-import { ifAllowed } from '../../../connection/if-allowed.ts';
 
 /** The backups and shipped log segments that the cluster has recorded, relative to an erasure. */
 export interface BackupCopies {

@@ -4,12 +4,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { INSTALL_DIRECTORY, UNIT, UNIT_PATH } from '../../../../cluster/site/site-files.ts';
 import type { ListedRole } from '../../../../src/client/auth/auth-client.ts';
 import { parsePermissionText } from '../../../../src/client/auth/permission-text.ts';
+import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { PUBLIC_KEYS_STORE_KEY } from '../../../../src/lib/base/gateway-store-keys.ts';
 import { SettingsError } from '../../../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../../../src/lib/files/disk-error.ts';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
-import { ifAllowed } from '../../../connection/if-allowed.ts';
 import { settingsIn } from '../../apps/gateway/stored-settings.ts';
 import type { UpgradeCheck } from './upgrade-checks.ts';
 

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Client } from '../../../client/client.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { KeyValue, KvEvent } from '../../../client/kv/key-value.ts';
-import { StoreError } from '../../../lib/base/errors.ts';
 import type { KeyChange, KeyRow, KeysData, ShownEntry, ShownValue } from './keys-data.ts';
 import { orNothing } from './or-nothing.ts';
 import { polled, type ViewSource } from './view-source.ts';
@@ -184,12 +184,7 @@ class KeyTtlTracker {
 
   /** Fetches a key's remaining TTL in ms. Returns undefined if the key has none or the viewer lacks permission. */
   async #fetchTtl(key: Uint8Array): Promise<number | undefined> {
-    try {
-      return (await this.#client.kv.timeToLive(key, { signal: this.#signal }))?.leftMs;
-    } catch (error) {
-      if (error instanceof StoreError && error.code === 'DENIED') return undefined;
-      throw error;
-    }
+    return (await ifAllowed(this.#client.kv.timeToLive(key, { signal: this.#signal })))?.leftMs;
   }
 }
 

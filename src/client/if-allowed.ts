@@ -1,6 +1,6 @@
-import { StoreError } from '../../src/lib/base/errors.ts';
+import { StoreError } from '../lib/base/errors.ts';
 
-/** Awaits a read that only supplies optional details for a prompt or a note. Returns undefined if permission is denied. */
+/** Awaits a read that only supplies optional details. Returns undefined if permission is denied. */
 export async function ifAllowed<T>(read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;
