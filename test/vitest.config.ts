@@ -24,7 +24,7 @@ import {
 type ProjectOptions = NonNullable<UserWorkspaceConfig['test']>;
 
 const SEED = process.env['SEED'] ?? String(randomInt(2 ** 31));
-console.info(`SEED=${SEED} (replay: SEED=${SEED} npm test)`);
+console.info(`SEED=${SEED} (to replay, put this before the same command)`);
 
 /** Where to write the results as JSON as well, for a script that counts them. */
 const REPORT = process.env['TEST_REPORT'];

@@ -98,6 +98,9 @@ function build(only) {
 }
 
 function compile() {
+  // The incremental compiler does not notice that its output was deleted.
+  if (!ALL_FOLDERS.every((folder) => existsSync(join(ROOT, 'dist', folder))))
+    for (const path of [COMPILED_MARK, join(ROOT, 'dist', '.tsbuildinfo')]) rmSync(path, { force: true });
   return runIfChanged(COMPILED_MARK, ALL_FOLDERS, [COMPILER, '-p', ROOT, '--noCheck']);
 }
 

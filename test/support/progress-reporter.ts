@@ -32,6 +32,8 @@ export class ProgressReporter implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[]): void {
+    if (modules.length === 0)
+      process.stderr.write('Long, package and peer tests have their own commands: see test/README.md.\n');
     if (modules.length <= SLOWEST_FILES) return;
     const lines = modules
       .map((module) => ({ path: module.relativeModuleId, seconds: module.diagnostic().duration / 1_000 }))
