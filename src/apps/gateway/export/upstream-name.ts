@@ -30,6 +30,6 @@ export function serviceComment(service: string): string {
 export function servicesIn(text: string): readonly string[] {
   return Array.from(
     text.matchAll(/^# Service ("(?:[^"\\\n]|\\.)*")$/gm),
-    ([, name = '""']) => String(parseJsonOr(name, '')), // Invalid if the line was edited by hand.
+    ([, name = '""']) => parseJsonOr<string>(name, ''), // Invalid if the line was edited by hand.
   ).filter((name) => name !== '');
 }
