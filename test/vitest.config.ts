@@ -9,6 +9,7 @@ import { LongestFirst } from './support/longest-first.ts';
 import { ProgressReporter } from './support/progress-reporter.ts';
 import {
   BROWSER,
+  CLUSTERS,
   IO,
   KUBERNETES,
   LONG,
@@ -64,6 +65,11 @@ const plugins = [builtModules()];
 
 const ALL = ['test/**/*.test.ts'];
 const SLOW = [...SAMPLES, ...PEERS, ...LONG, ...PACKAGE];
+const FAST = {
+  include: ALL,
+  exclude: [...IO, ...SLOW],
+  setupFiles: [...shared.setupFiles, 'test/support/forbid-io.ts'],
+};
 const LONG_TIMEOUTS = { testTimeout: 600_000, hookTimeout: 600_000 };
 
 /** With a path, as in `npm test -- test/cli`, a project also runs those files of its kind that another one has taken. */
@@ -77,11 +83,8 @@ const config: ViteUserConfig = defineConfig({
     projects: [
       project('smoke', 0, { include: [...(HAS_FILTER ? IO : SMOKE)], exclude: SLOW }),
       // These have their own workers, so that no connection that an earlier file left open counts against them.
-      project('fast', 0, {
-        include: ALL,
-        exclude: [...IO, ...SLOW],
-        setupFiles: [...shared.setupFiles, 'test/support/forbid-io.ts'],
-      }),
+      project('fast', 0, FAST),
+      project('check', 0, { ...FAST, exclude: [...FAST.exclude, ...(HAS_FILTER ? [] : CLUSTERS)] }),
       // The mutants choose among these. One project needs fewer workers than two.
       project('unit', 1, { include: ALL, exclude: ['test/system/processes/**', ...SLOW] }),
       project('io', 2, { include: [...IO], exclude: [...SLOW, ...(HAS_FILTER ? [] : SMOKE)] }),

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 
 const sources = changedFiles().filter((path) => /\.(?:tsx?|mjs)$/.test(path) && existsSync(path));
-const TESTS = ['run', '--config', 'test/vitest.config.ts', '--project', 'fast'];
+const TESTS = ['run', '--config', 'test/vitest.config.ts', '--project', 'check'];
 
 // Use one worker per CPU. Fast tests rarely wait, so more workers would only load and optimize the same modules again.
 process.env.VITEST_MAX_WORKERS ??= String(availableParallelism());

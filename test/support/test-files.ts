@@ -3,6 +3,9 @@
 /** Tests that open a socket, start a process, need the bundle, or take more than three seconds. */
 export const IO: readonly string[] = ['test/**/*.io.test.ts'];
 
+/** Fast tests that `npm run check` leaves to `npm test`: they run whole clusters, which takes a third of the time. */
+export const CLUSTERS: readonly string[] = ['test/core/replica/**/*.test.ts', 'test/testing/**/*.test.ts'];
+
 /** The tests of `IO` that `npm test` runs: each main guarantee and feature once. `npm run test:io` runs the others. */
 export const SMOKE: readonly string[] = [
   'test/core/raft/random-members.io.test.ts',
