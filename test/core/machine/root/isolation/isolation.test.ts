@@ -28,7 +28,9 @@ class Runner {
       commands: { run: command({ fields: {}, apply: (records, _, at) => this.#code(records, at) as never }) },
       queries: { run: query({ fields: {}, answer: (records) => this.#code(records as Records, {} as At) }) },
     });
-    this.store = memoryStore({ machines: [{ ...machine, ...parts }], time: 'virtual' });
+    // The time limit is not the subject here, and a stack overflow takes over a second on a busy host.
+    const options = { time: 'virtual', machineTimeMs: 600_000 } as const;
+    this.store = memoryStore({ machines: [{ ...machine, ...parts }], ...options });
     onTestFinished(() => this.store.close());
   }
 
