@@ -5,7 +5,7 @@
  * Builds that have a version in common can form one cluster. The cluster stays on its version (see replica/maintenance/versions.ts)
  * until every member supports a later one.
  */
-export const PROTOCOL_VERSION: number = 13;
+export const PROTOCOL_VERSION: number = 14;
 /** Earliest protocol version that this build still supports. */
 export const PROTOCOL_VERSION_MIN: number = 1;
 /** Protocol version assumed for a cluster that has not recorded a version. */
@@ -116,6 +116,8 @@ export const SINCE = {
   userList: 13,
   wallClockDelays: 13,
   workflows: 13,
+
+  // Version 14 (0.14.0): operating workflows, more kinds of index, and verified backups.
 } as const;
 
 /** Protocol versions of the releases. They identify a release's build; features are gated by `SINCE`. */
