@@ -196,7 +196,13 @@ export class WatchHub {
     const compacted = compactedIn(history);
     const reads = new Map<Revision, HistoryRead>();
     for (const watch of this.#watches.values()) {
-      if (watch.paused || watch.nextRevision > revision) continue;
+      if (watch.paused) continue;
+      if (watch.nextRevision > revision) {
+        // A compaction has no revision of its own, so an idle watch must be notified here.
+        if (watch.notifiedRevision < Math.min(revision, compactedFor(watch.audience.selection, compacted)))
+          this.#notify(watch, revision);
+        continue;
+      }
       if (this.#endIfCompacted(watch, history, compacted)) continue;
       let read = reads.get(watch.nextRevision);
       if (read === undefined) {
@@ -208,6 +214,18 @@ export class WatchHub {
       this.#advance(watch, read, history);
       if (watch.nextRevision <= revision) this.#behind = true;
     }
+  }
+
+  /** Reports that a watch has no events up to this revision. */
+  #notify(watch: Subscription, revision: Revision): void {
+    this.#outputs.push({
+      kind: 'events',
+      watches: [watch.id],
+      after: watch.notifiedRevision,
+      revision,
+      events: [],
+    });
+    watch.notifiedRevision = revision;
   }
 
   /** Whether any watch selects the key. Events of other keys are skipped when the history is read. */
