@@ -18,6 +18,7 @@ import type { NodeConfig } from './config.ts';
 import type { Core } from './core.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import type { Listener } from './http/listener.ts';
+import { indexAlarms } from './index-alarms.ts';
 import type { Metrics } from './metrics/metrics.ts';
 import { nodeStatus } from './node-status.ts';
 import type { PeerGroup } from './peers/peer-group.ts';
@@ -161,6 +162,7 @@ export class NodeView {
             ...backupAlarms(this.#backupAges),
             ...this.#logHealth.alarms,
             ...this.#suspensionAlarms,
+            ...indexAlarms(this.records),
           ]
         : []),
     ];

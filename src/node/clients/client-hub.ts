@@ -30,8 +30,13 @@ import { LeaderRelay, type LeaderRelayOptions } from './leader-relay.ts';
 import { MessageMemory } from './message-memory.ts';
 import { SendBudget } from './send-budget.ts';
 
-/** Alarm codes that clients older than `SINCE.extendedStatus` do not know. */
-const LATER_ALARMS: readonly ErrorCode[] = ['UNPROTECTED', 'CERTIFICATE_REFUSED', 'BACKUP_LATE'];
+/** For the codes of alarms that earlier clients do not know, the protocol version that introduced each. */
+const ALARM_SINCE: Partial<Record<ErrorCode, number>> = {
+  UNPROTECTED: SINCE.extendedStatus,
+  CERTIFICATE_REFUSED: SINCE.extendedStatus,
+  BACKUP_LATE: SINCE.extendedStatus,
+  INDEX_FAILED: SINCE.collections,
+};
 
 export interface ClientHubOptions extends ClientRequestsOptions {
   readonly log: EventLog;
@@ -320,6 +325,6 @@ function reportLoad(connection: ClientConnection, inFlightMax: number, batchMax:
 function forClient(full: NodeStatus, { protocol }: ClientTraits): NodeStatus {
   if (protocol >= SINCE.machineVersions) return full;
   const { machines: _, ...status } = full;
-  if (protocol >= SINCE.extendedStatus) return status;
-  return { ...status, alarms: status.alarms.filter(({ code }) => !LATER_ALARMS.includes(code)), counts: {} };
+  const alarms = status.alarms.filter(({ code }) => protocol >= (ALARM_SINCE[code] ?? 0));
+  return protocol >= SINCE.extendedStatus ? { ...status, alarms } : { ...status, alarms, counts: {} };
 }

@@ -25,6 +25,7 @@ export type ConditionName =
   | 'node-busy'
   | 'node-damaged'
   | 'machine-failed'
+  | 'index-failed'
   | 'disk-full'
   | 'store-full'
   | 'quota'
@@ -99,6 +100,12 @@ export const ALERT_RULES: Readonly<Record<ConditionName, Rule>> = {
     severity: 'critical',
     waitMs: 10_000,
     next: 'npx kvorum status',
+  },
+  'index-failed': {
+    means: 'an index of a collection has failed, and enforces no uniqueness',
+    severity: 'warning',
+    waitMs: 10_000,
+    next: 'npx kvorum collection list',
   },
   'disk-full': {
     means: 'a disk is nearly full, and the node rejects new records',

@@ -8,6 +8,7 @@ const REPORTED: ReadonlySet<string> = new Set<ConditionName>([
   'certificate',
   'clock',
   'disk-full',
+  'index-failed',
   'node-behind',
   'node-busy',
   'node-damaged',

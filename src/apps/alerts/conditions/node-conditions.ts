@@ -39,6 +39,7 @@ const QUOTA: AlarmKind = { name: 'quota', isOwn: false };
 const KINDS: Readonly<Record<string, AlarmKind>> = {
   BACKUP_LATE: { name: 'backup-late', isOwn: false },
   CERTIFICATE_REFUSED: { name: 'certificate', isOwn: true },
+  INDEX_FAILED: { name: 'index-failed', isOwn: false },
   LEARNER_BEHIND: { name: 'node-behind', isOwn: false },
   LOG_CORRUPT: { name: 'node-damaged', isOwn: true },
   MACHINE_FAILED: { name: 'machine-failed', isOwn: false },

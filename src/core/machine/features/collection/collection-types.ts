@@ -128,7 +128,13 @@ export type CollectionRefusal =
 export type CollectionRefused = { readonly kind: 'refused'; readonly collection: string } & CollectionRefusal;
 
 export type CollectionResult =
-  | { readonly kind: 'written'; readonly id: number; readonly created: boolean }
+  | {
+      readonly kind: 'written';
+      readonly id: number;
+      readonly created: boolean;
+      /** Names of the collection's failed indexes, if it has any. */
+      readonly failedIndexes?: readonly string[];
+    }
   | { readonly kind: 'defined'; readonly id: number }
   /** The result of `delete`, `drop`, `drop-index` and `limit`: whether there was a document, collection, index or quota. */
   | { readonly kind: 'done'; readonly existed: boolean }

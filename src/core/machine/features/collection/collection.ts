@@ -5,6 +5,7 @@
  */
 
 import { unreachable } from '../../../../lib/base/assert.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { type CountedRecords, prefixEnd, type Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
@@ -38,6 +39,7 @@ import {
   backfillStep,
   define,
   definitionEvent,
+  failedIndexesOf,
   isBuilding,
   scheduleRemoval,
 } from './indexes.ts';
@@ -111,7 +113,9 @@ function write(records: Space, command: WriteDocument, at: At): Applied<Collecti
     throw new Refusal({ reason: 'undefined' });
   const { event, created } = writeDocument(records, collection, command, at);
   const events = defined === undefined ? [event] : [...defined.events, event];
-  return { result: { kind: 'written', id: collection.id, created }, events };
+  const result = { kind: 'written', id: collection.id, created } as const;
+  const failedIndexes = at.clusterVersion < SINCE.failedIndexReports ? [] : failedIndexesOf(collection);
+  return { result: failedIndexes.length === 0 ? result : { ...result, failedIndexes }, events };
 }
 
 function drop(records: Records, name: string, at: At): MachineEvent | undefined {

@@ -79,6 +79,10 @@ export function findIndex(collection: CollectionRecord, wanted: IndexDefinition)
   throw new Refusal({ reason: 'index-conflict', stored: definitionOf(index) });
 }
 
+export function failedIndexesOf({ indexes }: CollectionRecord): readonly string[] {
+  return indexes.filter(({ state }) => state === 'failed').map(({ name }) => name);
+}
+
 export function isBuilding({ state }: IndexRecord): boolean {
   return state === 'building';
 }

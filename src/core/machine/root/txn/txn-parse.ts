@@ -9,7 +9,7 @@ import { leaseId } from '../../store/keys/lease-requests.ts';
 import { readLock } from '../../store/lock/read-fence.ts';
 import { largestValueIn } from '../batch/admit-batch.ts';
 import type { Batch } from '../batch/batch-requests.ts';
-import { COMPARING } from '../built-in-requests.ts';
+import { BUILT_IN_REQUESTS, COMPARING } from '../built-in-requests.ts';
 import { checkedCommand } from '../custom-value-limits.ts';
 import { checkDuplicateWrites } from './duplicate-writes.ts';
 import { unpackTxn } from './txn-batch-requests.ts';
@@ -19,6 +19,7 @@ import {
   type ComparedKeys,
   type Txn,
   TXN_DEPTH_MAX,
+  TXN_DOCUMENT_PARTS_MAX,
   TXN_PARTS_MAX,
   type TxnCommand,
   type TxnComparison,
@@ -63,11 +64,12 @@ const COMPARATORS = ['=', '!=', '<', '>'] as const;
 const KEY_TARGETS = ['value', 'version', 'createRevision', 'modRevision', 'lease', 'count'] as const;
 const TARGETS = [...KEY_TARGETS, 'fence', ...COMPARING.keys()];
 
-/** Parses one transaction, and rejects it if it has more than TXN_PARTS_MAX comparisons and operations in total. */
+/** Parses one transaction, and rejects it if it has too many comparisons and operations in total. */
 class TxnReader {
   readonly #machines: Machines;
   readonly #isQuery: boolean;
   #parts = 0;
+  #documentParts = 0;
 
   constructor(machines: Machines, isQuery: boolean) {
     this.#machines = machines;
@@ -112,8 +114,10 @@ class TxnReader {
 
   #list<T>(fields: Fields, name: string, read: (path: string, item: unknown) => T): readonly T[] {
     return fields.either<readonly T[]>(name, [], () =>
-      fields.list(name, { max: TXN_PARTS_MAX }, (path, item) => {
-        this.#count(1);
+      fields.list(name, { max: TXN_PARTS_MAX + TXN_DOCUMENT_PARTS_MAX }, (path, item) => {
+        if (!isDocumentPart(item)) this.#count(1);
+        else if (++this.#documentParts > TXN_DOCUMENT_PARTS_MAX)
+          malformed(`a transaction has at most ${TXN_DOCUMENT_PARTS_MAX} reads and writes of documents`);
         return read(path, item);
       }),
     );
@@ -154,6 +158,12 @@ class TxnReader {
       malformed(`no state machine named ${JSON.stringify(name)} runs on this node`, 'UNKNOWN_MACHINE')
     );
   }
+}
+
+/** Whether an unparsed comparison or operation belongs to a state machine that declares its own comparison. */
+function isDocumentPart(item: unknown): boolean {
+  const { target, machine } = Object(item) as { readonly target?: string; readonly machine?: string };
+  return COMPARING.has(target ?? '') || BUILT_IN_REQUESTS.get(machine ?? '')?.comparison !== undefined;
 }
 
 /** Returns the value that a state machine parsed, or rejects the transaction with that state machine's parse error. */

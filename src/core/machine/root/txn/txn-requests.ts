@@ -14,6 +14,11 @@ import { type Batch, BatchReader } from '../batch/batch-requests.ts';
 
 /** Maximum number of comparisons and operations in one transaction, including nested transactions. */
 export const TXN_PARTS_MAX = 10_000;
+/**
+ * Maximum number of reads and writes of documents in one transaction, which do not count towards `TXN_PARTS_MAX`. It
+ * allows a read and a write of each document that the transaction may change.
+ */
+export const TXN_DOCUMENT_PARTS_MAX = 40_000;
 /** Maximum nesting depth of transactions. */
 export const TXN_DEPTH_MAX = 8;
 /**

@@ -11,8 +11,9 @@ import { packTxnResult, unpackTxn } from './txn-batch-requests.ts';
 import { type Machines, parseTxn } from './txn-parse.ts';
 import {
   type BatchTxnDone,
-  type Txn,
   TXN,
+  type Txn,
+  TXN_PARTS_MAX,
   type TxnCommand,
   type TxnOperation,
   type TxnResult,
@@ -67,9 +68,16 @@ export function createTxn(machines: Machines): Machine<Txn, TxnResult | BatchTxn
 
 /** Returns the cluster version that a transaction needs, apart from what its comparisons and operations need. */
 function ownVersionNeeded(txn: Txn): number {
+  if (partsOf(txn) > TXN_PARTS_MAX) return SINCE.largeDocumentTransactions;
   if (txn.puts !== undefined) return SINCE.largeTransactions;
   if (!hasTwo(txn, ({ machine }) => machine)) return SINCE.transactions;
   return hasTwo(txn, aboutOf) ? SINCE.largeTransactions : SINCE.crossMachineTransactions;
+}
+
+function partsOf({ compare, success, failure, puts }: Txn): number {
+  const add = (parts: number, operation: TxnOperation): number =>
+    parts + 1 + (operation.kind === 'txn' ? partsOf(operation) : 0);
+  return failure.reduce(add, success.reduce(add, compare.length + (puts?.count ?? 0)));
 }
 
 function versionToCompare({ compare, success, failure }: Txn): number {
