@@ -17,6 +17,7 @@ export type {
   ConnectionEvent,
   ReadConsistency,
   ReadOptions,
+  WriteOptions,
 } from './client/options.ts';
 
 export { KeyValue, KvEvent } from './client/kv/key-value.ts';
@@ -106,6 +107,7 @@ export type {
   SchemaValue,
   ValueAtPath,
   ValuesAtPaths,
+  WithDerived,
 } from './client/collection/define-collection.ts';
 export { Collection } from './client/collection/collection.ts';
 export type { CollectionOperations } from './client/collection/collection.ts';
@@ -140,6 +142,8 @@ export type {
 export { defineJob } from './client/jobs/define-job.ts';
 export type { DefinedJob, JobOptions, ResultOf as JobResultOf } from './client/jobs/define-job.ts';
 export type { JobSchema, JobValueOf, Shape as JobShape } from './client/jobs/job-shape.ts';
+export type { PlainData, Stored, StoredName } from './client/stored-values.ts';
+export type { SchemaIssue } from './lib/base/errors.ts';
 export type { SchemaResult, StandardSchema } from './lib/codec/standard-schema.ts';
 export { JobClient } from './client/jobs/job-client.ts';
 export type {

@@ -11,6 +11,7 @@ import type { NodeRequest } from './access/request-node.ts';
 import { AlertsClient } from './alerts/alerts-client.ts';
 import { AuthClient } from './auth/auth-client.ts';
 import type { Bytes } from './bytes.ts';
+import { pickOptions, WATCH_OPTIONS } from './calls/option-names.ts';
 import { SocketChannel } from './calls/socket-channel.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
@@ -25,7 +26,7 @@ import { type KeyValue, KvEvent } from './kv/key-value.ts';
 import { KvClient } from './kv/kv-client.ts';
 import { LeasesClient } from './lease/leases-client.ts';
 import { LocksClient } from './lock/locks-client.ts';
-import { MachineClient, watchTarget } from './machine-client.ts';
+import { MachineClient, WATCH_KEYS_OPTIONS, watchTarget } from './machine-client.ts';
 import type { BuiltInMachineClient, TypedMachineClient, WatchKeys } from './machine-client.ts';
 import { LeaderClient, MembersClient } from './members-client.ts';
 import { Mirror, type MirrorOptions } from './mirror/mirror.ts';
@@ -140,8 +141,16 @@ export class Client implements AsyncDisposable {
       ...(previous && { previous }),
       ...(progress && { progress }),
     };
+    const known = {
+      ...WATCH_KEYS_OPTIONS,
+      only: true,
+      previous: true,
+      progress: true,
+      withState: true,
+    } as const;
+    const start = pickOptions(options, WATCH_OPTIONS, { call: 'watch()', known });
     const open = (from: WatchOptions): Watch<KvEvent> => this.#channel.watch(target, from, kvEvent);
-    return options.withState === true ? watchWithState(this.kv, options, open) : open(options);
+    return options.withState === true ? watchWithState(this.kv, options, open) : open(start);
   }
 
   /**

@@ -10,6 +10,8 @@ import { StoreError } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { SINCE } from '../lib/base/version.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
+import { pickOptions, CALL_OPTIONS } from './calls/option-names.ts';
+import { timeLeft } from './calls/time-left.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { ifAllowed } from './if-allowed.ts';
@@ -61,8 +63,9 @@ export class GatewayClient {
    */
   async apply(settings: object, change: SettingsChange, options: CallOptions = {}): Promise<GatewayResult> {
     const command = { kind: 'apply', document: JSON.stringify(settings), ...withDefaults(change) } as const;
-    if (usesForwardAuth(settings)) await this.#checkGateways(options);
-    return (await this.#machine.command(command, options)).result;
+    const call = timeLeft(options);
+    if (usesForwardAuth(settings)) await this.#checkGateways(call());
+    return (await this.#machine.command(command, call())).result;
   }
 
   /**
@@ -76,11 +79,12 @@ export class GatewayClient {
     options: CallOptions = {},
   ): Promise<GatewayResult> {
     const command = { kind: 'rollback', revision, ...withDefaults(change) } as const;
+    const call = timeLeft(options);
     // A rollback needs only write permission.
-    const earlier = await ifAllowed(this.read({ ...options, revision }));
+    const earlier = await ifAllowed(this.read({ ...pickOptions(options, CALL_OPTIONS), revision }));
     if (earlier !== undefined && usesForwardAuth(JSON.parse(earlier.document)))
-      await this.#checkGateways(options);
-    return (await this.#machine.command(command, options)).result;
+      await this.#checkGateways(call());
+    return (await this.#machine.command(command, call())).result;
   }
 
   /** Watches the configuration. Each event contains the configuration that became live. */
@@ -95,7 +99,10 @@ export class GatewayClient {
   /** An earlier gateway would reject `forwardAuth`, and keep serving the guarded paths by its previous configuration. */
   async #checkGateways(options: CallOptions): Promise<void> {
     // Gateways register under the name of their state machine.
-    const gateways = await new RegistryClient(this.#channel).lookup(GATEWAY_REQUESTS.name, options);
+    const gateways = await new RegistryClient(this.#channel).lookup(
+      GATEWAY_REQUESTS.name,
+      pickOptions(options, CALL_OPTIONS),
+    );
     const outdated = gateways
       .filter(
         (gateway) => followsStore(gateway) && Number(gateway.meta['configVersion'] ?? 0) < SINCE.forwardAuth,

@@ -12,10 +12,11 @@ import { StoreError } from '../lib/base/errors.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
 import { binaryText, type Bytes, toBinary } from './bytes.ts';
 import type { Reply } from './calls/call.ts';
+import { pickOptions, WATCH_OPTIONS, type OptionSpec } from './calls/option-names.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { copyRequest } from './copy-request.ts';
-import type { CallOptions, ReadOptions } from './options.ts';
+import type { ReadOptions, WriteOptions } from './options.ts';
 import type { Watch } from './watch.ts';
 
 /** One key, all keys with a prefix, or a key range with an exclusive end. */
@@ -23,6 +24,10 @@ export type WatchKeys =
   | { readonly key: Bytes }
   | { readonly prefix: Bytes }
   | { readonly from: Bytes; readonly to?: Bytes };
+
+export const WATCH_KEYS_OPTIONS: OptionSpec<
+  WatchOptions & Record<'key' | 'prefix' | 'from' | 'to', Bytes>
+>['known'] = { ...WATCH_OPTIONS, key: true, prefix: true, from: true, to: true };
 
 /** A change reported by a state machine. */
 export interface MachineWatchEvent extends StoreEvent {
@@ -42,7 +47,7 @@ export interface TypedMachineClient<Definition> extends Pick<MachineClient, 'nam
   /** Sends a command. It takes effect at most once across all retries. */
   command<const Command extends CommandsOf<Definition>>(
     command: Command,
-    options?: CallOptions,
+    options?: WriteOptions,
   ): Promise<TypedReply<ResultOf<Definition, Command['kind']>>>;
   /** Sends a query. */
   query<const Query extends QueriesOf<Definition>>(
@@ -53,7 +58,7 @@ export interface TypedMachineClient<Definition> extends Pick<MachineClient, 'nam
 
 /** A client of a built-in state machine, typed by the declaration of its requests. */
 export interface BuiltInMachineClient<Command, Result, Query, Answer> {
-  command(command: Command, options?: CallOptions): Promise<TypedReply<Result>>;
+  command(command: Command, options?: WriteOptions): Promise<TypedReply<Result>>;
   query(query: Query, options?: ReadOptions): Promise<TypedReply<Answer>>;
 }
 
@@ -92,7 +97,7 @@ export class MachineClient {
   }
 
   /** Sends a command. It takes effect at most once across all retries. */
-  command(body: unknown, options: CallOptions = {}): Promise<Reply> {
+  command(body: unknown, options: WriteOptions = {}): Promise<Reply> {
     return this.#channel.command(this.name, () => this.#copy(body), options, plainReply);
   }
 
@@ -103,7 +108,8 @@ export class MachineClient {
 
   /** Watches one key, or all keys with a prefix. */
   watch(options: WatchKeys & WatchOptions): Watch<MachineWatchEvent> {
-    return this.#channel.watch(watchTarget(this.name, options), options, asEvent);
+    const from = pickOptions(options, WATCH_OPTIONS, { call: 'watch()', known: WATCH_KEYS_OPTIONS });
+    return this.#channel.watch(watchTarget(this.name, options), from, asEvent);
   }
 }
 

@@ -143,8 +143,8 @@ export class MembersClient {
    * @param options - `forMs`: 1 s to 30 days, by default an hour
    */
   async hold(id: NodeId, options: MaintenanceOptions = {}): Promise<MaintenanceMode> {
-    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '' } = options;
-    const { result } = await this.#maintenance.command({ kind: 'hold', member: id, forMs, reason }, options);
+    const { forMs = MAINTENANCE_DEFAULT_MS, reason = '', ...call } = options;
+    const { result } = await this.#maintenance.command({ kind: 'hold', member: id, forMs, reason }, call);
     if (result.kind === 'refused')
       throw new StoreError('TOO_BUSY', 'too many members are already in maintenance mode', {
         outcome: 'not-applied',
@@ -200,8 +200,8 @@ export class LeaderClient {
     members: readonly NodeId[],
     options: CallOptions & { readonly afterMs?: number } = {},
   ): Promise<void> {
-    const { afterMs = PREFER_AFTER_DEFAULT_MS } = options;
-    await this.#preference.command({ kind: 'prefer', members, afterMs }, options);
+    const { afterMs = PREFER_AFTER_DEFAULT_MS, ...call } = options;
+    await this.#preference.command({ kind: 'prefer', members, afterMs }, call);
   }
 
   /** Returns the preferred leaders. */

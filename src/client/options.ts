@@ -1,3 +1,4 @@
+import type { Fence } from '../core/machine/store/keys/kv-types.ts';
 import { capTimerDelays } from '../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { NodeId } from '../lib/base/flavor.ts';
@@ -77,8 +78,14 @@ export type ReadConsistency = 'linearizable' | 'lease' | 'stale';
 export interface CallOptions {
   /** Aborts the call with ABORTED. A write that was already sent may still take effect. */
   readonly signal?: AbortSignal;
-  /** Timeout in ms, covering all retries. */
+  /** Timeout in ms for the whole call, with all its requests and retries. */
   readonly timeoutMs?: number;
+}
+
+/** Options accepted by every write. */
+export interface WriteOptions extends CallOptions {
+  /** Fencing token: the cluster rejects the write with LOCK_GONE unless the lock is still held. See `HeldLock.fence`. */
+  readonly fence?: Fence;
 }
 
 export interface ReadOptions extends CallOptions {

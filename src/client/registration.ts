@@ -5,6 +5,7 @@ import type {
 } from '../core/machine/features/registry/registry-types.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { clearInterval, setInterval } from '../lib/process/node-globals.ts';
+import { timeLeft } from './calls/time-left.ts';
 import type { CallOptions } from './options.ts';
 
 /** Requests that a registration sends to the registry. */
@@ -76,15 +77,16 @@ export class Registration implements AsyncDisposable {
   async report(status: InstanceStatus, options: CallOptions & Pick<Reported, 'checks'> = {}): Promise<void> {
     if (this.#closed) throw new StoreError('CLOSED', 'the registration is closed');
     const before = this.#reported;
-    const { checks = before.checks } = options;
+    const { checks = before.checks, ...rest } = options;
+    const call = timeLeft(rest);
     this.#reported = { status, ...(checks !== undefined && { checks }) };
-    const state = await this.#host.heartbeat(this.#reported, options).catch((error: unknown) => {
+    const state = await this.#host.heartbeat(this.#reported, call()).catch((error: unknown) => {
       // Restores the previous status. Otherwise later heartbeats would be rejected too, and the instance would expire.
       if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED') this.#reported = before;
       throw error;
     });
     if (state === 'replaced') this.#stop('replaced');
-    if (state === 'forgotten') await this.#registerAgain(options);
+    if (state === 'forgotten') await this.#registerAgain(call());
   }
 
   /** Stops the heartbeats and deregisters the instance. If this fails, call it again. */

@@ -16,7 +16,9 @@ import type { StoreEvent } from '../core/machine/framework/command.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
 import { toBinary } from './bytes.ts';
+import { pickOptions, WRITE_OPTIONS } from './calls/option-names.ts';
 import { NO_KEEP_ALIVE } from './calls/process-keep-alive.ts';
+import { timeLeft } from './calls/time-left.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { copyRequest } from './copy-request.ts';
@@ -59,6 +61,8 @@ export interface HeartbeatOptions extends CallOptions {
   /** Health check results, which replace the previous results. */
   readonly checks?: readonly InstanceCheck[];
 }
+
+const HEARTBEAT = { call: 'heartbeat()', known: { ...WRITE_OPTIONS, status: true, checks: true } } as const;
 
 /** A change to an instance. */
 export interface RegistryEvent {
@@ -122,7 +126,8 @@ export class RegistryClient {
     id: string,
     options: HeartbeatOptions = {},
   ): Promise<{ readonly known: boolean; readonly recovered: boolean }> {
-    const { result } = await this.#command({ kind: 'heartbeat', service, id, ...statusIn(options) }, options);
+    const call = pickOptions(options, WRITE_OPTIONS, HEARTBEAT);
+    const { result } = await this.#command({ kind: 'heartbeat', service, id, ...statusIn(options) }, call);
     return { known: result.kind === 'alive', recovered: result.kind === 'alive' && result.recovered };
   }
 
@@ -134,9 +139,10 @@ export class RegistryClient {
 
   /** Lists every service that has an instance. Services are sorted by `name/`, so `a-b` comes before `a`. */
   async services(options: ReadOptions = {}): Promise<readonly ServiceSummary[]> {
+    const call = timeLeft(options);
     const found = await allItems('services', async (last?: ServiceSummary) =>
       expectKind(
-        await this.#query({ kind: 'services', ...(last && { after: last.service }) }, options),
+        await this.#query({ kind: 'services', ...(last && { after: last.service }) }, call()),
         'services',
       ),
     );
@@ -146,16 +152,17 @@ export class RegistryClient {
 
   /** Lists the instances of a service, sorted by id. */
   async lookup(service: string, options: LookupOptions = {}): Promise<readonly ServiceInstance[]> {
-    const { tags = [], meta = {}, passingOnly = false } = options;
+    const { tags = [], meta = {}, passingOnly = false, ...read } = options;
     const query = { kind: 'lookup', service, tags, meta, passingOnly } as const;
+    const call = timeLeft(read);
     return allItems('instances', async (last?: ServiceInstance) =>
-      expectKind(await this.#query({ ...query, ...(last && { after: last.id }) }, options), 'lookup'),
+      expectKind(await this.#query({ ...query, ...(last && { after: last.id }) }, call()), 'lookup'),
     );
   }
 
   /** Watches the instances of one service, or of all services. */
-  watch(options: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
-    const key = options.service === undefined ? '' : toBinary(`${options.service}/`);
+  watch({ service, ...options }: WatchOptions & { readonly service?: string } = {}): Watch<RegistryEvent> {
+    const key = service === undefined ? '' : toBinary(`${service}/`);
     return this.#channel.watch({ machine: MACHINE, key, prefix: true }, options, asEvent);
   }
 
@@ -167,7 +174,7 @@ export class RegistryClient {
   ): Promise<'alive' | 'forgotten' | 'replaced'> {
     const { registration } = claim;
     const beat = { kind: 'heartbeat', service, id, ...numberOf(claim), ...statusIn(options) } as const;
-    const { result } = await this.#command(beat, options);
+    const { result } = await this.#command(beat, pickOptions(options, WRITE_OPTIONS, HEARTBEAT));
     if (result.kind === 'alive') return 'alive';
     if (result.kind !== 'replaced') return 'forgotten';
     // This client may have replaced the registration itself while the heartbeat was in flight.

@@ -38,9 +38,9 @@ export class SparesClient {
 
   /** Makes a learner a spare, or changes its `SpareTerms`. A spare that stops being a learner also stops being a spare. */
   async offer(id: NodeId, options: SpareTerms & CallOptions = {}): Promise<void> {
-    const { afterMs = AFTER_MS, dryRun = false } = options;
+    const { afterMs = AFTER_MS, dryRun = false, ...call } = options;
     const command = { kind: 'offer', member: id, afterMs, dryRun } as const;
-    const { result } = await this.#machine.command(command, options);
+    const { result } = await this.#machine.command(command, call);
     if (result.kind === 'refused')
       throw new StoreError('TOO_BUSY', 'there are already too many spares', { outcome: 'not-applied' });
   }

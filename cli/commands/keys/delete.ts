@@ -125,7 +125,7 @@ async function deleteRange(work: CliContext, range: TextRange, flags: DeleteFlag
   if (!(await isConfirmed(flags, findLoss))) return;
   let deleted = 0;
   for (const part of withoutInternalKeys(range))
-    deleted += (await client.kv.deleteRange(part, { ...call, inParts: true })).deleted;
+    deleted += (await client.kv.deleteRange(part, { signal: call.signal, inParts: true })).deleted;
   if (deleted === 0) throw nothing;
   printResult(flags, { deleted, ...(left !== 0 && { left }) }, `deleted ${deleted}`);
   if (left === 0 || flags.json === true) return;

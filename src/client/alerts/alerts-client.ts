@@ -76,8 +76,11 @@ export class AlertsClient {
    *
    * @param source - unique name of the reporting process
    */
-  async report(source: string, conditions: readonly Condition[], options: ReportOptions = {}): Promise<void> {
-    const { ttlMs = REPORT_MS } = options;
+  async report(
+    source: string,
+    conditions: readonly Condition[],
+    { ttlMs = REPORT_MS, ...options }: ReportOptions = {},
+  ): Promise<void> {
     await this.#command({ kind: 'report', source, ttlMs, conditions: copyRequest(conditions) }, options);
   }
 
@@ -89,8 +92,8 @@ export class AlertsClient {
   }
 
   /** Suppresses notifications for matching alerts for a period of time. The alerts are still listed. */
-  async silence(options: SilenceOptions = {}): Promise<Silence> {
-    const { name = '', subject = '', forMs = SILENCE_MS, reason = '' } = options;
+  async silence(given: SilenceOptions = {}): Promise<Silence> {
+    const { name = '', subject = '', forMs = SILENCE_MS, reason = '', ...options } = given;
     const result = await this.#command({ kind: 'silence', name, subject, forMs, reason }, options);
     return silenceOf(expectKind(result, 'silenced').silence);
   }

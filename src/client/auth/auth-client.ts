@@ -19,6 +19,7 @@ import { identityOf } from '../../lib/tls/identity.ts';
 import { createJoinToken } from '../../lib/tls/join-token.ts';
 import { readCertificates } from '../../lib/tls/read-pem.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
@@ -101,9 +102,10 @@ export class AuthClient {
 
   /** Lists all users, sorted by name. */
   users(options: ReadOptions = {}): Promise<readonly AuthUser[]> {
+    const call = timeLeft(options);
     return allItems('users', async (last?: AuthUser) => {
       const query = { kind: 'users', after: last?.name ?? '', limit: PAGE_MAX } as const;
-      return expectKind((await this.#machine.query(query, options)).result, 'users');
+      return expectKind((await this.#machine.query(query, call())).result, 'users');
     });
   }
 
@@ -138,9 +140,10 @@ export class AuthClient {
 
   /** Lists all roles, built-in roles first. */
   async roles(options: ReadOptions = {}): Promise<readonly ListedRole[]> {
+    const call = timeLeft(options);
     const roles = await allItems('roles', async (last?: AuthRole) => {
       const query = { kind: 'roles', after: last?.name ?? '', limit: PAGE_MAX } as const;
-      return expectKind((await this.#machine.query(query, options)).result, 'roles');
+      return expectKind((await this.#machine.query(query, call())).result, 'roles');
     });
     return roles.map(toRole);
   }
@@ -170,9 +173,10 @@ export class AuthClient {
   /** Lists the tokens of one user, or of all users. */
   tokens({ user, ...options }: ReadOptions & { readonly user?: string } = {}): Promise<readonly AuthToken[]> {
     const of = user === undefined ? {} : { user };
+    const call = timeLeft(options);
     return allItems('tokens', async (last?: AuthToken) => {
       const query = { kind: 'tokens', after: last?.id ?? 0, limit: PAGE_MAX, ...of } as const;
-      return expectKind((await this.#machine.query(query, options)).result, 'tokens');
+      return expectKind((await this.#machine.query(query, call())).result, 'tokens');
     });
   }
 

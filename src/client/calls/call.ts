@@ -58,6 +58,15 @@ export class LazyBody {
   }
 }
 
+/** Maximum length of a command's kind in a name. Custom state machines may use arbitrary kinds. */
+const KIND_MAX = 50;
+
+/** Returns the kind of a command or query, such as `put`; undefined if it has none. */
+export function kindOfBody(body: unknown): string | undefined {
+  const kind = body instanceof LazyBody ? 'put' : (body as { readonly kind?: unknown } | undefined)?.kind;
+  return typeof kind === 'string' ? kind.slice(0, KIND_MAX) : undefined;
+}
+
 /** An admin request: a frame without its request id. */
 export type AdminRequest = WithoutRequest<AdminFrame>;
 

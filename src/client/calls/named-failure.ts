@@ -16,7 +16,7 @@ export async function namedFailure(reason: unknown, name: string): Promise<never
   // Waits two microtasks, in which V8 links the callers and then the call's promise into the async stack trace.
   await Promise.resolve();
   await Promise.resolve();
-  const { code, message, outcome, advice, cause, compactedRevision, indexName } = reason;
-  const options = { outcome, advice, cause, compactedRevision, indexName };
+  const { code, message, outcome, advice, cause, compactedRevision, indexName, issues } = reason;
+  const options = { outcome, advice, cause, compactedRevision, indexName, issues };
   throw new StoreError(code, name === '' ? message : `${name}: ${message}`, options);
 }

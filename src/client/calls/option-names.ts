@@ -1,85 +1,66 @@
+/**
+ * An option is honoured or reported. A `ClusterChannel` honours those of `WRITE_OPTIONS`, `READ_OPTIONS` and
+ * `WATCH_OPTIONS`, and warns about any other. So a method with more options declares them, and passes on only the
+ * channel's: with `pickOptions`, or by destructuring.
+ */
+
 import { StoreError } from '../../lib/base/errors.ts';
 import { nearestWord } from '../../lib/config/nearest-word.ts';
+import { warnOnce } from '../../lib/process/warn-once.ts';
+import { kindOfBody } from './call.ts';
 
-/** Every option that a call or a watch accepts. Add new options here, or their callers get a warning. */
-const KNOWN_OPTIONS: ReadonlySet<string> = new Set([
-  'signal',
-  'timeoutMs',
-  'consistency',
-  'maxStaleMs',
-  'from',
-  'fence',
-  'previous',
-  'ttlMs',
-  'lease',
-  'keepTtl',
-  'limit',
-  'reverse',
-  'keysOnly',
-  'revision',
-  'sortBy',
-  'createRevisionMin',
-  'createRevisionMax',
-  'modRevisionMin',
-  'modRevisionMax',
-  'snapshot',
-  'delimiter',
-  'fromRevision',
-  'isBackground',
-  'only',
-  'progress',
-  'withState',
-  'key',
-  'prefix',
-  'to',
-  'inParts',
-  'service',
-  'after',
-  'before',
-  'active',
-  'namePrefix',
-  'name',
-  'subject',
-  'forMs',
-  'reason',
-  'isFinal',
-  'afterMs',
-  'dryRun',
-  'status',
-  'checks',
-  'tags',
-  'meta',
-  'passingOnly',
-  'actor',
-  'caller',
-  'idempotencyKey',
-  'ifRevisions',
-]);
-const WARNED = new Set<string>();
+export const CALL_OPTIONS: Known<'signal' | 'timeoutMs'> = { signal: true, timeoutMs: true };
+export const WRITE_OPTIONS: Known<'signal' | 'timeoutMs' | 'fence'> = { ...CALL_OPTIONS, fence: true };
+export const READ_OPTIONS: Known<'signal' | 'timeoutMs' | 'consistency' | 'maxStaleMs' | 'from'> = {
+  ...CALL_OPTIONS,
+  consistency: true,
+  maxStaleMs: true,
+  from: true,
+};
+export const WATCH_OPTIONS: Known<'signal' | 'fromRevision' | 'isBackground'> = {
+  signal: true,
+  fromRevision: true,
+  isBackground: true,
+};
 
-/** Lists the valid option names of a method that does not forward its options to other calls. */
-interface OptionSpec<Options> {
+type Known<Name extends PropertyKey> = Readonly<Record<Name, true>>;
+
+/** Declares the options of a method. */
+export interface OptionSpec<Options> {
   /** Name of the call that takes the options, such as `receive()`. */
   readonly call: string;
   /** Names of all options. The compiler requires every new option to be listed here. */
-  readonly known: Readonly<Record<keyof Options, true>>;
+  readonly known: Known<keyof Options>;
 }
 
 /**
  * Warns once about each unknown option. The call would work, but not as the caller expects: a key with `ttl` instead of
  * `ttlMs` would never expire.
- *
- * @param spec - the method's valid options; by default `KNOWN_OPTIONS`, the options of all cluster requests
  */
-export function checkOptionNames<Options extends object>(options: Options, spec?: OptionSpec<Options>): void {
-  const isKnown = (name: string): boolean =>
-    spec === undefined ? KNOWN_OPTIONS.has(name) : Object.hasOwn(spec.known, name);
-  for (const name in options) {
-    const place = `${spec?.call ?? ''} ${name}`;
-    if (isKnown(name) || WARNED.has(place)) continue;
-    WARNED.add(place);
-    warn(name, spec === undefined ? undefined : { call: spec.call, known: Object.keys(spec.known) });
-  }
+export function checkOptionNames<Options extends object>(options: Options, spec: OptionSpec<Options>): void {
+  for (const name in options) if (isUnknown(options, name, spec.known)) warn(name, spec.call, spec.known);
+}
+
+/** Like `checkOptionNames`, for the options that reach a channel. The warning names the request. */
+export function checkRequestOptions(
+  options: object,
+  known: object,
+  machine: string,
+  body: () => unknown,
+): void {
+  for (const name in options) if (isUnknown(options, name, known)) warn(name, nameOf(machine, body), known);
+}
+
+/** Returns only these of the options. With a `spec`, it first warns about unknown ones. */
+export function pickOptions<Options extends object, Name extends string>(
+  options: Options,
+  names: Known<Name>,
+  spec?: OptionSpec<Options>,
+): Pick<Options, Name & keyof Options> {
+  if (spec !== undefined) checkOptionNames(options, spec);
+  const picked: Partial<Options> = {};
+  for (const name in options) if (Object.hasOwn(names, name)) picked[name] = options[name];
+  return picked as Options;
 }
 
 /**
@@ -92,19 +73,18 @@ export function refuseUnknownOptions<Options extends object>(
   spec: OptionSpec<Options>,
 ): void {
   for (const name in options) {
-    if (Object.hasOwn(spec.known, name) || options[name] === undefined) continue;
+    if (!isUnknown(options, name, spec.known)) continue;
     const known = Object.keys(spec.known);
     const message = `${spec.call} has no option ${JSON.stringify(name)}${suggestion(name, known)}`;
     throw new StoreError('BAD_REQUEST', message, { advice: `The options are ${known.join(', ')}.` });
   }
 }
 
-/** Like `checkOptionNames`, for a call or a watch. Returns a BAD_REQUEST error if its timeout or its signal is invalid. */
+/** Returns a BAD_REQUEST error if the timeout or the signal of a call or a watch is invalid. */
 export function checkCallOptions(options: {
   readonly timeoutMs?: unknown;
   readonly signal?: Partial<AbortSignal> | null | undefined;
 }): StoreError | undefined {
-  checkOptionNames(options);
   const { timeoutMs, signal } = options;
   if (timeoutMs !== undefined && (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs))) {
     const given =
@@ -121,12 +101,25 @@ function invalid(message: string): StoreError {
   return new StoreError('BAD_REQUEST', message, { outcome: 'not-applied' });
 }
 
-function warn(name: string, spec?: { readonly call: string; readonly known: readonly string[] }): void {
-  const advice = suggestion(name, spec?.known ?? [...KNOWN_OPTIONS]);
-  const subject = spec === undefined ? 'calls to the store have' : `${spec.call} has`;
-  process.emitWarning(`${subject} no option ${JSON.stringify(name)}, so it has no effect${advice}`, {
-    code: 'KVORUM_UNKNOWN_OPTION',
-  });
+function isUnknown(options: object, name: string, known: object): boolean {
+  return !Object.hasOwn(known, name) && (options as Record<string, unknown>)[name] !== undefined;
+}
+
+function nameOf(machine: string, body: () => unknown): string {
+  try {
+    return `${machine} ${kindOfBody(body()) ?? 'request'}`;
+  } catch {
+    // The call itself reports why its request cannot be built.
+    return machine;
+  }
+}
+
+function warn(name: string, call: string, known: object): void {
+  const advice = suggestion(name, Object.keys(known));
+  warnOnce(
+    'KVORUM_UNKNOWN_OPTION',
+    `${call} has no option ${JSON.stringify(name)}, so it has no effect${advice}`,
+  );
 }
 
 function suggestion(name: string, known: readonly string[]): string {

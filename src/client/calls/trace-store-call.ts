@@ -4,7 +4,7 @@
  */
 import { channel } from 'node:diagnostics_channel';
 import { StoreError } from '../../lib/base/errors.ts';
-import { LazyBody } from './call.ts';
+import { kindOfBody } from './call.ts';
 
 /** Name of the channel that receives a `StoreCallEvent` at the start of each command and query. */
 export const STORE_CALL_CHANNEL = 'kvorum:store-call';
@@ -21,8 +21,6 @@ export interface StoreCallEvent {
 }
 
 const calls = channel(STORE_CALL_CHANNEL);
-/** Maximum length of a command's kind. Custom state machines may use arbitrary kinds. */
-const KIND_MAX = 50;
 
 /**
  * Submits a call and publishes it to the subscribers.
@@ -42,8 +40,8 @@ export function traceStoreCall<T>(
   let name = machine;
   const named = (): unknown => {
     const made = body();
-    const kind = made instanceof LazyBody ? 'put' : (made as { readonly kind?: unknown } | undefined)?.kind;
-    if (typeof kind === 'string') name = `${machine} ${kind.slice(0, KIND_MAX)}`;
+    const kind = kindOfBody(made);
+    if (kind !== undefined) name = `${machine} ${kind}`;
     return made;
   };
   return submit(named).then(

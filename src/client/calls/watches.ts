@@ -11,7 +11,7 @@ import type { ClientSettings } from '../options.ts';
 import { type Subscriber, Watch, type WatchHost } from '../watch.ts';
 import { EventBatch, type Shape } from './event-batch.ts';
 import { onAbort } from './on-abort.ts';
-import { checkCallOptions } from './option-names.ts';
+import { checkCallOptions, checkOptionNames, WATCH_OPTIONS } from './option-names.ts';
 import { rolledBackError } from './seen-revision.ts';
 
 /** The first revision of a watch, and the signal that aborts it. */
@@ -99,6 +99,7 @@ export class Watches {
   }
 
   open<Event>(target: WatchTarget, options: WatchOptions, shape: Shape<Event>): Watch<Event> {
+    checkOptionNames(options, { call: 'watch()', known: WATCH_OPTIONS });
     const invalid = checkCallOptions(options);
     const { fromRevision, signal, isBackground = false } = options;
     const host = isBackground ? { ...this.#host, hold: () => undefined } : this.#host;

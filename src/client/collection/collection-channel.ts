@@ -13,9 +13,12 @@ import type {
 } from '../../core/machine/features/collection/collection-types.ts';
 import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { warnOnce } from '../../lib/process/warn-once.ts';
 import type { Reply } from '../calls/call.ts';
+import { pickOptions, CALL_OPTIONS } from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { accepted, isCollectionRefusal, KEY_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection } from './define-collection.ts';
 import { ttlOf } from './document-shape.ts';
@@ -26,6 +29,13 @@ import { type Fieldset, own, unsetPaths } from './plain-objects.ts';
 type Read<Kind> = Extract<CollectionQueryResult, { readonly kind: Kind }> & { readonly revision: number };
 
 export type DefineOptions = CallOptions & Pick<DefineCollection, 'retry' | 'backfilled'>;
+
+/** A write of a valid document. Its command lacks the definition. */
+export interface PreparedWrite {
+  readonly key: DocumentKey;
+  readonly document: Fieldset;
+  readonly write: WriteDocument;
+}
 
 /** A page as it is stored. `last` is the position of its last document, if more follow. */
 export interface StoredPage {
@@ -54,15 +64,25 @@ export class CollectionChannel {
   }
 
   /**
-   * Returns the command that writes a checked document, without the definition.
+   * Returns the command that writes a whole document without reading the stored one.
    *
-   * @throws StoreError BAD_REQUEST, VALUE_TOO_LARGE
+   * @throws StoreError BAD_REQUEST, KEY_INVALID, VALUE_TOO_LARGE
    */
-  writeOf(mode: WriteDocument['mode'], document: Fieldset, ttlMs: number | undefined): WriteDocument {
-    const { name: collection, shape } = this.defined;
+  prepare(mode: 'insert' | 'replace', input: unknown, ttlMs: number | undefined): PreparedWrite {
+    return this.prepareChecked(mode, this.defined.shape.created(input), ttlMs ?? this.defined.ttlMs);
+  }
+
+  /**
+   * Returns the command that writes a checked document.
+   *
+   * @throws StoreError BAD_REQUEST, KEY_INVALID, VALUE_TOO_LARGE
+   */
+  prepareChecked(mode: WriteDocument['mode'], document: Fieldset, ttlMs: number | undefined): PreparedWrite {
+    const { name: collection, key: keyField, shape } = this.defined;
+    const { key } = this.address(document[keyField]);
     const text = shape.serialize(document);
     const unset = mode === 'merge' ? unsetPaths({ ...document }) : [];
-    return {
+    const write: WriteDocument = {
       kind: 'write',
       collection,
       mode,
@@ -70,6 +90,7 @@ export class CollectionChannel {
       ...(unset.length > 0 && { unset }),
       ...(ttlMs !== undefined && { ttlMs: ttlOf(ttlMs) }),
     };
+    return { key, document, write };
   }
 
   /**
@@ -93,18 +114,36 @@ export class CollectionChannel {
   }
 
   /** Sends a write. It carries the definition until the cluster has confirmed it, so no write waits for another. */
-  async write(write: WriteDocument, options: CallOptions): Promise<{ created: boolean; revision: number }> {
+  async write(
+    write: WriteDocument,
+    options: () => WriteOptions,
+  ): Promise<{ created: boolean; revision: number }> {
     const id = this.#id;
     // On Node 20, a field after a spread costs a microsecond, and gives each object a hidden class of its own.
     const body = id === undefined ? { definition: this.definition, ...write } : { id, ...write };
-    const { result, revision } = await this.cluster.command(COLLECTIONS, () => body, options, sameReply);
+    const { result, revision } = await this.cluster.command(COLLECTIONS, () => body, options(), sameReply);
     if (id !== undefined && isCollectionRefusal(result) && result.reason === 'undefined') {
       this.#id = undefined;
       return this.write(write, options);
     }
     const written = accepted<CollectionResult & { readonly kind: 'written' }>(result);
     this.#id = written.id;
+    this.reportFailedIndexes(written);
     return { created: written.created, revision };
+  }
+
+  /** Warns if the result of a write names a failed index of this definition, since the writer may rely on it. */
+  reportFailedIndexes(result: CollectionResult): void {
+    if (result.kind !== 'written' || result.failedIndexes === undefined) return;
+    for (const { name, unique } of this.definition.indexes) {
+      if (!result.failedIndexes.includes(name)) continue;
+      const effect = unique ? 'enforces no uniqueness' : 'serves no queries';
+      const index = `the index ${name} of ${JSON.stringify(this.defined.name)}`;
+      warnOnce(
+        'KVORUM_INDEX_FAILED',
+        `${index} has failed, and ${effect}: ready() builds it again, or says why it cannot`,
+      );
+    }
   }
 
   async define({ retry, backfilled, ...options }: DefineOptions): Promise<void> {
@@ -118,16 +157,17 @@ export class CollectionChannel {
     query: Query,
     options: ReadOptions,
   ): Promise<Read<Query['kind']>> {
+    const left = timeLeft(options);
     try {
       return await sendQuery(this.cluster, query, options);
     } catch (unknown) {
       if (!(unknown instanceof StoreError && unknown.code === 'INDEX_UNKNOWN')) throw unknown;
       if (this.defined.isStored === true) throw unknown;
-      const { consistency: _, maxStaleMs: __, from: ___, ...call } = options;
-      await this.define({ ...call, retry: false }).catch((error: unknown) => {
+      const call = (): CallOptions => pickOptions(left(), CALL_OPTIONS);
+      await this.define({ ...call(), retry: false }).catch((error: unknown) => {
         throw error instanceof StoreError && error.code === 'DENIED' ? unknown : error;
       });
-      return sendQuery(this.cluster, query, call);
+      return sendQuery(this.cluster, query, call());
     }
   }
 
@@ -141,7 +181,7 @@ export class CollectionChannel {
 export function sendCommand<Kind extends CollectionResult['kind']>(
   cluster: ClusterChannel,
   command: CollectionCommand,
-  options: CallOptions,
+  options: WriteOptions,
 ): Promise<Extract<CollectionResult, { readonly kind: Kind }>> {
   return cluster.command(
     COLLECTIONS,

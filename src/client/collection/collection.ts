@@ -1,22 +1,33 @@
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
   CollectionResult,
   DocumentKey,
-  WriteDocument,
+  IndexStatus,
 } from '../../core/machine/features/collection/collection-types.ts';
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { performance } from '../../lib/process/node-globals.ts';
 import { sleep } from '../../lib/process/retry.ts';
-import { refuseUnknownOptions } from '../calls/option-names.ts';
+import {
+  CALL_OPTIONS,
+  checkOptionNames,
+  pickOptions,
+  READ_OPTIONS,
+  refuseUnknownOptions,
+  WRITE_OPTIONS,
+} from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
-import { PagedItems } from '../paged-items.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import type { Operation } from '../txn/operations.ts';
-import { type Transaction, transact } from '../txn/transact.ts';
-import { CollectionChannel, type DefineOptions, sendCommand, sendQuery } from './collection-channel.ts';
+import { transact, TRANSACT_TIMEOUT_MS, type Transaction } from '../txn/transact.ts';
+import {
+  CollectionChannel,
+  type DefineOptions,
+  type PreparedWrite,
+  sendCommand,
+  sendQuery,
+} from './collection-channel.ts';
 import { notReadyError } from './collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from './define-collection.ts';
 import {
@@ -25,52 +36,59 @@ import {
   PAGE_OPTIONS,
   type PageOptions,
   Pager,
-  RANGE_OPTIONS,
   type QueryOptions,
+  RANGE_OPTIONS,
+  scanPages,
   spanOf,
   untyped,
 } from './index-range.ts';
 import { type LiveQuery, liveQuery, type LiveQueryOptions } from './live-query.ts';
+import { copyOf } from './plain-objects.ts';
 import type {
   DocumentOptions,
   DocumentUpdate,
   TransactionCollection,
   UpsertOptions,
 } from './transaction-collection.ts';
+import { WriteOrder } from './write-order.ts';
 
 /** Factories for the operations of `Client.txn` on one collection. */
 export interface CollectionOperations<Types extends CollectionTypes> {
   /** Adds a document, which is also the result. A duplicate makes the transaction refused. */
   insert(document: Types['input'], options?: DocumentOptions): Operation<Types['document']>;
-  /** Merges a document without reading the stored one. So it writes the defaults of omitted fields, and replaces lists. */
+  /**
+   * Merges a document without reading the stored one. So it writes the defaults of omitted fields, and replaces lists.
+   * With `derive` in the definition, it needs `replace`.
+   */
   upsert(document: Types['input'], options?: UpsertOptions): Operation<{ readonly created: boolean }>;
   /** Deletes a document. The result is whether it existed. */
   delete(key: Types['key']): Operation<boolean>;
 }
 
-const CALL = { signal: true, timeoutMs: true } as const;
-const READ = { ...CALL, consistency: true, maxStaleMs: true, from: true } as const;
-const QUERY = { ...RANGE_OPTIONS, ...PAGE_OPTIONS, ...READ } as const;
-const WRITE = { ...CALL, ttlMs: true } as const;
+const QUERY = { ...RANGE_OPTIONS, ...PAGE_OPTIONS, ...READ_OPTIONS } as const;
+const WRITE = { ...WRITE_OPTIONS, ttlMs: true } as const;
 /** Interval at which `ready` asks for the state of a backfill. */
 const READY_POLL_MS = 50;
 
 /** A client for one collection, defined with `defineCollection`. Reads are linearizable unless their options say otherwise. */
 export class Collection<Types extends CollectionTypes = CollectionTypes> {
   readonly #channel: CollectionChannel;
-  /** The last transaction on each key that is in progress. */
-  readonly #updates = new Map<DocumentKey, Promise<unknown>>();
+  readonly #order: WriteOrder;
   readonly name: string;
   /** Operations for `Client.txn`. */
   readonly op: CollectionOperations<Types> = {
     insert: (document, options = {}) => {
       refuseUnknownOptions(options, { call: 'insert()', known: { ttlMs: true } });
-      const { checked, write } = this.#prepare('insert', document, options);
-      return this.#operation(write, () => checked);
+      const prepared = this.#channel.prepare('insert', document, options.ttlMs);
+      return this.#operation(prepared.write, () => prepared.document);
     },
     upsert: (document, options = {}) => {
       refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
-      const { write } = this.#prepare(options.replace === true ? 'replace' : 'merge', document, options);
+      const { shape, ttlMs } = this.#channel.defined;
+      const { write } =
+        options.replace === true
+          ? this.#channel.prepare('replace', document, options.ttlMs)
+          : this.#channel.prepareChecked('merge', shape.mergedBlindly(document), options.ttlMs ?? ttlMs);
       return this.#operation(write, (result) => ({ created: result.kind === 'written' && result.created }));
     },
     delete: (key) =>
@@ -83,6 +101,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   /** Use `Client.collection`. */
   constructor(channel: ClusterChannel, defined: DefinedCollection<Types>) {
     this.#channel = new CollectionChannel(channel, defined);
+    this.#order = WriteOrder.of(channel);
     this.name = defined.name;
   }
 
@@ -93,24 +112,30 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
    * @throws StoreError INDEX_FAILED if documents violate an index, DEFINITION_CONFLICT, INDEX_NOT_READY after `timeoutMs`
    */
   async ready(options: CallOptions = {}): Promise<void> {
-    refuseUnknownOptions(options, { call: 'ready()', known: CALL });
-    const endMs = performance.now() + (options.timeoutMs ?? Infinity);
+    refuseUnknownOptions(options, { call: 'ready()', known: CALL_OPTIONS });
+    const call = timeLeft(options, Infinity);
     const { cluster, defined } = this.#channel;
     const describe = { kind: 'describe', collection: this.name } as const;
     let refusal: StoreError | undefined;
-    let backfilled: number | undefined;
+    let waiting: IndexStatus | undefined;
+    const explainTimeout = (error: unknown): never => {
+      const isLate = error instanceof StoreError && (error.code === 'TIMEOUT' || error.code === 'TOO_BUSY');
+      throw isLate && waiting !== undefined ? notReadyError(this.name, waiting) : error;
+    };
     for (let retry = true; ; retry = false) {
-      if (refusal === undefined) refusal = await this.#define({ ...options, retry, backfilled });
-      const { status } = await sendQuery(cluster, describe, options);
+      refusal ??= await this.#define({ ...call(), retry, backfilled: waiting?.backfilled }).catch(
+        explainTimeout,
+      );
+      const { status } = await sendQuery(cluster, describe, call()).catch(explainTimeout);
       const indexes = defined.indexes.map(({ name }) => status?.indexes.find((each) => each.name === name));
       if (refusal !== undefined && indexes.includes(undefined)) throw refusal;
       if (indexes.every((index) => index?.state === 'ready')) return;
-      const waiting =
+      waiting =
         indexes.find((index) => index?.state === 'failed') ??
         indexes.find((index) => index?.state === 'building');
-      if (waiting !== undefined && (waiting.state === 'failed' || performance.now() >= endMs))
+      const isLate = (call().timeoutMs ?? Infinity) <= READY_POLL_MS;
+      if (waiting !== undefined && (waiting.state === 'failed' || isLate))
         throw notReadyError(this.name, waiting);
-      backfilled = waiting?.backfilled;
       await sleep(READY_POLL_MS, { signal: options.signal });
     }
   }
@@ -128,35 +153,41 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
    */
   async insert(
     document: Types['input'],
-    options: DocumentOptions & CallOptions = {},
+    options: DocumentOptions & WriteOptions = {},
   ): Promise<Types['document']> {
     refuseUnknownOptions(options, { call: 'insert()', known: WRITE });
-    const { checked, write } = this.#prepare('insert', document, options);
-    await this.#channel.write(write, callOf(options));
-    return checked;
+    const prepared = this.#channel.prepare('insert', document, options.ttlMs);
+    await this.#write(prepared, options);
+    return prepared.document;
   }
 
   /**
    * Adds a document, or merges it into the one with the same key. Stored fields that it omits stay, so that an old
    * deployment keeps the fields of a new one. A field that is `undefined` is removed, and a list is replaced. If the
-   * document has a list of objects or omits a field with a default, the upsert reads the stored one, as `update` does.
+   * result depends on the stored document, the upsert reads that first and validates the result, as `update` does.
    */
   async upsert(
     document: Types['input'],
-    options: UpsertOptions & CallOptions = {},
+    options: UpsertOptions & WriteOptions = {},
   ): Promise<{ readonly created: boolean; readonly revision: number }> {
     refuseUnknownOptions(options, { call: 'upsert()', known: { ...WRITE, replace: true } });
-    const { shape, key: keyField, ttlMs } = this.#channel.defined;
-    const merge = options.replace === true ? undefined : shape.upsert(document);
-    const checked = merge?.checked ?? shape.check(document);
-    const { key } = this.#channel.address(checked[keyField]);
-    const write = this.#channel.writeOf(merge ? 'merge' : 'replace', checked, options.ttlMs ?? ttlMs);
-    if (merge?.needsStored !== true) return this.#channel.write(write, callOf(options));
-    const { tx, created } = await this.#inTurn(key, options, async (collection, attempt) => ({
-      ...(await collection.upsert(document, { ttlMs: options.ttlMs })),
-      tx: attempt,
-    }));
-    return { created, revision: present(tx.revision, 'an upsert writes') };
+    const { shape, ttlMs: defaultTtlMs } = this.#channel.defined;
+    const { replace, ttlMs } = options;
+    if (replace === true) return this.#write(this.#channel.prepare('replace', document, ttlMs), options);
+    const { checked, reading } = shape.upsert(document);
+    const merge = this.#channel.prepareChecked('merge', checked, ttlMs ?? defaultTtlMs);
+    if (reading === 'needless') return this.#write(merge, options);
+    const given = copyOf(document);
+    return this.#inOrder(merge.key, { reads: true }, options, async (call) => {
+      try {
+        const { tx, result } = await this.#transact(call(), (each) => each.upsert(given, { ttlMs }));
+        return { ...result, revision: present(tx.revision, 'an upsert writes') };
+      } catch (error) {
+        // A user who may only write cannot have the result validated.
+        if (reading === 'required' || !(error instanceof StoreError && error.code === 'DENIED')) throw error;
+        return this.#channel.write(merge.write, call);
+      }
+    });
   }
 
   /**
@@ -166,18 +197,24 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   async update(
     key: Types['key'],
     change: DocumentUpdate<Types>,
-    options: DocumentOptions & CallOptions = {},
+    options: DocumentOptions & WriteOptions = {},
   ): Promise<Types['document'] | undefined> {
     refuseUnknownOptions(options, { call: 'update()', known: WRITE });
-    return this.#inTurn(key, options, (collection) =>
-      collection.update(key, change, { ttlMs: options.ttlMs }),
-    );
+    const [given, { ttlMs }] = [copyOf(change), options];
+    return this.#inOrder(key, { reads: true }, options, async (call) => {
+      const { result } = await this.#transact(call(), (each) => each.update(key, given, { ttlMs }));
+      return result;
+    });
   }
 
   /** Deletes a document. Returns whether it existed. */
-  async delete(key: Types['key'], options: CallOptions = {}): Promise<boolean> {
+  async delete(key: Types['key'], options: WriteOptions = {}): Promise<boolean> {
+    checkOptionNames(options, { call: 'delete()', known: WRITE_OPTIONS });
     const command = { kind: 'delete', ...this.#channel.address(key) } as const;
-    return (await sendCommand<'done'>(this.#channel.cluster, command, options)).existed;
+    const { existed } = await this.#inOrder(key, { reads: false }, options, (call) =>
+      sendCommand<'done'>(this.#channel.cluster, command, call()),
+    );
+    return existed;
   }
 
   /**
@@ -197,13 +234,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     index?: Index,
     options?: IndexRange<Types['indexes'][Index]> & PageOptions & ReadOptions,
   ): AsyncGenerator<Types['document'], void, undefined> {
-    let next: QueryOptions | undefined = { ...untyped(options), limit: options?.limit ?? PAGE_DOCUMENTS_MAX };
-    return new PagedItems(async () => {
-      if (next === undefined) return undefined;
-      const { documents, cursor } = await this.#query(index, next);
-      next = cursor === undefined ? undefined : { ...next, cursor };
-      return documents;
-    });
+    return scanPages(untyped(options), (page) => this.#query(index, page));
   }
 
   /** Counts the documents of a query, or all documents. The time does not depend on their number. */
@@ -212,9 +243,9 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     range?: IndexRange<Types['indexes'][Index]> & ReadOptions,
   ): Promise<number> {
     const options = untyped(range);
-    refuseUnknownOptions<object>(options, { call: 'count()', known: { ...RANGE_OPTIONS, ...READ } });
+    refuseUnknownOptions<object>(options, { call: 'count()', known: { ...RANGE_OPTIONS, ...READ_OPTIONS } });
     const span = spanOf(this.#channel.defined, index, options);
-    return (await this.#channel.read({ kind: 'count', ...span }, readOf(options))).count;
+    return (await this.#channel.read({ kind: 'count', ...span }, pickOptions(options, READ_OPTIONS))).count;
   }
 
   /** Starts a live query: the current result, a `ready` marker, and then each document that enters, changes or leaves. */
@@ -228,33 +259,46 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     return liveQuery(this.#channel, spanOf(this.#channel.defined, index, given), given);
   }
 
-  /** Runs a transaction on one key. Those of one key take turns, since they would only conflict with each other. */
-  async #inTurn<Result>(
+  /**
+   * The path of every write outside a transaction. It starts the call's timeout, and runs `write` after this client's
+   * earlier writes of the document. `write` passes `call()` to each of its requests.
+   */
+  #inOrder<Result>(
     key: DocumentKey,
-    options: CallOptions,
-    body: (collection: TransactionCollection<Types>, tx: Transaction) => Promise<Result>,
+    { reads }: { readonly reads: boolean },
+    options: WriteOptions,
+    write: (call: () => WriteOptions) => Promise<Result>,
   ): Promise<Result> {
-    const { cluster, defined } = this.#channel;
-    const run = (): Promise<Result> =>
-      transact(
-        cluster,
-        (tx) => body(tx.collection(defined as DefinedCollection<Types>), tx),
-        callOf(options),
-      );
-    const result = this.#updates.get(key)?.then(run, run) ?? run();
-    this.#updates.set(key, result);
-    try {
-      return await result;
-    } finally {
-      if (this.#updates.get(key) === result) this.#updates.delete(key);
-    }
+    const defaultMs = reads ? TRANSACT_TIMEOUT_MS : this.#channel.cluster.timeoutMs;
+    const call = timeLeft(pickOptions(options, WRITE_OPTIONS), defaultMs);
+    const document = `${this.name}/${typeof key}/${this.#channel.address(key).key}`;
+    return this.#order.add(document, { reads, options: call, run: () => write(call) });
+  }
+
+  #write({ key, write }: PreparedWrite, options: WriteOptions): ReturnType<CollectionChannel['write']> {
+    return this.#inOrder(key, { reads: false }, options, (call) => this.#channel.write(write, call));
+  }
+
+  #transact<Result>(
+    options: WriteOptions,
+    body: (collection: TransactionCollection<Types>) => Promise<Result>,
+  ): Promise<{ readonly tx: Transaction; readonly result: Result }> {
+    const defined = this.#channel.defined as DefinedCollection<Types>;
+    return transact(
+      this.#channel.cluster,
+      async (tx) => ({ tx, result: await body(tx.collection(defined)) }),
+      options,
+    );
   }
 
   async #query(index: string | undefined, options: QueryOptions): Promise<DocumentPage<unknown>> {
     refuseUnknownOptions(options, { call: 'query()', known: QUERY });
     const { defined } = this.#channel;
     const pager = new Pager(spanOf(defined, index, options), options);
-    const { documents, last, revision } = await this.#channel.page(pager.page, readOf(options));
+    const { documents, last, revision } = await this.#channel.page(
+      pager.page,
+      pickOptions(options, READ_OPTIONS),
+    );
     return {
       documents: documents.map((json) => defined.shape.read(json)),
       cursor: pager.cursorAt(last),
@@ -273,17 +317,6 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     }
   }
 
-  #prepare(
-    mode: WriteDocument['mode'],
-    document: unknown,
-    options: DocumentOptions,
-  ): { readonly checked: unknown; readonly write: WriteDocument } {
-    const { shape, key, ttlMs } = this.#channel.defined;
-    const checked = shape.check(document);
-    this.#channel.address(checked[key]);
-    return { checked, write: this.#channel.writeOf(mode, checked, options.ttlMs ?? ttlMs) };
-  }
-
   #operation<Result>(
     command: CollectionCommand,
     shape: (result: CollectionResult) => Result,
@@ -291,15 +324,10 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     const body = command.kind === 'write' ? { definition: this.#channel.definition, ...command } : command;
     return {
       request: { kind: 'command', machine: COLLECTIONS, body },
-      shape: (result) => shape(result as CollectionResult),
+      shape: (result) => {
+        this.#channel.reportFailedIndexes(result as CollectionResult);
+        return shape(result as CollectionResult);
+      },
     };
   }
-}
-
-function callOf({ signal, timeoutMs }: CallOptions): CallOptions {
-  return { ...(signal !== undefined && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
-}
-
-function readOf(options: ReadOptions): ReadOptions {
-  return Object.fromEntries(Object.entries(options).filter(([name]) => Object.hasOwn(READ, name)));
 }

@@ -4,6 +4,7 @@ import type {
   CollectionStatus,
   DocumentKey,
 } from '../../core/machine/features/collection/collection-types.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
@@ -33,8 +34,9 @@ export class CollectionsClient {
   async list({ prefix = '', ...options }: ReadOptions & { readonly prefix?: string } = {}): Promise<
     readonly CollectionStatus[]
   > {
+    const call = timeLeft(options);
     return allItems('collections', (last?: CollectionStatus) =>
-      sendQuery(this.#channel, { kind: 'list', prefix, after: last?.name ?? '' }, options),
+      sendQuery(this.#channel, { kind: 'list', prefix, after: last?.name ?? '' }, call()),
     );
   }
 

@@ -26,6 +26,11 @@ export type SchemaValue<Schema, Side extends 'input' | 'output'> = Schema extend
     ? BodyOf<Schema>
     : never;
 
+/** The type of a stored document: the schema's output, with the fields that `derive` returns. */
+export type WithDerived<Schema, Derived> = unknown extends Derived
+  ? SchemaValue<Schema, 'output'>
+  : SchemaValue<Schema, 'output'> & Derived;
+
 /** A value that an index can hold. */
 export type IndexValue = string | number | bigint | boolean | Date | Uint8Array | null;
 
@@ -77,12 +82,17 @@ export interface IndexOptions<Path = string> {
 }
 
 /** The definition of a collection, which all services that use it share. */
-export interface CollectionOptions<Schema, Key, Indexes> {
+export interface CollectionOptions<Schema, Key, Indexes, Derived = unknown> {
   readonly schema: Schema;
   /** The field with the primary key, which is text or a number. Its name also names the index that sorts by it. */
   readonly key: Key;
   /** Secondary indexes by name. */
   readonly indexes?: Indexes;
+  /**
+   * Computes fields from the rest of a document, such as a timestamp or a lower-case address to index. It runs after the
+   * schema on every write, and the fields that it returns are stored. It may run several times for one write.
+   */
+  readonly derive?: (document: SchemaValue<Schema, 'output'>) => Derived;
   /** Default TTL of inserts and upserts. Without it, documents do not expire. */
   readonly ttlMs?: number;
 }
@@ -131,21 +141,22 @@ export type DocumentOf<Defined> = Defined extends DefinedCollection<infer Types>
 export function defineCollection<
   const Schema extends CollectionSchema,
   const Key extends KeyField<SchemaValue<Schema, 'output'>>,
-  const Indexes extends Readonly<Record<string, IndexOptions<IndexPath<SchemaValue<Schema, 'output'>>>>> =
+  const Indexes extends Readonly<Record<string, IndexOptions<IndexPath<WithDerived<Schema, Derived>>>>> =
     // oxlint-disable-next-line typescript/no-generated-empty-object-type -- a collection without indexes has no index names
     Record<never, never>,
+  Derived = unknown,
 >(
   name: string,
-  options: CollectionOptions<Schema, Key, Indexes>,
+  options: CollectionOptions<Schema, Key, Indexes, Derived>,
 ): DefinedCollection<{
-  document: SchemaValue<Schema, 'output'>;
+  document: WithDerived<Schema, Derived>;
   input: SchemaValue<Schema, 'input'>;
   key: ValueAtPath<SchemaValue<Schema, 'output'>, Key> & DocumentKey;
-  indexes: { [Name in keyof Indexes]: ValuesAtPaths<SchemaValue<Schema, 'output'>, Indexes[Name]['on']> } & {
+  indexes: { [Name in keyof Indexes]: ValuesAtPaths<WithDerived<Schema, Derived>, Indexes[Name]['on']> } & {
     [Name in Key]: readonly [ValueAtPath<SchemaValue<Schema, 'output'>, Key>];
   };
 }> {
-  const known = { schema: true, key: true, indexes: true, ttlMs: true } as const;
+  const known = { schema: true, key: true, indexes: true, derive: true, ttlMs: true } as const;
   const what = `the collection ${JSON.stringify(name)}`;
   if (!isRecord(options) || !isRecord(options.indexes ?? {}))
     throw new StoreError(
@@ -153,7 +164,9 @@ export function defineCollection<
       `${what} needs options such as { schema, key: 'id', indexes: { … } }`,
     );
   refuseUnknownOptions(options, { call: 'defineCollection()', known });
-  const { schema, key, ttlMs } = options;
+  const { schema, key, derive, ttlMs } = options;
+  if (derive !== undefined && typeof derive !== 'function')
+    throw new StoreError('BAD_REQUEST', `derive of ${what} must be a function of the document`);
   const indexes = Object.entries<IndexOptions>(options.indexes ?? {}).map(([index, given]) => {
     const call = `the index ${index} of ${JSON.stringify(name)}`;
     if (!isRecord(given))
@@ -165,7 +178,7 @@ export function defineCollection<
   });
   shapeOf(what, NAME_AND_DEFINITION).write({ name, definition: { key, indexes } });
   ttlOf(ttlMs);
-  const shape = new DocumentShape(name, schema);
+  const shape = new DocumentShape(name, schema, derive);
   const unknown = [key, ...indexes.flatMap(({ on }) => on)].find((path) => !shape.mayHave(path));
   if (unknown !== undefined)
     throw new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(unknown)}`);

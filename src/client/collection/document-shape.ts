@@ -9,20 +9,27 @@ import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject, isRecord } from '../../lib/base/is-object.ts';
 import {
+  attempt,
   isStandardSchema,
-  type SchemaResult,
+  outputOf,
   type StandardSchema,
   validate,
 } from '../../lib/codec/standard-schema.ts';
 import { fromTaggedValue, toTypedJson } from '../../lib/codec/typed-json.ts';
+import { warnOnce } from '../../lib/process/warn-once.ts';
+import { warnIfChanged, withBuffers } from '../stored-values.ts';
 import { ForeignValues, knownFields } from './foreign-values.ts';
-import { type Fieldset, isPlain, nested, own, patched, unsetPaths } from './plain-objects.ts';
+import { type Fieldset, isPlain, nested, own, patched, withoutUnset } from './plain-objects.ts';
+import { asksForMore } from './schema-probes.ts';
 
 /** The checked input of an upsert. */
 export interface Upsert {
   readonly checked: Fieldset;
-  /** Whether merging `checked` could reset a stored field to its default, or strip unknown fields from a list. */
-  readonly needsStored: boolean;
+  /**
+   * Whether to read the stored document instead of merging `checked` in the cluster. `required`: the merge could reset a
+   * field to its default, strip unknown fields from a list, or skip `derive`. `useful`: it could give an invalid document.
+   */
+  readonly reading: 'required' | 'useful' | 'needless';
   /** Returns the document to store in place of `stored`. */
   over(stored: Fieldset | undefined): Fieldset;
 }
@@ -36,12 +43,18 @@ export class DocumentShape {
   /** Undefined accepts every document. */
   readonly #schema: StandardSchema | undefined;
   readonly #fields: FieldMap | undefined;
+  readonly #derive: ((document: never) => unknown) | undefined;
   /** The schema in a form that strips unknown fields, which tells them from the fields that an update removes. */
   #stripping: StandardSchema | undefined;
   /** The paths, each with a type, at which the schema has accepted a value of a query. */
   readonly #accepted = new Set<string>();
 
-  constructor(collection: string, schema: StandardSchema | FieldMap | 'any') {
+  constructor(
+    collection: string,
+    schema: StandardSchema | FieldMap | 'any',
+    derive?: (document: never) => unknown,
+  ) {
+    this.#derive = derive;
     this.#what = `the document of ${JSON.stringify(collection)}`;
     if (schema === 'any') return;
     if (isStandardSchema(schema)) this.#schema = schema;
@@ -53,29 +66,34 @@ export class DocumentShape {
       });
   }
 
-  /** Whether documents can have a field at this path. The fields of a Standard Schema cannot be listed. */
+  /** Whether documents can have a field at this path. The fields of a Standard Schema and of `derive` cannot be listed. */
   mayHave(path: string): boolean {
-    return this.#fields === undefined || Object.hasOwn(this.#fields, path.split('.', 1)[0] ?? '');
+    return (
+      this.#fields === undefined ||
+      this.#derive !== undefined ||
+      Object.hasOwn(this.#fields, path.split('.', 1)[0] ?? '')
+    );
   }
 
   /**
-   * Returns the schema's output for a document.
+   * Returns the document to store for an insert or a replacement.
    *
    * @throws StoreError BAD_REQUEST that names the invalid field
    */
-  check(input: unknown): Fieldset {
-    const output = this.#schema === undefined ? input : validate(this.#what, this.#schema, input);
-    if (!isRecord(output)) throw new StoreError('BAD_REQUEST', `${this.#what} must be an object`);
-    const map = this.#fields;
-    if (map === undefined) return output;
-    const parsed = parse(() => {
-      const fields = new Fields(this.#what, output);
-      return fields.finish(readFields(fields, map));
+  created(input: unknown): Fieldset {
+    return this.#withDerived(this.#check(input));
+  }
+
+  /**
+   * Returns what a writer that cannot read merges into the stored document.
+   *
+   * @throws StoreError BAD_REQUEST
+   */
+  mergedBlindly(input: unknown): Fieldset {
+    if (this.#derive === undefined) return withRemovals(this.#check(input), input) as Fieldset;
+    throw new StoreError('BAD_REQUEST', `op.upsert cannot read ${this.#what}, which derive() needs`, {
+      advice: 'Call upsert in transact(), or pass the whole document with `replace: true`.',
     });
-    if (parsed.kind !== 'parsed') throw new StoreError(parsed.code, parsed.message);
-    // The readers omit a field that is explicitly undefined, but an upsert must remove it.
-    const unset = unsetPaths(output).map((path) => nested(path, undefined));
-    return unset.reduce(patched, parsed.value) as Fieldset;
   }
 
   /**
@@ -89,6 +107,7 @@ export class DocumentShape {
     if (problem !== undefined)
       throw new StoreError('BAD_REQUEST', `${this.#what} is invalid: ${problem.slice(1)}`);
     const text = toTypedJson(document);
+    warnIfChanged(this.#what, document, { hasSchema: true });
     if (3 * text.length <= DOCUMENT_BYTES_MAX || Buffer.byteLength(text) <= DOCUMENT_BYTES_MAX) return text;
     const sizes = Object.entries(document).map(([name, value]) => ({
       name,
@@ -104,48 +123,55 @@ export class DocumentShape {
   /** Converts a stored document, as `JSON.parse` returns it, in place. */
   read(json: unknown): Fieldset {
     const document = fromTaggedValue(json) as Fieldset;
-    if (this.#schema !== undefined) addMissing(document, outputOf(this.#schema, document));
-    return document;
+    const schema = this.#schema;
+    if (schema === undefined) return document;
+    const known = outputOf(schema, document);
+    const fitted = known === undefined ? (withBuffers(schema, document) as Fieldset) : document;
+    addMissing(fitted, fitted === document ? known : outputOf(schema, fitted));
+    return fitted;
   }
 
   /**
-   * Returns the document to store after an update. Fields that this schema does not know stay as they are stored, and
-   * so do unchanged values that it would transform again.
+   * Returns the document to store after an update, or an upsert that reads. Fields that this schema does not know stay
+   * as they are stored, and so do unchanged values that it would transform again.
    *
    * @param changed - the document as the caller wants it
    * @param patch - the fields that the caller has set, unless a function has changed the document
    */
   updated(stored: Fieldset, changed: unknown, patch: unknown): Fieldset {
+    const known = this.#known(stored);
     // A stored document that does not fit, for example because it lacks a new field, may fit with the changes.
-    const known = this.#known(stored) ?? this.#known(patched(stored, changed));
-    const foreign = new ForeignValues(stored, known);
+    const input = known === undefined ? withoutUnset(patched(stored, changed)) : stored;
+    const foreign = new ForeignValues(stored, { input, known: known ?? this.#known(input) }, this.#known);
+    let output: Fieldset;
     try {
-      const output = this.check(
-        this.#fields === undefined ? changed : foreign.without(changed, this.#fields),
-      );
-      return foreign.restore(output, changed, patch) as Fieldset;
+      output = this.#check(this.#fields === undefined ? changed : foreign.without(changed, this.#fields));
     } catch (error) {
-      if (known !== undefined || this.#schema === undefined || !(error instanceof StoreError)) throw error;
-      if (this.#known(stored) !== undefined) throw error;
-      throw new StoreError(error.code, error.message, { advice: STORED_MISFIT_ADVICE });
+      if (known !== undefined || !(error instanceof StoreError)) throw error;
+      throw new StoreError(error.code, error.message, { advice: STORED_MISFIT_ADVICE, issues: error.issues });
     }
+    const restored = foreign.restore(output, changed, patch) as Fieldset;
+    for (const path of foreign.stale.slice(0, 1)) {
+      const message = `${path} of ${this.#what} keeps its value, because the schema computes it from a value that it would transform twice: compute it in derive()`;
+      warnOnce('KVORUM_STALE_VALUE', message);
+    }
+    return this.#withDerived(restored);
   }
 
   /** Checks the input of an upsert that merges. It may have the stored fields that this schema does not know. */
   upsert(input: unknown): Upsert {
-    const fields = this.#fields;
-    const checked = this.check(knownFields(input, fields));
-    const needsStored =
-      fields === undefined
-        ? this.#schema !== undefined && hasMore(checked, input)
-        : hasMore(checked, input) || hasMore(input, checked);
+    const checked = withRemovals(this.#check(knownFields(input, this.#fields)), input) as Fieldset;
+    const reading = this.#readingFor(input, checked);
     const over = (stored: Fieldset | undefined): Fieldset => {
-      if (stored === undefined) return fields === undefined ? checked : this.check(input);
-      const changed = patched(stored, { ...(input as Fieldset) });
-      if (needsStored && this.#known(changed) !== undefined) return this.updated(stored, changed, input);
-      return patched(stored, { ...checked }) as Fieldset;
+      if (stored === undefined)
+        return this.#fields === undefined ? this.#withDerived(checked) : this.created(input);
+      // A merge that changes only the given fields need not wait until the others fit this schema.
+      const isPlainMerge =
+        reading === 'needless' || (reading === 'useful' && this.#known(stored) === undefined);
+      if (isPlainMerge) return patched(stored, { ...checked }) as Fieldset;
+      return this.updated(stored, patched(stored, { ...(input as Fieldset) }), input);
     };
-    return { checked, needsStored, over };
+    return { checked, reading, over };
   }
 
   /**
@@ -165,12 +191,55 @@ export class DocumentShape {
     return fits(new Date(value)) ? 'Date' : undefined;
   }
 
+  #readingFor(input: unknown, checked: Fieldset): Upsert['reading'] {
+    const schema = this.#schema;
+    if (this.#derive !== undefined) return 'required';
+    if (this.#fields !== undefined)
+      return hasMore(checked, input) || hasMore(input, checked) ? 'required' : 'needless';
+    if (schema === undefined) return 'needless';
+    if (hasMore(checked, input)) return 'required';
+    return asksForMore((each) => outputOf(schema, each), withoutUnset(input)) ? 'useful' : 'needless';
+  }
+
+  /** Returns the schema's output. An undefined field counts as absent, which some libraries would not accept. */
+  #check(input: unknown): Fieldset {
+    const output = this.#schema === undefined ? input : this.#validate(this.#schema, input);
+    if (!isRecord(output)) throw new StoreError('BAD_REQUEST', `${this.#what} must be an object`);
+    const map = this.#fields;
+    if (map === undefined) return output;
+    const parsed = parse(() => {
+      const fields = new Fields(this.#what, withoutUnset(output));
+      return fields.finish(readFields(fields, map));
+    });
+    if (parsed.kind === 'parsed') return parsed.value;
+    throw new StoreError(parsed.code, parsed.message, { issues: [{ message: parsed.message }] });
+  }
+
+  #validate(schema: StandardSchema, input: unknown): unknown {
+    try {
+      return validate(this.#what, schema, input);
+    } catch (error) {
+      if (!(error instanceof StoreError) || error.issues === undefined) throw error;
+      return validate(this.#what, schema, withoutUnset(input));
+    }
+  }
+
+  #withDerived(document: Fieldset): Fieldset {
+    if (this.#derive === undefined) return document;
+    const derived = this.#derive(withoutUnset(document) as never);
+    if (isPlain(derived)) return { ...document, ...derived };
+    throw new StoreError(
+      'BAD_REQUEST',
+      `derive() for ${this.#what} must be synchronous, and return an object of fields`,
+    );
+  }
+
   /** Returns a document as this schema sees it; undefined if it does not fit. */
-  #known(document: unknown): unknown {
+  readonly #known = (document: unknown): unknown => {
     if (this.#schema === undefined) return knownFields(document, this.#fields);
     this.#stripping ??= strippingOf(this.#schema);
     return outputOf(this.#stripping, document);
-  }
+  };
 }
 
 const STORED_MISFIT_ADVICE =
@@ -189,23 +258,6 @@ export function ttlOf(ttlMs: number | undefined): number | undefined {
     'BAD_REQUEST',
     `ttlMs must be a positive number, or Infinity for no expiry, not ${ttlMs}`,
   );
-}
-
-/** Validates a value that need not fit. Returns undefined if the schema throws or is asynchronous. */
-function attempt(schema: StandardSchema, value: unknown): SchemaResult<unknown> | undefined {
-  try {
-    const result = schema['~standard'].validate(value);
-    if (!('then' in result)) return result;
-    result.catch(() => undefined);
-  } catch {
-    // A transformation may throw for a value that is already its output.
-  }
-  return undefined;
-}
-
-function outputOf(schema: StandardSchema, value: unknown): unknown {
-  const result = attempt(schema, value);
-  return result?.issues === undefined ? result?.value : undefined;
 }
 
 /** Whether a schema reports an issue at a path, for a document that has only this value there. */
@@ -238,6 +290,15 @@ function hasMore(value: unknown, other: unknown, depth = 0): boolean {
   if (!isPlain(value)) return false;
   const lacks = (name: string): boolean => !isObject(other) || !Object.hasOwn(other, name);
   return Object.keys(value).some((name) => lacks(name) || hasMore(value[name], own(other, name), depth + 1));
+}
+
+/** Marks the fields that the input removes as undefined, also those that the schema has stripped. */
+function withRemovals(output: unknown, input: unknown, depth = 0): unknown {
+  if (output === input || !isPlain(output) || !isPlain(input) || depth > DOCUMENT_DEPTH_MAX) return output;
+  const fields = Object.entries(input)
+    .filter(([name, value]) => value === undefined || Object.hasOwn(output, name))
+    .map(([name, value]) => [name, withRemovals(own(output, name), value, depth + 1)]);
+  return { ...output, ...Object.fromEntries(fields) };
 }
 
 function addMissing(stored: unknown, known: unknown): void {

@@ -1,65 +1,147 @@
 /**
  * Keeps the stored values that a schema would not write again as they are: the fields of another deployment, which it
- * strips, and the results of its own transformations, which it would transform twice. Throughout, `known` is the schema's
- * output for `stored`, or undefined if the stored document does not fit the schema.
+ * strips, and the results of its own transformations, which it would transform twice. Values that it derives from other
+ * fields or from the clock are not kept. Throughout, `known` is the schema's output for `stored`, or undefined if
+ * the document does not fit the schema.
  */
 
 import type { FieldMap } from '../../core/machine/framework/field.ts';
-import { byteOrder } from '../../lib/base/binary-string.ts';
-import { toTypedJson } from '../../lib/codec/typed-json.ts';
-import { isPlain, own } from './plain-objects.ts';
+import { isPlain, own, textOf, withoutUnset } from './plain-objects.ts';
+import {
+  type Origin,
+  originOf,
+  type Place,
+  type RunSchema,
+  tryValues,
+  valueIn,
+  withValues,
+} from './schema-probes.ts';
 
-/** The values of one stored document that its schema strips or changes. */
+/** A schema's view of a stored document. */
+export interface KnownDocument {
+  /** The stored document, or the changed one if only that fits the schema. */
+  readonly input: unknown;
+  readonly known: unknown;
+}
+
+/** The values at one path that the schema strips or changes. All items of a list have the same path, since an update may move them. */
+interface Foreign {
+  /** For the text of each stored value, the text of the schema's output. */
+  readonly texts: Map<string, string>;
+  /** A place of this path at which the schema has an output. */
+  place: Place | undefined;
+  origin?: Origin;
+}
+
+/** One value of an update: as the schema, the caller, the patch and the stored document have it. */
+interface Versions {
+  readonly output: unknown;
+  readonly changed: unknown;
+  readonly patch: unknown;
+  readonly stored: unknown;
+}
+
+/** The values of one stored document that its schema strips or changes, during one update. */
 export class ForeignValues {
-  /** Their texts by path. All items of a list have the same path, since an update may move them. */
-  readonly #texts = new Map<string, Set<string>>();
+  /** The paths of derived values that cannot follow their sources. Filled by `restore`. */
+  readonly stale: string[] = [];
+  readonly #byPath = new Map<string, Foreign>();
   readonly #stored: unknown;
-  readonly #known: unknown;
+  readonly #view: KnownDocument;
+  readonly #run: RunSchema;
+  /** The places at which a stored value has replaced the schema's output. */
+  readonly #kept: Place[] = [];
+  /** The places of derived values that the caller has passed along, and whether their sources are unchanged. */
+  readonly #derived: { readonly place: Place; readonly isSame: boolean }[] = [];
 
-  constructor(stored: unknown, known: unknown) {
+  constructor(stored: unknown, view: KnownDocument, run: RunSchema) {
     this.#stored = stored;
-    this.#known = known;
-    this.#collect(stored, known, '');
+    this.#view = view;
+    this.#run = run;
+    this.#collect(stored, view.known, []);
   }
 
   /** Omits the stored fields that a map of `field` types would reject. */
   without(changed: unknown, map: FieldMap): unknown {
-    return knownFields(changed, map, (path) => this.#texts.has(path));
+    return knownFields(changed, map, (path) => this.#byPath.has(path));
   }
 
   /**
    * Returns the schema's `output` for the `changed` document, with the foreign values.
    *
-   * @param patch - the fields that the caller has set explicitly, which are always transformed
+   * @param patch - the fields that the caller has set explicitly, which are transformed unless they repeat a list item
    */
   restore(output: unknown, changed: unknown, patch: unknown): unknown {
-    if (this.#texts.size === 0) return output;
-    return this.#withCarried(withUnknown(output, this.#stored, this.#known), changed, patch, '');
+    if (this.#byPath.size === 0) return output;
+    const stored = this.#stored;
+    const whole = withUnknown(output, changed, stored, this.#view.known);
+    const restored = this.#withCarried({ output: whole, changed, patch, stored }, []);
+    if (this.#kept.length === 0 || this.#derived.length === 0) return restored;
+    // The schema has seen the kept values transformed twice, so what it derives from them is wrong.
+    const effectOn = tryValues(
+      this.#run,
+      withoutUnset(changed),
+      this.#kept.map((place) => [place, valueIn(output, place)]),
+    );
+    const wrong = this.#derived.filter(({ place }) => effectOn?.(place) === 'changed');
+    this.stale.push(...wrong.filter(({ isSame }) => !isSame).map(({ place }) => place.join('.')));
+    return withValues(
+      restored,
+      wrong.map(({ place }) => [place, valueIn(changed, place)]),
+    );
   }
 
-  #collect(stored: unknown, known: unknown, path: string): void {
+  #collect(stored: unknown, known: unknown, place: Place): void {
     if (stored === known) return;
-    if (Array.isArray(stored)) stored.forEach((item, at) => this.#collect(item, own(known, at), `${path}[]`));
+    if (Array.isArray(stored))
+      stored.forEach((item, at) => this.#collect(item, own(known, at), [...place, at]));
     else if (isPlain(stored))
-      for (const name in stored) this.#collect(stored[name], own(known, name), pathOf(path, name));
+      for (const name in stored) this.#collect(stored[name], own(known, name), [...place, name]);
     if (isPlain(stored) ? isPlain(known) : Array.isArray(stored) && stored.length === own(known, 'length'))
       return;
-    const text = textOf(stored);
-    if (text !== textOf(known)) this.#texts.set(path, (this.#texts.get(path) ?? new Set()).add(text));
+    const [text, knownText] = [textOf(stored), textOf(known)];
+    if (text === knownText) return;
+    const path = place.reduce(pathOf, '');
+    const foreign = this.#byPath.get(path) ?? { texts: new Map(), place: undefined };
+    this.#byPath.set(path, foreign);
+    foreign.texts.set(text, knownText);
+    if (known !== undefined) foreign.place ??= place;
   }
 
   /** Stores the foreign values that the caller has passed along as they are. */
-  #withCarried(output: unknown, changed: unknown, patch: unknown, path: string): unknown {
-    const mayKeep = output === undefined || (this.#known !== undefined && patch === undefined);
-    if (mayKeep && this.#texts.get(path)?.has(textOf(changed)) === true) return changed;
-    if (Array.isArray(output) && Array.isArray(changed) && output.length === changed.length)
-      return output.map((item, at) => this.#withCarried(item, changed[at], own(patch, at), `${path}[]`));
+  #withCarried(versions: Versions, place: Place): unknown {
+    if (this.#keeps(versions, place)) return versions.changed;
+    const { output, changed, patch, stored } = versions;
+    const inner = (name: string | number, given: unknown): unknown => {
+      const each = { output: own(output, name), changed: own(changed, name), stored: own(stored, name) };
+      return this.#withCarried({ ...each, patch: given }, [...place, name]);
+    };
+    if (Array.isArray(output) && Array.isArray(changed) && output.length === changed.length) {
+      const items = new Set(patch !== undefined && Array.isArray(stored) ? stored.map(textOf) : []);
+      return changed.map((item, at) => inner(at, items.has(textOf(item)) ? undefined : own(patch, at)));
+    }
     if (!isPlain(output) || !isPlain(changed)) return output;
-    const fields = Object.entries(changed).map(([name, value]) => [
-      name,
-      this.#withCarried(own(output, name), value, own(patch, name), pathOf(path, name)),
-    ]);
-    return { ...output, ...Object.fromEntries(fields) };
+    return {
+      ...output,
+      ...Object.fromEntries(Object.keys(changed).map((name) => [name, inner(name, own(patch, name))])),
+    };
+  }
+
+  #keeps({ output, changed, patch, stored }: Versions, place: Place): boolean {
+    const foreign = this.#byPath.get(place.reduce(pathOf, ''));
+    const knownText = foreign?.texts.get(textOf(changed));
+    if (foreign === undefined || knownText === undefined) return false;
+    if (knownText === '' && output === undefined) return true;
+    // A patch can only change a list by repeating the rest of it.
+    const isInList = Array.isArray(changed) || place.some((name) => typeof name === 'number');
+    const isGiven = patch !== undefined && !(isInList && textOf(changed) === textOf(stored));
+    if (isGiven || foreign.place === undefined) return false;
+    foreign.origin ??= originOf(this.#run, this.#view.input, foreign.place);
+    const isSame = textOf(output) === knownText;
+    const keeps = foreign.origin === 'input' || (foreign.origin === 'fallback' && isSame);
+    if (keeps) this.#kept.push(place);
+    else this.#derived.push({ place, isSame });
+    return keeps;
   }
 }
 
@@ -71,7 +153,7 @@ export function knownFields(
   path = '',
 ): unknown {
   if (map === undefined) return value;
-  if (Array.isArray(value)) return value.map((item) => knownFields(item, map, omits, `${path}[]`));
+  if (Array.isArray(value)) return value.map((item) => knownFields(item, map, omits, pathOf(path, 0)));
   if (!isPlain(value)) return value;
   const kept = Object.entries(value).filter(
     ([name]) => Object.hasOwn(map, name) || !omits(pathOf(path, name)),
@@ -82,7 +164,7 @@ export function knownFields(
 }
 
 /** Adds the stored fields that the schema strips. A list item gets those of the one stored item that it equals otherwise. */
-function withUnknown(output: unknown, stored: unknown, known: unknown): unknown {
+function withUnknown(output: unknown, changed: unknown, stored: unknown, known: unknown): unknown {
   if (Array.isArray(output) && Array.isArray(known) && known.length === own(stored, 'length')) {
     const texts = known.map(textOf);
     const origins = new Map<string, number>();
@@ -90,28 +172,21 @@ function withUnknown(output: unknown, stored: unknown, known: unknown): unknown 
     return output.map((item, at) => {
       const text = textOf(item);
       const origin = output.length === texts.length && texts[at] === text ? at : (origins.get(text) ?? -1);
-      return withUnknown(item, own(stored, origin), known[origin]);
+      return withUnknown(item, own(changed, at), own(stored, origin), known[origin]);
     });
   }
   if (!isPlain(output) || !isPlain(stored) || !isPlain(known)) return output;
   const fields = Object.entries(stored).map(([name, value]) => {
-    const isUnknown = !Object.hasOwn(known, name) && own(output, name) === undefined;
-    return [name, isUnknown ? value : withUnknown(own(output, name), value, own(known, name))];
+    const isRemoved = isPlain(changed) && Object.hasOwn(changed, name) && changed[name] === undefined;
+    const isUnknown = !isRemoved && !Object.hasOwn(known, name) && own(output, name) === undefined;
+    return [
+      name,
+      isUnknown ? value : withUnknown(own(output, name), own(changed, name), value, own(known, name)),
+    ];
   });
   return { ...output, ...Object.fromEntries(fields) };
 }
 
-function pathOf(path: string, name: string): string {
-  return path + JSON.stringify(name);
-}
-
-/** Returns a text that equal values share, whatever the order of their fields. */
-function textOf(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(textOf).join()}]`;
-  if (!isPlain(value)) return toTypedJson(value);
-  const names = Object.keys(value).filter((name) => value[name] !== undefined);
-  return `{${names
-    .sort(byteOrder)
-    .map((name) => pathOf('', name) + textOf(value[name]))
-    .join()}}`;
+function pathOf(path: string, name: string | number): string {
+  return path + (typeof name === 'number' ? '[]' : JSON.stringify(name));
 }

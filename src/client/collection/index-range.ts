@@ -25,6 +25,7 @@ import { hashOf } from '../../lib/base/hash.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import type { ReadOptions } from '../options.ts';
+import { PagedItems } from '../paged-items.ts';
 import { INDEXABLE_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection, IndexValue } from './define-collection.ts';
 
@@ -92,6 +93,20 @@ export function untyped(options: unknown): QueryOptions {
   if (options === undefined || options === null) return {};
   if (isRecord(options)) return options;
   throw new StoreError('BAD_REQUEST', 'the options of a query must be an object, such as { equal: [value] }');
+}
+
+/** Yields the documents of all pages of a query. */
+export function scanPages<Document>(
+  options: QueryOptions,
+  query: (page: QueryOptions) => Promise<DocumentPage<Document>>,
+): AsyncGenerator<Document, void, undefined> {
+  let next: QueryOptions | undefined = { ...options, limit: options.limit ?? PAGE_DOCUMENTS_MAX };
+  return new PagedItems(async () => {
+    if (next === undefined) return undefined;
+    const { documents, cursor } = await query(next);
+    next = cursor === undefined ? undefined : { ...next, cursor };
+    return documents;
+  });
 }
 
 const LIMIT_DEFAULT = 100;

@@ -1,6 +1,10 @@
 /** Functions on documents as applications see them, with dates and bytes as objects. */
 
+import { types } from 'node:util';
+import { DOCUMENT_DEPTH_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { byteOrder } from '../../lib/base/binary-string.ts';
 import { isObject } from '../../lib/base/is-object.ts';
+import { toTypedJson } from '../../lib/codec/typed-json.ts';
 
 /** A document, or an object in one. */
 export type Fieldset = Readonly<Record<string, unknown>>;
@@ -35,4 +39,52 @@ export function patched(document: unknown, patch: unknown): unknown {
 /** Returns an object that has only this value, at this path. */
 export function nested(path: readonly string[], value: unknown): unknown {
   return path.reduceRight((inner, name) => ({ [name]: inner }), value);
+}
+
+/** Copies the objects, lists, maps and sets of a value, and converts all else. Circular and too deep parts stay. */
+export function mapLeaves(
+  value: unknown,
+  convert: (leaf: unknown) => unknown,
+  parents: readonly unknown[] = [],
+): unknown {
+  if (!isObject(value)) return convert(value);
+  if (isTooDeep(value, parents)) return value;
+  const inner = (each: unknown): unknown => mapLeaves(each, convert, [...parents, value]);
+  if (Array.isArray(value)) return value.map(inner);
+  if (value.constructor === Set) return new Set(Array.from(value as Set<unknown>, inner));
+  if (value.constructor === Map)
+    return new Map(inner([...(value as Map<unknown, unknown>)]) as [unknown, unknown][]);
+  if (!isPlain(value)) return convert(value);
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, inner(each)]));
+}
+
+/** Returns a copy that later changes of the value do not affect. Instances of other classes are shared. */
+export function copyOf<Value>(value: Value): Value {
+  return mapLeaves(value, (leaf) => {
+    if (types.isDate(leaf)) return new Date(leaf);
+    return types.isUint8Array(leaf) ? Uint8Array.prototype.slice.call(leaf) : leaf;
+  }) as Value;
+}
+
+/** Omits the fields that are undefined, at any depth. */
+export function withoutUnset(value: unknown, parents: readonly unknown[] = []): unknown {
+  if (isTooDeep(value, parents)) return value;
+  if (Array.isArray(value)) return value.map((item) => withoutUnset(item, [...parents, value]));
+  if (!isPlain(value)) return value;
+  const fields = Object.entries(value).filter(([, each]) => each !== undefined);
+  return Object.fromEntries(fields.map(([name, each]) => [name, withoutUnset(each, [...parents, value])]));
+}
+
+/** Returns a text that equal values share, whatever the order of their fields. */
+export function textOf(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(textOf).join()}]`;
+  if (!isPlain(value)) return toTypedJson(value);
+  const names = Object.keys(value).filter((name) => value[name] !== undefined);
+  const fields = names.sort(byteOrder).map((name) => JSON.stringify(name) + textOf(value[name]));
+  return `{${fields.join()}}`;
+}
+
+/** A map adds two levels to the depth of a document. */
+function isTooDeep(value: unknown, parents: readonly unknown[]): boolean {
+  return parents.length > 3 * DOCUMENT_DEPTH_MAX || parents.includes(value);
 }

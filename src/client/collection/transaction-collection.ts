@@ -2,10 +2,10 @@ import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/colle
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
+  CollectionResult,
   DocumentKey,
   DocumentsComparison,
   IndexSpan,
-  WriteDocument,
 } from '../../core/machine/features/collection/collection-types.ts';
 import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
 import { encodeKey, primaryIndex } from '../../core/machine/features/collection/index-keys.ts';
@@ -15,20 +15,24 @@ import { isRecord } from '../../lib/base/is-object.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { CallOptions } from '../options.ts';
-import type { CollectionChannel } from './collection-channel.ts';
+import { mayHaveBytes } from '../stored-values.ts';
+import type { CollectionChannel, PreparedWrite, StoredPage } from './collection-channel.ts';
 import type { CollectionTypes } from './define-collection.ts';
 import {
   type DocumentPage,
   type IndexRange,
   PAGE_OPTIONS,
+  pageAfter,
   type PageOptions,
   Pager,
+  type PageSpan,
   positionOf,
   RANGE_OPTIONS,
+  scanPages,
   spanOf,
   untyped,
 } from './index-range.ts';
-import { type Fieldset, patched } from './plain-objects.ts';
+import { copyOf, type Fieldset, patched } from './plain-objects.ts';
 
 /** Options of a write. */
 export interface DocumentOptions {
@@ -62,9 +66,16 @@ export type DocumentUpdate<Types extends CollectionTypes> =
 export interface TransactionHost {
   options(): CallOptions;
   compare(comparison: DocumentsComparison): void;
-  add(operation: object): void;
-  /** Delays the commit until a write, which first reads its document, is complete. */
+  /** @param onResult - gets the operation's result after the commit */
+  add(operation: object, onResult?: (result: unknown) => void): void;
+  /** Delays the commit until a write is complete. If it fails and the callback does not catch that, nothing is committed. */
   include<Result>(write: Promise<Result>): Promise<Result>;
+}
+
+/** A stored document, and its position in an index. */
+interface Positioned {
+  readonly json: JsonObject;
+  readonly position: string;
 }
 
 /** A collection within `Client.transact`. Its methods are those of `Collection`, and its reads see its writes. */
@@ -75,6 +86,8 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   readonly #read = new Map<DocumentKey, string | undefined>();
   /** Text of each written document; undefined after a deletion. */
   readonly #written = new Map<DocumentKey, string | undefined>();
+  /** Revision at which each page was first read. */
+  readonly #compared = new Map<string, number>();
   #hasDefinition = false;
 
   /** @internal */
@@ -90,10 +103,8 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   }
 
   /** Adds a document. If it is a duplicate, `transact` fails with DUPLICATE. */
-  async insert(document: Types['input'], options: DocumentOptions = {}): Promise<Types['document']> {
-    refuseUnknownOptions(options, { call: 'insert()', known: { ttlMs: true } });
-    const { shape, ttlMs } = this.#channel.defined;
-    return this.#write('insert', shape.check(document), options.ttlMs ?? ttlMs);
+  insert(document: Types['input'], options: DocumentOptions = {}): Promise<Types['document']> {
+    return this.#host.include(this.#insert(document, options));
   }
 
   upsert(document: Types['input'], options: UpsertOptions = {}): Promise<{ readonly created: boolean }> {
@@ -105,7 +116,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     change: DocumentUpdate<Types>,
     options: DocumentOptions = {},
   ): Promise<Types['document'] | undefined> {
-    return this.#host.include(this.#update(key, change, options));
+    return this.#host.include(this.#update(key, copyOf(change), options));
   }
 
   delete(key: Types['key']): Promise<boolean> {
@@ -113,26 +124,19 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   }
 
   /** Reads a page. The transaction is retried if that page changes, but not for changes after it. */
-  async query<Index extends keyof Types['indexes'] & string>(
+  query<Index extends keyof Types['indexes'] & string>(
     index: Index,
     range?: IndexRange<Types['indexes'][Index]> & PageOptions,
   ): Promise<DocumentPage<Types['document']>> {
-    const options = untyped(range);
-    refuseUnknownOptions<object>(options, { call: 'query()', known: { ...RANGE_OPTIONS, ...PAGE_OPTIONS } });
-    const { defined } = this.#channel;
-    const pager = new Pager(spanOf(defined, index, options), options);
-    const { limit, reverse, ...span } = pager.page;
-    // Each written document may take the place of one that is read.
-    const wanted = { ...pager.page, limit: Math.min(PAGE_DOCUMENTS_MAX, limit + this.#written.size) };
-    const { documents, last, revision } = await this.#channel.page(wanted, this.#host.options());
-    const covered =
-      last === undefined ? span : reverse ? { ...span, from: last } : { ...span, to: `${last}\0` };
-    this.#host.compare({ target: 'documents', ...covered, count: documents.length, revision });
-    const unwritten = documents.filter((json) => !this.#written.has(json[defined.key] as DocumentKey));
-    const found = this.#within(covered, [...unwritten, ...parsed(this.#written.values())]);
-    found.sort((one, other) => (reverse ? -1 : 1) * byteOrder(one.position, other.position));
-    const cursor = pager.cursorAt(found.length > limit ? found[limit - 1]?.position : last);
-    return { documents: found.slice(0, limit).map(({ json }) => defined.shape.read(json)), cursor, revision };
+    return this.#query(index, range);
+  }
+
+  /** Yields every document of a query. `limit` is the page size. The transaction is retried if a page that it has read changes. */
+  scan<Index extends keyof Types['indexes'] & string>(
+    index?: Index,
+    range?: IndexRange<Types['indexes'][Index]> & PageOptions,
+  ): AsyncGenerator<Types['document'], void, undefined> {
+    return scanPages(untyped(range), (page) => this.#query(index, page));
   }
 
   /** Counts documents. The transaction is retried if that number changes. */
@@ -150,17 +154,77 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return count - this.#within(span, replaced).length + this.#within(span, parsed(written.values())).length;
   }
 
+  async #query(index: string | undefined, range: unknown): Promise<DocumentPage<unknown>> {
+    const options = untyped(range);
+    refuseUnknownOptions<object>(options, { call: 'query()', known: { ...RANGE_OPTIONS, ...PAGE_OPTIONS } });
+    const { defined } = this.#channel;
+    const pager = new Pager(spanOf(defined, index, options), options);
+    const { limit, reverse } = pager.page;
+    const found: Positioned[] = [];
+    for (let rest = pager.page; ;) {
+      // Each written document may take the place of one that is read.
+      const wanted = Math.min(PAGE_DOCUMENTS_MAX, limit - found.length + this.#written.size);
+      const { documents, last, revision } = await this.#readPage({ ...rest, limit: wanted });
+      found.push(...documents);
+      if (last !== undefined && found.length < limit) {
+        rest = pageAfter(rest, last);
+        continue;
+      }
+      found.sort((one, other) => (reverse ? -1 : 1) * byteOrder(one.position, other.position));
+      const cursor = pager.cursorAt(found.length > limit ? found[limit - 1]?.position : last);
+      return {
+        documents: found.slice(0, limit).map(({ json }) => defined.shape.read(json)),
+        cursor,
+        revision,
+      };
+    }
+  }
+
+  /** Reads a stored page, and returns the documents that this transaction sees in the span that the page covers. */
+  async #readPage(
+    page: PageSpan,
+  ): Promise<Omit<StoredPage, 'documents'> & { readonly documents: Positioned[] }> {
+    const { limit: _, reverse, ...span } = page;
+    const { documents, last, revision } = await this.#channel.page(page, this.#host.options());
+    const covered =
+      last === undefined ? span : reverse ? { ...span, from: last } : { ...span, to: `${last}\0` };
+    this.#compare({ ...covered, count: documents.length }, revision);
+    const keyOf = (json: JsonObject): DocumentKey => json[this.#channel.defined.key] as DocumentKey;
+    const unwritten = documents.filter((json) => !this.#written.has(keyOf(json)));
+    // The comparison covers these documents, so a write of one needs no further read.
+    for (const json of unwritten)
+      if (!this.#read.has(keyOf(json))) this.#read.set(keyOf(json), JSON.stringify(json));
+    return {
+      documents: this.#within(covered, [...unwritten, ...parsed(this.#written.values())]),
+      last,
+      revision,
+    };
+  }
+
+  /** Adds the comparison for a page, unless an earlier read of the same page implies it. */
+  #compare(span: IndexSpan & { readonly count: number }, revision: number): void {
+    const page = JSON.stringify(span);
+    if ((this.#compared.get(page) ?? Infinity) <= revision) return;
+    this.#compared.set(page, revision);
+    this.#host.compare({ target: 'documents', ...span, revision });
+  }
+
+  async #insert(document: Types['input'], options: DocumentOptions): Promise<Types['document']> {
+    refuseUnknownOptions(options, { call: 'insert()', known: { ttlMs: true } });
+    return this.#write(this.#channel.prepare('insert', document, options.ttlMs));
+  }
+
   async #upsert(document: Types['input'], options: UpsertOptions): Promise<{ readonly created: boolean }> {
     refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
     const { shape, key: keyField, ttlMs } = this.#channel.defined;
-    const merge = options.replace === true ? undefined : shape.upsert(document);
-    const checked = merge?.checked ?? shape.check(document);
+    const merge = options.replace === true ? undefined : shape.upsert(copyOf(document));
+    const checked = merge?.checked ?? shape.created(document);
     const { key } = this.#channel.address(checked[keyField]);
     await this.#load(key);
-    const stored = this.#textOf(key);
-    const merged = merge?.over(fromTypedJson(stored ?? '') as Fieldset | undefined) ?? checked;
-    this.#write('replace', merged, options.ttlMs ?? ttlMs);
-    return { created: stored === undefined };
+    const text = this.#textOf(key);
+    const merged = merge?.over(text === undefined ? undefined : shape.read(JSON.parse(text))) ?? checked;
+    this.#replace(key, merged, options.ttlMs ?? ttlMs);
+    return { created: text === undefined };
   }
 
   async #update(
@@ -172,19 +236,18 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     await this.#load(key);
     const text = this.#textOf(key);
     if (text === undefined) return undefined;
-    const { shape, key: keyField, name } = this.#channel.defined;
-    const current = shape.read(JSON.parse(text));
+    const { shape, name } = this.#channel.defined;
+    const stored = shape.read(JSON.parse(text));
     const patch: unknown = typeof change === 'function' ? undefined : change;
-    const result = typeof change === 'function' ? (change as (document: unknown) => unknown)(current) : patch;
-    const invalid = (problem: string): StoreError =>
-      new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
-    if (!isRecord(result) || result instanceof Promise)
-      throw invalid('needs a patch, or a synchronous function that returns the document');
-    const changed = patch === undefined ? result : patched(current, { ...result });
-    // Read again, since the function may have changed its argument.
-    const updated = shape.updated(shape.read(JSON.parse(text)), changed, patch);
-    if (updated[keyField] !== key) throw invalid(`cannot change the key ${keyField}`);
-    return this.#write('replace', updated, options.ttlMs);
+    // The function may change its argument, and the dates and bytes in it.
+    const result =
+      typeof change === 'function' ? (change as (document: unknown) => unknown)(copyOf(stored)) : patch;
+    if (!isRecord(result) || result instanceof Promise) {
+      const problem = 'needs a patch, or a synchronous function that returns the document';
+      throw new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
+    }
+    const changed = patch === undefined ? result : patched(stored, { ...result });
+    return this.#replace(key, shape.updated(stored, changed, patch), options.ttlMs);
   }
 
   async #delete(key: Types['key']): Promise<boolean> {
@@ -219,21 +282,35 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return (this.#written.has(key) ? this.#written : this.#read).get(key);
   }
 
-  #write(mode: WriteDocument['mode'], document: Fieldset, ttlMs: number | undefined): Fieldset {
-    const { key } = this.#channel.address(document[this.#channel.defined.key]);
-    const write = this.#channel.writeOf(mode, document, ttlMs);
-    this.#add(this.#hasDefinition ? write : { ...write, definition: this.#channel.definition });
-    this.#hasDefinition = true;
-    this.#written.set(key, write.document);
-    return fromTypedJson(write.document) as Fieldset;
+  #replace(key: DocumentKey, document: Fieldset, ttlMs: number | undefined): Fieldset {
+    const { key: keyField, name } = this.#channel.defined;
+    if (document[keyField] !== key)
+      throw new StoreError(
+        'BAD_REQUEST',
+        `an update of ${JSON.stringify(name)} cannot change the key ${keyField}`,
+      );
+    return this.#write(this.#channel.prepareChecked('replace', document, ttlMs));
   }
 
-  #add(body: CollectionCommand): void {
-    this.#host.add({ kind: 'command', machine: COLLECTIONS, body });
+  #write({ key, write }: PreparedWrite): Fieldset {
+    const { definition, defined } = this.#channel;
+    if (this.#hasDefinition) this.#add(write);
+    else
+      this.#add({ ...write, definition }, (result) =>
+        this.#channel.reportFailedIndexes(result as CollectionResult),
+      );
+    this.#hasDefinition = true;
+    const { document: text } = write;
+    this.#written.set(key, text);
+    return mayHaveBytes(text) ? defined.shape.read(JSON.parse(text)) : (fromTypedJson(text) as Fieldset);
+  }
+
+  #add(body: CollectionCommand, onResult?: (result: unknown) => void): void {
+    this.#host.add({ kind: 'command', machine: COLLECTIONS, body }, onResult);
   }
 
   /** Returns the documents that are in a span, with their positions. */
-  #within(span: IndexSpan, documents: readonly JsonObject[]): { json: JsonObject; position: string }[] {
+  #within(span: IndexSpan, documents: readonly JsonObject[]): Positioned[] {
     return documents.flatMap((json) => {
       const position = positionOf(span.index, json[this.#channel.defined.key] as DocumentKey, json);
       return position !== undefined && position >= span.from && position < span.to ? { json, position } : [];

@@ -1,11 +1,12 @@
 import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import type { QueueResult, QueueSend } from '../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { type Bytes, toBinary, toValue } from '../bytes.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions } from '../options.ts';
+import type { CallOptions, WriteOptions } from '../options.ts';
 import { deliveryFields, dueAt } from '../queue/queue.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { DefinedJob } from './define-job.ts';
@@ -51,10 +52,10 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   /** Sends a job. Resolves to its id. Ids increase monotonically. */
   async send(
     input: Sent,
-    { signal, timeoutMs, ...given }: JobSendOptions & CallOptions = {},
+    { signal, timeoutMs, fence, ...given }: JobSendOptions & WriteOptions = {},
   ): Promise<number> {
     const command = this.#command(input, given);
-    const options = { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
+    const options = withoutUndefined({ signal: signal ?? undefined, timeoutMs, fence });
     const { result } = await builtInMachineClient(this.#channel, QUEUE_REQUESTS).command(command, options);
     return idOf(result);
   }
@@ -71,7 +72,7 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
    *
    * @param data - `true` by default
    */
-  async signal(id: number, name: string, data?: unknown, options: CallOptions = {}): Promise<boolean> {
+  async signal(id: number, name: string, data?: unknown, options: WriteOptions = {}): Promise<boolean> {
     return sendSignal(this.#channel, signalCommand(this.#job.name, id, name, data), options);
   }
 

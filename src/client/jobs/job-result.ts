@@ -5,6 +5,7 @@ import type { Revision } from '../../lib/base/flavor.ts';
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
 import { toBinary, toKey } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
+import { checkOptionNames, CALL_OPTIONS } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { KvClient } from '../kv/kv-client.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -59,8 +60,10 @@ export async function waitForResult(
   channel: ClusterChannel,
   job: string,
   id: number,
-  { signal, timeoutMs = Infinity }: CallOptions,
+  options: CallOptions,
 ): Promise<string> {
+  checkOptionNames(options, { call: 'result()', known: CALL_OPTIONS });
+  const { signal, timeoutMs = Infinity } = options;
   const kv = new KvClient(channel);
   const jobs = builtInMachineClient(channel, QUEUE_REQUESTS);
   const query = { kind: 'messages', queue: toBinary(job), after: Math.max(0, id - 1), limit: 1 } as const;

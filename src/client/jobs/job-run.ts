@@ -5,9 +5,10 @@ import { onAbort } from '../calls/on-abort.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { QueueMessage } from '../queue/queue-message.ts';
+import type { Stored } from '../stored-values.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { Transaction } from '../txn/transact.ts';
-import type { Txn } from '../txn/txn.ts';
+import { Txn } from '../txn/txn.ts';
 import { Workflow } from './workflow.ts';
 
 /** Visibility timeout in ms: a job is redelivered if its worker does not renew it within this time. */
@@ -86,7 +87,9 @@ export class JobRun {
   get acknowledgement(): Operation<unknown> {
     this.#isAcknowledged = true;
     const { acknowledgement } = this.#message;
-    return this.#notice?.do(acknowledgement, this.#notice) ?? acknowledgement;
+    return this.#notice === undefined
+      ? acknowledgement
+      : new Txn(this.#channel, [], [acknowledgement, this.#notice], []);
   }
 
   /** Reports the job's progress, which is shown to operators and passed to the next attempt. */
@@ -103,10 +106,10 @@ export class JobRun {
   async step<Result>(
     name: string,
     action: (tx: Transaction) => Result | Promise<Result>,
-    options: StepOptions<Result> = {},
-  ): Promise<Result> {
+    options: StepOptions<Stored<Result>> = {},
+  ): Promise<Stored<Result>> {
     refuseUnknownOptions(options, { call: 'step()', known: { undo: true } });
-    return this.#steps().step(name, action, options.undo);
+    return this.#steps().step(name, action as (tx: Transaction) => Stored<Result>, options.undo);
   }
 
   /**

@@ -4,6 +4,7 @@ import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
+import { warnIfChanged, withBuffers, mayHaveBytes } from '../stored-values.ts';
 
 /** Serializes values to text and parses them back. */
 export interface Shape<Value, Written = Value> {
@@ -43,13 +44,19 @@ export function shapeOf(what: string, schema: JobSchema = {}): Shape<unknown> {
 }
 
 /**
- * Serializes a value of any type. See `toTypedJson`.
+ * Serializes a value of any type. See `toTypedJson`. It warns if the value will not be read back as it is.
  *
  * @throws StoreError BAD_REQUEST if the value contains itself
  */
-export function serialize(what: string, value: unknown): string {
+export function serialize(
+  what: string,
+  value: unknown,
+  options: { readonly hasSchema: boolean } = { hasSchema: false },
+): string {
   try {
-    return toTypedJson(value);
+    const text = toTypedJson(value);
+    warnIfChanged(what, value, options);
+    return text;
   } catch (error) {
     throw new StoreError('BAD_REQUEST', `${what} cannot be stored as JSON: ${errorMessage(error)}`);
   }
@@ -57,12 +64,15 @@ export function serialize(what: string, value: unknown): string {
 
 /** Stores the schema's input, so that each reader applies its transformations exactly once. */
 function shapeOfSchema(what: string, schema: StandardSchema): Shape<unknown> {
-  const read = (text: string): unknown => validate(what, schema, readJson(what, text, fromTypedJson));
+  const read = (text: string): unknown => {
+    const value = readJson(what, text, fromTypedJson);
+    return validate(what, schema, mayHaveBytes(text) ? withBuffers(schema, value) : value);
+  };
   return {
     isOpaque: true,
     read,
     write(value) {
-      const text = serialize(what, value);
+      const text = serialize(what, value, { hasSchema: true });
       // Validates what the reader will see, so that a value that JSON cannot hold fails in the writer.
       read(text);
       return text;
@@ -78,7 +88,10 @@ function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {
       return isStrict ? read.finish(body) : body;
     });
     if (parsed.kind === 'parsed') return parsed.value;
-    throw new StoreError(parsed.code, parsed.message, { outcome: 'not-applied' });
+    throw new StoreError(parsed.code, parsed.message, {
+      outcome: 'not-applied',
+      issues: [{ message: parsed.message }],
+    });
   };
   const parseText = (text: string): unknown => fromJson(JSON.parse(text === '' ? '{}' : text), fields);
   return {

@@ -74,6 +74,12 @@ export function asDeletedKeys({ result }: Reply): KvResult & { readonly kind: 'd
   return answer;
 }
 
+/** Like `asDeletedKeys`, but undefined if the range has too many keys for the command. */
+export function asDeletedPart(reply: Reply): ReturnType<typeof asDeletedKeys> | undefined {
+  const answer = reply.result as KvResult;
+  return answer.kind === 'refused' && answer.reason === 'too-many-keys' ? undefined : asDeletedKeys(reply);
+}
+
 export function asFailed(key: Bytes, { result, revision, index }: Reply): ConditionFailed | undefined {
   const answer = result as KvResult;
   if (answer.kind !== 'condition-failed') return undefined;

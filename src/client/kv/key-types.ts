@@ -1,8 +1,8 @@
-import type { Fence, KvFilter, KvRangeDetails } from '../../core/machine/store/keys/kv-types.ts';
+import type { KvFilter, KvRangeDetails } from '../../core/machine/store/keys/kv-types.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';
 import type { Bytes } from '../bytes.ts';
 import type { LeaseId } from '../lease/lease-id.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { ReadOptions, WriteOptions } from '../options.ts';
 import type { KeyValue } from './key-value.ts';
 
 /** Position of a reply in the store's history: its revision and its log index. */
@@ -25,9 +25,7 @@ export interface Read extends Placed {
   readonly staleMs: number | undefined;
 }
 
-export interface DeleteOptions extends CallOptions {
-  /** Fencing token: the cluster rejects the change with LOCK_GONE unless the lock is still held. See `HeldLock.fence`. */
-  readonly fence?: Fence;
+export interface DeleteOptions extends WriteOptions {
   /** Whether the result includes the key's previous record. */
   readonly previous?: boolean;
 }
@@ -108,7 +106,7 @@ export interface ListOptions extends Omit<ScanOptions, keyof KvFilter | 'reverse
   readonly delimiter?: Bytes;
 }
 
-export interface DeleteRangeOptions extends CallOptions {
+export interface DeleteRangeOptions extends WriteOptions {
   /** Whether a range of more than 10,000 keys may be deleted non-atomically, in several revisions. */
   readonly inParts?: boolean;
 }

@@ -1,10 +1,13 @@
 import type { KvCommand, KvEntry, KvFilter, KvQueryRequest } from '../../core/machine/store/keys/kv-types.ts';
-import { type Bytes, toBinary, toKey } from '../bytes.ts';
+import { type Bytes, toKey } from '../bytes.ts';
 import type { LazyBody, Reply } from '../calls/call.ts';
+import { CALL_OPTIONS, READ_OPTIONS, pickOptions } from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { eachItem, PagedItems } from '../paged-items.ts';
 import { KeyLevel } from './key-level.ts';
+import { COUNT, DELETE, GET, LIST, PUT, RANGE, SCAN } from './key-options.ts';
 import {
   countQuery,
   deleteCommand,
@@ -16,14 +19,15 @@ import {
   toExpectation,
 } from './key-requests.ts';
 import {
-  asQueryResult,
   asDeleted,
   asDeletedKeys,
+  asDeletedPart,
   asEntry,
   asFailed,
   asKeyTime,
   asPage,
   asPut,
+  asQueryResult,
   asTouched,
 } from './key-results.ts';
 import type {
@@ -63,7 +67,7 @@ export class KvClient {
    */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<PutResult> {
     return this.#command(
-      options,
+      pickOptions(options, CALL_OPTIONS, PUT),
       () => putCommand(key, value, options),
       (reply) => asPut(key, reply),
     );
@@ -77,11 +81,15 @@ export class KvClient {
     options: PutOptions = {},
   ): Promise<PutResult | ConditionFailed> {
     const command = (): KvCommand | LazyBody => putCommand(key, value, options, toExpectation(expect));
-    return this.#command(options, command, (reply) => asFailed(key, reply) ?? asPut(key, reply));
+    return this.#command(
+      pickOptions(options, CALL_OPTIONS, PUT),
+      command,
+      (reply) => asFailed(key, reply) ?? asPut(key, reply),
+    );
   }
 
   /** Gives a key a new TTL without changing anything else. Watches see no event. Resolves to whether the key exists. */
-  touch(key: Bytes, { ttlMs, ...options }: CallOptions & { readonly ttlMs: number }): Promise<boolean> {
+  touch(key: Bytes, { ttlMs, ...options }: WriteOptions & { readonly ttlMs: number }): Promise<boolean> {
     return this.#command(
       options,
       () => ({ kind: 'touch', key: toKey(key), ttlMs }),
@@ -96,7 +104,7 @@ export class KvClient {
 
   delete(key: Bytes, options: DeleteOptions = {}): Promise<DeleteResult> {
     return this.#command(
-      options,
+      pickOptions(options, CALL_OPTIONS, DELETE),
       () => deleteCommand(key, options),
       (reply) => asDeleted(key, reply),
     );
@@ -109,12 +117,16 @@ export class KvClient {
     options: DeleteOptions = {},
   ): Promise<DeleteResult | ConditionFailed> {
     const command = (): KvCommand => ({ ...deleteCommand(key, options), expect: toExpectation(expect) });
-    return this.#command(options, command, (reply) => asFailed(key, reply) ?? asDeleted(key, reply));
+    return this.#command(
+      pickOptions(options, CALL_OPTIONS, DELETE),
+      command,
+      (reply) => asFailed(key, reply) ?? asDeleted(key, reply),
+    );
   }
 
-  /** Deletes every key with the prefix. This takes one command per 10,000 keys, and the timeout applies to each command. */
-  deletePrefix(prefix: Bytes, options: CallOptions = {}): Promise<{ readonly deleted: number }> {
-    return this.#deleteAll({ kind: 'delete-prefix', prefix: toBinary(prefix) }, options);
+  /** Deletes every key with the prefix. This takes one command per 10,000 keys, so it is not atomic. */
+  deletePrefix(prefix: Bytes, options: WriteOptions = {}): Promise<{ readonly deleted: number }> {
+    return this.deleteRange({ prefix }, { ...options, inParts: true });
   }
 
   /**
@@ -128,23 +140,39 @@ export class KvClient {
     const bounds = toBounds(range);
     const command: KvCommand =
       'prefix' in bounds ? { kind: 'delete-prefix', ...bounds } : { kind: 'delete-range', ...bounds };
-    return this.#deleteAll(inParts ? command : { ...command, whole: true }, options);
+    if (inParts) return this.#deleteInParts(range, command, timeLeft(options));
+    const whole = { ...command, whole: true };
+    return this.#command(
+      options,
+      () => whole,
+      (reply) => ({ deleted: asDeletedKeys(reply).deleted }),
+    );
   }
 
-  async #deleteAll(command: KvCommand, options: CallOptions): Promise<{ readonly deleted: number }> {
-    let deleted = 0;
-    for (let more = true; more;) {
-      const result = await this.#command(options, () => command, asDeletedKeys);
-      deleted += result.deleted;
-      ({ more } = result);
+  async #deleteInParts(
+    range: KeyRange,
+    command: KvCommand,
+    options: () => WriteOptions,
+  ): Promise<{ readonly deleted: number }> {
+    for (let deleted = 0; ;) {
+      const part = await this.#command(options(), () => command, asDeletedPart);
+      deleted += part?.deleted ?? (await this.#deleteFirstPage(range, options));
+      if (part?.more === false) return { deleted };
     }
-    return { deleted };
+  }
+
+  /** A fenced command is atomic, so the client must divide a range that is too large for it. */
+  async #deleteFirstPage(range: KeyRange, options: () => WriteOptions): Promise<number> {
+    const { entries } = await this.range(range, { ...pickOptions(options(), CALL_OPTIONS), keysOnly: true });
+    const [from, to] = [entries[0]?.keyBytes, entries.at(-1)?.keyBytes];
+    if (from === undefined || to === undefined) return 0;
+    return (await this.deleteRange({ from, to }, { ...options(), inParts: true })).deleted;
   }
 
   /** Reads a key; undefined if it does not exist. */
   get(key: Bytes, options: RevisionOptions = {}): Promise<KeyValue | undefined> {
     return this.#query(
-      options,
+      pickOptions(options, READ_OPTIONS, GET),
       () => getQuery(key, options),
       (reply) => asEntry(reply),
     );
@@ -153,7 +181,7 @@ export class KvClient {
   /** Reads a key like `get`, and also returns the revision and the maximum staleness of the state that was read. */
   read(key: Bytes, options: RevisionOptions = {}): Promise<Read & { readonly entry: KeyValue | undefined }> {
     return this.#query(
-      options,
+      pickOptions(options, READ_OPTIONS, GET),
       () => getQuery(key, options),
       (reply) => ({
         entry: asEntry(reply),
@@ -167,7 +195,7 @@ export class KvClient {
   /** Reads one page of keys in order: up to `limit` keys, or about 2 MiB. */
   range(range: KeyRange, options: RangeOptions = {}): Promise<Page> {
     return this.#query(
-      options,
+      pickOptions(options, READ_OPTIONS, RANGE),
       () => rangeQuery(range, options),
       (reply) => asPage(range, options, reply),
     );
@@ -181,11 +209,12 @@ export class KvClient {
    * is compacted before the scan completes.
    */
   scan(range: KeyRange, options: ScanOptions = {}): AsyncGenerator<KeyValue, void, undefined> {
+    const read: RangeOptions = pickOptions(options, RANGE.known, SCAN);
     let next: KeyRange | undefined = range;
     let { revision } = options;
     return new PagedItems(async () => {
       if (next === undefined) return undefined;
-      const page = await this.range(next, revision === undefined ? options : { ...options, revision });
+      const page = await this.range(next, revision === undefined ? read : { ...read, revision });
       ({ next } = page);
       if (options.snapshot === true) revision ??= page.revision;
       return page.entries;
@@ -200,7 +229,7 @@ export class KvClient {
     const items = eachItem('items', async (last?: KvEntry | string) => {
       const query = listQuery(prefix, options, revision, typeof last === 'string' ? last : last?.key);
       const page = await this.#query(
-        options,
+        pickOptions(options, READ_OPTIONS, LIST),
         () => query,
         (reply) => ({ ...asQueryResult(reply, 'list'), revision: reply.revision }),
       );
@@ -213,14 +242,14 @@ export class KvClient {
   /** Counts the keys of the range, up to a million. */
   count(range: KeyRange, options: RevisionOptions & KvFilter = {}): Promise<number> {
     return this.#query(
-      options,
+      pickOptions(options, READ_OPTIONS, COUNT),
       () => countQuery(range, options),
       (reply) => asQueryResult(reply, 'range').count,
     );
   }
 
   #command<T>(
-    options: CallOptions,
+    options: WriteOptions,
     command: () => KvCommand | LazyBody,
     shape: (reply: Reply) => T,
   ): Promise<T> {

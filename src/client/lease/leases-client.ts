@@ -9,8 +9,8 @@ import {
 import { StoreError } from '../../lib/base/errors.ts';
 import { performance, setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
-import { checkOptionNames } from '../calls/option-names.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
@@ -95,9 +95,8 @@ export class LeasesClient {
 
   /** Renews a lease once. Resolves to its TTL in ms; undefined if it is gone. This client's leases renew automatically. */
   async keepAlive(id: LeaseId, options: CallOptions = {}): Promise<number | undefined> {
-    checkOptionNames(options);
     toLeaseId(id); // Validates the id first, so that an invalid id cannot fail the rest of the batch.
-    const isUsual = options.signal === undefined && options.timeoutMs === undefined;
+    const isUsual = Object.values(options).every((value) => value === undefined);
     const [ttlMs = 0] = isUsual ? [await this.#renewals.add(id)] : await this.#keepAlive([id], options);
     return ttlMs === 0 ? undefined : ttlMs;
   }
@@ -130,9 +129,10 @@ export class LeasesClient {
 
   /** Lists all leases in the cluster, sorted by id, with negative ids last. */
   async list(options: ReadOptions = {}): Promise<readonly ListedLease[]> {
+    const call = timeLeft(options);
     const found = await allItems('leases', async (last?: LeaseSummary) => {
       const query = { kind: 'list', after: last?.id ?? '', limit: LIST_MAX } as const;
-      return expectKind((await this.#machine.query(query, options)).result, 'list');
+      return expectKind((await this.#machine.query(query, call())).result, 'list');
     });
     return found.map(({ id, ...rest }) => ({ id: fromLeaseId(id), ...rest }));
   }

@@ -3,9 +3,9 @@ import type { KvQueryResult, KvCommand, KvResult } from '../../core/machine/stor
 import { StoreError } from '../../lib/base/errors.ts';
 import { bytesText, toKey } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { ReadOptions, WriteOptions } from '../options.ts';
 
-export interface AddOptions extends CallOptions {
+export interface AddOptions extends WriteOptions {
   /** Lower bound of the counter. */
   readonly min?: number;
   /** Upper bound of the counter. */

@@ -4,6 +4,7 @@ import {
   type LockSummary,
 } from '../../core/machine/store/lock/lock-requests.ts';
 import { binaryText, bytesText, toBinary, type Bytes } from '../bytes.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { LeasesClient } from '../lease/leases-client.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
@@ -93,9 +94,10 @@ export class LocksClient {
   }
 
   #all(options: ReadOptions): Promise<readonly LockSummary[]> {
+    const call = timeLeft(options);
     return allItems('locks', async (last?: LockSummary) => {
       const query = { kind: 'list', after: last?.name ?? '', limit: LOCK_LIST_MAX } as const;
-      return expectKind((await this.#machine.query(query, options)).result, 'list');
+      return expectKind((await this.#machine.query(query, call())).result, 'list');
     });
   }
 

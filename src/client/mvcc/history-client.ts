@@ -39,18 +39,19 @@ export class HistoryClient {
    */
   async *history(key: Bytes, options: HistoryOptions = {}): AsyncGenerator<KvEvent, void, undefined> {
     const name = toKey(key);
+    const { before: first, limit, ...read } = options;
     const changes = eachItem('changes', (last?: Changes['changes'][number]) => {
-      const before = last?.modRevision ?? options.before;
+      const before = last?.modRevision ?? first;
       const query: KvQueryRequest = {
         kind: 'changes',
         key: name,
         ...(before !== undefined && { before }),
-        ...(options.limit !== undefined && { limit: options.limit }),
+        ...(limit !== undefined && { limit }),
       };
       return this.#channel.query(
         'kv',
         () => query,
-        options,
+        read,
         ({ result }) => result as Changes,
       );
     });

@@ -13,10 +13,11 @@ import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
-import { checkOptionNames } from '../calls/option-names.ts';
+import { checkOptionNames, type OptionSpec, pickOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
 import type { QueueMessage } from './queue-message.ts';
 import { receiveMessages } from './receive-messages.ts';
@@ -24,7 +25,7 @@ import { receiveMessages } from './receive-messages.ts';
 /** Default visibility timeout in ms: the time that a consumer has to finish a message. */
 const VISIBILITY_TIMEOUT_MS = 30_000;
 
-export interface SendOptions extends CallOptions {
+export interface SendOptions extends WriteOptions {
   /** Messages in the same group are delivered one at a time, in the order in which they were sent. */
   readonly group?: Bytes;
   /** Minimum delay before the message is delivered. */
@@ -45,6 +46,21 @@ export interface SendOptions extends CallOptions {
   /** Limits for all messages with this key, such as a tenant's name, across all consumers. Keys take turns. */
   readonly limit?: KeyLimit & { readonly key: Bytes };
 }
+
+const SEND: OptionSpec<SendOptions> = {
+  call: 'send()',
+  known: {
+    ...WRITE_OPTIONS,
+    group: true,
+    delayMs: true,
+    at: true,
+    attempts: true,
+    unique: true,
+    replace: true,
+    priority: true,
+    limit: true,
+  },
+};
 
 /** Limits that apply to each key separately. Those of a key's latest message apply to all of its messages. */
 export interface KeyLimit {
@@ -93,10 +109,9 @@ export class Queue {
   }
 
   /** Sends a message. Resolves to its id. Ids increase monotonically. */
-  async send(
-    body: Bytes,
-    { group, delayMs, at, attempts, unique, replace, priority, limit, ...options }: SendOptions = {},
-  ): Promise<number> {
+  async send(body: Bytes, given: SendOptions = {}): Promise<number> {
+    const options = pickOptions(given, WRITE_OPTIONS, SEND);
+    const { group, delayMs, at, attempts, unique, replace, priority, limit } = given;
     const command = {
       kind: 'send',
       queue: this.#key,
@@ -179,12 +194,13 @@ export class Queue {
 
   /** Requeues dead-lettered messages: the message with this id, or each of them once. Resolves to the number requeued. */
   async returnFailed(id?: number, options: CallOptions = {}): Promise<number> {
+    const call = timeLeft(options);
     const one = id === undefined ? {} : { id };
     let count = 0;
     let range: DeadLetterRange | undefined;
     for (let more = true; more;) {
       const command: QueueCommand = { kind: 'return', queue: this.#key, ...one, ...(range && { range }) };
-      const returned = expectKind((await this.#machine.command(command, options)).result, 'returned');
+      const returned = expectKind((await this.#machine.command(command, call())).result, 'returned');
       count += returned.count;
       ({ more, rest: range } = returned);
     }
@@ -193,11 +209,12 @@ export class Queue {
 
   /** Deletes all dead-lettered messages. Resolves to their number. */
   async purgeFailed(options: CallOptions = {}): Promise<number> {
+    const call = timeLeft(options);
     let count = 0;
     let range: DeadLetterRange | undefined;
     do {
       const command: QueueCommand = { kind: 'purge', queue: this.#key, ...(range && { range }) };
-      const purged = expectKind((await this.#machine.command(command, options)).result, 'purged');
+      const purged = expectKind((await this.#machine.command(command, call())).result, 'purged');
       count += purged.count;
       range = purged.rest;
     } while (range !== undefined);
@@ -296,9 +313,10 @@ export async function listQueues(
   options: ReadOptions,
 ): Promise<readonly QueueSummary[]> {
   const machine = builtInMachineClient(channel, QUEUE_REQUESTS);
+  const call = timeLeft(options);
   const found = await allItems('queues', async (last?: QueueSummary) => {
     const query = { kind: 'queues', after: last?.queue ?? '', limit: QUEUE_LIST_MAX } as const;
-    return expectKind((await machine.query(query, options)).result, 'queues');
+    return expectKind((await machine.query(query, call())).result, 'queues');
   });
   return found.map((summary) => ({ ...summary, queue: binaryText(summary.queue) }));
 }

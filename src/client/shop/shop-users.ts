@@ -1,6 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { Role, ShopSession, User } from '../../core/machine/features/shop/shop-types.ts';
 import { hashPassword, verifyPassword } from '../../lib/passwords/password.ts';
+import { pickOptions, CALL_OPTIONS } from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
@@ -66,8 +68,9 @@ export class ShopUsers {
    * @param name - name or email address, ignoring case
    */
   async login(name: string, password: string, options: CallOptions = {}): Promise<User | undefined> {
-    const checked = await this.#check(name, password, options);
-    return checked === undefined ? undefined : this.get(checked.userId, options);
+    const call = timeLeft(options);
+    const checked = await this.#check(name, password, call());
+    return checked === undefined ? undefined : this.get(checked.userId, call());
   }
 
   /** Logs a user in. The session expires after 30 days without use. Returns undefined if the name or password is wrong. */
@@ -75,11 +78,12 @@ export class ShopUsers {
     { name, password, label }: { readonly name: string; readonly password: string; readonly label?: string },
     options: ShopCallOptions = {},
   ): Promise<StartedSession | undefined> {
-    const checked = await this.#check(name, password, options);
+    const call = timeLeft(options);
+    const checked = await this.#check(name, password, pickOptions(options, CALL_OPTIONS));
     if (checked === undefined) return undefined;
     const token = newToken();
     const body = { ...checked, tokenHash: hashOf(token), ...(label !== undefined && { label }) };
-    const reply = await this.#shop.command('session', { kind: 'start-session', ...body }, options);
+    const reply = await this.#shop.command('session', { kind: 'start-session', ...body }, call());
     return reply.kind === 'refused' ? undefined : { token, session: reply.session, user: reply.user };
   }
 

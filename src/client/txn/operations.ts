@@ -5,9 +5,18 @@ import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
 import { copyRequest } from '../copy-request.ts';
+import { PUT_OPERATION } from '../kv/key-options.ts';
 import { deleteCommand, getQuery, putCommand, rangeQuery, toBounds } from '../kv/key-requests.ts';
 import { asDeleted, asPut } from '../kv/key-results.ts';
-import type { DeleteResult, KeyRange, Placed, PutOptions, PutResult, RangeOptions } from '../kv/key-types.ts';
+import type {
+  DeleteOptions,
+  DeleteResult,
+  KeyRange,
+  Placed,
+  PutOptions,
+  PutResult,
+  RangeOptions,
+} from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import type { CallOptions } from '../options.ts';
 
@@ -45,7 +54,7 @@ export const op = {
   }),
 
   put: (key: Bytes, value: Bytes, options: OfKey<PutOptions> = {}): Operation<PutResult> => {
-    checkOptionNames(options);
+    checkOptionNames(options, PUT_OPERATION);
     const command = putCommand(key, value, options);
     return {
       request: command instanceof LazyBody ? (command.make() as object) : command,
@@ -53,10 +62,13 @@ export const op = {
     };
   },
 
-  delete: (key: Bytes, options: { readonly previous?: boolean } = {}): Operation<DeleteResult> => ({
-    request: deleteCommand(key, options),
-    shape: (result, place) => asDeleted(key, { result, ...place }),
-  }),
+  delete: (key: Bytes, options: OfKey<DeleteOptions> = {}): Operation<DeleteResult> => {
+    checkOptionNames(options, { call: 'op.delete()', known: { previous: true, fence: true } });
+    return {
+      request: deleteCommand(key, options),
+      shape: (result, place) => asDeleted(key, { result, ...place }),
+    };
+  },
 
   /** Reads the keys of a range in order. */
   range: (

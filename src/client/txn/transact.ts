@@ -3,10 +3,17 @@ import { RANGE_LIMIT_MAX } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { pause, performance } from '../../lib/process/node-globals.ts';
+import { pause } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import { type Bytes, fromBinary, toBinary, toKey, toValue } from '../bytes.ts';
-import { checkOptionNames, refuseUnknownOptions } from '../calls/option-names.ts';
+import {
+  CALL_OPTIONS,
+  checkOptionNames,
+  pickOptions,
+  refuseUnknownOptions,
+  WRITE_OPTIONS,
+} from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { CollectionChannel } from '../collection/collection-channel.ts';
 import { collectionError, isCollectionRefusal } from '../collection/collection-errors.ts';
@@ -17,18 +24,19 @@ import { refusal } from '../kv/key-results.ts';
 import type { KeyRange, PutOptions, RangeOptions } from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import { KvClient } from '../kv/kv-client.ts';
-import type { CallOptions } from '../options.ts';
+import type { CallOptions, WriteOptions } from '../options.ts';
 import { op, type Operation } from './operations.ts';
+import { PendingWrites } from './pending-writes.ts';
 import { sendTxn } from './txn.ts';
 
-export interface TransactOptions extends CallOptions {
+export interface TransactOptions extends WriteOptions {
   /** Timeout for all attempts together, in ms; 30 seconds by default. */
   readonly timeoutMs?: number;
   /** Maximum number of attempts. By default, only the timeout limits them. */
   readonly attemptsMax?: number;
 }
 
-const TIMEOUT_MS = 30_000;
+export const TRANSACT_TIMEOUT_MS = 30_000;
 /** Backoff bounds after a conflict, in ms. */
 const BACKOFF_MS = { min: 2, max: 200 } as const;
 
@@ -38,21 +46,16 @@ export async function transact<Result>(
   body: (tx: Transaction) => Promise<Result>,
   given: TransactOptions,
 ): Promise<Result> {
-  const known = { signal: true, timeoutMs: true, attemptsMax: true } as const;
-  checkOptionNames(given, { call: 'transact()', known });
-  const { signal, timeoutMs = TIMEOUT_MS, attemptsMax = Infinity } = given;
-  const endMs = performance.now() + timeoutMs;
+  checkOptionNames(given, { call: 'transact()', known: { ...WRITE_OPTIONS, attemptsMax: true } });
+  const { attemptsMax = Infinity } = given;
+  const options = timeLeft(pickOptions(given, WRITE_OPTIONS), TRANSACT_TIMEOUT_MS);
   const backoff = new Backoff(BACKOFF_MS.min, BACKOFF_MS.max);
-  const options = (): CallOptions => ({
-    timeoutMs: Math.max(1, endMs - performance.now()),
-    ...(signal === undefined ? {} : { signal }),
-  });
   for (let attempt = 1; ; attempt++) {
     const tx = new Transaction(channel, options);
     const result = await attemptOnce(tx, body);
     if (result !== undefined) return result.value;
     const waitMs = backoff.nextMs();
-    if (attempt >= attemptsMax || performance.now() + waitMs >= endMs) {
+    if (attempt >= attemptsMax || waitMs >= (options().timeoutMs ?? Infinity)) {
       const message = `other clients changed what the transaction had read, ${attempt} times in a row`;
       throw new StoreError('TOO_BUSY', message);
     }
@@ -71,7 +74,7 @@ async function attemptOnce<Result>(
     await tx.completeWrites();
   } catch (error) {
     // If the keys read have changed, retries instead of throwing: an inconsistent read may have caused the error.
-    if (error instanceof StoreError || (await tx.holds().catch(() => true))) throw error;
+    if (await tx.holds().catch(() => true)) throw error;
     return undefined;
   }
   return (await tx.commit()) ? { value } : undefined;
@@ -87,7 +90,9 @@ type Bound = string | undefined;
 export class Transaction {
   readonly #channel: ClusterChannel;
   readonly #kv: KvClient;
+  /** Options of a read. */
   readonly #options: () => CallOptions;
+  readonly #commitOptions: () => WriteOptions;
   /** The read set: each key as it was first read. */
   readonly #read = new Map<string, KeyValue | undefined>();
   /** Comparisons that hold as long as everything that was read is unchanged. */
@@ -95,15 +100,17 @@ export class Transaction {
   readonly #writes = new Map<string, { readonly request: object; readonly after: Bytes | undefined }>();
   readonly #others: object[] = [];
   readonly #collections = new Map<string, { readonly defined: object; readonly view: unknown }>();
-  /** Writes of documents that are still reading. */
-  readonly #unfinished = new Set<Promise<unknown>>();
+  readonly #pending = new PendingWrites();
+  /** Callbacks for the results of some of `#others`, by position. */
+  readonly #onResults = new Map<number, (result: unknown) => void>();
   #isOver = false;
   #revision: number | undefined;
 
-  constructor(channel: ClusterChannel, options: () => CallOptions) {
+  constructor(channel: ClusterChannel, options: () => WriteOptions) {
     this.#channel = channel;
     this.#kv = new KvClient(channel);
-    this.#options = options;
+    this.#options = () => pickOptions(options(), CALL_OPTIONS);
+    this.#commitOptions = options;
   }
 
   /** Revision of the writes, once `transact` has returned; undefined if nothing was written. */
@@ -166,11 +173,11 @@ export class Transaction {
     const view = new TransactionCollection<Types>(channel, {
       options: this.#options,
       compare: (comparison) => this.#compare.push(comparison),
-      add: (request) => this.do({ request, shape: () => undefined }),
-      include: (write) => {
-        this.#unfinished.add(write);
-        return write.finally(() => this.#unfinished.delete(write));
+      add: (request, onResult) => {
+        this.do({ request, shape: () => undefined });
+        if (onResult !== undefined) this.#onResults.set(this.#others.length - 1, onResult);
       },
+      include: (write) => this.#pending.add(write),
     });
     this.#collections.set(defined.name, { defined, view });
     return view;
@@ -196,12 +203,13 @@ export class Transaction {
   }
 
   /**
-   * Waits for the writes that the callback has not awaited, which would otherwise miss the commit.
+   * Waits for the writes that the callback has not awaited, which would otherwise miss the commit, and
+   * throws if one has failed.
    *
    * @internal
    */
-  async completeWrites(): Promise<void> {
-    while (this.#unfinished.size > 0) await Promise.all(this.#unfinished);
+  completeWrites(): Promise<void> {
+    return this.#pending.complete();
   }
 
   /**
@@ -212,9 +220,10 @@ export class Transaction {
   async commit(): Promise<boolean> {
     this.#isOver = true;
     const success = [...Array.from(this.#writes.values(), ({ request }) => request), ...this.#others];
+    const options = this.#commitOptions();
     // A read-only transaction with at most one read needs no validation, since a single read is always consistent.
-    if (success.length === 0 && this.#compare.length < 2) return true;
-    return this.#send(success);
+    if (success.length === 0 && this.#compare.length < 2 && options.fence === undefined) return true;
+    return this.#send(success, options);
   }
 
   /**
@@ -224,20 +233,22 @@ export class Transaction {
    */
   async holds(): Promise<boolean> {
     this.#isOver = true;
-    return this.#compare.length < 2 || this.#send([]);
+    return this.#compare.length < 2 || this.#send([], this.#options());
   }
 
-  #send(success: readonly object[]): Promise<boolean> {
+  #send(success: readonly object[], options: WriteOptions): Promise<boolean> {
     const request = {
       kind: 'txn',
       compare: this.#compare,
       success: success as TxnRequest['success'] & object,
     } as const;
-    return sendTxn(this.#channel, request, this.#options(), ({ result, revision }) => {
+    return sendTxn(this.#channel, request, options, ({ result, revision }) => {
       const outcome = result as TxnResult;
       if (outcome.kind === 'refused') throw failureOf(outcome, this.#writes.size);
-      if (success.length > 0 && outcome.succeeded) this.#revision = revision;
-      return outcome.succeeded;
+      if (success.length === 0 || !outcome.succeeded) return outcome.succeeded;
+      this.#revision = revision;
+      for (const [at, onResult] of this.#onResults) onResult(outcome.results[this.#writes.size + at]);
+      return true;
     });
   }
 

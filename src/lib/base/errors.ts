@@ -200,6 +200,12 @@ export const ERROR_FACTS: Readonly<Record<ErrorCode, ErrorFacts>> = {
   CONFIG_INVALID: refused('Correct the setting that the message names.'),
 };
 
+/** One reason why a schema rejects a value, as Standard Schema defines it. Libraries add fields, such as `code`. */
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
 export interface StoreErrorOptions {
   readonly cause?: unknown;
   /** Overrides the error code's default outcome, when the thrower knows more precisely what happened. */
@@ -212,6 +218,8 @@ export interface StoreErrorOptions {
   readonly compactedRevision?: number | undefined;
   /** See `StoreError.indexName`. */
   readonly indexName?: string | undefined;
+  /** See `StoreError.issues`. */
+  readonly issues?: readonly SchemaIssue[] | undefined;
 }
 
 /** The only error class that users of Kvorum see. Its code says what a caller can do. */
@@ -227,6 +235,8 @@ export class StoreError extends Error {
   declare readonly compactedRevision?: number;
   /** The index or key field of a collection that the error concerns, such as the violated one with DUPLICATE. */
   declare readonly indexName?: string;
+  /** With BAD_REQUEST: all issues for which a schema has rejected a value. */
+  declare readonly issues?: readonly SchemaIssue[];
 
   constructor(code: ErrorCode, message: string, options: StoreErrorOptions = {}) {
     super(message, options.cause === undefined ? {} : { cause: options.cause });
@@ -236,6 +246,8 @@ export class StoreError extends Error {
     if (options.retryAfterMs !== undefined) this.retryAfterMs = options.retryAfterMs;
     if (options.compactedRevision !== undefined) this.compactedRevision = options.compactedRevision;
     if (options.indexName !== undefined) this.indexName = options.indexName;
+    // Not enumerable, so that a logged error does not show the values that some libraries put in their issues.
+    if (options.issues !== undefined) Object.defineProperty(this, 'issues', { value: options.issues });
   }
 
   /** Whether retrying the same request is safe and may help. */

@@ -1,5 +1,5 @@
 /** Validation by any library that implements Standard Schema (https://standardschema.dev): zod, valibot, arktype and others. */
-import { StoreError } from '../base/errors.ts';
+import { type SchemaIssue, StoreError } from '../base/errors.ts';
 
 /** A schema of a validation library that implements Standard Schema, version 1. It turns an `Input` into an `Output`. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -13,12 +13,7 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 /** The outcome of validating a value with a Standard Schema. */
 export type SchemaResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
-  | {
-      readonly issues: readonly {
-        readonly message: string;
-        readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-      }[];
-    };
+  | { readonly issues: readonly SchemaIssue[] };
 
 /** Maximum number of a schema's issues that an error message lists. */
 const ISSUES_MAX = 5;
@@ -53,5 +48,27 @@ export function validate<Output>(
     return keys.length === 0 ? message : `${keys.join('.')}: ${message}`;
   });
   const more = issues.length > ISSUES_MAX ? `; and ${issues.length - ISSUES_MAX} more` : '';
-  throw new StoreError('BAD_REQUEST', `${what} is invalid: ${issues.slice(0, ISSUES_MAX).join('; ')}${more}`);
+  throw new StoreError(
+    'BAD_REQUEST',
+    `${what} is invalid: ${issues.slice(0, ISSUES_MAX).join('; ')}${more}`,
+    { issues: [...result.issues] },
+  );
+}
+
+/** Validates a value that need not fit. Returns undefined if the schema throws or is asynchronous. */
+export function attempt(schema: StandardSchema, value: unknown): SchemaResult<unknown> | undefined {
+  try {
+    const result = schema['~standard'].validate(value);
+    if (!('then' in result)) return result;
+    result.catch(() => undefined);
+  } catch {
+    // A transformation may throw for a value that is already its output.
+  }
+  return undefined;
+}
+
+/** Returns the schema's output; undefined if the value does not fit. */
+export function outputOf(schema: StandardSchema, value: unknown): unknown {
+  const result = attempt(schema, value);
+  return result?.issues === undefined ? result?.value : undefined;
 }

@@ -1,8 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { type AdminRequest, LazyBody, type Reply } from '../../client/calls/call.ts';
 import type { Shape } from '../../client/calls/event-batch.ts';
-import { checkCallOptions } from '../../client/calls/option-names.ts';
+import { checkCallOptions, checkRequestOptions, READ_OPTIONS } from '../../client/calls/option-names.ts';
 import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep-alive.ts';
+import { isFenced, sendFenced } from '../../client/calls/send-fenced.ts';
 import { Watches, type WatchOptions } from '../../client/calls/watches.ts';
 import type { ClusterChannel, ScheduleClock } from '../../client/cluster-channel.ts';
 import type { StatusProbe } from '../../client/connections/status-probe.ts';
@@ -10,8 +11,9 @@ import { exactBackoffMs } from '../../client/jobs/job-failure.ts';
 import {
   type CallOptions,
   clientSettings,
-  resolveReadOptions,
   type ReadOptions,
+  resolveReadOptions,
+  type WriteOptions,
 } from '../../client/options.ts';
 import type { Watch } from '../../client/watch.ts';
 import type { SessionStamp } from '../../core/machine/framework/command.ts';
@@ -81,9 +83,10 @@ export class MemoryChannel implements ClusterChannel {
   async command<T>(
     machine: string,
     make: () => unknown,
-    options: CallOptions,
+    options: WriteOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
+    if (isFenced(machine, make, options)) return sendFenced(this, machine, make, options, shape);
     this.#check(options);
     const made = make();
     const sent = copyViaCodec(made instanceof LazyBody ? made.make() : made);
@@ -98,6 +101,7 @@ export class MemoryChannel implements ClusterChannel {
     shape: (reply: Reply) => T,
   ): Promise<T> {
     this.#check(options);
+    checkRequestOptions(options, READ_OPTIONS, machine, make);
     const { consistency, maxStaleMs } = resolveReadOptions(options);
     const body = wellFormed(this.cluster.root.parseQuery(machine, copyViaCodec(make())));
     const reply = await this.cluster.request((caller) => ({

@@ -136,7 +136,7 @@ test('calls with their own option sets warn about unknown options, and still wor
     'a lock has no option "ttl": did you mean "ttlMs"?',
     'receive() has no option "timeoutMs"',
     'transact() has no option "attempts": did you mean "attemptsMax"?',
-    'calls to the store have no option "timeoutSeconds": did you mean "timeoutMs"?',
+    'kvorum-lease keep-alive has no option "timeoutSeconds": did you mean "timeoutMs"?',
     'mirror() has no option "from"',
     'a role has no option "reads": did you mean "read"?',
     'a user has no option "role": did you mean "roles"?',
@@ -159,7 +159,7 @@ test('an unknown option causes one warning that names it', async () => {
   await store.transact(async (tx) => tx.put('b', '1', { ttlSeconds: 1 } as object));
   await expect.poll(() => warnings.length).toBe(2);
   expect(warnings.map(({ message }) => message)).toEqual([
-    'calls to the store have no option "ttl", so it has no effect: did you mean "ttlMs"?',
-    'calls to the store have no option "ttlSeconds", so it has no effect: did you mean "ttlMs"?',
+    'put() has no option "ttl", so it has no effect: did you mean "ttlMs"?',
+    'a put in a transaction has no option "ttlSeconds", so it has no effect: did you mean "ttlMs"?',
   ]);
 });

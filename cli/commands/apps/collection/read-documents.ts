@@ -46,7 +46,7 @@ export async function* readDocuments(
   const lineByKey = new Map<DocumentKey, number>();
   let batch = emptyBatch();
   const add = (json: unknown, line: number): void => {
-    const document = shape.check(toTypedValue(json));
+    const document = shape.created(toTypedValue(json));
     const key = keyOf(document, keyField);
     const first = lineByKey.get(key);
     if (first !== undefined) throw new Error(`its key ${JSON.stringify(key)} is also on line ${first}`);

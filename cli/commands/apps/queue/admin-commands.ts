@@ -44,7 +44,7 @@ function addReturnCommand(parent: Command): void {
     // Requeueing a single message by id has little impact, so it needs no confirmation.
     const isAsked = id === undefined || flags.dryRun === true;
     if (isAsked && !(await isConfirmed(flags, look))) return;
-    const returned = await queue.returnFailed(id, work.call);
+    const returned = await queue.returnFailed(id, { signal: work.signal });
     printDone(flags, { queue: name, returned }, `${returned} requeued`);
   });
 }
@@ -64,7 +64,7 @@ function addPurgeCommand(parent: Command): void {
       return { question: `Delete ${plural(failed.length, 'failed message')}?`, gone: failed.map(describe) };
     };
     if (!(await isConfirmed(flags, look))) return;
-    const purged = await work.client.queue(name).purgeFailed(work.call);
+    const purged = await work.client.queue(name).purgeFailed({ signal: work.signal });
     printDone(flags, { queue: name, purged }, `${purged} deleted`);
   });
 }

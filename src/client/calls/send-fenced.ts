@@ -1,0 +1,58 @@
+import { TXN, type TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
+import { MVCC_REQUESTS } from '../../core/machine/store/history/mvcc-requests.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import { refusal } from '../kv/key-results.ts';
+import type { WriteOptions } from '../options.ts';
+import { LazyBody, type Reply } from './call.ts';
+import { CALL_OPTIONS, WRITE_OPTIONS, pickOptions, checkRequestOptions } from './option-names.ts';
+
+/** Whether a command needs `sendFenced`. It also warns about the options that the command ignores. */
+export function isFenced(machine: string, body: () => unknown, options: WriteOptions): boolean {
+  // A transaction cannot hold the commands that compact or erase the history.
+  const mayFence = machine !== MVCC_REQUESTS.name;
+  checkRequestOptions(options, mayFence ? WRITE_OPTIONS : CALL_OPTIONS, machine, body);
+  return mayFence && options.fence !== undefined;
+}
+
+/**
+ * Sends any command under a fencing token: as the one operation of a transaction that compares the token. `shape` gets
+ * the reply that the command would have had alone.
+ *
+ * @throws StoreError LOCK_GONE
+ */
+export function sendFenced<T>(
+  channel: ClusterChannel,
+  machine: string,
+  body: () => unknown,
+  options: WriteOptions,
+  shape: (reply: Reply) => T,
+): Promise<T> {
+  const request = (): object => {
+    const made = body();
+    const command = made instanceof LazyBody ? made.make() : made;
+    const operation =
+      machine === 'kv' || machine === TXN ? command : { kind: 'command', machine, body: command };
+    return { kind: 'txn', compare: [{ target: 'fence', ...options.fence }], success: [operation] };
+  };
+  return channel.command(TXN, request, pickOptions(options, CALL_OPTIONS), (reply) =>
+    shape({ ...reply, result: resultOf(machine, reply.result as TxnResult) }),
+  );
+}
+
+function resultOf(machine: string, outcome: TxnResult): unknown {
+  if (outcome.kind === 'txn') {
+    if (outcome.succeeded) return outcome.results[0];
+    throw refusal('fenced');
+  }
+  const { reason, part, message, result } = outcome;
+  if (machine === TXN) return { ...outcome, part: withoutOuter(part), message: withoutOuter(message) };
+  if (reason === 'part-refused') return result;
+  if (reason === 'too-many-keys' && machine === 'kv') return { kind: 'refused', reason };
+  throw new StoreError('BAD_REQUEST', withoutOuter(message));
+}
+
+/** Removes the added transaction from the path of an operation. */
+function withoutOuter(text: string): string {
+  return text.replace(/^success\[0\]\./, '');
+}

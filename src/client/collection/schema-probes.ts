@@ -1,0 +1,126 @@
+/**
+ * Finds out what a schema's output depends on. Standard Schema offers only `validate`, so each probe validates a changed
+ * or an observed copy of a document.
+ */
+
+import { types } from 'node:util';
+import { isObject } from '../../lib/base/is-object.ts';
+import { copyOf, isPlain, own, textOf } from './plain-objects.ts';
+
+/** The names and list positions that lead to a value. */
+export type Place = readonly (string | number)[];
+
+/** Returns a schema's output; undefined if the document does not fit. */
+export type RunSchema = (document: unknown) => unknown;
+
+/**
+ * `input`: the output at a place depends on the input there. `derived`: it does not. `fallback`: the schema accepts
+ * anything there, so its output may be a substitute for a value that it does not know.
+ */
+export type Origin = 'input' | 'derived' | 'fallback';
+
+/** How other input has changed the output at a place. `unknown` if the output is random. */
+type Effect = 'changed' | 'same' | 'unknown';
+
+/** Numbers from here on are taken for times: September 2001 in ms. */
+const TIMESTAMP_MIN = 1e12;
+
+/** Returns the origin of the schema's output at a place. In doubt it is `input`, which keeps the stored value. */
+export function originOf(run: RunSchema, document: unknown, place: Place): Origin {
+  if (!isRead(run, document, place)) return 'derived';
+  let isTested = false;
+  for (const other of [undefined, ...otherValues(valueIn(document, place))]) {
+    const effect = tryValues(run, document, [[place, other]])?.(place);
+    if (effect === 'changed' || (effect === 'unknown' && other !== undefined)) return 'input';
+    isTested ||= effect === 'same';
+  }
+  if (!isTested) return 'input';
+  const output = run(withValues(document, [[place, Symbol('invalid')]]));
+  return output === undefined || (timeOf(valueIn(output, place)) ?? 0) >= TIMESTAMP_MIN
+    ? 'derived'
+    : 'fallback';
+}
+
+/** Runs a schema with other values at some places. Returns their effect on each place; undefined if they do not fit. */
+export function tryValues(
+  run: RunSchema,
+  document: unknown,
+  values: readonly (readonly [Place, unknown])[],
+): ((place: Place) => Effect) | undefined {
+  // The runs before and after show what changes with the clock or at random.
+  const outputs = [run(document), run(withValues(document, values))];
+  if (outputs[1] === undefined) return undefined;
+  outputs.push(run(document));
+  return (place) => {
+    const [before, tried, after] = outputs.map((output) => valueIn(output, place));
+    const [from = Number.NaN, time = Number.NaN, to = Number.NaN] = [before, tried, after].map(timeOf);
+    if (textOf(tried) === textOf(before) || (from <= time && time <= to)) return 'same';
+    return tried === undefined || from <= to || textOf(before) === textOf(after) ? 'changed' : 'unknown';
+  };
+}
+
+/** Whether a schema looks for a field that a document lacks, or lists the fields of one of its objects. */
+export function asksForMore(run: RunSchema, document: unknown): boolean {
+  let asks = false;
+  const observed = (value: unknown): unknown => {
+    if (!isPlain(value)) return value;
+    const has = (target: object, name: string | symbol): boolean => {
+      asks ||= typeof name === 'string' && !(name in target);
+      return name in target;
+    };
+    const ownKeys = (target: object): (string | symbol)[] => {
+      asks = true;
+      return Reflect.ownKeys(target);
+    };
+    const get = (target: object, name: string | symbol): unknown =>
+      has(target, name) ? observed(Reflect.get(target, name)) : undefined;
+    return new Proxy({ ...value }, { has, get, ownKeys });
+  };
+  return run(observed(document)) === undefined || asks;
+}
+
+export function valueIn(document: unknown, place: Place): unknown {
+  return place.reduce<unknown>(own, document);
+}
+
+/** Returns a copy with other values. `undefined` removes a field. */
+export function withValues(document: unknown, values: readonly (readonly [Place, unknown])[]): unknown {
+  const copy = copyOf(document);
+  for (const [place, value] of values)
+    define(copy, place, value === undefined ? undefined : { value, writable: true });
+  return copy;
+}
+
+function isRead(run: RunSchema, document: unknown, place: Place): boolean {
+  const copy = copyOf(document);
+  const value = valueIn(copy, place);
+  let reads = 0;
+  const get = (): unknown => {
+    reads++;
+    return value;
+  };
+  define(copy, place, { get });
+  return run(copy) === undefined || reads > 0;
+}
+
+function define(document: unknown, place: Place, property: PropertyDescriptor | undefined): void {
+  const [parent, name = ''] = [valueIn(document, place.slice(0, -1)), place.at(-1)];
+  if (!isObject(parent)) return;
+  if (property === undefined) Reflect.deleteProperty(parent, name);
+  else Object.defineProperty(parent, name, { ...property, enumerable: true, configurable: true });
+}
+
+/** Returns other values of the same type, near and far, so that neither rounding nor a bound hides a dependency. */
+function otherValues(value: unknown): readonly unknown[] {
+  if (typeof value === 'string') return [`x${value}`, value.slice(0, -1), ''];
+  if (typeof value === 'number') return [0, 1, 2 * value + 1, 1_000_000];
+  if (typeof value === 'bigint') return [0n, 2n * value + 1n];
+  if (typeof value === 'boolean') return [!value];
+  if (types.isDate(value)) return [new Date(0), new Date(2 * value.getTime())];
+  return Array.isArray(value) ? [[], value.slice(1)] : [];
+}
+
+function timeOf(value: unknown): number | undefined {
+  if (typeof value === 'string') return /^\d{4}-\d\d-\d\dT/.test(value) ? Date.parse(value) : undefined;
+  return types.isDate(value) || Number.isInteger(value) ? Number(value) : undefined;
+}

@@ -1,0 +1,114 @@
+/** What becomes of the values in documents, job input, step results and signals, which are stored as typed JSON. */
+
+import { types } from 'node:util';
+import { isObject } from '../lib/base/is-object.ts';
+import { attempt, type StandardSchema } from '../lib/codec/standard-schema.ts';
+import { warnOnce } from '../lib/process/warn-once.ts';
+import { isPlain, mapLeaves } from './collection/plain-objects.ts';
+
+/**
+ * The type of a value after it has been stored and read. Plain data, dates, bytes, maps and sets keep their types. An
+ * instance of another class keeps only its data fields, or becomes the result of its `toJSON`.
+ */
+export type Stored<Value> = Value extends PlainData | void
+  ? Value extends { toJSON(): { type: 'Buffer' } }
+    ? Uint8Array
+    : Value
+  : Value extends symbol | ((...args: never) => unknown)
+    ? undefined
+    : Value extends { toJSON(): infer Json }
+      ? Json
+      : Value extends ReadonlyMap<infer Key, infer Item>
+        ? Map<Stored<Key>, Stored<Item>>
+        : Value extends ReadonlySet<infer Item>
+          ? Set<Stored<Item>>
+          : Value extends readonly unknown[]
+            ? number extends Value['length']
+              ? Stored<Value[number]>[]
+              : { [At in keyof Value]: Stored<Value[At]> }
+            : Value extends ArrayBufferLike | ArrayBufferView | RegExp | Response | Blob
+              ? object
+              : Value extends object
+                ? { [Name in keyof Value as StoredName<Value, Name>]: Stored<Value[Name]> }
+                : Value;
+
+/** The values that need no conversion. */
+export type PlainData = string | number | bigint | boolean | null | undefined | Date | Uint8Array;
+
+/** The name of a field that is stored; `never` for a method, and for the fields that every `Error` has. */
+export type StoredName<Value, Name extends keyof Value> = 0 extends 1 & Value[Name]
+  ? Name
+  : Value[Name] extends (...args: never) => unknown
+    ? never
+    : 'stack' extends keyof Value
+      ? Value extends Error
+        ? Exclude<Name, keyof Error>
+        : Name
+      : Name;
+
+const KEPT_CLASSES: ReadonlySet<unknown> = new Set(['Array', 'Date', 'Map', 'Set', 'Uint8Array']);
+
+/**
+ * Warns once if a value will not be read back as it is, and names the path of the first such part. The value must not
+ * contain itself.
+ *
+ * @param what - names the value, such as `the signal "paid"`
+ * @param options - `hasSchema`: whether its readers have a schema, which gets a `Buffer` where it requires one
+ */
+export function warnIfChanged(
+  what: string,
+  value: unknown,
+  { hasSchema }: { readonly hasSchema: boolean },
+): void {
+  const change = changeIn(value, hasSchema);
+  if (change === undefined) return;
+  const { path, kind } = change;
+  const place = path.length === 0 ? 'is' : `has at ${path.join('.')}`;
+  const message = `${what} ${place} ${kind}, which is not read back as it was written: convert it to plain data or a Uint8Array`;
+  // The steps and list items of a loop differ only in their numbers.
+  warnOnce('KVORUM_VALUE_CHANGED', message, message.replaceAll(/\d+/g, ''));
+}
+
+/** Returns a value that was read, with its bytes as `Buffer`s if the schema has fewer issues with those. */
+export function withBuffers(schema: StandardSchema, value: unknown): unknown {
+  let found = 0;
+  const converted = mapLeaves(value, (leaf) => {
+    if (!types.isUint8Array(leaf)) return leaf;
+    found++;
+    return Buffer.from(leaf.buffer, leaf.byteOffset, leaf.length);
+  });
+  const issuesOf = (each: unknown): number => {
+    const result = attempt(schema, each);
+    return result === undefined ? Infinity : (result.issues?.length ?? 0);
+  };
+  return found > 0 && issuesOf(converted) < issuesOf(value) ? converted : value;
+}
+
+/** Whether the typed JSON of a value may have bytes. */
+export function mayHaveBytes(text: string): boolean {
+  return text.includes('"$bytes"');
+}
+
+function changeIn(
+  value: unknown,
+  hasSchema: boolean,
+): { readonly path: unknown[]; readonly kind: string } | undefined {
+  if (typeof value === 'function' || typeof value === 'symbol')
+    return { path: [], kind: `a ${typeof value}` };
+  if (!isObject(value)) return undefined;
+  const isFieldset = isPlain(value);
+  if (isFieldset && typeof value['toJSON'] === 'function') return { path: ['toJSON'], kind: 'a function' };
+  if (!isFieldset) {
+    const name: unknown = (value as object).constructor?.name;
+    if (hasSchema && name === 'Buffer') return undefined;
+    if (!KEPT_CLASSES.has(name)) return { path: [], kind: `an instance of ${String(name) || 'a class'}` };
+    if (types.isDate(value) || types.isUint8Array(value)) return undefined;
+  }
+  const entries = isFieldset ? Object.entries(value) : Array.from(value as Iterable<unknown>).entries();
+  for (const [name, each] of entries) {
+    const change =
+      !isFieldset && each === undefined ? { path: [], kind: 'undefined' } : changeIn(each, hasSchema);
+    if (change !== undefined) return { ...change, path: [name, ...change.path] };
+  }
+  return undefined;
+}
