@@ -147,13 +147,17 @@ export type { SchemaIssue } from './lib/base/errors.ts';
 export type { SchemaResult, StandardSchema } from './lib/codec/standard-schema.ts';
 export { JobClient } from './client/jobs/job-client.ts';
 export type {
+  CancelOptions,
   JobSendOptions,
   /** @deprecated Use `JobSendOptions`. */
   JobSendOptions as JobWish,
 } from './client/jobs/job-client.ts';
 export type { JobLimit } from './client/jobs/job-limit.ts';
 export { JobRun } from './client/jobs/job-run.ts';
-export type { StepOptions } from './client/jobs/job-run.ts';
+export type { StepAttempt, StepOptions } from './client/jobs/step-options.ts';
+export type { ErrorClass } from './client/jobs/stored-error.ts';
+export type { JobId, RunRecord, RunStep } from './client/queue/run-record.ts';
+export type { HistoryDetail, RunOutcome } from './core/machine/features/queue/run-types.ts';
 export type { JobStep, StepState } from './core/machine/features/queue/step-types.ts';
 export { JobWorker } from './client/jobs/job-worker.ts';
 export type { JobHandler, WorkOptions } from './client/jobs/job-worker.ts';
@@ -165,6 +169,7 @@ export { RetryAfter } from './client/queue/retry-after.ts';
 export { QueueMessage } from './client/queue/queue-message.ts';
 export type { GiveBackOptions } from './client/queue/queue-message.ts';
 export type {
+  JobFailureNote,
   ListedMessage,
   MessageNotes,
   MessageState,

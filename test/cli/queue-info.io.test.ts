@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
 import { op } from '../../src/client/txn/operations.ts';
 import { setUp } from '../client/fixture.ts';
+import { captureWarnings } from '../support/capture-output.ts';
 import { until } from '../support/until.ts';
 import { run } from './run-cli.ts';
 
@@ -139,4 +140,53 @@ test('the steps of a workflow and its wait are shown, and a signal continues it'
   expect(await kvorum('signal', 'order', id, 'paid', '--data', '{"cents":5}')).toMatchObject({ status: 0 });
   expect(await until('the job continues', () => paid)).toEqual({ cents: 5 });
   expect(await kvorum('signal', 'order', id, 'paid')).toMatchObject({ status: 1 });
+});
+
+test('a workflow is found, repaired, cancelled and deleted by the ID that its sender has chosen', async () => {
+  const { cluster, client } = await setUp(1);
+  const kvorum = (...words: string[]) => run(['queue', ...words], { endpoints: cluster.endpoints });
+  const warnings = captureWarnings();
+  const reaches = (state: string) =>
+    until(
+      `the state ${state}`,
+      async () => (await client.queue('order').getRun('order-42'))?.state === state,
+    );
+  let isBroken = true;
+  await using _ = client.job(defineJob('order')).work(
+    async (__, job) => {
+      await job.step('charge', () => 'receipt', { undo: () => undefined });
+      await job.step('mail', () => isBroken && Promise.reject(new Error('no route')));
+      await job.waitFor('packed', { timeoutMs: 600_000 });
+    },
+    { signals: false, retryMs: () => undefined },
+  );
+  const { stdout: id } = await kvorum('send', 'order', '{}', '--id', 'order-42');
+  expect((await kvorum('send', 'order', '{}', '--id', 'order-42')).stdout).toBe(id);
+  await reaches('failed');
+  expect((await kvorum('show', 'order', 'order-42')).stdout).toMatch(
+    /failed at +\S+Z\nfailed step +mail\n.*mail +retrying .*no route\n\nError: no route\n +at .*queue-info/s,
+  );
+  const warning = await until('the warning', () => warnings[0]);
+  expect(warning.message).toMatch(/failed in the step "mail" at 2\S+: no route/);
+  expect((await kvorum('delete', 'order', 'order-42', '--dry-run')).stderr).toContain(
+    'discards the compensation of "charge"',
+  );
+  expect((await kvorum('show', 'order', 'order-42', '--results')).stdout).toMatch(/charge +done .*"receipt"/);
+  isBroken = false;
+  expect(await kvorum('return', 'order', 'order-42')).toMatchObject({ status: 0 });
+  await reaches('delayed');
+  expect(await kvorum('signal', 'order', 'order-42', 'other')).toMatchObject({ status: 0 });
+  expect(await kvorum('cancel', 'order', 'order-42', '--reason', 'too late')).toMatchObject({ status: 0 });
+  await reaches('cancelled');
+  expect(await kvorum('cancel', 'order', 'order-42')).toMatchObject({ status: 1 });
+  expect((await kvorum('history', 'order', '--state', 'cancelled')).stdout).toMatch(
+    /order-42 +charge \(undone\), mail/,
+  );
+  expect((await kvorum('history', 'order', '--state', 'completed', '--json')).stdout).toBe('');
+  expect(JSON.parse((await kvorum('show', 'order', id.trim(), '--json')).stdout)).toMatchObject({
+    customId: 'order-42',
+    state: 'cancelled',
+  });
+  expect(await kvorum('delete', 'order', 'order-42')).toMatchObject({ status: 0 });
+  expect(await kvorum('show', 'order', 'order-42')).toMatchObject({ status: 1 });
 });

@@ -102,8 +102,8 @@ export interface Call {
   seenRevision: Revision | undefined;
   /** Whether an attempt may have taken effect even though no reply arrived. */
   unsure: boolean;
-  /** Whether the frame omits the fields that members of an older release do not understand. */
-  isPlain: boolean;
+  /** If set, the frame omits the fields that members of this older protocol version do not understand. */
+  downgradedTo: number | undefined;
   /** Why the last attempt failed. */
   lastError: StoreError | undefined;
 }
@@ -179,7 +179,7 @@ export function newCall(
     batch: undefined,
     seenRevision: undefined,
     unsure: false,
-    isPlain: false,
+    downgradedTo: undefined,
     lastError: undefined,
   };
 }

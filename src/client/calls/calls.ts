@@ -3,7 +3,6 @@ import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import type { StoreError } from '../../lib/base/errors.ts';
 import { Queue } from '../../lib/base/queue.ts';
 import { RisingMap } from '../../lib/base/rising-map.ts';
-import { FIRST_VERSION } from '../../lib/base/version.ts';
 import { performance } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import type { MembersFrame, PlacedFrame } from '../../wire/admin-frames.ts';
@@ -327,7 +326,8 @@ export class Calls {
     const leftMs = Math.round(first.deadlineMs - nowMs);
     const frame = frameOf(first, link.takesTimeLeft && leftMs < TIMER_MS_MAX ? leftMs : undefined);
     if (calls.length > 1 || first.batch !== undefined) link.send(this.#batches.frameOf(calls, frame, nowMs));
-    else link.send(first.isPlain ? downgradeFrame(frame, FIRST_VERSION) : this.#batches.packed(frame));
+    else if (first.downgradedTo === undefined) link.send(this.#batches.packed(frame));
+    else link.send(downgradeFrame(frame, first.downgradedTo));
     return true;
   }
 

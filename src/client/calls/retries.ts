@@ -1,7 +1,7 @@
 import { unreachable } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { FIRST_VERSION } from '../../lib/base/version.ts';
+import { FIRST_VERSION, PROTOCOL_VERSION } from '../../lib/base/version.ts';
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
 import type { Backoff } from '../../lib/process/retry.ts';
 import { rewordStored } from '../../lib/text/reword-stored.ts';
@@ -52,16 +52,19 @@ export class Retries {
   }
 
   /**
-   * Resends a command in the format of the first protocol version, because a member of an older release would not
-   * understand it. Returns false if there is no such older format.
+   * Resends a command without its newest optional fields, because a member of an older release would not understand them.
+   * Returns false if there is no such older format.
    */
   #retryDowngraded(call: Call): boolean {
-    const frame = frameOf(call, undefined);
-    if (call.isPlain || call.batch !== undefined || downgradeFrame(frame, FIRST_VERSION) === frame)
-      return false;
-    call.isPlain = true;
-    this.returned.push(call);
-    return true;
+    if (call.batch !== undefined) return false;
+    const sent = downgradeFrame(frameOf(call, undefined), call.downgradedTo ?? PROTOCOL_VERSION);
+    for (let version = PROTOCOL_VERSION - 1; version >= FIRST_VERSION; version--) {
+      if (downgradeFrame(sent, version) === sent) continue;
+      call.downgradedTo = version;
+      this.returned.push(call);
+      return true;
+    }
+    return false;
   }
 
   #onFailure(call: Call, error: StoreError, frame: ErrorFrame): void {

@@ -1,8 +1,10 @@
-import { count, rate } from '../../core/machine/features/queue/queue-requests.ts';
+import { count, history, rate } from '../../core/machine/features/queue/queue-requests.ts';
 import type { QueueRate } from '../../core/machine/features/queue/queue-types.ts';
+import type { HistoryDetail } from '../../core/machine/features/queue/run-types.ts';
 import { field, type FieldMap } from '../../core/machine/framework/field.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { makeSchedule, type Schedule, type ScheduleOptions } from '../../lib/calendar/schedule.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
 import type { JobLimit } from './job-limit.ts';
@@ -20,6 +22,11 @@ export interface JobOptions<Input extends JobSchema, Result extends JobSchema> e
   readonly limit?: JobLimit;
   /** Number of attempts after which a job is dead-lettered; 30 by default, which takes about a day. */
   readonly attempts?: number;
+  /**
+   * What the history retains of a finished job: a `summary` of its ID, steps, times and outcome, or with `full` also its
+   * input, results and error texts. By default, workflows leave a summary, and other jobs nothing.
+   */
+  readonly history?: HistoryDetail;
   /** Time after which `run.signal` is aborted and the attempt counts as failed; one hour by default. */
   readonly timeoutMs?: number;
 }
@@ -34,6 +41,7 @@ export interface DefinedJob<Input, Result, Sent = Input, Returned = Result> {
   readonly rate: QueueRate | undefined;
   readonly limit: JobLimit | undefined;
   readonly attempts: number;
+  readonly history?: HistoryDetail | undefined;
   readonly timeoutMs: number;
   /** Whether the definition declares a result. */
   readonly hasResult: boolean;
@@ -85,7 +93,7 @@ export function defineJob<
     everyMs,
     timeZone,
   } = options;
-  checkNumbers(name, { attempts, timeoutMs, rate });
+  checkValues(name, { attempts, timeoutMs, rate, history: options.history });
   if (options.limit !== undefined) checkLimit(name, options.limit, fields);
   const isScheduled = cron !== undefined || everyMs !== undefined || timeZone !== undefined;
   const input = shapeOf(`the job ${JSON.stringify(name)}`, fields);
@@ -96,6 +104,7 @@ export function defineJob<
     rate,
     limit: options.limit,
     attempts,
+    history: options.history,
     timeoutMs,
     hasResult: result !== undefined,
     input: input as Shape<JobValueOf<Input, 'output'>, unknown>,
@@ -109,23 +118,26 @@ const KNOWN_OPTIONS = {
   rate: true,
   limit: true,
   attempts: true,
+  history: true,
   timeoutMs: true,
   cron: true,
   timeZone: true,
   everyMs: true,
 } as const;
 
-const NUMBERS = { attempts: count, timeoutMs: field.integer({ min: 1 }), rate };
+const VALUES = { attempts: count, timeoutMs: field.integer({ min: 1 }), rate, history };
 
-/** Validates the numeric options when the job is defined, rather than when the first job is sent. */
-function checkNumbers(
+/** Validates the options when the job is defined, rather than when the first job is sent. */
+function checkValues(
   name: string,
-  { attempts, timeoutMs, rate }: Pick<DefinedJob<unknown, unknown>, 'attempts' | 'timeoutMs' | 'rate'>,
+  { timeoutMs, ...others }: Pick<DefinedJob<unknown, unknown>, keyof typeof VALUES>,
 ): void {
   // Caps the timeout, so that Infinity means the maximum. Rounds it, since 1.1 * 60_000 is not exactly an integer.
   const wholeMs = Math.ceil(Math.min(timeoutMs, TIMER_MS_MAX));
-  const numbers = { attempts, timeoutMs: wholeMs, ...(rate && { rate }) };
-  shapeOf(`the job ${JSON.stringify(name)}`, NUMBERS).write(numbers);
+  shapeOf(`the job ${JSON.stringify(name)}`, VALUES).write({
+    ...withoutUndefined(others),
+    timeoutMs: wholeMs,
+  });
 }
 
 const LIMIT = { by: field.text({ min: 1, max: 1_024 }), concurrency: field.optional(count), rate };

@@ -8,16 +8,22 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
 import { deliveryFields, dueAt } from '../queue/queue.ts';
+import type { JobId } from '../queue/run-record.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { DefinedJob } from './define-job.ts';
 import { limitOf } from './job-limit.ts';
 import { waitForResult } from './job-result.ts';
-import { isAccepted, sendSignal, signalCommand } from './job-signal.ts';
+import { cancelCommand, isAccepted, sendSignal, signalCommand } from './job-signal.ts';
 import { type JobHandler, JobWorker, type WorkOptions } from './job-worker.ts';
 import { WORKER_LOSSES_MAX } from './run-job-schedule.ts';
 
 /** Options for sending a single job. */
 export interface JobSendOptions {
+  /**
+   * An ID of your own, such as `order-42`, for signals, results and cancellation. While a job with this ID exists, and for
+   * 7 days afterwards, `send` adds no job and returns that job's id. It must not consist of digits only.
+   */
+  readonly id?: string;
   /** Deduplication key. If a job with this key is still waiting to start, `send` adds no job and returns that job's id. */
   readonly unique?: Bytes;
   /** With `unique`: replaces the waiting job, which keeps only its id and group. With a delay, this debounces. */
@@ -30,6 +36,12 @@ export interface JobSendOptions {
   readonly delayMs?: number;
   /** Jobs in the same group run one at a time, in the order in which they were sent. A delayed job holds up its group. */
   readonly group?: Bytes;
+}
+
+/** Options for cancelling a job. */
+export interface CancelOptions {
+  /** Why the job is cancelled, for operators. */
+  readonly reason?: string;
 }
 
 /** Sends jobs of one kind, processes them, and reads their results. */
@@ -72,13 +84,28 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
    *
    * @param data - `true` by default
    */
-  async signal(id: number, name: string, data?: unknown, options: WriteOptions = {}): Promise<boolean> {
+  async signal(id: JobId, name: string, data?: unknown, options: WriteOptions = {}): Promise<boolean> {
     return sendSignal(this.#channel, signalCommand(this.#job.name, id, name, data), options);
   }
 
   /** Returns an operation that sends a signal in a transaction. The transaction commits even if the result is false. */
-  signalling(id: number, name: string, data?: unknown): Operation<boolean> {
+  signalling(id: JobId, name: string, data?: unknown): Operation<boolean> {
     const body = signalCommand(this.#job.name, id, name, data);
+    return { request: { kind: 'command', machine: QUEUES, body }, shape: isAccepted };
+  }
+
+  /**
+   * Cancels a job: it finishes the step that is running, undoes its completed steps, and ends. It works for dead letters
+   * too. Resolves to false if the job has ended, or is already undoing its steps.
+   */
+  async cancel(id: JobId, { reason, ...options }: CancelOptions & WriteOptions = {}): Promise<boolean> {
+    return sendSignal(this.#channel, cancelCommand(this.#job.name, id, reason), options);
+  }
+
+  /** Returns an operation that cancels a job in a transaction. The transaction commits even if the result is false. */
+  cancelling(id: JobId, options: CancelOptions = {}): Operation<boolean> {
+    refuseUnknownOptions(options, { call: 'cancelling()', known: { reason: true } });
+    const body = cancelCommand(this.#job.name, id, options.reason);
     return { request: { kind: 'command', machine: QUEUES, body }, shape: isAccepted };
   }
 
@@ -88,16 +115,16 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   }
 
   /** Waits until a job is done, and returns its result. Results are retained for an hour. */
-  async result(id: number, options: CallOptions = {}): Promise<Result> {
+  async result(id: JobId, options: CallOptions = {}): Promise<Result> {
     return this.#job.output.read(await waitForResult(this.#channel, this.#job.name, id, options));
   }
 
   #command(input: Sent, options: JobSendOptions): QueueSend {
     refuseUnknownOptions(options, { call: 'sending a job', known: KNOWN_OPTIONS });
-    const { unique, at, delayMs, group, replace, priority } = options;
+    const { id, unique, at, delayMs, group, replace, priority } = options;
     if (at !== undefined && delayMs !== undefined)
       throw new StoreError('BAD_REQUEST', 'a job takes either `at` or `delayMs`, not both');
-    const { name, attempts } = this.#job;
+    const { name, attempts, history } = this.#job;
     return {
       kind: 'send',
       queue: toBinary(name),
@@ -108,12 +135,14 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
       ...(delayMs !== undefined && { delayMs: typeof delayMs === 'number' ? Math.ceil(delayMs) : delayMs }),
       ...(unique !== undefined && { unique: toBinary(unique) }),
       ...(group !== undefined && { group: toBinary(group) }),
-      ...deliveryFields({ unique, replace, priority, limit: limitOf(this.#job, input) }),
+      ...(history && { history }),
+      ...deliveryFields({ id, unique, replace, priority, limit: limitOf(this.#job, input) }),
     };
   }
 }
 
 const KNOWN_OPTIONS = {
+  id: true,
   unique: true,
   at: true,
   delayMs: true,

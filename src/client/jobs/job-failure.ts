@@ -1,6 +1,8 @@
 import { inspect } from 'node:util';
+import { STACK_LENGTH_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { backoffMs } from '../../lib/base/backoff-ms.ts';
+import { performance, wallMs } from '../../lib/process/node-globals.ts';
 import { toNote } from '../queue/queue-message.ts';
 
 const RETRY_MIN_MS = 10_000;
@@ -9,6 +11,9 @@ const RETRY_MAX_MS = 3_600_000;
 const JITTER = 0.25;
 /** Maximum number of nested causes in a failure reason. */
 const CAUSES_MAX = 4;
+const CAUSED_BY = '\nCaused by: ';
+/** Maximum number of characters of the message in a stack trace. */
+const STACK_MESSAGE_LENGTH_MAX = 200;
 
 /**
  * Retry backoff for jobs: returns the delay in ms until the next attempt; undefined if there is no further attempt.
@@ -59,6 +64,41 @@ export function reasonOf(error: unknown): string {
   }
 }
 
+/** Returns an error's stack trace with those of its causes, within `STACK_LENGTH_MAX`; undefined if there is none. */
+export function stackOf(error: unknown): string | undefined {
+  try {
+    const stacks: string[] = [];
+    for (
+      let depth = 0, each = error;
+      depth <= CAUSES_MAX && each !== undefined;
+      depth++, each = causeOf(each)
+    ) {
+      const { stack } = Object(each) as { readonly stack?: unknown };
+      if (typeof stack === 'string') stacks.push(withShortMessage(stack));
+    }
+    const lengthMax = Math.floor(STACK_LENGTH_MAX / stacks.length) - CAUSED_BY.length;
+    return stacks.map((stack) => stack.slice(0, lengthMax).toWellFormed()).join(CAUSED_BY) || undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Shortens the message at the start of a stack trace, so that the frames fit. */
+function withShortMessage(stack: string): string {
+  const framesAt = stack.indexOf('\n    at ');
+  return framesAt <= STACK_MESSAGE_LENGTH_MAX
+    ? stack
+    : `${stack.slice(0, STACK_MESSAGE_LENGTH_MAX)}…${stack.slice(framesAt)}`;
+}
+
+/** Whether an error is `origin`, or has it among its causes or aggregated errors. */
+export function isCausedBy(error: unknown, origin: unknown, depth: number = CAUSES_MAX): boolean {
+  if (Object.is(error, origin)) return true;
+  const { cause, errors } = Object(error) as { readonly cause?: unknown; readonly errors?: unknown };
+  const causes: readonly unknown[] = Array.isArray(errors) ? [cause, ...errors] : [cause];
+  return depth > 0 && causes.some((each) => each !== undefined && isCausedBy(each, origin, depth - 1));
+}
+
 /** Returns the cause of an error. For an `AggregateError`, such as that of a refused connection, it is the first error. */
 function causeOf(error: unknown): unknown {
   const { cause, errors } = Object(error) as { readonly cause?: unknown; readonly errors?: unknown };
@@ -78,31 +118,37 @@ function inspectThrown(thrown: unknown): string {
   return inspect(thrown instanceof Error ? thrown.message : thrown, { compact: true, breakLength: Infinity });
 }
 
-/** Failure reasons that this process has already warned about. */
-const WARNED = new Set<string>();
+/** When this process last warned about each failure reason, oldest first. */
+const WARNED = new Map<string, number>();
+/** Within this many ms, a process warns once about each reason, and about at most `WARNED_MAX` reasons. */
+const WARNING_INTERVAL_MS = 60_000;
 const WARNED_MAX = 100;
-/** Maximum length of a stack trace in a warning. The end of the trace is kept, since its start is the error message. */
-const STACK_LENGTH_MAX = 4_000;
 
 /** A failed attempt at a job. */
 export interface JobFailure {
   readonly job: string;
   readonly id: number;
+  /** Name of the step that has failed, if one has. */
+  readonly step?: string | undefined;
   readonly error: unknown;
   /** Finds out what happens to the job now, as a sentence. It may ask the cluster. */
   readonly describeNext: () => Promise<string>;
 }
 
-/** Emits a warning the first time that a job fails for a given reason, so that problems are visible in development. */
-export async function warnOfFailure({ job, id, error, describeNext }: JobFailure): Promise<void> {
-  const reason = reasonOf(error);
+/** Emits a warning that says where, when and why a job has failed, unless it repeats a recent one. */
+export async function warnOfFailure({ job, id, step, error, describeNext }: JobFailure): Promise<void> {
+  const [reason, detail, nowMs] = [reasonOf(error), stackOf(error), performance.now()];
+  for (const [key, timeMs] of WARNED) if (nowMs - timeMs >= WARNING_INTERVAL_MS) WARNED.delete(key);
   // Copies the string, since a substring would retain the whole original in memory.
-  const key = Buffer.from(`${job} ${reason}`).toString();
+  const key = Buffer.from(`${job} ${step} ${reason}`).toString();
   if (WARNED.has(key) || WARNED.size === WARNED_MAX) return;
-  WARNED.add(key);
-  process.emitWarning(`job ${id} of ${JSON.stringify(job)} failed: ${reason}. ${await describeNext()}`, {
-    code: 'KVORUM_JOB_FAILED',
-    ...(error instanceof Error &&
-      typeof error.stack === 'string' && { detail: error.stack.slice(-STACK_LENGTH_MAX) }),
-  });
+  WARNED.set(key, nowMs);
+  const where = `${step === undefined ? '' : ` in the step ${JSON.stringify(step)}`} at ${new Date(wallMs()).toISOString()}`;
+  process.emitWarning(
+    `job ${id} of ${JSON.stringify(job)} failed${where}: ${reason}. ${await describeNext()}`,
+    {
+      code: 'KVORUM_JOB_FAILED',
+      ...(detail !== undefined && { detail }),
+    },
+  );
 }

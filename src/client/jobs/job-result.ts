@@ -1,9 +1,11 @@
 import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import type { JobAddress } from '../../core/machine/features/queue/step-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { isObject } from '../../lib/base/is-object.ts';
 import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
-import { toBinary, toKey } from '../bytes.ts';
+import { bytesText, toBinary, toKey } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
 import { checkOptionNames, CALL_OPTIONS } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -12,6 +14,7 @@ import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import { nextEvent } from '../next-event.ts';
 import type { CallOptions } from '../options.ts';
 import type { QueueMessage } from '../queue/queue-message.ts';
+import { addressOf, findRun, type JobId } from '../queue/run-record.ts';
 import { op } from '../txn/operations.ts';
 import { Txn } from '../txn/txn.ts';
 import { hostClock } from './host-clock.ts';
@@ -46,47 +49,58 @@ export async function finishWithResult(
 ): Promise<void> {
   const put = op.put(resultKey(job, message.id), text, { ttlMs: RESULT_TTL_MS });
   const txn = new Txn(channel, [], [], []);
-  const { kind } = await txn.do(put, message.acknowledgement).commit(options);
+  const outcome = await txn
+    .do(put, message.acknowledgementWith(text.startsWith(GAVE_UP) ? undefined : text))
+    .commit(options);
+  if (outcome.kind !== 'refused') return;
+  // A workflow that was cancelled after its last step returns to undo its steps.
+  if (isObject(outcome.result) && outcome.result['reason'] === 'cancelled')
+    await message.giveBackUnseen(options);
   // If the handler has already acknowledged the job in its own transaction, stores only the result.
-  if (kind === 'refused' && run.isAcknowledged) await txn.do(put).commit(options);
+  else if (run.isAcknowledged) await txn.do(put).commit(options);
 }
 
 /**
  * Waits for the result of a job.
  *
- * @throws StoreError JOB_FAILED if the job was dead-lettered or gave up, and JOB_UNKNOWN if it left no result
+ * @throws StoreError JOB_FAILED if the job was dead-lettered, gave up or was cancelled, and JOB_UNKNOWN if it left no result
  */
 export async function waitForResult(
   channel: ClusterChannel,
   job: string,
-  id: number,
+  given: JobId,
   options: CallOptions,
 ): Promise<string> {
   checkOptionNames(options, { call: 'result()', known: CALL_OPTIONS });
   const { signal, timeoutMs = Infinity } = options;
   const kv = new KvClient(channel);
   const jobs = builtInMachineClient(channel, QUEUE_REQUESTS);
-  const query = { kind: 'messages', queue: toBinary(job), after: Math.max(0, id - 1), limit: 1 } as const;
-  const key = resultKey(job, id);
+  const what = `job ${JSON.stringify(given)} of ${JSON.stringify(job)}`;
   const over = new AbortController();
   const unlisten = signal && onAbort(signal, () => over.abort(signal.reason));
-  const late = new StoreError('TIMEOUT', `job ${id} did not finish within ${timeoutMs} ms`);
+  const late = new StoreError(
+    'TIMEOUT',
+    `job ${JSON.stringify(given)} did not finish within ${timeoutMs} ms`,
+  );
   const timer = timeoutMs > TIMER_MS_MAX ? undefined : setTimeout(() => over.abort(late), timeoutMs);
   const call = { timeoutMs: Infinity, signal: over.signal };
   try {
+    const { id } =
+      typeof given === 'number'
+        ? { id: given }
+        : await findRun(channel, addressOf(toBinary(job), given), call);
+    if (id === undefined) throw new StoreError('JOB_UNKNOWN', `${what} does not exist`);
+    const query = { kind: 'messages', queue: toBinary(job), after: Math.max(0, id - 1), limit: 1 } as const;
+    const key = resultKey(job, id);
     for (;;) {
       const { result, revision } = await jobs.query(query, call);
       const message = expectKind(result, 'messages').messages.find((each) => each.id === id);
       const entry = await kv.get(key, call);
-      const what = `job ${id} of ${JSON.stringify(job)}`;
       const text = entry?.text();
-      if (text?.startsWith(GAVE_UP) === true)
-        throw new StoreError('JOB_FAILED', `${what} ${text}`, {
-          advice: 'Its steps were undone. Send a new job to try again.',
-        });
+      if (text?.startsWith(GAVE_UP) === true) throw undoneError(`${what} ${text}`);
       if (text !== undefined) return text;
       if (message === undefined && (await kv.get(noticeKey(job, id), call)) === undefined)
-        throw new StoreError('JOB_UNKNOWN', `${what} has no stored result`);
+        return await resultInHistory(channel, { queue: toBinary(job), id }, what, call);
       if (message?.state === 'failed')
         throw new StoreError(
           'JOB_FAILED',
@@ -102,7 +116,31 @@ export async function waitForResult(
   }
 }
 
-/** Waits until there is a result, a job of this kind is dead-lettered, or the poll interval has passed. */
+/** Returns the result of a job that has left no key, or whose key has expired. */
+async function resultInHistory(
+  channel: ClusterChannel,
+  address: JobAddress,
+  what: string,
+  call: CallOptions,
+): Promise<string> {
+  const found = await findRun(channel, address, call).catch((error: unknown) => {
+    if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED') return undefined;
+    throw error;
+  });
+  const { state, result } = found?.run ?? {};
+  if (result !== undefined) return bytesText(result);
+  if (state === 'cancelled') throw undoneError(`${what} was cancelled`);
+  if (state === 'gave-up') throw undoneError(`${what} gave up`);
+  throw new StoreError('JOB_UNKNOWN', `${what} has no stored result`);
+}
+
+function undoneError(message: string): StoreError {
+  return new StoreError('JOB_FAILED', message, {
+    advice: 'Its steps were undone. Send a new job to try again.',
+  });
+}
+
+/** Waits until there is a result, a job of this kind is dead-lettered or cancelled, or the poll interval has passed. */
 async function waitForJobEvent(
   channel: ClusterChannel,
   job: string,
@@ -116,7 +154,7 @@ async function waitForJobEvent(
   try {
     await Promise.race([
       nextEvent(channel, { machine: 'kv', key: toKey(key), after }, waiting.signal),
-      nextEvent(channel, failed, waiting.signal, (kind) => kind === 'fail'),
+      nextEvent(channel, failed, waiting.signal, (kind) => kind === 'fail' || kind === 'cancel'),
       clock.until(clock.nowMs() + POLL_INTERVAL_MS, waiting.signal),
     ]);
   } finally {

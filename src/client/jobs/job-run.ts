@@ -1,15 +1,20 @@
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { fromTypedJson } from '../../lib/codec/typed-json.ts';
 import { toBinary } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
-import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { QueueMessage } from '../queue/queue-message.ts';
 import type { Stored } from '../stored-values.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { Transaction } from '../txn/transact.ts';
 import { Txn } from '../txn/txn.ts';
-import { Workflow } from './workflow.ts';
+import { hostClock } from './host-clock.ts';
+import { findDefaults, withDefaults } from './input-defaults.ts';
+import type { Shape } from './job-shape.ts';
+import type { StepAttempt, StepOptions } from './step-options.ts';
+import type { WorkerContext } from './step-runner.ts';
+import { type FailureDetails, Workflow } from './workflow.ts';
 
 /** Visibility timeout in ms: a job is redelivered if its worker does not renew it within this time. */
 export const JOB_VISIBILITY_TIMEOUT_MS = 30_000;
@@ -17,23 +22,18 @@ export const JOB_VISIBILITY_TIMEOUT_MS = 30_000;
 /** A transaction that writes a short-lived marker key, which shows that a job will still produce a result. */
 export type ResultNotice = Txn<readonly Operation<unknown>[]>;
 
-/**
- * What `JobRun.execute` throws when the job has begun to wait for a signal.
- *
- * @internal
- */
-export const SUSPENDED: StoreError = new StoreError('ABORTED', 'the job waits for a signal');
-
-/** Options of a durable step. */
-export interface StepOptions<Result> {
-  /** Compensates the step if the job gives up. The writes of `tx` commit exactly once. */
-  readonly undo?: (result: Result, tx: Transaction) => unknown;
+/** What an attempt needs of its worker and of the job's definition. */
+export interface JobContext extends WorkerContext {
+  readonly name: string;
+  readonly input: Shape<unknown, never>;
 }
 
 /** One attempt at a job. */
 export class JobRun {
   /** Id of the job, as returned by `send`. */
   readonly id: number;
+  /** The `id` that the sender has chosen, if any. */
+  readonly customId: string | undefined;
   /** Attempt number, starting at 1. */
   readonly attempt: number;
   /** Time for which the job was scheduled. The job may start later if no worker is free, or after an outage. */
@@ -50,20 +50,27 @@ export class JobRun {
   readonly #notice: ResultNotice | undefined;
   readonly #over = new AbortController();
   readonly #channel: ClusterChannel;
-  readonly #job: string;
+  readonly #worker: JobContext;
   #isAcknowledged = false;
   /** Created on first use, so that other jobs do not pay for it. */
   #workflow: Workflow | undefined;
-  #suspend: (reason: StoreError) => void = () => undefined;
+  #onWorkflow: ((workflow: Workflow) => void) | undefined;
+  #input: unknown;
 
   /**
    * @internal
    * @param notice - undefined if the job produces no result
    */
-  constructor(channel: ClusterChannel, job: string, message: QueueMessage, notice: ResultNotice | undefined) {
+  constructor(
+    channel: ClusterChannel,
+    worker: JobContext,
+    message: QueueMessage,
+    notice: ResultNotice | undefined,
+  ) {
     this.#channel = channel;
-    this.#job = job;
+    this.#worker = worker;
     this.id = message.id;
+    this.customId = message.customId;
     this.attempt = message.attempt;
     this.dueAt = message.dueAt ?? message.sentAt;
     this.lastProgress = message.progress;
@@ -100,33 +107,40 @@ export class JobRun {
   /**
    * Runs a durable step: calls `action` and records its result, which later attempts get without calling it again. The
    * writes of `tx` commit together with that record, exactly once. Other effects are repeated if the worker dies before.
+   * A failure is recorded too, and the step is retried only if the attempt fails with that error.
    *
    * @param name - identifies the step within its job
    */
-  async step<Result>(
+  step<Result>(
     name: string,
-    action: (tx: Transaction) => Result | Promise<Result>,
+    action: (tx: Transaction, step: StepAttempt) => Result | Promise<Result>,
     options: StepOptions<Stored<Result>> = {},
   ): Promise<Stored<Result>> {
-    refuseUnknownOptions(options, { call: 'step()', known: { undo: true } });
-    return this.#steps().step(name, action as (tx: Transaction) => Stored<Result>, options.undo);
+    return this.#steps().replay.step(name, action, options) as Promise<Stored<Result>>;
   }
 
   /**
    * Waits for a signal, and resolves to its data; undefined after the timeout. The job holds no worker in the meantime:
    * the handler stops here, and runs again from its start when the wait is over.
    */
-  async waitFor<Data = unknown>(
-    name: string,
-    options: { readonly timeoutMs: number },
-  ): Promise<Data | undefined> {
-    const { timeoutMs } = Object(options) as typeof options;
-    if (!(timeoutMs >= 0 && timeoutMs <= TTL_MAX_MS))
-      throw new StoreError(
-        'BAD_REQUEST',
-        `waitFor() needs \`timeoutMs\` from 0 to ${TTL_MAX_MS}, not ${timeoutMs}`,
-      );
-    return (await this.#steps().waitFor(name, Math.ceil(timeoutMs))) as Data | undefined;
+  waitFor<Data = unknown>(name: string, options: { readonly timeoutMs: number }): Promise<Data | undefined> {
+    const timeoutMs = (): number =>
+      waitMs('waitFor() needs `timeoutMs` of', (Object(options) as typeof options).timeoutMs);
+    return this.#steps().replay.wait(name, timeoutMs) as Promise<Data | undefined>;
+  }
+
+  /** Sleeps durably, without holding a worker. Like `waitFor`, it ends early if the job gets a signal with this name. */
+  async sleep(name: string, durationMs: number): Promise<void> {
+    await this.#steps().replay.wait(name, () => waitMs('sleep() needs a duration of', durationMs));
+  }
+
+  /** Like `sleep`, until a point in time. It does not sleep if that has passed. */
+  async sleepUntil(name: string, time: Date): Promise<void> {
+    const { clock = hostClock } = this.#channel;
+    const leftMs = (): number => new Date(time).getTime() - clock.nowMs();
+    await this.#steps().replay.wait(name, () =>
+      waitMs('sleepUntil() needs a valid date, ahead by', leftMs()),
+    );
   }
 
   /**
@@ -140,30 +154,81 @@ export class JobRun {
   /**
    * Calls the handler, and then undoes the job's steps if it gives up.
    *
-   * @throws SUSPENDED, a `GiveUp` once the steps are undone, or the error of a failed attempt
+   * @throws what `Workflow.follow` throws, or the handler's error
    * @internal
    */
-  execute<Result>(handler: () => Result | Promise<Result>): Promise<Result> {
-    // The job may have given up in an earlier attempt.
-    if (this.#message.hasSteps) this.#steps();
+  execute<Result>(handler: (input: never, run: JobRun) => Result | Promise<Result>): Promise<Result> {
+    const call = (): Promise<Result> =>
+      new Promise((called) => called(handler(this.#readInput() as never, this)));
     return new Promise((resolve, reject) => {
-      this.#suspend = reject;
-      void new Promise<Result>((called) => called(handler())).then(
-        (result) => resolve(this.#workflow?.finish({ result }) ?? result),
-        (error: unknown) => resolve(this.#workflow?.finish<Result>({ error }) ?? Promise.reject(error)),
+      const first = this.#message.hasSteps ? this.#load().then(call) : call();
+      this.#onWorkflow = (workflow) =>
+        void (workflow.follow(first, call) as Promise<Result>).then(resolve, reject);
+      if (this.#workflow !== undefined) return this.#onWorkflow(this.#workflow);
+      // The job may still become a workflow, whose steps then decide how it ends.
+      void first.then(
+        (result) => this.#workflow ?? resolve(result),
+        (error: unknown) => this.#workflow ?? reject(error),
       );
     });
   }
 
+  #load(): Promise<void> {
+    return this.#steps()
+      .load()
+      .catch((error: unknown) => {
+        this.#over.abort(error);
+        throw error;
+      });
+  }
+
+  #readInput(): unknown {
+    const input = this.#worker.input.read(this.#message.text());
+    const defaults = this.#workflow?.defaults;
+    return (this.#input = defaults === undefined ? input : withDefaults(input, defaults));
+  }
+
+  #findDefaults(): string | undefined {
+    const { input } = this.#worker;
+    const text = this.#message.text();
+    return input.isOpaque === true
+      ? findDefaults(fromTypedJson(text), input.read(text), this.#input)
+      : undefined;
+  }
+
   #steps(): Workflow {
-    const { id, receipt } = this.#message;
-    return (this.#workflow ??= new Workflow({
+    if (this.#workflow !== undefined) return this.#workflow;
+    const { id, receipt, hasRunRecords } = this.#message;
+    const attempt = {
       channel: this.#channel,
-      delivery: { queue: toBinary(this.#job), id, receipt },
+      delivery: { queue: toBinary(this.#worker.name), id, receipt },
       signal: this.signal,
-      fail: (error) => this.#over.abort(error),
-      suspend: () => this.#suspend(SUSPENDED),
-    }));
+      hasRunRecords,
+      fail: (error: unknown) => this.#over.abort(error),
+    };
+    this.#workflow = new Workflow({ ...this.#worker, ...attempt }, () => this.#findDefaults());
+    this.#onWorkflow?.(this.#workflow);
+    return this.#workflow;
+  }
+
+  /**
+   * Whether the job has steps or signals.
+   *
+   * @internal
+   */
+  get isWorkflow(): boolean {
+    return this.#workflow !== undefined;
+  }
+
+  /**
+   * What is known about the error that has ended this attempt.
+   *
+   * @internal
+   */
+  get failure(): FailureDetails {
+    return this.signal.aborted
+      ? { step: this.#workflow?.replay.currentStep }
+      : (this.#workflow?.failure ?? {});
   }
 
   /**
@@ -189,7 +254,7 @@ export class JobRun {
     if (await this.#message.extend(JOB_VISIBILITY_TIMEOUT_MS, options)) return;
     if (this.#isAcknowledged) await this.#notice?.commit();
     // If the job was lost before its wait, the wait is refused too.
-    else if (this.#workflow?.mayBeSuspended !== true) this.end(takenOverError());
+    else if (this.#workflow?.replay.mayBeSuspended !== true) this.end(takenOverError());
   }
 
   /** @internal */
@@ -209,6 +274,12 @@ export class JobRun {
       void work.then(resolve, reject).then(unlisten);
     });
   }
+}
+
+/** Returns the whole duration of a wait. A time that has already passed is no error, since a worker may be late. */
+function waitMs(needs: string, ms: number): number {
+  if (typeof ms === 'number' && ms <= TTL_MAX_MS) return Math.max(0, Math.ceil(ms));
+  throw new StoreError('BAD_REQUEST', `${needs} up to ${TTL_MAX_MS} ms, not ${ms}`);
 }
 
 function takenOverError(): StoreError {

@@ -12,7 +12,7 @@ export interface Shape<Value, Written = Value> {
   write(value: Written): string;
   /** Ignores unknown fields, since newer producers may send additional fields. */
   read(text: string): Value;
-  /** True for a Standard Schema, whose fields cannot be listed. */
+  /** True for a Standard Schema, whose fields cannot be listed, and whose defaults may be generated. */
   readonly isOpaque?: boolean;
 }
 

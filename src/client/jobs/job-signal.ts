@@ -1,31 +1,50 @@
-import { STEP_BYTES_MAX, STEPS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import {
+  STEP_BYTES_MAX,
+  STEP_NAME_LENGTH_MAX,
+  STEPS_MAX,
+} from '../../core/machine/features/queue/queue-limits.ts';
 import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
 import type { QueueResult } from '../../core/machine/features/queue/queue-types.ts';
+import type { CancelRun } from '../../core/machine/features/queue/run-types.ts';
 import type { SendSignal } from '../../core/machine/features/queue/step-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { toBinary, toValue } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
+import { toNote } from '../queue/queue-message.ts';
+import { addressOf, type JobId } from '../queue/run-record.ts';
 import { serialize } from './job-shape.ts';
 
 /** Returns the command that sends a signal to a job. Its data is `true` by default, to tell it from a timeout. */
-export function signalCommand(job: string, id: number, name: string, data: unknown = true): SendSignal {
+export function signalCommand(job: string, id: JobId, name: string, data: unknown = true): SendSignal {
   const value = toValue(serialize(`the signal ${JSON.stringify(name)}`, data));
-  return { kind: 'signal', queue: toBinary(job), id, name, value };
+  return { kind: 'signal', ...addressOf(toBinary(job), id), name, value };
 }
 
+/** Returns the command that cancels a job. */
+export function cancelCommand(job: string, id: JobId, reason: string | undefined): CancelRun {
+  const command = { kind: 'cancel', ...addressOf(toBinary(job), id) } as const;
+  return reason === undefined ? command : { ...command, reason: toStepName(`cancelled: ${reason}`) };
+}
+
+/** Reduces the reason why a job ends to a name that its history can hold. */
+export function toStepName(reason: string): string {
+  return toNote(reason).slice(0, STEP_NAME_LENGTH_MAX).toWellFormed();
+}
+
+/** Sends a signal or a cancellation. Resolves to whether the job has accepted it. */
 export async function sendSignal(
   channel: ClusterChannel,
-  command: SendSignal,
+  command: SendSignal | CancelRun,
   options: CallOptions,
 ): Promise<boolean> {
   return isAccepted((await builtInMachineClient(channel, QUEUE_REQUESTS).command(command, options)).result);
 }
 
-/** Reads the result of a signal. */
+/** Reads the result of a signal or a cancellation. */
 export function isAccepted(result: unknown): boolean {
-  const reply = expectKind(result as QueueResult, 'signalled', 'refused');
+  const reply = expectKind(result as QueueResult, 'signalled', 'cancelled', 'refused');
   if (reply.kind === 'refused') throw stepsFullError();
   return reply.isAccepted;
 }

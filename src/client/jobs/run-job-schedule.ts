@@ -1,4 +1,5 @@
 import { QUEUE_REQUESTS, SCHEDULE_GROUP } from '../../core/machine/features/queue/queue-requests.ts';
+import type { HistoryDetail } from '../../core/machine/features/queue/run-types.ts';
 import type { Schedule } from '../../lib/calendar/schedule.ts';
 import { toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -11,6 +12,7 @@ interface ScheduledJob {
   readonly name: string;
   readonly schedule: Schedule;
   readonly attempts: number;
+  readonly history?: HistoryDetail | undefined;
 }
 
 /** Timeout in ms for submitting a scheduled run, so that after an outage only the latest due run is submitted. */
@@ -24,7 +26,7 @@ export const WORKER_LOSSES_MAX = 3;
  */
 export async function runJobSchedule(
   channel: ClusterChannel,
-  { name, schedule, attempts }: ScheduledJob,
+  { name, schedule, attempts, history }: ScheduledJob,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock = hostClock } = channel;
@@ -40,6 +42,7 @@ export async function runJobSchedule(
       attempts,
       dueWallMs,
       schedule: schedule.text,
+      ...(history && { history }),
       ...(isJoining && { isJoining }),
     } as const;
     const { result } = await machine.command(command, { timeoutMs: SUBMIT_TIMEOUT_MS, signal });

@@ -1,7 +1,12 @@
 import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
-import type { ListedMessage, QueueReport } from '../../core/machine/features/queue/queue-types.ts';
+import type {
+  JobFailureNote,
+  ListedMessage,
+  QueueReport,
+} from '../../core/machine/features/queue/queue-types.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { toBinary } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -18,6 +23,10 @@ export interface DeadLetter<Input> {
   /** Why the last attempt failed. */
   readonly reason: string;
   readonly attempts: number;
+  /** When and where the last attempt failed: the time, the step and the stack trace. */
+  readonly failure?: JobFailureNote;
+  /** The `id` that the sender has chosen, if any. */
+  readonly customId?: string;
 }
 
 /** Time in ms after which the hook is called again, in any worker, unless it has succeeded. */
@@ -74,10 +83,16 @@ async function callHook<Input>(
   { name, read, hook }: HookedJob<Input>,
   message: ListedMessage,
 ): Promise<boolean> {
-  const { id, body, attempts, reason = 'too many attempts' } = message;
+  const { id, body, attempts, failure, customId, reason = 'too many attempts' } = message;
   const parse = async (): Promise<Input> => read(new TextDecoder().decode(body));
   try {
-    await hook({ id, input: await parse().catch(() => undefined), reason, attempts });
+    await hook({
+      id,
+      input: await parse().catch(() => undefined),
+      reason,
+      attempts,
+      ...withoutUndefined({ failure, customId }),
+    });
     return true;
   } catch (error) {
     const what = `onDeadLetter of ${JSON.stringify(name)} failed for job ${id}`;

@@ -1,4 +1,4 @@
-import { NOTE_LENGTH_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { NOTE_LENGTH_MAX, STEP_BYTES_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { mustRunAlone, QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import type {
   QueueCommand,
@@ -6,7 +6,9 @@ import type {
   ReceivedMessage,
 } from '../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { binaryText, bytesText } from '../bytes.ts';
+import { SINCE } from '../../lib/base/version.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { binaryText, bytesText, toValue } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
@@ -20,11 +22,24 @@ export interface GiveBackOptions extends CallOptions {
   readonly isFinal?: boolean;
 }
 
+/** A failed attempt at a job, as its worker reports it. */
+interface FailedAttempt {
+  readonly reason: string;
+  readonly step: string | undefined;
+  readonly stack: string | undefined;
+  /** Delay before the retry; undefined to dead-letter the job. */
+  readonly delayMs: number | undefined;
+  /** False if the failure counts only for a step's own attempts. */
+  readonly isAttempt: boolean;
+}
+
 /** A received message. It is redelivered to another consumer unless it is acknowledged within its visibility timeout. */
 export class QueueMessage {
   readonly id: number;
   /** Receipt number, which is unique to each delivery of a message. */
   readonly receipt: number;
+  /** The `id` that the sender has chosen, if any. */
+  readonly customId: string | undefined;
   readonly body: Uint8Array;
   /** Delivery attempt, starting at 1. */
   readonly attempt: number;
@@ -53,14 +68,24 @@ export class QueueMessage {
    * @internal
    */
   readonly mayPrefetch: boolean;
+  /**
+   * Whether the cluster stores the failures of steps, and the history of runs.
+   *
+   * @internal
+   */
+  readonly hasRunRecords: boolean;
+  readonly #retainsResult: boolean;
   readonly #delivery: QueueReceipt;
   readonly #machine;
 
   /** @param queue - queue name as a binary string */
-  constructor(channel: ClusterChannel, queue: string, message: ReceivedMessage) {
+  constructor(channel: ClusterChannel, queue: string, message: ReceivedMessage, clusterVersion: number = 0) {
     const { id, receipt, body, attempt, group, sentWallMs, dueWallMs, progress } = message;
     this.id = id;
     this.receipt = receipt;
+    this.customId = message.customId;
+    this.hasRunRecords = clusterVersion >= SINCE.workflowRuns;
+    this.#retainsResult = message.history === 'full';
     this.body = body;
     this.attempt = attempt;
     this.group = group === undefined ? undefined : binaryText(group);
@@ -84,7 +109,21 @@ export class QueueMessage {
    * consumer, the whole transaction is rejected, so each message takes effect exactly once.
    */
   get acknowledgement(): Operation<unknown> {
-    const body = { kind: 'acknowledge', ...this.#delivery };
+    return this.acknowledgementWith(undefined);
+  }
+
+  /**
+   * Like `acknowledgement`, with the job's result if its history retains that.
+   *
+   * @internal
+   */
+  acknowledgementWith(text: string | undefined): Operation<unknown> {
+    const result = this.#retainsResult && text !== undefined ? toValue(text) : undefined;
+    const body = {
+      kind: 'acknowledge',
+      ...this.#delivery,
+      ...(result && result.length <= STEP_BYTES_MAX && { result }),
+    };
     return { request: { kind: 'command', machine: QUEUES, body }, shape: (result) => result };
   }
 
@@ -106,6 +145,17 @@ export class QueueMessage {
       ...(isFinal !== undefined && { isFinal }),
     } as const;
     return this.#command(command, options);
+  }
+
+  /**
+   * Like `giveBack`, with where the job has failed.
+   *
+   * @internal
+   */
+  fail({ reason, step, stack, delayMs, isAttempt }: FailedAttempt, options: CallOptions): Promise<boolean> {
+    const next = delayMs === undefined ? { isFinal: true } : { delayMs, ...(!isAttempt && { unseen: true }) };
+    const failure = withoutUndefined({ step, stack });
+    return this.#command({ kind: 'give-back', ...this.#delivery, ...next, reason, failure }, options);
   }
 
   /**
@@ -157,5 +207,5 @@ export class QueueMessage {
 /** Reduces a text to one line, truncated to the length that the cluster stores. */
 export function toNote(text: string): string {
   const line = text.replaceAll(/\p{Cc}+/gu, ' ').trim();
-  return line.length <= NOTE_LENGTH_MAX ? line : `${line.slice(0, NOTE_LENGTH_MAX - 1)}…`;
+  return line.length <= NOTE_LENGTH_MAX ? line : `${line.slice(0, NOTE_LENGTH_MAX - 1).toWellFormed()}…`;
 }

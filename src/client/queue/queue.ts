@@ -8,9 +8,12 @@ import type {
   QueueRate,
   QueueSend,
   QueueSummary,
+  StoredRun,
 } from '../../core/machine/features/queue/queue-types.ts';
+import type { RunOutcome } from '../../core/machine/features/queue/run-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
 import { checkOptionNames, type OptionSpec, pickOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
@@ -21,11 +24,14 @@ import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
 import type { QueueMessage } from './queue-message.ts';
 import { receiveMessages } from './receive-messages.ts';
+import { addressOf, findRun, type JobId, type RunRecord, toRunRecord } from './run-record.ts';
 
 /** Default visibility timeout in ms: the time that a consumer has to finish a message. */
 const VISIBILITY_TIMEOUT_MS = 30_000;
 
 export interface SendOptions extends WriteOptions {
+  /** An ID of your own. While a message with it exists, and for 7 days afterwards, `send` adds none and returns that one's id. */
+  readonly id?: string;
   /** Messages in the same group are delivered one at a time, in the order in which they were sent. */
   readonly group?: Bytes;
   /** Minimum delay before the message is delivered. */
@@ -51,6 +57,7 @@ const SEND: OptionSpec<SendOptions> = {
   call: 'send()',
   known: {
     ...WRITE_OPTIONS,
+    id: true,
     group: true,
     delayMs: true,
     at: true,
@@ -76,6 +83,10 @@ export interface QueueConfiguration {
   readonly bytesMax?: number;
   /** Time after which a dead-lettered message is deleted. By default it is kept forever. */
   readonly failedTtlMs?: number;
+  /** Time for which the history retains the runs that finish from now on; 7 days by default. */
+  readonly historyTtlMs?: number;
+  /** Time for which the `id` that a sender has chosen stays taken after its job has ended; 7 days by default. */
+  readonly idTtlMs?: number;
 }
 
 export interface ReceiveOptions {
@@ -111,7 +122,7 @@ export class Queue {
   /** Sends a message. Resolves to its id. Ids increase monotonically. */
   async send(body: Bytes, given: SendOptions = {}): Promise<number> {
     const options = pickOptions(given, WRITE_OPTIONS, SEND);
-    const { group, delayMs, at, attempts, unique, replace, priority, limit } = given;
+    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = given;
     const command = {
       kind: 'send',
       queue: this.#key,
@@ -121,7 +132,7 @@ export class Queue {
       ...(delayMs !== undefined && { delayMs }),
       ...(attempts !== undefined && { attempts }),
       ...(unique !== undefined && { unique: toBinary(unique) }),
-      ...deliveryFields({ unique, replace, priority, limit }),
+      ...deliveryFields({ id, unique, replace, priority, limit }),
     } as const;
     return expectKind((await this.#machine.command(command, options)).result, 'sent').id;
   }
@@ -192,6 +203,40 @@ export class Queue {
     return messages.find((message) => message.id === id);
   }
 
+  /** Reads a job with its steps, whether it is in the queue or in the history; undefined if it is in neither. */
+  async getRun(id: JobId, options: ReadOptions = {}): Promise<RunRecord | undefined> {
+    const { run } = await findRun(this.#channel, addressOf(this.#key, id), options);
+    return run && toRunRecord(run);
+  }
+
+  /** Lists up to `limit` finished runs, optionally only those with one outcome. The run that was sent last comes first. */
+  async *history(
+    options: ReadOptions & {
+      readonly state?: RunOutcome;
+      readonly before?: number;
+      readonly limit?: number;
+    } = {},
+  ): AsyncGenerator<RunRecord, void, undefined> {
+    const { state, before, limit = Infinity, ...read } = options;
+    let left = limit;
+    const readPage = async (last?: StoredRun) => {
+      const page = {
+        ...withoutUndefined({ state, before: last?.id ?? before }),
+        limit: Math.min(left, QUEUE_LIST_MAX),
+      };
+      const { result } = await this.#machine.query({ kind: 'history', queue: this.#key, ...page }, read);
+      const { runs, more } = expectKind(result, 'history');
+      left -= runs.length;
+      return { runs, more: more && left > 0 };
+    };
+    if (left > 0) for await (const run of eachItem('runs', readPage)) yield toRunRecord(run);
+  }
+
+  /** Deletes a finished run from the history, and frees the `id` that its sender has chosen. Resolves to false if there is none. */
+  forgetRun(id: JobId, options: WriteOptions = {}): Promise<boolean> {
+    return this.#isDone({ kind: 'forget', ...addressOf(this.#key, id) }, options);
+  }
+
   /** Requeues dead-lettered messages: the message with this id, or each of them once. Resolves to the number requeued. */
   async returnFailed(id?: number, options: CallOptions = {}): Promise<number> {
     const call = timeLeft(options);
@@ -221,12 +266,15 @@ export class Queue {
     return count;
   }
 
-  /** Sets the queue's budget, or the retention of its dead letters. */
-  async configure({ bytesMax, failedTtlMs, ...options }: QueueConfiguration & CallOptions): Promise<void> {
-    const fields = {
-      ...(bytesMax !== undefined && { bytesMax }),
-      ...(failedTtlMs !== undefined && { failedTtlMs }),
-    };
+  /** Sets the queue's budget, or the retention of its dead letters, finished runs and IDs. */
+  async configure({
+    bytesMax,
+    failedTtlMs,
+    historyTtlMs,
+    idTtlMs,
+    ...options
+  }: QueueConfiguration & CallOptions): Promise<void> {
+    const fields = withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs });
     await this.#machine.command({ kind: 'configure', queue: this.#key, ...fields }, options);
   }
 
@@ -272,22 +320,26 @@ export class Queue {
   }
 }
 
-type DeliveryOption = 'unique' | 'replace' | 'priority' | 'limit';
+type DeliveryOption = 'id' | 'unique' | 'replace' | 'priority' | 'limit';
 
 /** Returns the command fields for these options. Defaults are left out, since clusters before 0.13 reject the fields. */
 export function deliveryFields({
+  id,
   unique,
   replace = false,
   priority = 0,
   limit,
 }: {
   readonly [Name in DeliveryOption]: SendOptions[Name] | undefined;
-}): Pick<QueueSend, 'replace' | 'priority' | 'keyLimit'> {
+}): Pick<QueueSend, 'customId' | 'replace' | 'priority' | 'keyLimit'> {
+  if (id !== undefined && unique !== undefined)
+    throw new StoreError('BAD_REQUEST', 'a message takes either `id` or `unique`, not both');
   if (replace && unique === undefined)
     throw new StoreError('BAD_REQUEST', '`replace` needs `unique`, which identifies the message to replace', {
       outcome: 'not-applied',
     });
   return {
+    ...(id !== undefined && { customId: id }),
     ...(replace && { replace }),
     ...(priority !== 0 && { priority }),
     ...(limit !== undefined && { keyLimit: { ...limit, key: toBinary(limit.key) } }),

@@ -84,8 +84,10 @@ async function receiveOnce(
       command,
       call,
     );
-    const { messages: given, waiter } = expectKind(result, 'received');
-    const messages = given.map((message) => new QueueMessage(channel, command.queue, message));
+    const { messages: given, waiter, clusterVersion } = expectKind(result, 'received');
+    const messages = given.map(
+      (message) => new QueueMessage(channel, command.queue, message, clusterVersion),
+    );
     if (signal?.aborted !== true) return { messages, after, waiter };
     if (waiter !== undefined) leave(channel, command.queue, waiter);
     const givenBack = messages.map((message) =>

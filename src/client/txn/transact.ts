@@ -173,10 +173,7 @@ export class Transaction {
     const view = new TransactionCollection<Types>(channel, {
       options: this.#options,
       compare: (comparison) => this.#compare.push(comparison),
-      add: (request, onResult) => {
-        this.do({ request, shape: () => undefined });
-        if (onResult !== undefined) this.#onResults.set(this.#others.length - 1, onResult);
-      },
+      add: (request, onResult) => this.add(request, onResult),
       include: (write) => this.#pending.add(write),
     });
     this.#collections.set(defined.name, { defined, view });
@@ -200,6 +197,16 @@ export class Transaction {
   do(operation: Operation<unknown>): void {
     this.#assertOpen();
     this.#others.push(operation.request);
+  }
+
+  /**
+   * Like `do`, with a callback for the operation's result once the transaction has committed.
+   *
+   * @internal
+   */
+  add(request: object, onResult: ((result: unknown) => void) | undefined): void {
+    this.do({ request, shape: () => undefined });
+    if (onResult !== undefined) this.#onResults.set(this.#others.length - 1, onResult);
   }
 
   /**

@@ -120,6 +120,7 @@ export const SINCE = {
   // Version 14 (0.14.0): operating workflows, more kinds of index, and verified backups.
   failedIndexReports: 14,
   largeDocumentTransactions: 14,
+  workflowRuns: 14,
 } as const;
 
 /** Protocol versions of the releases. They identify a release's build; features are gated by `SINCE`. */

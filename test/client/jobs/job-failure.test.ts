@@ -10,11 +10,14 @@ test('the warning for a failed job is short, and says where the error was thrown
   await warnOfFailure({
     job: 'mail',
     id: 17,
+    step: 'print',
     error,
     describeNext: () => Promise.resolve('It is retried in 10 s'),
   });
   const [{ message, detail }] = (await warned) as [{ readonly message: string; readonly detail: string }];
-  expect(message).toMatch(/^job 17 of "mail" failed: no paper x+…. It is retried in 10 s$/);
+  expect(message).toMatch(
+    /^job 17 of "mail" failed in the step "print" at 2\S+Z: no paper x+…. It is retried in 10 s$/,
+  );
   expect(message.length).toBeLessThan(2_000);
   expect(detail.length).toBeLessThan(5_000);
   expect(detail).toContain('job-failure.test.ts');

@@ -3,22 +3,11 @@ import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import type { JobRun } from '../../../src/client/jobs/job-run.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
-import type { MemoryStore } from '../../../src/testing/memory/memory-store.ts';
-import { DAY_MS, mail, off, open } from './fixture.ts';
+import { day, DAY_MS, flow, mail, off, open, start, stepsOf } from './fixture.ts';
 
-const flow = defineJob('flow', { attempts: 3 });
-const day = { timeoutMs: DAY_MS };
-
-/** Starts a worker, sends one job, and runs it as far as it gets without time passing. */
-async function start(store: MemoryStore, handler: (run: JobRun) => Promise<unknown>): Promise<number> {
-  store.job(flow).work((_, run) => handler(run), { ...off, concurrency: 1 });
-  const id = await store.job(flow).send({}, { unique: 'one' });
-  await store.runDueJobs();
-  return id;
-}
-
-async function stepsOf(store: MemoryStore, id: number): Promise<readonly string[] | undefined> {
-  return (await store.queue('flow').get(id))?.steps?.map(({ name, state }) => `${name} ${state}`);
+function circular(): object {
+  const response: Record<string, unknown> = {};
+  return Object.assign(response, { response });
 }
 
 test('a retry skips completed steps, and each step commits its writes once', async () => {
@@ -147,7 +136,7 @@ test('a deployment may add a step, and a dead letter resumes at the step that fa
       await run.step(name, () => (name === 'broken' ? Promise.reject(new Error('bug')) : calls.push(name)));
   });
   await store.runAllJobs();
-  expect(await stepsOf(store, id)).toEqual(['a done']);
+  expect(await stepsOf(store, id)).toEqual(['a done', 'broken retrying']);
   names = ['new', 'a', 'b'];
   await store.queue('flow').returnFailed();
   await store.runAllJobs();
@@ -190,12 +179,18 @@ test.each<[RegExp, (run: JobRun) => Promise<unknown>]>([
       throw new Error('away');
     },
   ],
-])('a mistake in a workflow fails it with the reason %s', async (reason, handler) => {
+  [/cannot be stored as JSON/, (run) => run.step('a', circular).catch(() => 'caught')],
+  [/starts during another wait/, (run) => Promise.race([run.waitFor('a', day), run.sleep('b', 1)])],
+  [/starts while a step runs/, (run) => Promise.race([run.step('a', () => 1), run.sleep('b', 1)])],
+  [/needs a valid date/, (run) => run.sleepUntil('a', new Date('tomorrow'))],
+  [/`attempts` with it/, (run) => run.step('a', () => 1, { retryMs: () => 1 })],
+])('a mistake in a workflow dead-letters it at once, with the reason %s', async (reason, handler) => {
   const store = open();
   const id = await start(store, handler);
   await store.runAllJobs();
   expect(await store.queue('flow').get(id)).toMatchObject({
     state: 'failed',
+    attempts: String(reason).includes('cannot be undone') ? 2 : 1,
     reason: expect.stringMatching(reason),
   });
 });

@@ -112,12 +112,16 @@ export const QUEUE_COMMANDS: RequestGenerators<QueueCommand['kind']> = {
   unschedule: (draw) => queue(draw, ['read', 'write'], {}),
   step: (draw) => queue(draw, ['read'], { id: 1, receipt: 1, name: 'x', state: 'done' }),
   wait: (draw) => queue(draw, ['read'], { id: 1, receipt: 1, name: 'x', timeoutMs: 1 }),
+  cancel: (draw) => queue(draw, ['write'], { id: 1 }),
+  forget: (draw) => queue(draw, ['read', 'write'], { id: 1 }),
   signal: (draw) => queue(draw, ['write'], { id: 1, name: 'x', value: VALUE }),
 };
 export const QUEUE_QUERIES: RequestGenerators<QueueQuery['kind']> = {
   queues: (draw) =>
     draw.chance(0.5) ? queue(draw, ['read'], {}) : { body: {}, need: (may) => may('read', QUEUES, every) },
   messages: (draw) => queue(draw, ['read'], {}),
+  run: (draw) => queue(draw, ['read'], { id: 1 }),
+  history: (draw) => queue(draw, ['read'], {}),
   steps: (draw) => queue(draw, ['read'], { id: 1 }),
 };
 

@@ -7,7 +7,7 @@ import { WorkflowWorkload } from '../../../src/testing/simulation/workloads/work
 const SEEDS = Number(process.env['WORKFLOW_SEEDS'] ?? 3);
 
 test(
-  'under all faults, workflows finish or are undone, with each effect once',
+  'under all faults, workflows finish, or are cancelled or undone, with each effect once',
   { timeout: SEEDS * 30_000 },
   () => {
     const seen = new Set<string>();
@@ -23,7 +23,13 @@ test(
       for (const mark of Object.keys(marks)) seen.add(mark);
     }
     expect([...seen]).toEqual(
-      expect.arrayContaining(['workflow finished', 'workflow undone', 'step of a lost job refused']),
+      expect.arrayContaining([
+        'workflow finished',
+        'workflow undone',
+        'workflow cancelled',
+        'failure caught',
+        'step of a lost job refused',
+      ]),
     );
   },
 );

@@ -1,14 +1,20 @@
 import type { Command } from 'commander';
+import type { JobId } from '../../../../src/client/queue/run-record.ts';
+import {
+  CUSTOM_ID_TTL_MS,
+  HISTORY_TTL_MS,
+} from '../../../../src/core/machine/features/queue/queue-limits.ts';
 import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { durationText } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
-import { parseBytes, parsePause, parseTime, parseWhole } from '../../../input/parsers.ts';
+import { parseBytes, parsePause, parseTime } from '../../../input/parsers.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
-import { printDone, shorten, toLine } from '../../../output/output.ts';
-import { noMessage } from './list.ts';
+import { note, printDone, shorten, toLine } from '../../../output/output.ts';
+import { findMessage, findRun, ID_HELP, noMessage, openCompensations, parseJobId } from './runs.ts';
 
 type Flags = DataFlags & ConfirmFlags;
 type DeleteFlags = Flags & { readonly schedule?: boolean };
@@ -31,10 +37,11 @@ function addReturnCommand(parent: Command): void {
     ['npx kvorum queue return mails', 'npx kvorum queue return mails 17'],
   )
     .alias('retry')
-    .argument('[id]', 'id of the message', parseWhole);
+    .argument('[id]', ID_HELP, parseJobId);
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, id: number | undefined, flags: Flags) => {
+  onCluster(command, async (work, name: string, given: JobId | undefined, flags: Flags) => {
     const queue = work.client.queue(name);
+    const id = typeof given === 'string' ? await idOf(work, name, given) : given;
     const look = async () => {
       const failed = await failedMessages(work, name, id);
       if (failed.length === 0) return undefined;
@@ -49,6 +56,12 @@ function addReturnCommand(parent: Command): void {
   });
 }
 
+async function idOf(work: CliContext, name: string, customId: string): Promise<number> {
+  const message = await findMessage(work, name, customId);
+  if (message === undefined) throw noMessage(name, customId);
+  return message.id;
+}
+
 function addPurgeCommand(parent: Command): void {
   const command = dataCommand(
     parent,
@@ -58,8 +71,9 @@ function addPurgeCommand(parent: Command): void {
   );
   addConfirmFlags(command);
   onCluster(command, async (work, name: string, flags: Flags) => {
-    const look = async () => {
-      const failed = await failedMessages(work, name, undefined);
+    const failed = await failedMessages(work, name, undefined);
+    warnOfCompensations(name, failed);
+    const look = () => {
       if (failed.length === 0) return undefined;
       return { question: `Delete ${plural(failed.length, 'failed message')}?`, gone: failed.map(describe) };
     };
@@ -81,29 +95,50 @@ async function failedMessages(
 }
 
 function addDeleteCommand(parent: Command): void {
-  const command = dataCommand(parent, 'delete <queue>', 'Delete a message without processing it', [
-    'npx kvorum queue delete mails 17',
-    'npx kvorum queue delete report --schedule',
-  ])
+  const command = dataCommand(
+    parent,
+    'delete <queue>',
+    'Delete a message without processing it, or a finished run',
+    ['npx kvorum queue delete mails 17', 'npx kvorum queue delete report --schedule'],
+  )
     .aliases(['remove', 'rm'])
-    .argument('[id]', 'id of the message', parseWhole)
+    .argument('[id]', ID_HELP, parseJobId)
     .option('--schedule', 'delete the schedule, once no process uses it');
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, id: number | undefined, flags: DeleteFlags) => {
+  onCluster(command, async (work, name: string, id: JobId | undefined, flags: DeleteFlags) => {
     if ((id === undefined) === (flags.schedule === undefined))
       throw badUsage('specify what to delete: the id of a message, or --schedule');
     if (id === undefined) return forgetSchedule(work, name, flags);
-    const { client, call } = work;
-    const queue = client.queue(name);
-    const look = async () => {
-      const message = await queue.get(id, call);
-      if (message === undefined) throw noMessage(name, id);
-      return { question: 'Delete this message? It will never be processed.', gone: [describe(message)] };
-    };
+    const message = await findMessage(work, name, id);
+    if (message === undefined) return forgetRun(work, name, id, flags);
+    warnOfCompensations(name, [message]);
+    const look = () => ({
+      question: 'Delete this message? It will never be processed.',
+      gone: [describe(message)],
+    });
     if (!(await isConfirmed(flags, look))) return;
-    if (!(await queue.remove(id, call))) throw noMessage(name, id);
-    printDone(flags, { queue: name, id }, `deleted message ${id}`);
+    if (!(await work.client.queue(name).remove(message.id, work.call))) throw noMessage(name, id);
+    printDone(flags, { queue: name, id: message.id }, `deleted message ${id}`);
   });
+}
+
+function warnOfCompensations(name: string, messages: readonly ListedMessage[]): void {
+  const warning = openCompensations(name, messages);
+  if (warning !== undefined) note(warning);
+}
+
+async function forgetRun(work: CliContext, name: string, id: JobId, flags: Flags): Promise<void> {
+  const look = async () => {
+    const run = await findRun(work, name, id);
+    // An ID that a sender has chosen can outlive the history of its run.
+    if (run === undefined && typeof id === 'number') throw noMessage(name, id);
+    const question = 'Delete this run from the history? Its ID can then start a new run.';
+    return { question, gone: [`${id} (${run?.state ?? 'not in the history'})`] };
+  };
+  if (typeof id === 'number') await look();
+  if (!(await isConfirmed(flags, look))) return;
+  if (!(await work.client.queue(name).forgetRun(id, work.call))) throw noMessage(name, id);
+  printDone(flags, { queue: name, id }, `deleted run ${id} from the history`);
 }
 
 async function forgetSchedule({ client, call }: CliContext, name: string, flags: Flags): Promise<void> {
@@ -142,13 +177,15 @@ function addResumeCommand(parent: Command): void {
 interface ConfigureFlags extends DataFlags {
   readonly budget?: number;
   readonly keepFailed?: number;
+  readonly keepHistory?: number;
+  readonly keepIds?: number;
 }
 
 function addConfigureCommand(parent: Command): void {
   const command = dataCommand(
     parent,
     'configure <queue>',
-    "Set a queue's budget and the retention of its dead letters",
+    "Set a queue's budget and the retention of its dead letters, history and IDs",
     ['npx kvorum queue configure mails --budget 100MiB --keep-failed 14d'],
   )
     .option(
@@ -156,23 +193,40 @@ function addConfigureCommand(parent: Command): void {
       'limit for its messages and job results; 0 leaves only the shared budget',
       parseBytes,
     )
-    .option('--keep-failed <time>', 'delete dead letters after this time; 0 keeps them forever', parsePause);
+    .option('--keep-failed <time>', 'delete dead letters after this time; 0 keeps them forever', parsePause)
+    .option(
+      '--keep-history <time>',
+      `keep finished runs for this time; 0 restores ${durationText(HISTORY_TTL_MS)}`,
+      parsePause,
+    )
+    .option(
+      '--keep-ids <time>',
+      `keep a chosen ID taken for this time after its job; 0 restores ${durationText(CUSTOM_ID_TTL_MS)}`,
+      parsePause,
+    );
   onCluster(command, async ({ client, call }, name: string, flags: ConfigureFlags) => {
-    const { budget, keepFailed } = flags;
-    if ((budget ?? keepFailed) === undefined) throw badUsage('specify --budget, --keep-failed or both');
-    const queue = client.queue(name);
-    await queue.configure({
-      ...call,
-      ...(budget !== undefined && { bytesMax: budget }),
-      ...(keepFailed !== undefined && { failedTtlMs: keepFailed }),
+    const { budget, keepFailed, keepHistory, keepIds } = flags;
+    const changes = withoutUndefined({
+      bytesMax: budget,
+      failedTtlMs: keepFailed,
+      historyTtlMs: keepHistory,
+      idTtlMs: keepIds,
     });
-    const { bytesMax, failedTtlMs } = await queue.summary(call);
+    if (Object.keys(changes).length === 0)
+      throw badUsage('specify --budget, --keep-failed, --keep-history or --keep-ids');
+    const queue = client.queue(name);
+    await queue.configure({ ...call, ...changes });
+    const { bytesMax, failedTtlMs, historyTtlMs, idTtlMs } = await queue.summary(call);
     const size = bytesMax === undefined ? 'the shared budget' : `a budget of ${sizeText(bytesMax)}`;
-    const kept = failedTtlMs === undefined ? 'forever' : `for ${durationText(failedTtlMs)}`;
+    const kept = [
+      `dead letters ${failedTtlMs === undefined ? 'forever' : `for ${durationText(failedTtlMs)}`}`,
+      ...(historyTtlMs === undefined ? [] : [`finished runs for ${durationText(historyTtlMs)}`]),
+      ...(idTtlMs === undefined ? [] : [`IDs for ${durationText(idTtlMs)}`]),
+    ];
     printDone(
       flags,
-      { queue: name, bytesMax, failedTtlMs },
-      `${name} has ${size}, and keeps dead letters ${kept}`,
+      { queue: name, bytesMax, failedTtlMs, historyTtlMs, idTtlMs },
+      `${name} has ${size}, and keeps ${kept.join(', ')}`,
     );
   });
 }

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
-import { binaryText } from '../../../../src/client/bytes.ts';
 import { awaitedSignal, describeSteps } from '../../../../src/client/jobs/describe-steps.ts';
 import { runTimes } from '../../../../src/client/jobs/run-times.ts';
+import type { RunStep } from '../../../../src/client/queue/run-record.ts';
 import type {
+  JobFailureNote,
   ListedMessage,
   MessageState,
   QueueSummary,
@@ -12,9 +13,8 @@ import { sizeText } from '../../../../src/lib/text/size.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
-import { addLimitFlag, parseWhole } from '../../../input/parsers.ts';
-import { notFound } from '../../../output/failure.ts';
-import { print, printJson, printTable, shorten, toJsonBytes, toLine } from '../../../output/output.ts';
+import { addLimitFlag } from '../../../input/parsers.ts';
+import { printJson, printTable, shorten, toJsonBytes, toLine } from '../../../output/output.ts';
 import { storedCell } from '../../../output/stored-cell.ts';
 import { nextRunMs } from './schedule-times.ts';
 
@@ -66,6 +66,9 @@ function printQueues(queues: readonly QueueSummary[], { isLong }: { readonly isL
       SIZE: ({ bytes }) => (isLong && bytes !== undefined ? sizeText(bytes) : undefined),
       BUDGET: ({ bytesMax }) => (bytesMax === undefined ? undefined : sizeText(bytesMax)),
       'KEEP FAILED': ({ failedTtlMs }) => (failedTtlMs === undefined ? undefined : durationText(failedTtlMs)),
+      'KEEP HISTORY': ({ historyTtlMs }) =>
+        historyTtlMs === undefined ? undefined : durationText(historyTtlMs),
+      'KEEP IDS': ({ idTtlMs }) => (idTtlMs === undefined ? undefined : durationText(idTtlMs)),
       PAUSED: ({ isPaused }) => (isPaused === true ? 'yes' : undefined),
       'PAUSED UNTIL': ({ pausedUntilWallMs }) => formatOptionalTime(pausedUntilWallMs),
       'NEXT RUN': ({ schedule }) => schedule && formatOptionalTime(nextRunMs(schedule)),
@@ -88,6 +91,8 @@ function queueJson(summary: QueueSummary): object {
     bytes: summary.bytes,
     bytesMax: summary.bytesMax,
     failedTtlMs: summary.failedTtlMs,
+    historyTtlMs: summary.historyTtlMs,
+    idTtlMs: summary.idTtlMs,
     isPaused,
     pausedUntil: dateOf(summary.pausedUntilWallMs),
     oldestAt: dateOf(oldestWallMs),
@@ -103,11 +108,11 @@ function missedMs(summary: QueueSummary): number | undefined {
   return runTimes(summary, Date.now())?.missedMs;
 }
 
-function dateOf(timeMs: number | undefined): Date | undefined {
+export function dateOf(timeMs: number | undefined): Date | undefined {
   return timeMs === undefined ? undefined : new Date(timeMs);
 }
 
-function formatOptionalTime(timeMs: number | undefined): string | undefined {
+export function formatOptionalTime(timeMs: number | undefined): string | undefined {
   return timeMs === undefined ? undefined : formatTimestamp(timeMs);
 }
 
@@ -132,7 +137,9 @@ async function listMessages(
         host,
         progress,
         reason,
-        steps: stepsJson(message),
+        customId: message.customId,
+        failure: failureJson(message.failure),
+        steps: stepsJson(message.steps),
       });
     }
   }
@@ -146,6 +153,7 @@ async function listMessages(
       MESSAGE: ({ body }) => textOf(body),
     },
     {
+      'CUSTOM ID': ({ customId }) => customId,
       HOST: ({ host }) => host,
       PROGRESS: ({ progress }) => progress,
       'LAST STEP': ({ steps }) => describeSteps(steps).at(-1),
@@ -160,95 +168,31 @@ function textOf(body: Uint8Array): string {
   return context().stdout.isTTY ? shorten(toLine(body), TEXT_LENGTH_MAX) : toLine(body);
 }
 
-/** Adds `kvorum queue show`. */
-export function addQueueShowCommand(parent: Command): void {
-  const command = dataCommand(
-    parent,
-    'show <queue>',
-    'Show a queue, or one of its messages without receiving it',
-    ['npx kvorum queue show mails', 'npx kvorum queue show mails 17'],
-  ).argument('[id]', 'id of the message', parseWhole);
-  onCluster(command, (work, name: string, id: number | undefined, flags: DataFlags) =>
-    id === undefined ? showQueue(work, name, flags) : showMessage(work, name, id, flags),
-  );
-}
-
-async function showQueue({ client, call }: CliContext, queue: string, { json }: DataFlags): Promise<void> {
+export async function showQueue(
+  { client, call }: CliContext,
+  queue: string,
+  { json }: DataFlags,
+): Promise<void> {
   const summary = await client.queue(queue).summary(call);
   if (json === true) printJson(queueJson(summary));
   else printQueues([summary], { isLong: true });
 }
 
-async function showMessage(
-  { client, call }: CliContext,
-  queue: string,
-  id: number,
-  { json }: DataFlags,
-): Promise<void> {
-  const message = await client.queue(queue).get(id, call);
-  if (message === undefined) throw noMessage(queue, id);
-  const { state, attempts, body, sentWallMs, dueWallMs, lost, host, progress, reason } = message;
-  const group = textOfName(message.group);
-  const unique = textOfName(message.unique);
-  const sentAt = new Date(sentWallMs);
-  const { priority } = message;
-  const key = textOfName(message.limitKey);
-  const about = { unique, priority, key, dueAt: dateOf(dueWallMs), lost, host, progress, reason };
-  if (json === true)
-    return printJson({
-      id,
-      state,
-      attempts,
-      group,
-      sentAt,
-      body: toJsonBytes(body),
-      ...about,
-      steps: stepsJson(message),
-    });
-  const rows = Object.entries({
-    id,
-    state,
-    attempts,
-    group: group ?? '-',
-    sent: formatTimestamp(sentAt),
-    due: formatOptionalTime(dueWallMs),
-    unique,
-    priority,
-    key,
-    'lost workers': lost,
-    host,
-    progress,
-    reason: reason && storedCell(reason),
-    message: toLine(body),
-  });
-  printTable(
-    ['FIELD', 'VALUE'],
-    rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]])),
-  );
-  if (message.steps === undefined) return;
-  print('');
-  printColumns(
-    message.steps,
-    { STEP: ({ name }) => name, STATE: ({ state }) => state, SINCE: ({ wallMs }) => formatTimestamp(wallMs) },
-    { UNTIL: ({ untilWallMs }) => formatOptionalTime(untilWallMs) },
-  );
-}
-
-function stepsJson({ steps }: ListedMessage): readonly object[] | undefined {
-  return steps?.map(({ name, state, wallMs, untilWallMs }) => ({
+export function stepsJson(steps: readonly RunStep[] | undefined): readonly object[] | undefined {
+  return steps?.map(({ name, state, wallMs, untilWallMs, startedWallMs, attempts, result, error }) => ({
     name,
     state,
     at: dateOf(wallMs),
     until: dateOf(untilWallMs),
+    startedAt: dateOf(startedWallMs),
+    attempts,
+    result,
+    error,
   }));
 }
 
-function textOfName(name: string | undefined): string | undefined {
-  return name === undefined ? undefined : binaryText(name);
-}
-
-export function noMessage(queue: string, id: number): Error {
-  return notFound(`the queue ${JSON.stringify(queue)} has no message ${id}`);
+export function failureJson(failure: JobFailureNote | undefined): object | undefined {
+  return failure && { at: dateOf(failure.wallMs), step: failure.step, stack: failure.stack };
 }
 
 /**
@@ -257,7 +201,11 @@ export function noMessage(queue: string, id: number): Error {
  * @param always - columns that are always printed, at a stable position for scripts
  * @param ifAny - further columns, printed only if at least one item has a value
  */
-function printColumns<Item>(items: readonly Item[], always: Columns<Item>, ifAny: Columns<Item>): void {
+export function printColumns<Item>(
+  items: readonly Item[],
+  always: Columns<Item>,
+  ifAny: Columns<Item>,
+): void {
   const used = Object.entries(ifAny).filter(([, cell]) => items.some((item) => cell(item) !== undefined));
   const columns = [...Object.entries(always), ...used];
   printTable(

@@ -3,6 +3,7 @@ import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { awaitedSignal } from '../../../../src/client/jobs/describe-steps.ts';
 import type { SendOptions } from '../../../../src/client/queue/queue.ts';
+import type { JobId } from '../../../../src/client/queue/run-record.ts';
 import type { QueueRate } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { fromTypedJson } from '../../../../src/lib/codec/typed-json.ts';
@@ -22,7 +23,15 @@ import { note, printDone, printResult, toJsonBytes, toLine } from '../../../outp
 import { addQueueAdminCommands } from './admin-commands.ts';
 import { ANY_INPUT } from './any-input.ts';
 import { workByCommand, workCommand, type WorkFlags } from './command-worker.ts';
-import { addQueueListCommand, addQueueShowCommand } from './list.ts';
+import { addQueueListCommand } from './list.ts';
+import {
+  addQueueCancelCommand,
+  addQueueHistoryCommand,
+  addQueueShowCommand,
+  findMessage,
+  ID_HELP,
+  parseJobId,
+} from './runs.ts';
 
 const CONCURRENCY_MAX = 1_000;
 
@@ -37,11 +46,14 @@ export function addQueueCommand(program: Command): void {
   addQueueWorkCommand(queue);
   addQueueListCommand(queue);
   addQueueShowCommand(queue);
+  addQueueHistoryCommand(queue);
   addQueueSignalCommand(queue);
+  addQueueCancelCommand(queue);
   addQueueAdminCommands(queue);
 }
 
 interface SendFlags extends DataFlags {
+  readonly id?: string;
   readonly group?: string;
   readonly delay?: number;
   readonly at?: number;
@@ -61,6 +73,12 @@ function addSendCommand(parent: Command): void {
     "npx kvorum queue send report '{}'      # runs a scheduled job now",
   ])
     .alias('add')
+    .addOption(
+      new Option(
+        '--id <id>',
+        "your own ID: if it is taken, send nothing and print that message's id",
+      ).conflicts('unique'),
+    )
     .option('--group <name>', 'messages in the same group are delivered one at a time, in order')
     .option('--delay <time>', 'deliver the message no earlier than after this delay', parseTime)
     .addOption(
@@ -93,7 +111,7 @@ function addSendCommand(parent: Command): void {
       ...call,
       ...withoutUndefined({ group, delayMs: delay }),
       ...(at !== undefined && { at: new Date(at) }),
-      ...withoutUndefined({ unique, attempts }),
+      ...withoutUndefined({ id: flags.id, unique, attempts }),
       ...delivery,
     });
     printResult(flags, { queue: name, id }, String(id));
@@ -213,15 +231,15 @@ function addQueueSignalCommand(parent: Command): void {
     'npx kvorum queue signal order 17 approved --data \'{"by":"ann"}\'',
   ])
     .argument('<queue>')
-    .argument('<id>', 'id of the job', parseWhole)
+    .argument('<id>', ID_HELP, parseJobId)
     .argument('<signal>', 'name that the job passes to `waitFor`')
     .option('--data <json>', 'value that `waitFor` returns', 'true');
   onCluster(
     command,
-    async (work, queue: string, id: number, signal: string, flags: DataFlags & { readonly data: string }) => {
+    async (work, queue: string, id: JobId, signal: string, flags: DataFlags & { readonly data: string }) => {
       const { client, call } = work;
       // Read first, since the right signal lets the job go on to its next wait.
-      const awaited = awaitedSignal((await ifAllowed(client.queue(queue).get(id, call)))?.steps)?.name;
+      const awaited = awaitedSignal((await ifAllowed(findMessage(work, queue, id)))?.steps)?.name;
       const other = awaited === undefined || awaited === signal ? undefined : JSON.stringify(awaited);
       if (!(await client.job(defineJob(queue)).signal(id, signal, readData(flags.data), call)))
         throw await refusal(work, { queue, id, signal }, other);
@@ -234,7 +252,7 @@ function addQueueSignalCommand(parent: Command): void {
 
 async function refusal(
   { client, call }: CliContext,
-  { queue, id, signal }: { readonly queue: string; readonly id: number; readonly signal: string },
+  { queue, id, signal }: { readonly queue: string; readonly id: JobId; readonly signal: string },
   awaited: string | undefined,
 ): Promise<Error> {
   const [name, quoted] = [JSON.stringify(queue), JSON.stringify(signal)];

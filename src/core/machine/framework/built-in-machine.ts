@@ -50,6 +50,11 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
   readonly internalCommands?: Readonly<Record<string, (tree: RecordTree, body: never, at: At) => void>>;
   /** Returns the body of an internal command that the leader should propose, because the store or its disk is full. */
   dueWithoutSpace?(records: ReadRecords, timeMs: number): object | undefined;
+  /**
+   * Returns the body of an internal command that the leader should propose, to keep data that the machine may evict within
+   * its share of the store. `stateBytesMax` is 0 while the store is full.
+   */
+  dueForBudget?(records: ReadRecords, stateBytesMax: number): object | undefined;
   /** Returns the log index after which nodes should retain their entries for the machine; `Infinity` if it needs none. */
   retainsLogAfter?(spaces: ReadSpaces): Index;
 

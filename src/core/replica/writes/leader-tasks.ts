@@ -116,11 +116,18 @@ function maintenanceTasks({ root, maintenance }: LeaderTasksOptions): readonly L
       due: ({ tree, timeMs }) =>
         lacksSpace(tree) ? machine.dueWithoutSpace?.(tree.space(machine.name), timeMs) : undefined,
     }));
+  const budgets = [...root.builtIn.values()]
+    .filter((machine) => machine.dueForBudget !== undefined)
+    .map((machine): LeaderTask => ({
+      due: ({ tree }) =>
+        machine.dueForBudget?.(tree.space(machine.name), spaceReclaimer.isFull(tree) ? 0 : stateLimit.bytes),
+    }));
   return [
     { due: ({ tree }) => rollout.due(tree) },
     // A migration may grow the records, so it pauses while there is no space. Reads still see the new shape.
     { due: ({ tree }) => (lacksSpace(tree) ? undefined : migrations.due(tree)) },
     ...ofMachines,
+    ...budgets,
     {
       due: ({ tree, timeMs }) => spaceReclaimer.due(tree, timeMs, maintenance.diskReclaimer.diskSpace),
       onProposed: () => spaceReclaimer.forgetRequest(),

@@ -104,6 +104,8 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'queue work': ['x', 'true'],
   'queue pause': ['x'],
   'queue signal': ['x', '1', 'x'],
+  'queue cancel': ['x', '1'],
+  'queue history': ['x'],
   'queue resume': ['x'],
   schedule: ['x', '0 0 * * *', 'true'],
   'quota set': ['x', '--keys', '1'],

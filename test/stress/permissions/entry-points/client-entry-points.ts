@@ -252,6 +252,9 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'queue().messages': (client) => client.queue('x').messages(),
   'queue().list': (client) => client.queue('x').list(),
   'queue().get': (client) => client.queue('x').get(1),
+  'queue().getRun': (client) => client.queue('x').getRun(1),
+  'queue().history': (client) => client.queue('x').history(),
+  'queue().forgetRun': (client) => client.queue('x').forgetRun(1),
   'queue().returnFailed': (client) => client.queue('x').returnFailed(),
   'queue().purgeFailed': (client) => client.queue('x').purgeFailed(),
   'queue().configure': (client) => client.queue('x').configure({ bytesMax: 0 }),
@@ -265,6 +268,8 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'job().sending': BUILDS,
   'job().signal': (client) => client.job(JOB).signal(1, 'x'),
   'job().signalling': BUILDS,
+  'job().cancel': (client) => client.job(JOB).cancel(1),
+  'job().cancelling': BUILDS,
   'job().work': (client) => client.job(JOB).work(() => undefined, { signals: false }).done,
   'job().result': (client) => client.job(JOB).result(1),
 

@@ -2,7 +2,7 @@
 
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
-import type { Applied, At } from '../../framework/machine.ts';
+import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { nextScan, removeReport, setRetentionScan } from './dead-letter-records.ts';
 import { finish, makeReady } from './message-states.ts';
 import { REQUEUE_MAX } from './queue-limits.ts';
@@ -30,21 +30,24 @@ export function requeueDeadLetters(
 ): Applied<QueueResult> {
   const wanted = id === undefined ? range : { after: id - 1, upTo: id };
   const { messages, rest } = readPage(records, queue, wanted, REQUEUE_MAX);
-  const events = messages.flatMap((message) => {
-    const { group } = message;
-    const isBehind = group !== undefined && !isGroupFree(records, queue, group);
-    enterGroup(records, message);
-    removeReport(records, message);
-    const state = isBehind ? 'behind' : 'ready';
-    const notes = message.notes === undefined ? undefined : { ...message.notes, lost: 0 };
-    const fresh = { state, attempts: 0, receipt: 0, dueMs: at.timeMs, notes } as const;
-    return makeReady(records, message, { ...message, ...fresh }, at);
-  });
+  const events = messages.flatMap((message) => requeue(records, message, at));
   const result = { kind: 'returned', count: messages.length, more: rest !== undefined } as const;
   return {
     result: rest === undefined || at.clusterVersion < SINCE.deadLetterRanges ? result : { ...result, rest },
     events,
   };
+}
+
+/** Returns a dead letter to its queue, with all its attempts. */
+export function requeue(records: Records, message: MessageRecord, at: At): readonly MachineEvent[] {
+  const { queue, group } = message;
+  const isBehind = group !== undefined && !isGroupFree(records, queue, group);
+  enterGroup(records, message);
+  removeReport(records, message);
+  const state = isBehind ? 'behind' : 'ready';
+  const notes = message.notes === undefined ? undefined : { ...message.notes, lost: 0 };
+  const fresh = { state, attempts: 0, receipt: 0, dueMs: at.timeMs, notes } as const;
+  return makeReady(records, message, { ...message, ...fresh }, at);
 }
 
 export function purgeDeadLetters(
@@ -53,7 +56,7 @@ export function purgeDeadLetters(
   at: At,
 ): Applied<QueueResult> {
   const { messages, rest } = readPage(records, queue, range, REQUEUE_MAX);
-  const events = messages.flatMap((message) => finish(records, message, at));
+  const events = messages.flatMap((message) => finish(records, message, at, { isDeleted: true }));
   return { result: { kind: 'purged', count: messages.length, ...(rest && { rest }) }, events };
 }
 
@@ -61,7 +64,8 @@ export function purgeDeadLetters(
 export function expireDeadLetters(records: Records, queue: string, limit: number, at: At): number {
   const { failedTtlMs = Infinity, scan } = getQueueMetadata(records, queue);
   const { messages, rest } = readPage(records, queue, { after: scan?.after ?? 0, upTo: Infinity }, limit);
-  for (const message of messages) if (message.dueMs + failedTtlMs <= at.timeMs) finish(records, message, at);
+  for (const message of messages)
+    if (message.dueMs + failedTtlMs <= at.timeMs) finish(records, message, at, { isDeleted: true });
   const again = getCounts(records, queue).failed > 0 ? nextScan(failedTtlMs, at) : undefined;
   setRetentionScan(records, queue, rest === undefined ? again : { dueMs: at.timeMs + 1, after: rest.after });
   return messages.length;

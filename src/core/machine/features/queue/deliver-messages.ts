@@ -2,21 +2,31 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { At } from '../../framework/machine.ts';
 import { endTurn, firstRankedId, keyInTurn, NO_KEY, setUnkeyedTurn } from './limit-keys.ts';
-import { RECEIVE_BYTES_MAX } from './queue-limits.ts';
+import { RECEIVE_BYTES_MAX, RECEIVE_MAX } from './queue-limits.ts';
 import {
   changeMessage,
   getBody,
   getCounts,
   getMessage,
+  HELD_MS,
   type MessageRecord,
   unrankedMessages,
 } from './queue-records.ts';
 import { mustRunAlone } from './queue-requests.ts';
 import type { QueueReceive, ReceivedMessage } from './queue-types.ts';
 
-/** Hands at most `command.max` ready messages to a consumer. */
-export function deliverMessages(records: Records, command: QueueReceive, at: At): readonly ReceivedMessage[] {
-  const { queue, max } = command;
+/**
+ * Hands at most `command.max` ready messages to a consumer.
+ *
+ * @param held - receives the ids of the messages that are held back, because the consumer is too old for them
+ */
+export function deliverMessages(
+  records: Records,
+  command: QueueReceive,
+  held: number[],
+  at: At,
+): readonly ReceivedMessage[] {
+  const { queue, max, stepsVersion = 0 } = command;
   const delivered: ReceivedMessage[] = [];
   let bytes = 0;
   while (delivered.length < max && getCounts(records, queue).ready > 0) {
@@ -24,6 +34,11 @@ export function deliverMessages(records: Records, command: QueueReceive, at: At)
     const next = nextMessages(records, queue, key ?? NO_KEY, key === undefined ? max - delivered.length : 1);
     if (next.length === 0) break;
     for (const message of next) {
+      if ((message.notes?.stepsVersion ?? 0) > stepsVersion) {
+        changeMessage(records, message, { ...message, state: 'delayed', dueMs: HELD_MS });
+        if (held.push(message.id) === RECEIVE_MAX) return delivered;
+        continue;
+      }
       const body = getBody(records, message);
       const isAlone = mustRunAlone(message.notes ?? {}) && at.clusterVersion >= SINCE.suspectJobsRunAlone;
       bytes += body.length;

@@ -3,11 +3,16 @@
  * message can record a step, and only once, so a transaction that contains the command takes effect exactly once.
  * A job that waits for a signal is an ordinary delayed message.
  */
+import { SINCE } from '../../../../lib/base/version.ts';
+import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At } from '../../framework/machine.ts';
+import { beginCompensation, isCancelPending } from './cancel-run.ts';
+import { resolveId } from './custom-ids.ts';
 import { makeReady, unblockKey } from './message-states.ts';
 import { STEP_BYTES_MAX, STEPS_MAX } from './queue-limits.ts';
 import { changeMessage, getMessage, getSteps, type MessageRecord, putSteps } from './queue-records.ts';
+import { isSignal, isStep } from './queue-requests.ts';
 import type { QueueResult } from './queue-types.ts';
 import type { RecordStep, SendSignal, StepCommand, StoredStep, WaitForSignal } from './step-types.ts';
 
@@ -17,10 +22,14 @@ interface Decision {
   /** Entry that is added, or that replaces `known`. */
   readonly step?: StoredStep;
   readonly known?: StoredStep | undefined;
+  /** Whether the entry moves to the end, since outcomes of steps are in the order of their completion. */
+  readonly isLatest?: boolean;
   readonly changes?: Partial<MessageRecord>;
 }
 
-const SIGNAL_STATES: ReadonlySet<string> = new Set(['waiting', 'signalled', 'timed-out']);
+/** States that workers before protocol version 14 do not know. */
+const LATER_STATES: ReadonlySet<string> = new Set(['failed', 'retrying', 'input']);
+const KNOWN: Decision = { result: { kind: 'refused', reason: 'step-known' } };
 const DONE = { kind: 'done' } as const;
 const IGNORED: Decision = { result: { kind: 'signalled', isAccepted: false } };
 
@@ -30,23 +39,31 @@ export function isOfWorkflow(kind: string): boolean {
 }
 
 export function applyStepCommand(records: Records, command: StepCommand, at: At): Applied<QueueResult> {
-  const message = getMessage(records, command.queue, command.id);
+  const message = getMessage(records, command.queue, resolveId(records, command) ?? 0);
   if (command.kind !== 'signal' && (message?.state !== 'received' || message.receipt !== command.receipt))
     return { result: { kind: 'refused', reason: 'message-gone' }, events: [], refused: true };
   if (message === undefined) return { result: IGNORED.result, events: [] };
+  if (command.kind === 'wait' && isCancelPending(records, message)) {
+    const step = { name: command.name, state: 'waiting', wallMs: at.wallMs } as const;
+    return { result: { kind: 'waited', step }, events: beginCompensation(records, message, at) };
+  }
   const before = getSteps(records, message);
-  const { result, step, known, changes } = decide(command, message, before, at);
+  const { result, step, known, isLatest, changes } = decide(command, message, before, at);
   if (step === undefined) return { result, events: [], ...(result.kind === 'refused' && { refused: true }) };
   const steps =
-    known === undefined ? [...before, step] : before.map((each) => (each === known ? step : each));
+    known === undefined || isLatest === true
+      ? [...before.filter((each) => each !== known), step]
+      : before.map((each) => (each === known ? step : each));
   // A job with a full history must still be able to give up, and to undo its steps.
   if (step.state !== 'gave-up' && step.state !== 'undone' && isOverLimit(steps))
     return { result: { kind: 'refused', reason: 'steps-full' }, events: [], refused: true };
   putSteps(records, message, steps);
   // Once a job has made progress, its last failure reason and its lost workers are forgotten.
-  const { lost, reason, ...started } = message.notes ?? {};
-  const isProgress = command.kind !== 'signal' && step !== known;
-  const notes = { ...(isProgress ? started : message.notes), hasSteps: true };
+  const { lost, reason, failure, ...started } = message.notes ?? {};
+  const isLater = LATER_STATES.has(step.state);
+  const isProgress = command.kind !== 'signal' && step !== known && !isLater;
+  const version = isLater ? { stepsVersion: SINCE.workflowRuns } : undefined;
+  const notes = { ...(isProgress ? started : message.notes), hasSteps: true, ...version };
   const after = { ...message, notes, ...changes };
   if (after.state === 'ready' && message.state !== 'ready')
     return { result, events: makeReady(records, message, after, at) };
@@ -60,39 +77,56 @@ function decide(
   steps: readonly StoredStep[],
   at: At,
 ): Decision {
-  if (command.kind === 'step') return record(command, steps, at);
-  const known = steps.find(({ name, state }) => name === command.name && SIGNAL_STATES.has(state));
+  if (command.kind === 'step') return record(command, message, steps, at);
+  const known = steps.find((each) => each.name === command.name && isSignal(each));
   if (command.kind === 'wait') return wait(command, message, known, at);
-  return steps.some(({ state }) => state === 'gave-up') ? IGNORED : signal(command, message, known, at);
+  const isEnding =
+    message.notes?.cancelReason !== undefined || steps.some(({ state }) => state === 'gave-up');
+  return isEnding ? IGNORED : signal(command, message, known, at);
 }
 
-function record(command: RecordStep, steps: readonly StoredStep[], { wallMs }: At): Decision {
-  const { name, state, value, hasUndo } = command;
-  const known = steps.find(
-    (each) => each.name === name && (each.state === 'done' || each.state === 'undone'),
-  );
+function record(
+  command: RecordStep,
+  message: MessageRecord,
+  steps: readonly StoredStep[],
+  { wallMs }: At,
+): Decision {
+  const { name, state, value, hasUndo, hasActed, attempts, parents, tookMs } = command;
+  const result =
+    message.notes?.cancelReason === undefined ? DONE : ({ kind: 'cancelled', isAccepted: true } as const);
+  const known = steps.find((each) => each.name === name && isStep(each));
   const hasGivenUp = steps.some((each) => each.state === 'gave-up');
   if (state === 'undone' && hasGivenUp && known?.state === 'done')
-    return { result: DONE, known, step: { ...known, state, wallMs } };
-  if (state === 'undone' || hasGivenUp || (state === 'done' && known !== undefined))
-    return { result: { kind: 'refused', reason: 'step-known' } };
-  return {
-    result: DONE,
-    step: { name, state, wallMs, ...(value && { value }), ...(hasUndo === true && { hasUndo }) },
+    return { result, known, step: { ...known, state, wallMs } };
+  if (state === 'undone' || hasGivenUp) return KNOWN;
+  if (state === 'retrying' && value === undefined)
+    return known?.state === 'failed' ? { result, known, step: { ...known, state } } : KNOWN;
+  const startedWallMs = tookMs === undefined ? undefined : wallMs - tookMs;
+  const details = withoutUndefined({ hasActed, attempts, parents, startedWallMs });
+  const step = {
+    name,
+    state,
+    wallMs,
+    ...(value && { value }),
+    ...(hasUndo === true && { hasUndo }),
+    ...details,
   };
+  if (!isStep(step)) return steps.some((each) => each.state === state) ? KNOWN : { result, step };
+  return known === undefined || known.state === 'retrying' ? { result, step, known, isLatest: true } : KNOWN;
 }
 
 function wait(
   { name, timeoutMs }: WaitForSignal,
   { attempts }: MessageRecord,
   known: StoredStep | undefined,
-  { timeMs, wallMs }: At,
+  at: At,
 ): Decision {
+  const { timeMs, wallMs } = at;
   if (known !== undefined && known.state !== 'waiting') return { result: { kind: 'waited', step: known } };
   const dueMs = known?.dueMs ?? timeMs + timeoutMs;
   const step: StoredStep =
     dueMs <= timeMs
-      ? { name, state: 'timed-out', wallMs }
+      ? { name, state: 'timed-out', wallMs, ...startOf(known, at) }
       : (known ?? { name, state: 'waiting', wallMs, untilWallMs: wallMs + timeoutMs, dueMs });
   // A delivery that ends in a wait is not an attempt.
   const delayed = { state: 'delayed', dueMs, receipt: 0, attempts: attempts - 1 } as const;
@@ -103,19 +137,31 @@ function signal(
   { name, value }: SendSignal,
   message: MessageRecord,
   known: StoredStep | undefined,
-  { timeMs, wallMs }: At,
+  at: At,
 ): Decision {
+  const { timeMs, wallMs } = at;
   if (known !== undefined && (known.dueMs ?? 0) <= timeMs) return IGNORED;
   const wakes = known !== undefined && message.state === 'delayed';
   return {
     result: { kind: 'signalled', isAccepted: true },
-    step: { name, state: 'signalled', wallMs, value },
+    step: { name, state: 'signalled', wallMs, value, ...startOf(known, at) },
     known,
     changes: wakes ? { state: 'ready', dueMs: timeMs } : {},
   };
 }
 
+/** Returns when a wait began, for the entry of its outcome. */
+function startOf(waiting: StoredStep | undefined, at: At): Pick<StoredStep, 'startedWallMs'> {
+  return waiting === undefined || at.clusterVersion < SINCE.workflowRuns
+    ? {}
+    : { startedWallMs: waiting.wallMs };
+}
+
 function isOverLimit(steps: readonly StoredStep[]): boolean {
-  const bytes = steps.reduce((sum, { name, value }) => sum + name.length + (value?.length ?? 0), 0);
+  const bytes = steps.reduce(
+    (sum, { name, value, parents = [] }) =>
+      sum + name.length + (value?.length ?? 0) + parents.join('').length,
+    0,
+  );
   return steps.length > STEPS_MAX || bytes > STEP_BYTES_MAX;
 }

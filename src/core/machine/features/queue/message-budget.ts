@@ -13,6 +13,7 @@ import { isOfWorkflow } from './job-steps.ts';
 import { getQueueMetadata } from './queue-metadata.ts';
 import { getMessage, messageBytes, sizeOfMessage, storedBytes } from './queue-records.ts';
 import type { QueueCommand } from './queue-types.ts';
+import { historyBytes } from './run-history.ts';
 
 /** Fraction of `stateBytesMax` that messages may fill. */
 const MESSAGES_SHARE = 0.5;
@@ -28,7 +29,12 @@ const ADVICE =
 
 /** Returns the fraction of the shared budget that all queues use. Above 1, only small queues accept messages. */
 export function messagesShare(records: RecordSpace, stateBytesMax: number): number {
-  return (records.settledBytes + allResultBytes(records)) / (SHARED_BUDGET_SHARE * stateBytesMax);
+  return (budgetedBytes(records) + allResultBytes(records)) / (SHARED_BUDGET_SHARE * stateBytesMax);
+}
+
+/** Returns the size of all queues' records without the run history, which has its own budget. */
+function budgetedBytes(records: RecordSpace): number {
+  return Math.max(0, records.settledBytes - historyBytes(records));
 }
 
 /** Returns an error message if the command would grow a queue that has exceeded its budget; otherwise undefined. */
@@ -49,7 +55,7 @@ function refuseSend(records: RecordSpace, queue: string, stateBytesMax: number):
   if (bytesMax !== undefined && bytes >= bytesMax)
     return `${nameOf(queue)} has used up its budget of ${sizeText(bytesMax)}. Let workers process its messages, or raise the budget with \`npx kvorum queue configure\``;
   const isSmall = bytes <= SMALL_QUEUE_SHARE * stateBytesMax;
-  if (!isShort || (isSmall && records.settledBytes <= MESSAGES_SHARE * stateBytesMax)) return undefined;
+  if (!isShort || (isSmall && budgetedBytes(records) <= MESSAGES_SHARE * stateBytesMax)) return undefined;
   return (
     `messages and job results have used up their budget of ${sizeText(SHARED_BUDGET_SHARE * stateBytesMax)}, which is ` +
     `half of stateBytesMax less a reserve for small queues, and ${nameOf(queue)} takes ${sizeText(bytes)}. ${ADVICE}`
@@ -72,10 +78,10 @@ function refuseReceive(records: RecordSpace, queue: string, stateBytesMax: numbe
 /** See `BuiltInMachine.growth`. */
 export function growth(records: ReadRecords, command: QueueCommand): number {
   if (command.kind === 'send') {
-    const { queue, group, unique = '', keyLimit, body } = command;
-    return sizeOfMessage({ queue, group, notes: { unique, limitKey: keyLimit?.key ?? '' } }, body);
+    const { queue, group, unique = '', customId = '', keyLimit, body } = command;
+    return sizeOfMessage({ queue, group, notes: { unique, customId, limitKey: keyLimit?.key ?? '' } }, body);
   }
-  if (isOfWorkflow(command.kind)) return sizeOf(command);
+  if (isOfWorkflow(command.kind) || command.kind === 'cancel') return sizeOf(command);
   const message = command.kind === 'acknowledge' ? getMessage(records, command.queue, command.id) : undefined;
   return message === undefined ? 0 : -storedBytes(records, message);
 }

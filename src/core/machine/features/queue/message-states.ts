@@ -1,6 +1,7 @@
 /** State transitions of a message after it was sent. Each returns the events that wake consumers. */
 
 import { SINCE } from '../../../../lib/base/version.ts';
+import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { addDeadLetter, removeReport } from './dead-letter-records.ts';
@@ -13,14 +14,22 @@ import {
   messagesOfGroup,
   removeMessage,
 } from './queue-records.ts';
-import type { QueueNack } from './queue-types.ts';
+import type { JobFailureNote, MessageNotes, QueueNack } from './queue-types.ts';
+import { addToHistory, leavesHistory, type RunEnd } from './run-history.ts';
 import { wakeConsumers } from './wake-consumers.ts';
 
 /** Failure reason recorded when the visibility timeout expires, so that no consumer has reported a reason. */
 const LOST_CONSUMER_REASON = 'its worker ended, or did not answer in time';
 
 /** Deletes a message and unblocks the next message of its group, unless the group is blocked by a different message. */
-export function finish(records: Records, message: MessageRecord, at: At): readonly MachineEvent[] {
+export function finish(
+  records: Records,
+  message: MessageRecord,
+  at: At,
+  end?: RunEnd,
+): readonly MachineEvent[] {
+  if (leavesHistory(message) && at.clusterVersion >= SINCE.workflowRuns)
+    addToHistory(records, message, end ?? {}, at);
   removeMessage(records, message);
   const { state } = message;
   // Before protocol version 12, deleting a dead-lettered message unblocks the next message of its group, even if
@@ -35,11 +44,12 @@ export function finish(records: Records, message: MessageRecord, at: At): readon
 export function nack(
   records: Records,
   message: MessageRecord,
-  { delayMs = 0, unseen = false, reason, isFinal = false }: QueueNack,
+  { delayMs = 0, unseen = false, reason, failure, isFinal = false }: QueueNack,
   at: At,
 ): readonly MachineEvent[] {
   const attempts = message.attempts - (unseen ? 1 : 0);
-  const notes = reason === undefined ? message.notes : { ...message.notes, reason };
+  const notes =
+    reason === undefined ? message.notes : { ...message.notes, ...failureNotes(reason, failure, at) };
   const given = { ...message, attempts, receipt: 0, notes };
   return isFinal || attempts >= message.attemptsMax
     ? deadLetter(records, given, at)
@@ -56,9 +66,14 @@ export function reclaimFromLostConsumer(
   const { attempts, attemptsMax } = message;
   if (losses === undefined)
     return attempts >= attemptsMax ? deadLetter(records, message, at) : redeliver(records, message, 0, at);
-  const notes = { ...message.notes, lost: lost + 1, reason: LOST_CONSUMER_REASON };
+  const notes = { ...message.notes, lost: lost + 1, ...failureNotes(LOST_CONSUMER_REASON, undefined, at) };
   const given = { ...message, attempts: attempts - 1, notes };
   return lost + 1 >= losses ? deadLetter(records, given, at) : redeliver(records, given, 0, at);
+}
+
+function failureNotes(reason: string, where: QueueNack['failure'], at: At): MessageNotes {
+  const failure: JobFailureNote = { wallMs: at.wallMs, ...withoutUndefined(where ?? {}) };
+  return at.clusterVersion < SINCE.workflowRuns ? { reason } : { reason, failure };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import { page } from '../../framework/page.ts';
 import type { Steps } from '../../framework/steps.ts';
@@ -21,6 +22,7 @@ import type {
   QueueQuery,
   QueueSummary,
 } from './queue-types.ts';
+import { findRun, listHistory } from './run-history.ts';
 
 export function queryQueue(
   records: ReadRecords,
@@ -28,6 +30,8 @@ export function queryQueue(
 ): QueueQueryResult | Steps<QueueQueryResult> {
   if (query.kind === 'steps') return { kind: 'steps', steps: getSteps(records, query) };
   if (query.kind === 'messages') return listMessages(records, query);
+  if (query.kind === 'run') return findRun(records, query);
+  if (query.kind === 'history') return listHistory(records, query);
   if (query.queue !== undefined)
     return { kind: 'queues', queues: [summarize(records, query.queue)], more: false };
   const queues = summarizeQueues(records, query.after, query.limit + 1);
@@ -48,19 +52,15 @@ export function summarizeQueues(records: ReadRecords, after: string, limit: numb
 }
 
 function summarize(records: ReadRecords, queue: string): QueueSummary {
-  const { isPaused, pausedUntil, schedule, sinceMs, times, bytesMax, failedTtlMs } = getQueueMetadata(
-    records,
-    queue,
-  );
+  const { isPaused, pausedUntil, schedule, sinceMs, times, bytesMax, failedTtlMs, historyTtlMs, idTtlMs } =
+    getQueueMetadata(records, queue);
   const [oldest] = messagesOf(records, 'ready', queue);
   const lastWallMs = times?.at(-1) ?? sinceMs;
   return {
     queue,
     counts: getCounts(records, queue),
     bytes: messageBytes(records, queue) + resultBytes(records, queue),
-    ...(bytesMax !== undefined && { bytesMax }),
-    ...(failedTtlMs !== undefined && { failedTtlMs }),
-    ...(isPaused !== undefined && { isPaused }),
+    ...withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs, isPaused }),
     ...(pausedUntil !== undefined && { pausedUntilWallMs: pausedUntil.wallMs }),
     ...(oldest !== undefined && { oldestWallMs: oldest.sentWallMs }),
     ...(schedule !== undefined && { schedule }),
@@ -90,8 +90,8 @@ function* withSteps(
   for (const message of messages) {
     if (message?.hasSteps !== true) yield message;
     else {
-      const stored = getSteps(records, { queue, id: message.id });
-      yield { ...message, steps: stored.map(({ value, hasUndo, dueMs, ...step }) => step) };
+      const stored = getSteps(records, { queue, id: message.id }).filter(({ state }) => state !== 'input');
+      yield { ...message, steps: stored.map(({ value, dueMs, ...step }) => step) };
     }
   }
 }

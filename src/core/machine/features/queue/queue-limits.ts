@@ -53,3 +53,19 @@ export const STEPS_MAX = 1_000;
 export const STEP_BYTES_MAX: number = 1_024 * 1_024;
 /** Maximum number of characters in the name of a step or signal. */
 export const STEP_NAME_LENGTH_MAX = 200;
+/** Maximum number of steps around a nested step. */
+export const STEP_DEPTH_MAX = 16;
+/** Maximum number of characters of a stack trace that is stored with a failure. */
+export const STACK_LENGTH_MAX = 2_000;
+/** Maximum number of characters in an ID that a sender chooses. */
+export const CUSTOM_ID_LENGTH_MAX = 200;
+/** Default time for which a custom ID stays taken after its job has ended. */
+export const CUSTOM_ID_TTL_MS: number = 7 * 86_400_000;
+/** Default time for which the history retains a finished run. */
+export const HISTORY_TTL_MS: number = 7 * 86_400_000;
+/** Fraction of `stateBytesMax` that the history of all queues may fill. */
+export const HISTORY_SHARE = 0.02;
+/** Upper estimate of the bytes that the keys, indexes and timer of a finished run take, apart from the queue's name. */
+export const RUN_OVERHEAD_BYTES = 300;
+/** One command evicts at most this many runs from the history. */
+export const EVICTED_RUNS_MAX = 1_000;

@@ -12,6 +12,10 @@ export interface QueueMetadata extends RateWindow {
   readonly pausedUntil?: { readonly timeMs: number; readonly wallMs: number } | undefined;
   readonly bytesMax?: number | undefined;
   readonly failedTtlMs?: number | undefined;
+  readonly historyTtlMs?: number | undefined;
+  readonly idTtlMs?: number | undefined;
+  /** Whether messages may be held back, see held-messages.ts. */
+  readonly hasHeld?: boolean;
   /** Log time of the next scan for expired dead letters, and the id after which it starts. */
   readonly scan?: { readonly dueMs: number; readonly after: number } | undefined;
   /** Whether a consumer has asked for reports of dead letters. */

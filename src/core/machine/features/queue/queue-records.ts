@@ -13,6 +13,7 @@
  * - `f<queue><id>`: a dead-lettered message.
  * - `c<queue><id>`, `d<queue><id>`, `w<queue><id>`: a message that is in flight, delayed, or waiting behind another of
  *   its group.
+ * - `e<queue><id>`: a delayed message that is held back instead of having a time, see held-messages.ts.
  * - `g<queue><group><id>`: all messages of a group, except dead-lettered ones. All but one are in state `behind`.
  * - `k<queue><unique><id>`: a pending message with this deduplication key.
  * - `s<queue><id>`: the steps of a job, see job-steps.ts.
@@ -20,6 +21,7 @@
  * - `a<queue><number>`, `l<log time><queue>`: see queue-waiters.ts.
  * - `i`: the highest id of any message, while it is ahead of the revision.
  * - `q`, `v`, `y`: see limit-keys.ts. `j`: see dead-letter-records.ts. `u`, `U`: see job-results.ts. `z`: see queue-timers.ts.
+ * - `A`, `B`, `H`, `O`: see run-history.ts. `I`: see custom-ids.ts.
  */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
@@ -66,6 +68,9 @@ const INDEX_PREFIXES: Readonly<Record<MessageState, string>> = {
   failed: 'f',
 };
 
+/** The `dueMs` of a delayed message that is held back. */
+export const HELD_MS = -1;
+
 /** Position of the messages' size in the record `n`. */
 const BYTES_AT = STATES.length + 1;
 
@@ -85,8 +90,8 @@ export function sizeOfMessage(
   { queue, group = '', notes = {} }: Pick<MessageRecord, 'queue' | 'group' | 'notes'>,
   body: Uint8Array,
 ): number {
-  const { unique = '', limitKey = '' } = notes;
-  const names = 3 * queue.length + 2 * (group.length + unique.length + limitKey.length);
+  const { unique = '', limitKey = '', customId = '' } = notes;
+  const names = 3 * queue.length + 2 * (group.length + unique.length + limitKey.length + customId.length);
   return MESSAGE_OVERHEAD_BYTES + names + body.length;
 }
 
@@ -273,8 +278,22 @@ export function* messagesOf(
 
 /** Returns the first `max` ready messages that have neither a priority nor a limit key. */
 export function unrankedMessages(records: ReadRecords, queue: string, max: number): readonly MessageRecord[] {
+  return firstMessagesIn(records, 'r', queue, max);
+}
+
+/** Returns the first `max` messages that are held back. */
+export function heldMessages(records: ReadRecords, queue: string, max: number): readonly MessageRecord[] {
+  return firstMessagesIn(records, 'e', queue, max);
+}
+
+function firstMessagesIn(
+  records: ReadRecords,
+  list: string,
+  queue: string,
+  max: number,
+): readonly MessageRecord[] {
   const found: MessageRecord[] = [];
-  for (const message of messagesIn(records, 'r', queue, 0)) if (found.push(message) === max) break;
+  for (const message of messagesIn(records, list, queue, 0)) if (found.push(message) === max) break;
   return found;
 }
 
@@ -384,7 +403,8 @@ function indexKeys(
   const rank = state === 'ready' ? rankKey(queue, id, notes) : undefined;
   if (rank !== undefined) return [keyOf('h', queue, id), rank];
   const keys = isIndexed(state, row) ? [keyOf(INDEX_PREFIXES[state], queue, id)] : [];
-  if (state === 'delayed' || state === 'received')
+  if (state === 'delayed' && dueMs === HELD_MS) keys.push(keyOf('e', queue, id));
+  else if (state === 'delayed' || state === 'received')
     keys.push(`t${orderedKey(dueMs)}${lengthPrefixed(queue)}${orderedKey(id)}`);
   return keys;
 }

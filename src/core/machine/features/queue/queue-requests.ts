@@ -13,9 +13,12 @@ import type {
   QueueRate,
   QueueResult,
 } from './queue-types.ts';
+import type { HistoryDetail } from './run-types.ts';
+import type { JobStep } from './step-types.ts';
 
 export const QUEUES = 'kvorum-queue';
 export const STATES = ['ready', 'delayed', 'received', 'behind', 'failed'] as const;
+export const RUN_OUTCOMES = ['completed', 'gave-up', 'cancelled', 'deleted'] as const;
 /** Group and deduplication key of scheduled jobs, so that one runs at a time and at most one waits. */
 export const SCHEDULE_GROUP = 'schedule';
 
@@ -25,6 +28,21 @@ export const SCHEDULE_GROUP = 'schedule';
  */
 export function mustRunAlone({ lost = 0, losses = Infinity }: MessageNotes): boolean {
   return lost > 0 && lost + 1 >= losses;
+}
+
+/** Whether an entry is that of a step, as opposed to a signal or a fact about the whole job. */
+export function isStep({ state }: JobStep): boolean {
+  return state === 'done' || state === 'undone' || state === 'failed' || state === 'retrying';
+}
+
+/** Whether an entry is that of a wait or a signal. */
+export function isSignal({ state }: JobStep): boolean {
+  return state === 'waiting' || state === 'signalled' || state === 'timed-out';
+}
+
+/** Whether a step has a compensation that has not run. */
+export function needsUndo({ state, hasUndo }: JobStep): boolean {
+  return state === 'done' && hasUndo === true;
 }
 
 const queue = field.key({ max: limits.QUEUE_NAME_BYTES_MAX });
@@ -44,6 +62,16 @@ const range = field.optional(field.object({ after: id, upTo: id }));
 const limit = pageLimit(limits.QUEUE_LIST_MAX);
 const stepName = line({ min: 1, max: limits.STEP_NAME_LENGTH_MAX });
 const stepValue = field.bytes({ max: limits.STEP_BYTES_MAX });
+const customId = field.optional(
+  field.text({
+    min: 1,
+    max: limits.CUSTOM_ID_LENGTH_MAX,
+    pattern: /^(?!\d+$)\P{Cc}*$/u,
+    rule: 'one line that is not just digits, such as order-42',
+  }),
+);
+export const history: Field<HistoryDetail | undefined> = field.optional(field.oneOf('summary', 'full'));
+const address = { queue, id: field.optional(id), customId };
 
 interface AboutQueue {
   readonly queue: string;
@@ -82,6 +110,8 @@ export const QUEUE_REQUESTS: Requests<
         replace: field.optional(field.boolean()),
         priority: field.optional(field.integer({ min: -limits.PRIORITY_MAX, max: limits.PRIORITY_MAX })),
         keyLimit: field.optional(field.object({ key: queue, concurrency: field.optional(count), rate })),
+        customId,
+        history,
       },
       needs: send,
     },
@@ -93,11 +123,12 @@ export const QUEUE_REQUESTS: Requests<
         waits: field.optional(field.boolean()),
         host: note,
         rate,
+        stepsVersion: field.optional(id),
       },
       needs: receive,
     },
     leave: { since: SINCE.jobs, fields: { queue, waiter: id }, needs: receive, isFree: true },
-    acknowledge: { fields: receipt, needs: receive, isFree: true },
+    acknowledge: { fields: { ...receipt, result: field.optional(stepValue) }, needs: receive, isFree: true },
     'acknowledge-all': {
       since: SINCE.jobs,
       fields: {
@@ -114,6 +145,12 @@ export const QUEUE_REQUESTS: Requests<
         unseen: field.optional(field.boolean()),
         reason: note,
         isFinal: field.optional(field.boolean()),
+        failure: field.optional(
+          field.object({
+            step: field.optional(stepName),
+            stack: field.optional(field.text({ max: limits.STACK_LENGTH_MAX })),
+          }),
+        ),
       },
       needs: receive,
       isFree: true,
@@ -123,7 +160,13 @@ export const QUEUE_REQUESTS: Requests<
     purge: { since: SINCE.deadLetterRanges, fields: { queue, range }, needs: both },
     configure: {
       since: SINCE.queueBudgets,
-      fields: { queue, bytesMax: field.optional(id), failedTtlMs: delayMs },
+      fields: {
+        queue,
+        bytesMax: field.optional(id),
+        failedTtlMs: delayMs,
+        historyTtlMs: delayMs,
+        idTtlMs: delayMs,
+      },
       needs: both,
     },
     report: {
@@ -140,9 +183,13 @@ export const QUEUE_REQUESTS: Requests<
       fields: {
         ...receipt,
         name: stepName,
-        state: field.oneOf('done', 'undone', 'gave-up'),
+        state: field.oneOf('done', 'undone', 'failed', 'retrying', 'gave-up', 'input'),
         value: field.optional(stepValue),
         hasUndo: field.optional(field.boolean()),
+        hasActed: field.optional(field.boolean()),
+        attempts: field.optional(id),
+        parents: field.optional(field.list(stepName, { max: limits.STEP_DEPTH_MAX })),
+        tookMs: field.optional(id),
       },
       needs: receive,
     },
@@ -151,10 +198,27 @@ export const QUEUE_REQUESTS: Requests<
       fields: { ...receipt, name: stepName, timeoutMs: field.integer({ min: 0, max: TTL_MAX_MS }) },
       needs: receive,
     },
-    signal: { since: SINCE.workflows, fields: { queue, id, name: stepName, value: stepValue }, needs: send },
+    signal: { since: SINCE.workflows, fields: { ...address, name: stepName, value: stepValue }, needs: send },
+    cancel: {
+      since: SINCE.workflowRuns,
+      fields: { ...address, reason: field.optional(stepName) },
+      needs: send,
+    },
+    forget: { since: SINCE.workflowRuns, fields: address, needs: both },
   },
   queries: {
     steps: { since: SINCE.workflows, fields: { queue, id }, needs: receive },
+    run: { since: SINCE.workflowRuns, fields: address, needs: receive },
+    history: {
+      since: SINCE.workflowRuns,
+      fields: {
+        queue,
+        state: field.optional(field.oneOf(...RUN_OUTCOMES)),
+        before: field.optional(id),
+        limit,
+      },
+      needs: receive,
+    },
     queues: {
       fields: {
         queue: field.optional(queue),
@@ -186,13 +250,39 @@ export const QUEUE_REQUESTS: Requests<
     keyLimit: SINCE.jobPriorities,
     range: SINCE.deadLetterRanges,
     forMs: SINCE.timedPauses,
+    customId: SINCE.workflowRuns,
+    history: SINCE.workflowRuns,
+    historyTtlMs: SINCE.workflowRuns,
+    idTtlMs: SINCE.workflowRuns,
+    stepsVersion: SINCE.workflowRuns,
+    failure: SINCE.workflowRuns,
+    result: SINCE.workflowRuns,
+    hasActed: SINCE.workflowRuns,
+    parents: SINCE.workflowRuns,
+    tookMs: SINCE.workflowRuns,
   },
-  leftOut: { losses: 'any', dueWallMs: 'any', waits: 'any', host: 'any', progress: 'any', reason: 'any' },
+  laterTexts: [
+    { kind: 'step', field: 'state', pattern: /^(failed|retrying|input)$/, since: SINCE.workflowRuns },
+    { kind: 'step', field: 'attempts', pattern: /^\d/, since: SINCE.workflowRuns },
+    { kind: 'signal', field: 'id', pattern: /^undefined$/, since: SINCE.workflowRuns },
+  ],
+  leftOut: {
+    losses: 'any',
+    dueWallMs: 'any',
+    waits: 'any',
+    host: 'any',
+    progress: 'any',
+    reason: 'any',
+    stepsVersion: 'any',
+    failure: 'any',
+  },
   mayRepeat: ({ kind }) => kind === 'send',
   about: (command) => {
     if (command.kind === 'send') return `message to ${command.queue}`;
-    if (command.kind === 'signal')
-      return `signal ${command.name} to message ${command.id} of ${command.queue}`;
+    if (command.kind === 'signal' || command.kind === 'cancel') {
+      const what = command.kind === 'signal' ? `signal ${command.name} to` : 'cancellation of';
+      return `${what} message ${command.customId ?? command.id} of ${command.queue}`;
+    }
     const isForOne =
       command.kind === 'step' || command.kind === 'acknowledge' || command.kind === 'give-back';
     return isForOne ? `command for message ${command.id} of ${command.queue}` : undefined;

@@ -5,8 +5,11 @@ import type { ReadRecords, Records } from '../../../records/records.ts';
 import { lengthPrefixed } from '../../framework/length-prefixed.ts';
 
 export interface QueueTimer {
-  /** `pause`: a timed pause expires. `rate`: the rate limit of `key` changes. `retention`: dead letters may have expired. */
-  readonly kind: 'pause' | 'rate' | 'retention';
+  /**
+   * `pause`: a timed pause expires. `rate`: the rate limit of `key` changes. `retention`: dead letters may have expired.
+   * `history`, `custom-id`: the finished run or the custom ID in `key` expires.
+   */
+  readonly kind: 'pause' | 'rate' | 'retention' | 'history' | 'custom-id';
   readonly queue: string;
   readonly key?: string;
 }

@@ -3,6 +3,7 @@
  * character for each byte. Times are log time.
  */
 
+import type { CancelRun, ForgetRun, HistoryDetail, RunOutcome, RunQuery } from './run-types.ts';
 import type { JobStep, StepCommand, StepResult, StoredStep } from './step-types.ts';
 
 export interface QueueSend {
@@ -39,6 +40,10 @@ export interface QueueSend {
   readonly schedule?: string;
   /** Whether the sender has just started. If so, its `schedule` replaces a stored schedule expression that differs. */
   readonly isJoining?: boolean;
+  /** An ID chosen by the sender. While it is taken, the command sends nothing and returns the id of that job. */
+  readonly customId?: string;
+  /** What the history retains of the job. By default it retains a summary of workflows, and nothing of other jobs. */
+  readonly history?: HistoryDetail;
 }
 
 /** Receives messages. `finishMs` is the visibility timeout: messages not acknowledged within it are redelivered. */
@@ -53,6 +58,8 @@ export interface QueueReceive {
   readonly host?: string;
   /** Rate limit shared by all consumers: at most `max` messages are delivered within any `perMs`. */
   readonly rate?: QueueRate;
+  /** The protocol version whose records of steps the consumer understands. See held-messages.ts. */
+  readonly stepsVersion?: number;
 }
 
 export interface QueueRate {
@@ -76,6 +83,10 @@ export interface QueueConfigure {
   readonly bytesMax?: number;
   /** Retention of dead letters. By default they are kept forever. */
   readonly failedTtlMs?: number;
+  /** Retention of the runs that finish from now on. */
+  readonly historyTtlMs?: number;
+  /** Time for which the custom IDs of those runs stay taken. */
+  readonly idTtlMs?: number;
 }
 
 /** Claims a dead letter that no hook has handled yet, for `finishMs`. The first such command enables the reports. */
@@ -110,16 +121,28 @@ export interface QueueNack extends QueueReceipt {
   readonly reason?: string;
   /** Whether the message is dead-lettered immediately. */
   readonly isFinal?: boolean;
+  readonly failure?: { readonly step?: string | undefined; readonly stack?: string | undefined };
+}
+
+/** When and where the last attempt at a job failed. */
+export interface JobFailureNote {
+  /** Wall-clock time in ms since 1970. */
+  readonly wallMs: number;
+  /** Name of the step whose action or compensation failed. */
+  readonly step?: string;
+  readonly stack?: string;
 }
 
 export type QueueCommand =
   | QueueSend
   | QueueReceive
   | StepCommand
+  | CancelRun
+  | ForgetRun
   /** Unregisters a waiting consumer. */
   | { readonly kind: 'leave'; readonly queue: string; readonly waiter: number }
-  /** Deletes a message because it has been processed. */
-  | ({ readonly kind: 'acknowledge' } & QueueReceipt)
+  /** Deletes a message because it has been processed. `result` is for the history. */
+  | ({ readonly kind: 'acknowledge'; readonly result?: Uint8Array } & QueueReceipt)
   /** Acknowledges several messages, skipping those that are gone or were redelivered to another consumer. */
   | {
       readonly kind: 'acknowledge-all';
@@ -170,6 +193,14 @@ export interface MessageNotes {
   readonly hasSteps?: boolean;
   /** Why the last attempt failed. */
   readonly reason?: string;
+  readonly failure?: JobFailureNote;
+  /** The ID that the sender has chosen. */
+  readonly customId?: string;
+  readonly history?: HistoryDetail;
+  /** Set once the job is cancelled. */
+  readonly cancelReason?: string;
+  /** The protocol version that a worker must understand to replay the job's steps, if it is above 13. */
+  readonly stepsVersion?: number;
 }
 
 export interface ReceivedMessage extends Omit<ListedMessage, 'state' | 'attempts'> {
@@ -181,8 +212,14 @@ export interface ReceivedMessage extends Omit<ListedMessage, 'state' | 'attempts
 export type QueueResult =
   | StepResult
   | { readonly kind: 'sent'; readonly id: number }
-  /** `waiter` is set if the consumer got no messages and now waits. The number identifies the event that wakes it. */
-  | { readonly kind: 'received'; readonly messages: readonly ReceivedMessage[]; readonly waiter?: number }
+  | {
+      readonly kind: 'received';
+      readonly messages: readonly ReceivedMessage[];
+      /** Set if the consumer got no messages and now waits. The number identifies the event that wakes it. */
+      readonly waiter?: number;
+      /** The cluster version, if the consumer has announced its `stepsVersion`. */
+      readonly clusterVersion?: number;
+    }
   /**
    * The scheduled time produced no message. Without `wallMs`: another sender already submitted that time.
    * With `wallMs` (the leader's current wall-clock time): the scheduled time is still in the future.
@@ -210,6 +247,7 @@ export type QueueResult =
 export type MessageState = 'ready' | 'delayed' | 'received' | 'behind' | 'failed';
 
 export type QueueQuery =
+  | RunQuery
   /** Reads the steps of a job, with their results. */
   | { readonly kind: 'steps'; readonly queue: string; readonly id: number }
   /** Lists at most `limit` queues with names above `after`, or only `queue` if it is given. */
@@ -233,6 +271,10 @@ export interface QueueSummary {
   readonly bytesMax?: number;
   /** Retention of dead letters, if they expire. */
   readonly failedTtlMs?: number;
+  /** Retention of finished runs, if it is not the default. */
+  readonly historyTtlMs?: number;
+  /** Time for which a custom ID stays taken after its job has ended, if it is not the default. */
+  readonly idTtlMs?: number;
   readonly isPaused?: boolean;
   /** Wall-clock time at which a timed pause ends, in ms since 1970. */
   readonly pausedUntilWallMs?: number;
@@ -257,6 +299,30 @@ export interface ListedMessage extends MessageNotes {
 }
 
 export type QueueQueryResult =
+  | RunQueryResult
   | { readonly kind: 'steps'; readonly steps: readonly StoredStep[] }
   | { readonly kind: 'queues'; readonly queues: readonly QueueSummary[]; readonly more: boolean }
   | { readonly kind: 'messages'; readonly messages: readonly ListedMessage[]; readonly more: boolean };
+
+/** A job with its steps, in its queue or in the history. */
+export interface StoredRun {
+  readonly id: number;
+  /** The ID that the sender has chosen, if any. */
+  readonly customId?: string;
+  readonly state: MessageState | RunOutcome;
+  readonly attempts: number;
+  /** Wall-clock time at which the job was sent, in ms since 1970. */
+  readonly sentWallMs: number;
+  /** Wall-clock time at which the run ended, in ms since 1970. */
+  readonly endedWallMs?: number;
+  readonly steps: readonly StoredStep[];
+  readonly body?: Uint8Array;
+  readonly result?: Uint8Array;
+  readonly reason?: string;
+  readonly failure?: JobFailureNote;
+}
+
+export type RunQueryResult =
+  /** A custom ID can outlive the history of its run, so there may be an `id` without a `run`. */
+  | { readonly kind: 'run'; readonly id?: number; readonly run?: StoredRun }
+  | { readonly kind: 'history'; readonly runs: readonly StoredRun[]; readonly more: boolean };

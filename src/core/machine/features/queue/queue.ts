@@ -1,11 +1,15 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
+import { fromOrderedKey } from '../../../../lib/base/binary-string.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { beginCompensation, cancelRun, isCancelPending, mustCompensate } from './cancel-run.ts';
+import { expireCustomId } from './custom-ids.ts';
 import { claimReport, setRetentionScan } from './dead-letter-records.ts';
 import { expireDeadLetters, purgeDeadLetters, requeueDeadLetters } from './dead-letters.ts';
 import { deliverMessages } from './deliver-messages.ts';
+import { announceHeld, releaseHeld } from './held-messages.ts';
 import { applyStepCommand, isOfWorkflow } from './job-steps.ts';
 import { refreshKeyRate } from './limit-keys.ts';
 import { growth, messagesShare, overBudget } from './message-budget.ts';
@@ -39,6 +43,7 @@ import {
   removeWaiter,
   takeDueRechecks,
 } from './queue-waiters.ts';
+import { dueHistoryLimit, forgetRun, limitRunHistory, removeRun } from './run-history.ts';
 import { sendMessage } from './send-message.ts';
 import { recheckQueue, wakeConsumers } from './wake-consumers.ts';
 
@@ -52,7 +57,7 @@ import { recheckQueue, wakeConsumers } from './wake-consumers.ts';
  * its work. The work is then done exactly once, because the transaction fails if another consumer has received the message.
  *
  * An event key is a letter followed by the queue name. The letter is `r` if the queue had no ready message before, and `s`
- * otherwise. An `r` event wakes waiting consumers. The event kinds are `send`, `ready` and `fail`. Consumers registered as
+ * otherwise. An `r` event wakes waiting consumers. The event kinds are `send`, `ready`, `fail` and `cancel`. Consumers registered as
  * waiters are woken individually, see queue-waiters.ts. A queue with a dead-letter hook also emits `fail` with the letter `f`.
  */
 export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEUE_REQUESTS, {
@@ -69,6 +74,8 @@ export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEU
   overBudget,
   budgetShare: messagesShare,
   growth,
+  internalCommands: { limitRunHistory },
+  dueForBudget: dueHistoryLimit,
   counts: (records) => ({
     messages: countMessages(records, 'm'),
     failedMessages: countMessages(records, 'f'),
@@ -81,12 +88,14 @@ const GONE: Applied<QueueResult> = {
   refused: true,
 };
 
+const CANCELLED: Applied<QueueResult> = { ...GONE, result: { kind: 'refused', reason: 'cancelled' } };
+
 function applyQueue(records: Records, command: QueueCommand, at: At): Applied<QueueResult> {
   switch (command.kind) {
     case 'send':
       return sendMessage(records, command, at);
     case 'receive':
-      return { result: receive(records, command, at), events: [] };
+      return receive(records, command, at);
     case 'leave': {
       const { queue, waiter } = command;
       // If this waiter was already woken for a message, wake another waiter in its place.
@@ -118,20 +127,18 @@ function applyQueue(records: Records, command: QueueCommand, at: At): Applied<Qu
       return requeueDeadLetters(records, command, at);
     case 'remove': {
       const message = getMessage(records, command.queue, command.id);
-      return message === undefined ? GONE : done(finish(records, message, at));
+      return message === undefined ? GONE : done(finish(records, message, at, { isDeleted: true }));
     }
+    case 'cancel':
+      return cancelRun(records, command, at);
+    case 'forget':
+      return forgetRun(records, command) ? done([]) : GONE;
     case 'step':
     case 'wait':
     case 'signal':
       return applyStepCommand(records, command, at);
-    case 'acknowledge-all': {
-      const { queue, receipts } = command;
-      const events = receipts.flatMap((receipt) => {
-        const message = findByReceipt(records, { queue, ...receipt });
-        return message === undefined ? [] : finish(records, message, at);
-      });
-      return done(events);
-    }
+    case 'acknowledge-all':
+      return done(acknowledgeAll(records, command, at));
     case 'acknowledge':
     case 'give-back':
     case 'extend':
@@ -141,6 +148,20 @@ function applyQueue(records: Records, command: QueueCommand, at: At): Applied<Qu
   }
 }
 
+function acknowledgeAll(
+  records: Records,
+  { queue, receipts }: Extract<QueueCommand, { kind: 'acknowledge-all' }>,
+  at: At,
+): readonly MachineEvent[] {
+  return receipts.flatMap((receipt) => {
+    const message = findByReceipt(records, { queue, ...receipt });
+    if (message === undefined) return [];
+    return mustCompensate(records, message)
+      ? beginCompensation(records, message, at)
+      : finish(records, message, at);
+  });
+}
+
 function settle(
   records: Records,
   command: Extract<QueueCommand, { kind: 'acknowledge' | 'give-back' | 'extend' }>,
@@ -148,8 +169,11 @@ function settle(
 ): Applied<QueueResult> {
   const found = findByReceipt(records, command);
   if (found === undefined) return GONE;
-  if (command.kind === 'acknowledge') return done(finish(records, found, at));
+  if (command.kind === 'acknowledge')
+    return mustCompensate(records, found) ? CANCELLED : done(finish(records, found, at, command));
   if (found.state === 'failed') return GONE;
+  if (command.kind === 'give-back' && isCancelPending(records, found))
+    return done(beginCompensation(records, found, at));
   const message = undoConsumerLoss(found);
   if (command.kind === 'give-back') return done(nack(records, message, command, at));
   const dueMs = at.timeMs + command.finishMs;
@@ -183,10 +207,13 @@ function pause(records: Records, queue: string, forMs: number | undefined, at: A
 function configure(records: Records, command: QueueConfigure, at: At): void {
   const { queue } = command;
   const before = getQueueMetadata(records, queue);
-  const { bytesMax = before.bytesMax, failedTtlMs = before.failedTtlMs } = command;
+  const valueOf = (name: Exclude<keyof QueueConfigure, 'kind' | 'queue'>): number | undefined =>
+    command[name] === 0 ? undefined : (command[name] ?? before[name]);
   const after = {
-    bytesMax: bytesMax === 0 ? undefined : bytesMax,
-    failedTtlMs: failedTtlMs === 0 ? undefined : failedTtlMs,
+    bytesMax: valueOf('bytesMax'),
+    failedTtlMs: valueOf('failedTtlMs'),
+    historyTtlMs: valueOf('historyTtlMs'),
+    idTtlMs: valueOf('idTtlMs'),
   };
   putQueueMetadata(records, queue, { ...before, ...after });
   if (after.failedTtlMs !== before.failedTtlMs)
@@ -197,22 +224,37 @@ function configure(records: Records, command: QueueConfigure, at: At): void {
     );
 }
 
-function receive(records: Records, command: QueueReceive, at: At): QueueResult {
-  const { queue, rate, waits = false } = command;
+function receive(records: Records, command: QueueReceive, at: At): Applied<QueueResult> {
+  const { queue, rate, stepsVersion, waits = false } = command;
   const known = getQueueMetadata(records, queue);
   const notes = rate === undefined ? known : { ...known, rate };
   const allowed = rate === undefined ? Infinity : rateAllowance(notes, at).count;
   const max = isStopped(known) ? 0 : Math.min(command.max, allowed);
-  const messages = max === 0 ? [] : deliverMessages(records, { ...command, max }, at);
+  const releases = known.hasHeld === true && stepsVersion !== undefined && max > 0;
+  const released = releases ? releaseHeld(records, queue, max, at) : [];
+  const held: number[] = [];
+  const messages = max === 0 ? [] : deliverMessages(records, { ...command, max }, held, at);
   if (rate !== undefined) {
-    const counted = countDeliveries(notes, messages.length, at);
+    const counted = countDeliveries(
+      releases ? { ...getQueueMetadata(records, queue), rate } : notes,
+      messages.length,
+      at,
+    );
     putQueueMetadata(records, queue, counted);
     const { count, nextMs } = rateAllowance(counted, at);
     if (count === 0) scheduleRecheck(records, queue, { timeMs: nextMs, wakesAll: false });
   }
   if (getCounts(records, queue).ready === 0) cancelRecheck(records, queue);
+  const events = held.length === 0 ? released : [...released, ...announceHeld(records, queue, at)];
   const waiter = waits && messages.length === 0 ? addWaiter(records, queue, at) : undefined;
-  return { kind: 'received', messages, ...(waiter !== undefined && { waiter }) };
+  // Further messages may be ready behind those that were held back, and no other command would wake this consumer.
+  if (held.length > 0 && getCounts(records, queue).ready > 0)
+    scheduleRecheck(records, queue, { timeMs: at.timeMs + 1, wakesAll: false });
+  const version = stepsVersion === undefined ? undefined : { clusterVersion: at.clusterVersion };
+  return {
+    result: { kind: 'received', messages, ...(waiter !== undefined && { waiter }), ...version },
+    events,
+  };
 }
 
 /** Enforces the visibility timeout: redelivers timed-out messages. Also makes due delayed messages ready. */
@@ -220,8 +262,10 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
   const limit = expireRecordsMax(at);
   const begin = (message: MessageRecord): readonly MachineEvent[] =>
     makeReady(records, message, { ...message, state: 'ready' }, at);
+  const reclaim = (message: MessageRecord): readonly MachineEvent[] =>
+    (isCancelPending(records, message) ? beginCompensation : reclaimFromLostConsumer)(records, message, at);
   const events = dueMessages(records, 't', at.timeMs, limit).flatMap((message) =>
-    message.state === 'received' ? reclaimFromLostConsumer(records, message, at) : begin(message),
+    message.state === 'received' ? reclaim(message) : begin(message),
   );
   events.push(...dueMessages(records, 'p', at.wallMs, limit).flatMap(begin));
   events.push(...runTimers(records, limit, at));
@@ -237,6 +281,8 @@ function runTimers(records: Records, limit: number, at: At): readonly MachineEve
   for (const { kind, queue, key = '' } of dueTimers(records, at.timeMs, limit)) {
     if (left <= 0) break;
     if (kind === 'retention') left -= expireDeadLetters(records, queue, left, at);
+    else if (kind === 'history') removeRun(records, queue, fromOrderedKey(key));
+    else if (kind === 'custom-id') expireCustomId(records, queue, key);
     else {
       if (kind === 'pause') setTimedPause(records, queue, undefined);
       else refreshKeyRate(records, queue, key, at);

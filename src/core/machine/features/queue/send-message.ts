@@ -1,6 +1,7 @@
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
+import { putCustomId, resolveId } from './custom-ids.ts';
 import { setKeyLimit } from './limit-keys.ts';
 import { makeReady, stateAt } from './message-states.ts';
 import { ATTEMPTS_DEFAULT, FAILING_RUN_MS_MAX } from './queue-limits.ts';
@@ -25,7 +26,13 @@ import { wakeConsumers } from './wake-consumers.ts';
 
 /** Adds a message, unless it duplicates a waiting message or a scheduled time. */
 export function sendMessage(records: Records, command: QueueSend, at: At): Applied<QueueResult> {
-  const { queue } = command;
+  const { queue, customId } = command;
+  if (customId !== undefined) {
+    if (command.unique !== undefined)
+      return { result: { kind: 'refused', reason: 'id-with-unique' }, events: [], refused: true };
+    const id = resolveId(records, { queue, customId });
+    if (id !== undefined) return { result: { kind: 'sent', id }, events: [] };
+  }
   const taken = command.schedule === undefined ? 'send' : claimScheduledTime(records, command, at);
   if (taken === 'known') return { result: { kind: 'skipped' }, events: [] };
   if (taken === 'too-early') return { result: { kind: 'skipped', wallMs: at.wallMs }, events: [] };
@@ -36,6 +43,7 @@ export function sendMessage(records: Records, command: QueueSend, at: At): Appli
   const group = groupOf(records, command, at);
   const isBehind = group !== undefined && !isGroupFree(records, queue, group);
   const id = takeMessageId(records, queue, at);
+  if (customId !== undefined) putCustomId(records, queue, customId, [id]);
   const sent = add(records, command, { id, group, isBehind }, at);
   return retried.length === 0 ? sent : { ...sent, events: [...retried, ...sent.events] };
 }
@@ -163,13 +171,18 @@ function notesOf({
   dueWallMs,
   priority = 0,
   keyLimit: limit,
+  customId,
+  history,
 }: QueueSend): MessageNotes | undefined {
-  if ((losses ?? unique ?? dueWallMs ?? limit) === undefined && priority === 0) return undefined;
+  if ((losses ?? unique ?? dueWallMs ?? limit ?? customId ?? history) === undefined && priority === 0)
+    return undefined;
   return {
     ...(losses !== undefined && { losses }),
     ...(unique !== undefined && { unique }),
     ...(dueWallMs !== undefined && { dueWallMs }),
     ...(priority !== 0 && { priority }),
     ...(limit !== undefined && { limitKey: limit.key }),
+    ...(customId !== undefined && { customId }),
+    ...(history !== undefined && { history }),
   };
 }

@@ -2,10 +2,21 @@
 
 /**
  * - `done`, `undone`: a step has completed, or has been compensated since.
+ * - `failed`: a step has thrown an error, which a replay throws again. `retrying`: a replay runs the step again instead.
  * - `waiting`, `signalled`, `timed-out`: the job waits for a signal, the signal has arrived, or the wait has expired.
  * - `gave-up`: the job is undoing its steps. The name is the reason.
+ * - `input`: the defaults that a schema has generated for the job's input. Listings omit this entry.
  */
-export type StepState = 'done' | 'undone' | 'waiting' | 'signalled' | 'timed-out' | 'gave-up';
+export type StepState =
+  | 'done'
+  | 'undone'
+  | 'failed'
+  | 'retrying'
+  | 'waiting'
+  | 'signalled'
+  | 'timed-out'
+  | 'gave-up'
+  | 'input';
 
 /** One entry of a job's history. */
 export interface JobStep {
@@ -15,15 +26,30 @@ export interface JobStep {
   readonly wallMs: number;
   /** Expected wall-clock time at which a wait expires, in ms since 1970. An outage of the cluster postpones it. */
   readonly untilWallMs?: number;
+  /** Wall-clock time at which the wait or the step's last attempt began, in ms since 1970. */
+  readonly startedWallMs?: number;
+  /** Number of the step's attempts; absent if its first one has succeeded. */
+  readonly attempts?: number;
+  /** Whether the step must be undone if the job gives up. */
+  readonly hasUndo?: boolean;
+  /** Set if a failed step's action has run to its end, but its writes or its result were refused. Nothing undoes it. */
+  readonly hasActed?: boolean;
+  /** Names of the steps around a nested step, outermost first. */
+  readonly parents?: readonly string[];
 }
 
 export interface StoredStep extends JobStep {
-  /** Result of a step, or data of a signal. */
+  /** Result or error of a step, or data of a signal. */
   readonly value?: Uint8Array;
-  /** Whether the step must be undone if the job gives up. */
-  readonly hasUndo?: boolean;
   /** Log time at which a wait expires. */
   readonly dueMs?: number;
+}
+
+/** Identifies a job by its `id`, or by the `customId` that its sender has chosen. */
+export interface JobAddress {
+  readonly queue: string;
+  readonly id?: number;
+  readonly customId?: string;
 }
 
 interface OfStep {
@@ -32,13 +58,17 @@ interface OfStep {
   readonly name: string;
 }
 
-/** Records a step, its compensation, or the decision to give up. It is refused if that has already been recorded. */
-export interface RecordStep extends OfStep {
+/**
+ * Records a step's outcome, its compensation, or the decision to give up. It is refused if that has already been recorded.
+ * `retrying` without a value withdraws a recorded failure.
+ */
+export interface RecordStep
+  extends OfStep, Pick<StoredStep, 'value' | 'hasUndo' | 'hasActed' | 'attempts' | 'parents'> {
   readonly kind: 'step';
   readonly receipt: number;
-  readonly state: 'done' | 'undone' | 'gave-up';
-  readonly value?: Uint8Array;
-  readonly hasUndo?: boolean;
+  readonly state: 'done' | 'undone' | 'failed' | 'retrying' | 'gave-up' | 'input';
+  /** Duration of the step's action. */
+  readonly tookMs?: number;
 }
 
 /** Returns the outcome of a wait. If there is none yet, delays the message until the signal or the timeout. */
@@ -50,8 +80,9 @@ export interface WaitForSignal extends OfStep {
 }
 
 /** Stores a signal, and wakes the job if it waits for it. */
-export interface SendSignal extends OfStep {
+export interface SendSignal extends JobAddress {
   readonly kind: 'signal';
+  readonly name: string;
   readonly value: Uint8Array;
 }
 
@@ -62,4 +93,10 @@ export type StepResult =
   | { readonly kind: 'waited'; readonly step: StoredStep }
   /** A signal is not accepted if the job has ended or given up, if its wait has expired, or if it has that signal already. */
   | { readonly kind: 'signalled'; readonly isAccepted: boolean }
-  | { readonly kind: 'refused'; readonly reason: 'step-known' | 'steps-full' };
+  /** Result of `cancel`, which is not accepted if the job is already ending. Also that of a step of a cancelled job. */
+  | { readonly kind: 'cancelled'; readonly isAccepted: boolean }
+  /** `cancelled`: the job cannot be acknowledged, since it must undo its steps. */
+  | {
+      readonly kind: 'refused';
+      readonly reason: 'step-known' | 'steps-full' | 'cancelled' | 'id-with-unique';
+    };

@@ -1,0 +1,285 @@
+/** The commands for single jobs and their history: `queue show`, `queue history` and `queue cancel`. */
+
+import { type Command, Option } from 'commander';
+import { binaryText } from '../../../../src/client/bytes.ts';
+import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { describeSteps } from '../../../../src/client/jobs/describe-steps.ts';
+import type { JobId, RunRecord } from '../../../../src/client/queue/run-record.ts';
+import { needsUndo, RUN_OUTCOMES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
+import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
+import type { RunOutcome } from '../../../../src/core/machine/features/queue/run-types.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
+import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { addLimitFlag, parseWhole } from '../../../input/parsers.ts';
+import { notFound } from '../../../output/failure.ts';
+import {
+  print,
+  printDone,
+  printJson,
+  printTable,
+  shorten,
+  toJsonBytes,
+  toLine,
+} from '../../../output/output.ts';
+import { storedCell } from '../../../output/stored-cell.ts';
+import { dateOf, failureJson, formatOptionalTime, printColumns, showQueue, stepsJson } from './list.ts';
+
+export const ID_HELP = 'id of the message, or the ID that its sender has chosen';
+
+/** Parses the id of a job. An ID that a sender has chosen never consists of digits only. */
+export function parseJobId(text: string): JobId {
+  return /^\d+$/.test(text) ? parseWhole(text) : text;
+}
+
+/** Reads a message that is still in its queue. */
+export async function findMessage(
+  { client, call }: CliContext,
+  queue: string,
+  id: JobId,
+): Promise<ListedMessage | undefined> {
+  const number = typeof id === 'number' ? id : (await client.queue(queue).getRun(id, call))?.id;
+  return number === undefined ? undefined : client.queue(queue).get(number, call);
+}
+
+/** Reads a run; undefined if there is none, or if the cluster is too old to have a history. */
+export function findRun(
+  { client, call }: CliContext,
+  queue: string,
+  id: JobId,
+): Promise<RunRecord | undefined> {
+  return client
+    .queue(queue)
+    .getRun(id, call)
+    .catch((error: unknown) => {
+      if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED') return undefined;
+      throw error;
+    });
+}
+
+export function noMessage(queue: string, id: JobId): Error {
+  return notFound(`the queue ${JSON.stringify(queue)} has no message ${id}`);
+}
+
+/** Adds `kvorum queue show`. */
+export function addQueueShowCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'show <queue>',
+    'Show a queue, one of its messages, or a finished run',
+    ['npx kvorum queue show mails', 'npx kvorum queue show mails 17', 'npx kvorum queue show order order-42'],
+  )
+    .argument('[id]', ID_HELP, parseJobId)
+    .option('--results', 'also show the results of steps and the data of signals');
+  onCluster(command, async (work, name: string, id: JobId | undefined, flags: ShowFlags) => {
+    if (id === undefined) return showQueue(work, name, flags);
+    const message = await findMessage(work, name, id);
+    const run = await findRun(work, name, id);
+    // A cluster before version 14 has only the message.
+    const found: Job | undefined = run ?? message;
+    if (found === undefined) throw noMessage(name, id);
+    const job = flags.results === true ? found : withoutResults(found);
+    if (flags.json === true) printJson({ ...runJson(job), ...(message && messageJson(message)) });
+    else printJob(job, message);
+  });
+}
+
+interface ShowFlags extends DataFlags {
+  readonly results?: boolean;
+}
+
+function withoutResults(job: Job): Job {
+  return { ...job, steps: (job.steps ?? []).map(({ result, ...step }) => step) };
+}
+
+/** What messages and finished runs have in common. */
+type Job = Pick<RunRecord, 'id' | 'state' | 'attempts' | 'sentWallMs'> & Partial<RunRecord>;
+
+function runJson(job: Job): object {
+  const { id, customId, state, attempts, reason, input, result, notUndone } = job;
+  const times = { sentAt: dateOf(job.sentWallMs), endedAt: dateOf(job.endedWallMs) };
+  const failure = failureJson(job.failure);
+  return {
+    id,
+    customId,
+    state,
+    attempts,
+    ...times,
+    body: input,
+    result,
+    reason,
+    failure,
+    notUndone: notUndone?.length === 0 ? undefined : notUndone,
+    steps: job.steps?.length === 0 ? undefined : stepsJson(job.steps),
+  };
+}
+
+function messageJson(message: ListedMessage): object {
+  const { body, dueWallMs, priority, lost, host, progress, cancelReason } = message;
+  return {
+    ...namesOf(message),
+    body: toJsonBytes(body),
+    priority,
+    dueAt: dateOf(dueWallMs),
+    lost,
+    host,
+    progress,
+    cancelReason,
+  };
+}
+
+function namesOf({
+  group,
+  unique,
+  limitKey,
+}: Partial<ListedMessage>): Readonly<Record<'group' | 'unique' | 'key', string | undefined>> {
+  return {
+    group: group && binaryText(group),
+    unique: unique && binaryText(unique),
+    key: limitKey && binaryText(limitKey),
+  };
+}
+
+function printJob(job: Job, message: ListedMessage | undefined): void {
+  const { group = '-', unique, key } = namesOf(message ?? {});
+  const rows = Object.entries({
+    id: job.id,
+    'custom id': job.customId,
+    state: job.state,
+    attempts: job.attempts,
+    group: message && group,
+    sent: formatTimestamp(job.sentWallMs),
+    due: formatOptionalTime(message?.dueWallMs),
+    ended: formatOptionalTime(job.endedWallMs),
+    unique,
+    priority: message?.priority,
+    key,
+    'lost workers': message?.lost,
+    host: message?.host,
+    progress: message?.progress,
+    cancellation: message?.cancelReason,
+    reason: job.reason && storedCell(job.reason),
+    'failed at': formatOptionalTime(job.failure?.wallMs),
+    'failed step': job.failure?.step,
+    'not undone': job.notUndone?.join(', ') || undefined,
+    message: message ? toLine(message.body) : job.input && textCell(job.input),
+    result: job.result && textCell(job.result),
+  });
+  printTable(
+    ['FIELD', 'VALUE'],
+    rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]])),
+  );
+  printSteps(job.steps ?? []);
+  const { stack } = job.failure ?? {};
+  if (stack !== undefined) print(`\n${stack.split('\n').map(textCell).join('\n')}`);
+}
+
+function printSteps(steps: RunRecord['steps']): void {
+  if (steps.length === 0) return;
+  print('');
+  printColumns(
+    steps,
+    { STEP: ({ name }) => name, STATE: ({ state }) => state, SINCE: ({ wallMs }) => formatTimestamp(wallMs) },
+    {
+      UNTIL: ({ untilWallMs }) => formatOptionalTime(untilWallMs),
+      ATTEMPTS: ({ attempts }) => attempts?.toString(),
+      RESULT: ({ result }) => result && shorten(storedCell(result)),
+      ERROR: ({ error }) => error && shorten(error.message),
+    },
+  );
+}
+
+/** Escapes the control characters of a stored text. */
+function textCell(text: string): string {
+  return toLine(Buffer.from(text));
+}
+
+interface HistoryFlags extends DataFlags {
+  readonly state?: RunOutcome;
+  readonly limit?: number;
+}
+
+/** Adds `kvorum queue history`. */
+export function addQueueHistoryCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'history <queue>',
+    'List the finished runs of a workflow, latest first',
+    ['npx kvorum queue history order', 'npx kvorum queue history order --state cancelled --limit 20'],
+  ).addOption(new Option('--state <state>', 'only the runs with this outcome').choices(RUN_OUTCOMES));
+  addLimitFlag(command);
+  onCluster(command, async ({ client, call }, name: string, { json, state, limit }: HistoryFlags) => {
+    const runs: RunRecord[] = [];
+    for await (const run of client.queue(name).history({ ...call, ...withoutUndefined({ state, limit }) }))
+      if (json === true) printJson(runJson(withoutResults(run)));
+      else runs.push(run);
+    if (json === true) return;
+    printColumns(
+      runs,
+      {
+        ID: ({ id }) => String(id),
+        STATE: (run) => run.state,
+        SENT: ({ sentWallMs }) => formatTimestamp(sentWallMs),
+        ENDED: ({ endedWallMs }) => formatOptionalTime(endedWallMs),
+      },
+      {
+        'CUSTOM ID': ({ customId }) => customId,
+        STEPS: ({ steps }) =>
+          shorten(describeSteps(steps.filter((step) => step.state !== 'gave-up')).join(', ')) || undefined,
+        'NOT UNDONE': ({ notUndone }) => notUndone.join(', ') || undefined,
+      },
+    );
+  });
+}
+
+interface CancelFlags extends DataFlags, ConfirmFlags {
+  readonly reason?: string;
+}
+
+/** Adds `kvorum queue cancel`. */
+export function addQueueCancelCommand(parent: Command): void {
+  const command = dataCommand(parent, 'cancel', 'Cancel a job, which undoes its completed steps', [
+    'npx kvorum queue cancel order 17',
+    "npx kvorum queue cancel order order-42 --reason 'ordered by mistake'",
+  ])
+    .argument('<queue>')
+    .argument('<id>', ID_HELP, parseJobId)
+    .option('--reason <text>', 'why the job is cancelled');
+  addConfirmFlags(command);
+  onCluster(command, async (work, queue: string, id: JobId, flags: CancelFlags) => {
+    const { client, call } = work;
+    const look = async () => {
+      const message = await findMessage(work, queue, id);
+      if (message === undefined) throw noMessage(queue, id);
+      const undone = (message.steps ?? []).filter(needsUndo).map(({ name }) => `the step ${name} is undone`);
+      return { question: 'Cancel this job?', gone: [`${id} (${message.state})`, ...undone.toReversed()] };
+    };
+    if (!(await isConfirmed(flags, look))) return;
+    if (
+      !(await client
+        .job(defineJob(queue))
+        .cancel(id, { ...call, ...withoutUndefined({ reason: flags.reason }) }))
+    )
+      throw notFound(
+        `job ${id} of ${JSON.stringify(queue)} does not exist, has ended, or is already undoing its steps`,
+        `Show its state: npx kvorum queue show ${queue} ${id}`,
+      );
+    printDone(
+      flags,
+      { queue, id },
+      `job ${id} is cancelled; a worker undoes the steps that it has completed`,
+    );
+  });
+}
+
+/** Returns a warning if deleting these messages discards compensations; undefined if it does not. */
+export function openCompensations(queue: string, messages: readonly ListedMessage[]): string | undefined {
+  const open = messages.filter(({ steps = [] }) => steps.some(needsUndo));
+  const [first] = open;
+  if (first === undefined) return undefined;
+  const names = (first.steps ?? []).filter(needsUndo).map(({ name }) => JSON.stringify(name));
+  const others = open.length === 1 ? '' : `, and those of ${open.length - 1} more`;
+  return `warning: this discards the compensation of ${names.join(', ')} of job ${first.id}${others}. To undo the steps instead: npx kvorum queue cancel ${queue} ${first.id}`;
+}

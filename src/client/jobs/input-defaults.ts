@@ -1,0 +1,68 @@
+/** The values that a schema adds to a job's input. It may generate them, such as a random ID, so a workflow records them. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { isObject } from '../../lib/base/is-object.ts';
+import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
+
+type Path = readonly string[];
+type Defaults = readonly (readonly [path: Path, value: unknown])[];
+
+/** Maximum number of characters of the recorded values. More is not a default but a transformation. */
+const DEFAULTS_LENGTH_MAX = 65_536;
+const DEPTH_MAX = 16;
+
+/**
+ * Returns the defaults in the handler's `input`, serialized; undefined if it has none.
+ *
+ * @param sent - the input before the schema was applied
+ * @param parsed - another result of the schema, which shows where the defaults are even if the handler has added to `input`
+ */
+export function findDefaults(sent: unknown, parsed: unknown, input: unknown): string | undefined {
+  const defaults = [...addedPaths(sent, parsed, [])]
+    .map((path) => [path, valueAt(input, path)] as const)
+    .filter(([, value]) => isStorable(value));
+  const text = toTypedJson(defaults);
+  return defaults.length === 0 || text.length > DEFAULTS_LENGTH_MAX ? undefined : text;
+}
+
+/** Returns the input with the recorded defaults in place of those that its schema has just generated. */
+export function withDefaults<Input>(input: Input, text: string): Input {
+  return (fromTypedJson(text) as Defaults).reduce(
+    (whole, [path, value]) => withValue(whole, path, value) as Input,
+    input,
+  );
+}
+
+function* addedPaths(sent: unknown, parsed: unknown, path: Path): Generator<Path> {
+  if (!isContainer(parsed)) {
+    if (sent === undefined && parsed !== undefined) yield path;
+  } else if (path.length < DEPTH_MAX && (sent === undefined || isObject(sent)))
+    for (const [key, value] of Object.entries(parsed))
+      yield* addedPaths(valueAt(sent, [key]), value, [...path, key]);
+}
+
+/** Copies the containers on the path, since a schema may have frozen them. */
+function withValue(whole: unknown, [key, ...rest]: Path, value: unknown): unknown {
+  if (key === undefined) return value;
+  if (!isContainer(whole)) return whole;
+  const part = { [key]: withValue(valueAt(whole, [key]), rest, value) };
+  return Array.isArray(whole) ? Object.assign([...whole], part) : { ...whole, ...part };
+}
+
+function valueAt(whole: unknown, path: Path): unknown {
+  return path.reduce((part, key) => (isObject(part) ? part[key] : undefined), whole);
+}
+
+function isContainer(value: unknown): value is object {
+  return Array.isArray(value) || (isObject(value) && Object.getPrototypeOf(value) === Object.prototype);
+}
+
+/** Whether a value is read back as it is. A `Map` or `Set` is left out, since the handler may have filled it. */
+function isStorable(value: unknown): boolean {
+  if (value === undefined || value instanceof Map || value instanceof Set) return false;
+  try {
+    return isDeepStrictEqual(fromTypedJson(toTypedJson(value)), value);
+  } catch {
+    return false;
+  }
+}

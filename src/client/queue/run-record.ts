@@ -1,0 +1,82 @@
+import { needsUndo, QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
+import type {
+  ListedMessage,
+  MessageState,
+  StoredRun,
+} from '../../core/machine/features/queue/queue-types.ts';
+import type { RunOutcome } from '../../core/machine/features/queue/run-types.ts';
+import type { JobAddress, JobStep, StoredStep } from '../../core/machine/features/queue/step-types.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { bytesText } from '../bytes.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import { reasonOf, stackOf } from '../jobs/job-failure.ts';
+import { ErrorClasses } from '../jobs/stored-error.ts';
+import { builtInMachineClient, expectKind } from '../machine-client.ts';
+import type { ReadOptions } from '../options.ts';
+
+/** Identifies a job: by the number that `send` has returned, or by the `id` that its sender has chosen. */
+export type JobId = number | string;
+
+/** A job in its queue, or in the history. A finished run has its input, results and error texts only with `history: 'full'`. */
+export interface RunRecord extends Pick<
+  ListedMessage,
+  'id' | 'customId' | 'attempts' | 'sentWallMs' | 'reason' | 'failure'
+> {
+  /** The job's state in its queue, or how it has ended. */
+  readonly state: MessageState | RunOutcome;
+  /** Wall-clock time at which the run ended, in ms since 1970. */
+  readonly endedWallMs?: number;
+  /** The steps and signals, in the order in which they were recorded. */
+  readonly steps: readonly RunStep[];
+  /** Names of the steps whose effects remain although the run has given up or was deleted, or although the step has failed. */
+  readonly notUndone: readonly string[];
+  /** The job's input as it was sent, which is JSON for a job of `defineJob`. */
+  readonly input?: string;
+  /** The job's result as JSON. */
+  readonly result?: string;
+}
+
+/** A step or signal of a run, with its outcome. */
+export interface RunStep extends JobStep {
+  /** The step's result or the signal's data, as JSON. */
+  readonly result?: string;
+  /** The step's last error, if it has not succeeded since. */
+  readonly error?: { readonly message: string; readonly stack?: string };
+}
+
+/** @param queue - queue name as a binary string */
+export function addressOf(queue: string, id: JobId): JobAddress {
+  return typeof id === 'string' ? { queue, customId: id } : { queue, id };
+}
+
+/** Returns the run with this address, and its id, which is known for as long as a custom ID is taken. */
+export async function findRun(
+  channel: ClusterChannel,
+  address: JobAddress,
+  options: ReadOptions,
+): Promise<{ readonly id?: number; readonly run?: StoredRun }> {
+  const { result } = await builtInMachineClient(channel, QUEUE_REQUESTS).query(
+    { kind: 'run', ...address },
+    options,
+  );
+  return expectKind(result, 'run');
+}
+
+export function toRunRecord({ steps, body, result, ...run }: StoredRun): RunRecord {
+  const isUndoing = run.state === 'deleted' || steps.some(({ state }) => state === 'gave-up');
+  return {
+    ...run,
+    steps: steps.map(toRunStep),
+    notUndone: steps
+      .filter((step) => step.hasActed === true || (isUndoing && needsUndo(step)))
+      .map(({ name }) => name),
+    ...withoutUndefined({ input: body && bytesText(body), result: result && bytesText(result) }),
+  };
+}
+
+function toRunStep({ value, dueMs, ...step }: StoredStep): RunStep {
+  if (value === undefined || value.length === 0) return step;
+  if (step.state !== 'failed' && step.state !== 'retrying') return { ...step, result: bytesText(value) };
+  const { error } = new ErrorClasses().decode(value);
+  return { ...step, error: { message: reasonOf(error), ...withoutUndefined({ stack: stackOf(error) }) } };
+}

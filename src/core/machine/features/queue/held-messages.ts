@@ -1,0 +1,26 @@
+/**
+ * A worker of release 0.13 ignores the records of a job that it does not know, and would replay it along another path. If
+ * such a job is next in line for such a consumer, it is held back: delayed until a consumer announces a later version.
+ */
+
+import type { Records } from '../../../records/records.ts';
+import type { At, MachineEvent } from '../../framework/machine.ts';
+import { makeReady } from './message-states.ts';
+import { WAITERS_MAX } from './queue-limits.ts';
+import { getQueueMetadata, putQueueMetadata } from './queue-metadata.ts';
+import { heldMessages } from './queue-records.ts';
+import { wake } from './queue-waiters.ts';
+
+/** Notes that a queue has held messages back, and wakes all consumers, since any of them may be able to take those. */
+export function announceHeld(records: Records, queue: string, at: At): readonly MachineEvent[] {
+  putQueueMetadata(records, queue, { ...getQueueMetadata(records, queue), hasHeld: true });
+  return [{ kind: 'ready', key: `r${queue}`, value: null }, ...wake(records, queue, WAITERS_MAX, at)];
+}
+
+/** Makes up to `max` held messages ready again. */
+export function releaseHeld(records: Records, queue: string, max: number, at: At): readonly MachineEvent[] {
+  const held = heldMessages(records, queue, max);
+  if (held.length < max)
+    putQueueMetadata(records, queue, { ...getQueueMetadata(records, queue), hasHeld: false });
+  return held.flatMap((each) => makeReady(records, each, { ...each, state: 'ready', dueMs: at.timeMs }, at));
+}
