@@ -127,7 +127,7 @@ test('the steps of a workflow and its wait are shown, and a signal continues it'
     /\n\nSTEP +STATE +SINCE +UNTIL\ncharge +done +\S+Z +-\npaid +waiting +\S+Z +\S+Z\n$/,
   );
   expect(JSON.parse((await kvorum('show', 'order', id, '--json')).stdout).steps).toEqual([
-    { name: 'charge', state: 'done', at: expect.any(String) },
+    { name: 'charge', state: 'done', at: expect.any(String), startedAt: expect.any(String) },
     { name: 'paid', state: 'waiting', at: expect.any(String), until: expect.any(String) },
   ]);
   expect(

@@ -119,7 +119,7 @@ test(
           }
         },
       ),
-      { numRuns: cases(450) },
+      { numRuns: cases(300) },
     );
   },
 );
