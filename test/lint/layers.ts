@@ -69,7 +69,7 @@ export const LAYERS: readonly Layer[] = [
     path: 'cli',
     imports: [...ALL, 'cluster'],
     declarations: true,
-    packages: ['age-encryption', 'commander'],
+    packages: ['age-encryption', 'commander', 'csv-parse'],
   },
   {
     path: 'bench',

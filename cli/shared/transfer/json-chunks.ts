@@ -1,11 +1,7 @@
 /** Reads JSON Lines, even if an editor has saved them since, or a tool has indented them or put them in an array. */
 
-import { createReadStream } from 'node:fs';
-import { TextDecoder } from 'node:util';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
-import { encodingOf, firstNonUtf8Line } from '../../../src/lib/text/decode-text.ts';
-import { context } from '../../context.ts';
-import { badUsage } from '../../output/failure.ts';
+import { readLines, RECORD_LENGTH_MAX, tooLong } from './read-lines.ts';
 
 /** The text of one or more JSON objects. */
 export interface JsonChunk {
@@ -14,8 +10,6 @@ export interface JsonChunk {
   readonly text: string;
 }
 
-/** Maximum number of characters in a line or an indented object: half of what a string can hold. */
-const CHUNK_LENGTH_MAX = 256 * 1024 * 1024;
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 
 /**
@@ -25,7 +19,7 @@ const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
  * @throws CommandFailure BAD_USAGE if the file is not text
  */
 export function readJsonChunks(file: string): AsyncGenerator<JsonChunk, void, undefined> {
-  return objectsIn(linesOf(file));
+  return objectsIn(readLines(file));
 }
 
 /**
@@ -48,53 +42,16 @@ export function parseChunk(text: string, expected: string): readonly unknown[] {
 }
 
 /** Removes the strings from JSON text. */
-export function withoutStrings(text: string): string {
+function withoutStrings(text: string): string {
   return text.replaceAll(STRING, '');
-}
-
-/** Yields the lines of a UTF-8 or UTF-16 file, without the byte-order mark that editors add. */
-async function* linesOf(file: string): AsyncGenerator<string, void, undefined> {
-  const input = file === '-' ? context().stdin : createReadStream(file);
-  let decoder: TextDecoder | undefined;
-  let rest = '';
-  let line = 1;
-  for await (const bytes of input as AsyncIterable<Buffer>) {
-    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
-    const text = decode(decoder, bytes, line);
-    rest += text;
-    if (rest.length > CHUNK_LENGTH_MAX) throw tooLong(line);
-    // Splitting a long line again after each read would take quadratic time.
-    if (!/[\r\n]/.test(text)) continue;
-    const parts = rest.split(/\r\n|\n|\r(?!$)/);
-    rest = parts.pop() ?? '';
-    line += parts.length;
-    yield* parts;
-  }
-  yield rest + (decoder === undefined ? '' : decode(decoder, undefined, line));
-}
-
-/** @param bytes - the next bytes, which start on `line`; undefined at the end of the file */
-function decode(decoder: TextDecoder, bytes: Uint8Array | undefined, line: number): string {
-  try {
-    return decoder.decode(bytes, { stream: bytes !== undefined });
-  } catch {
-    // The first bytes may continue a character of the previous read.
-    const start = bytes?.findIndex((byte) => byte >> 6 !== 0b10);
-    const isKnown = bytes !== undefined && decoder.encoding === 'utf-8';
-    const at = isKnown ? line + firstNonUtf8Line(bytes.subarray(start)).line - 1 : line;
-    throw badUsage(`line ${at}: the file is neither UTF-8 nor UTF-16`);
-  }
-}
-
-function tooLong(line: number): Error {
-  return badUsage(`line ${line}: the JSON that starts here does not end; write one object per line`);
 }
 
 /** Joins the lines of each pretty-printed JSON object, as from `jq`. Strips the brackets and commas of an outer array. */
 async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChunk, void, undefined> {
   let number = 0;
   let begun: { readonly line: number; readonly texts: string[]; open: number; length: number } | undefined;
-  for await (const line of lines) {
+  for await (const ended of lines) {
+    const line = ended.replace(/\r?\n$|\r$/, '');
     number++;
     if (begun === undefined) {
       const text = withoutList(line);
@@ -107,7 +64,7 @@ async function* objectsIn(lines: AsyncIterable<string>): AsyncGenerator<JsonChun
     begun.texts.push(line);
     begun.open += openIn(line);
     begun.length += line.length + 1;
-    if (begun.length > CHUNK_LENGTH_MAX) throw tooLong(begun.line);
+    if (begun.length > RECORD_LENGTH_MAX) throw tooLong(begun.line);
     if (begun.open > 0) continue;
     yield { line: begun.line, text: withoutList(begun.texts.join('\n')) };
     begun = undefined;

@@ -1,12 +1,16 @@
 import { stat } from 'node:fs/promises';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { collectionError } from '../../../../src/client/collection/collection-errors.ts';
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
+import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
 import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
+import { own } from '../../../../src/client/collection/plain-objects.ts';
+import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
-import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { type ErrorCode, StoreError } from '../../../../src/lib/base/errors.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import { importModule } from '../../../../src/lib/files/import-module.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
 import { linesOf } from '../../../connection/write-steps.ts';
@@ -16,27 +20,32 @@ import {
   type ConfirmFlags,
   isConfirmed,
 } from '../../../input/confirm.ts';
-import { parseTime } from '../../../input/parsers.ts';
+import { collect, parseTime } from '../../../input/parsers.ts';
 import { EXIT, EXIT_STATUS } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
-import { printDone, shorten } from '../../../output/output.ts';
+import { printDone, printStderr, shorten } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
+import { parseFieldTypes } from './field-types.ts';
 import { noCollection, onCollection } from './on-collection.ts';
 import { startProgress } from './progress.ts';
-import { type ReadDocument, readDocuments } from './read-documents.ts';
+import { type DocumentSource, type Format, type ReadDocument, readDocuments } from './read-documents.ts';
+import { TypeSurvey } from './type-survey.ts';
 
 interface ImportFlags extends DataFlags, ConfirmFlags {
   readonly keyField?: string;
+  readonly format?: Format;
+  readonly type?: readonly string[];
+  readonly schema?: string;
+  readonly continue?: boolean;
   readonly keep?: boolean;
   readonly ttl?: number;
 }
 
-interface Import {
+interface Import extends DocumentSource {
   readonly work: CliContext;
   readonly file: string;
   readonly flags: ImportFlags;
-  readonly name: string;
-  readonly key: string;
+  readonly survey: TypeSurvey;
   readonly collection: Collection<UntypedCollection>;
 }
 
@@ -45,25 +54,69 @@ interface Counts {
   imported: number;
   replaced: number;
   kept: number;
+  /** Lines that were invalid or refused, with `--continue`. */
+  skipped: number;
 }
 
 const ERRORS_SHOWN_MAX = 10;
+const CSV_LOOKALIKES = [
+  'number',
+  'boolean',
+  'date',
+  'date-dmy',
+  'date-mdy',
+  'number-comma',
+  'json',
+  'list',
+] as const;
+
+/** The errors that concern one document, so that `--continue` can skip it. */
+const REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  'DUPLICATE',
+  'BAD_REQUEST',
+  'VALUE_TOO_LARGE',
+  'KEY_INVALID',
+]);
 
 const HELP = `
-Each line is one document, as typed JSON (see export). No schema is checked, since only applications know theirs. Indexes and
-quotas are enforced. A document replaces the one with the same key, unless --keep is given; on a terminal, the command asks first.
-Other documents stay. Without --ttl, a new document never expires, and a replaced one keeps its expiry time.
+The file is CSV with a header if its name ends with .csv or .tsv. Otherwise it is JSON: one object per line, or an array, as from
+export, sqlite3 -json or row_to_json. A document with the field _id is read as MongoDB Extended JSON.
+
+A cell of CSV is text, or null if it is empty. --type converts fields to: text, number, bigint, boolean, date (ISO 8601; UTC unless
+it has a zone), json, list ({a,b} of PostgreSQL), bytes (\\x00ff or base64), number-comma (1.234,5), date-dmy (31.01.2026),
+date-mdy (1/31/2026), date-seconds or date-ms (since 1970). --schema names a module that exports the result of defineCollection.
+The import then converts the fields that its schema rejects, validates each document, and creates its indexes.
+
+A document replaces the one with the same key, unless --keep is given; on a terminal, the command asks first. Other documents
+stay. Without --ttl, a new document never expires, and a replaced one keeps its expiry time. Indexes and quotas are enforced.
 
 A file is validated first: if a line is invalid or a key occurs twice, nothing is imported. A pipe is validated as it is
-imported. The import is not a transaction: after an error it reports how far it got, and you can run it again.`;
+imported. The import is not a transaction: after an error it reports how far it got, and you can run it again. With --continue,
+it reports each invalid or refused line, imports the others, and then fails.`;
 
 /** Adds `kvorum collection import`. */
 export function addImportCommand(parent: Command): void {
-  const command = dataCommand(parent, 'import <collection> <file>', 'Import documents from JSON Lines', [
-    'npx kvorum collection import tickets tickets.jsonl --key-field id',
-    'gunzip < tickets.jsonl.gz | npx kvorum collection import tickets - --keep',
-  ])
+  const command = dataCommand(
+    parent,
+    'import <collection> <file>',
+    'Import documents from JSON, CSV or MongoDB',
+    [
+      'npx kvorum collection import tickets tickets.jsonl --key-field id',
+      'npx kvorum collection import tickets tickets.csv --schema tickets.js --continue',
+      'gunzip < tickets.jsonl.gz | npx kvorum collection import tickets - --keep',
+    ],
+  )
     .option('--key-field <field>', 'create the collection if needed, with this field as its key')
+    .addOption(
+      new Option('--format <format>', 'format of the file, instead of detecting it').choices([
+        'json',
+        'mongodb',
+        'csv',
+      ]),
+    )
+    .option('--type <field=type>', 'convert fields, as in id=number,createdAt=date', collect)
+    .option('--schema <file>', "convert and validate by the application's definition of the collection")
+    .option('--continue', 'skip the lines that are invalid or refused')
     .option('--keep', 'do not replace existing documents')
     .option('--ttl <time>', 'let the imported documents expire after this time', parseTime)
     .addHelpText('after', HELP)
@@ -78,27 +131,80 @@ export function addImportCommand(parent: Command): void {
 async function importFile(work: CliContext, name: string, file: string, flags: ImportFlags): Promise<void> {
   const { client, call } = work;
   const status = await client.collections.describe(name, call);
-  const key = flags.keyField ?? status?.key;
-  if (key === undefined) throw noCollection(name, 'To create it, name its key with --key-field, such as id.');
-  if (status !== undefined && status.key !== key)
-    throw collectionError({ kind: 'refused', collection: name, reason: 'key-conflict', stored: status.key });
-  // Writes carry this definition. It has no indexes, so that they cannot bring back one that is dropped meanwhile.
-  const definition = { name, key, indexes: [], ttlMs: flags.ttl, shape: new DocumentShape(name, 'any') };
-  const task = { work, file, flags, name, key, collection: client.collection<UntypedCollection>(definition) };
+  const task = await prepareImport(work, { name, file, flags }, status);
   const source = file === '-' ? undefined : await stat(file);
   if (source?.isDirectory() === true) throw badUsage(`${file} is a directory`);
   const isFile = source?.isFile() === true;
   const total = isFile ? await validate(task) : undefined;
   const look = () => (isFile || flags.dryRun === true ? lossOf(task, status) : possibleLossOf(task, status));
   if (!(await isConfirmed(flags, look))) return;
-  const counts = await writeAll(task, total);
+  const { defined } = task.conversion;
+  if (defined !== undefined) {
+    const { indexes, key } = defined;
+    await client
+      .collection({ name, key, indexes, ttlMs: undefined, shape: new DocumentShape(name, 'any') })
+      .ready({ signal: work.signal });
+  }
+  const { skipped, ...counts } = await writeAll(task, total);
   if (status === undefined && counts.imported === 0) await task.collection.ready(call);
   const parts = [
     `${plural(counts.imported, 'document')} imported`,
     ...(counts.replaced === 0 ? [] : [`${counts.replaced} of them replaced`]),
     ...(counts.kept === 0 ? [] : [`${counts.kept} existed`]),
   ];
+  if (skipped > 0) {
+    const message = `${plural(skipped, 'line')} skipped; ${parts.join(', ')}`;
+    const outcome = counts.imported === 0 ? 'not-applied' : 'applied';
+    throw new CommandFailure(
+      'BAD_USAGE',
+      EXIT.badUsage,
+      message,
+      'Correct those lines, and import them again.',
+      outcome,
+    );
+  }
   printDone(flags, { collection: name, ...counts }, parts.join(', '));
+}
+
+async function prepareImport(
+  work: CliContext,
+  { name, file, flags }: Pick<Import, 'name' | 'file' | 'flags'>,
+  status: CollectionStatus | undefined,
+): Promise<Import> {
+  const defined = flags.schema === undefined ? undefined : await loadDefinition(flags.schema, name);
+  const key = flags.keyField ?? defined?.key ?? status?.key;
+  if (key === undefined) throw noCollection(name, 'To create it, name its key with --key-field, such as id.');
+  const stored = [status?.key, defined?.key].find((each) => each !== undefined && each !== key);
+  if (stored !== undefined)
+    throw collectionError({ kind: 'refused', collection: name, reason: 'key-conflict', stored });
+  const warned = new Set<string>();
+  const warn = (subject: string, message: string): void => {
+    if (!warned.has(subject)) printStderr(`warning: ${printable(message)}`);
+    warned.add(subject);
+  };
+  const conversion = { types: parseFieldTypes(flags.type ?? []), defined, warn };
+  const format = flags.format ?? (/\.[ct]sv$/i.test(file) ? 'csv' : undefined);
+  const survey = new TypeSurvey(key, format === 'csv' ? CSV_LOOKALIKES : ['date'], conversion);
+  if (status !== undefined) await ifAllowed(survey.readStored(work, status));
+  // Writes carry this definition. It has no indexes, so that they cannot bring back one that is dropped meanwhile.
+  const definition = {
+    name,
+    key,
+    indexes: [],
+    ttlMs: flags.ttl ?? defined?.ttlMs,
+    shape: new DocumentShape(name, 'any'),
+  };
+  const collection = work.client.collection<UntypedCollection>(definition);
+  return { work, file, flags, name, key, format, conversion, survey, collection };
+}
+
+async function loadDefinition(file: string, name: string): Promise<DefinedCollection> {
+  const exported = Object.values(await importModule(file));
+  const defined = exported.find((each) => own(each, 'name') === name && own(each, 'shape') !== undefined);
+  if (defined !== undefined) return defined as DefinedCollection;
+  throw badUsage(
+    `${file} exports no collection ${JSON.stringify(name)}; export the result of defineCollection()`,
+  );
 }
 
 /** Reads the whole file without writing, and returns the number of its documents. */
@@ -111,13 +217,17 @@ async function validate(
   let count = 0;
   for await (const batch of readDocuments(task.file, task)) {
     if (task.work.signal.aborted) throw new StoreError('ABORTED', 'nothing was imported');
-    errors.push(...batch.errors);
+    // A dry run has no later pass that would report the lines to skip.
+    if (task.flags.continue !== true || task.flags.dryRun === true) errors.push(...batch.errors);
+    else if (batch.isUnreadable === true) errors.push(...batch.errors.slice(-1));
+    for (const { document, line } of batch.documents) task.survey.add(document, line);
     if (errors.length > ERRORS_SHOWN_MAX) break;
     await inspect?.(batch.documents);
     count += batch.documents.length;
     progress(`checked ${count} documents`);
   }
   if (errors.length > 0) throw invalidLines('nothing was imported', errors, 'not-applied');
+  task.survey.finish();
   return count;
 }
 
@@ -152,18 +262,19 @@ function possibleLossOf(
   return { question: 'Replace those that have the key of an imported one?', gone };
 }
 
-/** Writes the documents of each batch concurrently, and stops after a batch with an error. */
+/** Writes the documents of each batch concurrently, and stops after a batch with an error that it may not skip. */
 async function writeAll(task: Import, total: number | undefined): Promise<Counts> {
   const progress = startProgress(task.flags);
-  const counts = { imported: 0, replaced: 0, kept: 0 };
+  const counts = { imported: 0, replaced: 0, kept: 0, skipped: 0 };
   let lastLine = 0;
-  for await (const { documents, errors } of readDocuments(task.file, task)) {
-    if (errors.length > 0)
+  for await (const { documents, errors, isUnreadable = false } of readDocuments(task.file, task)) {
+    if (errors.length > 0 && (task.flags.continue !== true || isUnreadable))
       throw invalidLines(
         extentOf(counts, lastLine),
         errors,
         counts.imported === 0 ? 'not-applied' : 'applied',
       );
+    if (total === undefined) for (const { document, line } of documents) task.survey.add(document, line);
     const results = await Promise.allSettled(documents.map(({ document }) => write(task, document, counts)));
     lastLine = documents.at(-1)?.line ?? lastLine;
     const failures = documents.flatMap(({ line, key }, at) => {
@@ -172,12 +283,16 @@ async function writeAll(task: Import, total: number | undefined): Promise<Counts
       if (!(result.reason instanceof StoreError)) throw result.reason;
       return { line, key, error: result.reason };
     });
-    const [first] = failures;
-    if (first !== undefined) throw refusedLines(first.error, failures, counts, lastLine);
+    const fatal = failures.find(({ error }) => task.flags.continue !== true || !REFUSALS.has(error.code));
+    if (fatal !== undefined) throw refusedLines(fatal.error, failures, counts, lastLine);
+    const skipped = [...errors, ...failures.map(({ line, error }) => `line ${line}: ${error.message}`)];
+    for (const each of skipped) printStderr(`skipped ${printable(each)}`);
+    counts.skipped += skipped.length;
     progress(
       `imported ${counts.imported + counts.kept}${total === undefined ? '' : ` of ${total}`} documents`,
     );
   }
+  task.survey.finish();
   return counts;
 }
 
@@ -199,7 +314,7 @@ function extentOf({ imported }: Counts, lastLine: number): string {
 }
 
 function invalidLines(extent: string, errors: readonly string[], outcome: StoreError['outcome']): Error {
-  const advice = 'Correct the file, and import it again.';
+  const advice = 'Correct the file and import it again, or skip such lines with --continue.';
   return new CommandFailure('BAD_USAGE', EXIT.badUsage, listed(extent, errors), advice, outcome);
 }
 
@@ -223,7 +338,7 @@ function refusedLines(
     code,
     EXIT_STATUS[code],
     listed(extent, errors),
-    advice,
+    REFUSALS.has(code) ? `${advice} --continue skips such lines.` : advice,
     isUnknown ? 'unknown' : known,
   );
 }

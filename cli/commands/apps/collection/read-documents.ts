@@ -1,7 +1,8 @@
-/** Reads documents from JSON Lines. Whatever `JSON.parse` or a tag would silently turn into another value is an error. */
+/** Reads documents from JSON or CSV. Whatever `JSON.parse` or a tag would turn into another value is reported. */
 
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
+import { own } from '../../../../src/client/collection/plain-objects.ts';
 import { isDocumentKey } from '../../../../src/core/machine/features/collection/collection-fields.ts';
 import {
   DOCUMENT_DEPTH_MAX,
@@ -14,7 +15,11 @@ import { fromTaggedValue, toTypedJson } from '../../../../src/lib/codec/typed-js
 import { parseDate } from '../../../../src/lib/text/timestamp.ts';
 import { CommandFailure } from '../../../output/failure.ts';
 import { shorten } from '../../../output/output.ts';
-import { parseChunk, readJsonChunks, withoutStrings } from '../../../shared/transfer/json-chunks.ts';
+import { parseChunk, readJsonChunks } from '../../../shared/transfer/json-chunks.ts';
+import { type Conversion, convertFields } from './convert-fields.ts';
+import { fromExtendedJson } from './extended-json.ts';
+import { withNumerals } from './numerals.ts';
+import { readCsv, type SourceRecord } from './read-csv.ts';
 
 /** A document, with the line of the file on which it starts. */
 export interface ReadDocument {
@@ -27,6 +32,20 @@ export interface ReadDocument {
 export interface DocumentBatch {
   readonly documents: readonly ReadDocument[];
   readonly errors: readonly string[];
+  /** Whether the rest of the file cannot be read after the last error. */
+  readonly isUnreadable?: boolean;
+}
+
+export type Format = 'json' | 'mongodb' | 'csv';
+
+/** Says how to read a file. */
+export interface DocumentSource {
+  /** Name and key field of the collection. */
+  readonly name: string;
+  readonly key: string;
+  /** Undefined for JSON in which a document with the field `_id` is MongoDB Extended JSON. */
+  readonly format: Format | undefined;
+  readonly conversion: Conversion;
 }
 
 /** A batch ends at this many documents or errors, or this many characters. */
@@ -40,13 +59,15 @@ const BATCH_LENGTH_MAX = 2 * 1024 * 1024;
  */
 export async function* readDocuments(
   file: string,
-  { name, key: keyField }: { readonly name: string; readonly key: string },
+  { name, key: keyField, format, conversion }: DocumentSource,
 ): AsyncGenerator<DocumentBatch, void, undefined> {
   const shape = new DocumentShape(name, 'any');
   const lineByKey = new Map<DocumentKey, number>();
   let batch = emptyBatch();
   const add = (json: unknown, line: number): void => {
-    const document = shape.created(toTypedValue(json));
+    const warn: Conversion['warn'] = (subject, message) =>
+      conversion.warn(subject, `line ${line}: ${message}`);
+    const document = convertFields(shape.created(valueOf(json, format)), { ...conversion, warn });
     const key = keyOf(document, keyField);
     const first = lineByKey.get(key);
     if (first !== undefined) throw new Error(`its key ${JSON.stringify(key)} is also on line ${first}`);
@@ -63,8 +84,8 @@ export async function* readDocuments(
     }
   };
   try {
-    for await (const { line, text } of readJsonChunks(file)) {
-      for (const json of attempt(line, () => parseExactly(text)) ?? [undefined]) {
+    for await (const { line, parse } of format === 'csv' ? readCsv(file) : readJson(file)) {
+      for (const json of attempt(line, parse) ?? [undefined]) {
         if (json !== undefined) attempt(line, () => add(json, line));
         const { documents, errors, length } = batch;
         if (documents.length + errors.length < BATCH_DOCUMENTS_MAX && length < BATCH_LENGTH_MAX) continue;
@@ -74,7 +95,8 @@ export async function* readDocuments(
     }
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
-    batch.errors.push(error.message);
+    yield { ...batch, errors: [...batch.errors, error.message], isUnreadable: true };
+    return;
   }
   yield batch;
 }
@@ -83,15 +105,15 @@ function emptyBatch(): { readonly documents: ReadDocument[]; readonly errors: st
   return { documents: [], errors: [], length: 0 };
 }
 
-function parseExactly(text: string): readonly unknown[] {
-  const values = parseChunk(text, 'a JSON object');
-  const integers = /\d{16}/.test(text)
-    ? withoutStrings(text).match(/(?<![\d.e+-])-?\d{16,}(?![\d.e])/gi)
-    : [];
-  const rounded = integers?.find((digits) => String(Number(digits)) !== digits);
-  if (rounded === undefined) return values;
-  const digits = shorten(rounded);
-  throw new Error(`the number ${digits} would be rounded; write it as text, or as {"$bigint":"${digits}"}`);
+async function* readJson(file: string): AsyncGenerator<SourceRecord, void, undefined> {
+  for await (const { line, text } of readJsonChunks(file))
+    yield { line, parse: () => parseChunk(withNumerals(text), 'a JSON object') };
+}
+
+function valueOf(parsed: unknown, format: Format | undefined): unknown {
+  if (format === 'csv') return parsed;
+  const isExtended = format === 'mongodb' || (format === undefined && own(parsed, '_id') !== undefined);
+  return toTypedValue(isExtended ? fromExtendedJson(parsed) : parsed);
 }
 
 function keyOf(document: ReadDocument['document'], field: string): DocumentKey {

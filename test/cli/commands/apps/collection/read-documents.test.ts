@@ -10,8 +10,10 @@ import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 async function batchesOf(content: string | Uint8Array): Promise<readonly DocumentBatch[]> {
   const file = join(temporaryDirectory(), 'documents.jsonl');
   writeFileSync(file, content);
+  const conversion = { types: new Map(), defined: undefined, warn: expect.unreachable };
   const batches: DocumentBatch[] = [];
-  for await (const batch of readDocuments(file, { name: 'c', key: 'id' })) batches.push(batch);
+  for await (const batch of readDocuments(file, { name: 'c', key: 'id', format: undefined, conversion }))
+    batches.push(batch);
   return batches;
 }
 

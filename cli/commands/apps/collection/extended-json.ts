@@ -1,0 +1,49 @@
+/** Converts MongoDB Extended JSON v2, relaxed or canonical, to typed JSON. */
+
+import { own } from '../../../../src/client/collection/plain-objects.ts';
+import { isRecord } from '../../../../src/lib/base/is-object.ts';
+import { numeral } from './numerals.ts';
+
+const asText = (text: unknown): unknown => text;
+const asNumber = (text: unknown): unknown =>
+  typeof text === 'string' && /^(?:NaN|-?Infinity)$/.test(text) ? { $number: text } : numeral(text);
+
+/** The types that have a counterpart. The others, such as `$timestamp`, stay objects. */
+const TYPES = new Map<string, (content: unknown) => unknown>([
+  ['$oid', asText],
+  ['$uuid', asText],
+  ['$symbol', asText],
+  ['$numberInt', asNumber],
+  ['$numberLong', asNumber],
+  ['$numberDouble', asNumber],
+  ['$numberDecimal', asNumber],
+  ['$date', dateOf],
+  ['$binary', binaryOf],
+]);
+
+/** Returns typed JSON, in which numbers are numerals. Object ids and UUIDs become text. */
+export function fromExtendedJson(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(fromExtendedJson);
+  if (!isRecord(json)) return json;
+  const entries = Object.entries(json);
+  const [tag = '', content] = entries[0] ?? [];
+  const convert = entries.length === 1 ? TYPES.get(tag) : undefined;
+  return convert === undefined
+    ? Object.fromEntries(entries.map(([name, each]) => [name, fromExtendedJson(each)]))
+    : convert(content);
+}
+
+function dateOf(content: unknown): unknown {
+  const timeMs = own(content, '$numberLong') ?? content;
+  const isTime = typeof timeMs === 'number' || (typeof timeMs === 'string' && /^-?\d+$/.test(timeMs));
+  return { $date: (isTime ? new Date(Number(timeMs)).toJSON() : undefined) ?? content };
+}
+
+function binaryOf(content: unknown): unknown {
+  const base64 = own(content, 'base64');
+  if (typeof base64 !== 'string' || Number(own(content, 'subType')) !== 4)
+    return { $bytes: base64 ?? content };
+  return Buffer.from(base64, 'base64')
+    .toString('hex')
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}

@@ -1,0 +1,95 @@
+/** Notices fields whose imported type is probably not what the application expects. */
+
+import type { Fieldset } from '../../../../src/client/collection/plain-objects.ts';
+import { valueIn } from '../../../../src/client/collection/schema-probes.ts';
+import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
+import type { Conversion } from './convert-fields.ts';
+import { type FieldType, toType } from './field-types.ts';
+
+/** Compares the types of indexed values, and finds text that looks like another type. */
+export class TypeSurvey {
+  /** For the key and each indexed field, the types of its values so far. */
+  readonly #indexed = new Map<string, Set<string>>();
+  /** For each field that stays text, the types to which all its values could be converted. */
+  readonly #lookalikes = new Map<string, readonly FieldType[]>();
+  /** The fields of `--type` that no document has had so far. */
+  readonly #unseen: Set<string>;
+  readonly #suspects: readonly FieldType[];
+  readonly #conversion: Conversion;
+
+  /** @param suspects - the types that the file's format cannot express */
+  constructor(key: string, suspects: readonly FieldType[], conversion: Conversion) {
+    this.#indexed.set(key, new Set());
+    this.#suspects = conversion.defined === undefined ? suspects : [];
+    this.#unseen = new Set(conversion.types.keys());
+    this.#conversion = conversion;
+  }
+
+  /** Notes the stored types. An index sorts by type, so its two ends show them. */
+  async readStored({ client, call }: CliContext, { name, key, indexes }: CollectionStatus): Promise<void> {
+    for (const field of indexes.flatMap(({ on }) => on)) this.#indexed.set(field, new Set());
+    const collection = await client.collections.open(name, call);
+    const ready = indexes.filter(({ state }) => state === 'ready').map((index) => index.name);
+    for (const index of [key, ...ready]) {
+      for (const reverse of [false, true]) {
+        const { documents } = await collection.query(index, { ...call, reverse });
+        for (const [field, types] of this.#indexed)
+          for (const each of documents) types.add(typeAt(each, field));
+      }
+    }
+  }
+
+  add(document: Fieldset, line: number): void {
+    for (const field of this.#unseen)
+      if (Object.hasOwn(document, field) || valueIn(document, field.split('.')) !== undefined)
+        this.#unseen.delete(field);
+    for (const [field, types] of this.#indexed) {
+      const type = typeAt(document, field);
+      const others = [...types].filter((each) => each !== '');
+      if (type !== '' && others.length > 0 && !types.has(type)) {
+        const problem = `line ${line}: ${field} has the type ${type}, but its index holds the type ${others.join(' and ')}`;
+        this.#conversion.warn(
+          `index ${field}`,
+          `${problem}, and a query finds only one type; convert it with --type or --schema`,
+        );
+      }
+      types.add(type);
+    }
+    for (const [field, value] of Object.entries(document)) {
+      const types = this.#lookalikes.get(field) ?? this.#suspects;
+      if (value === null || value === '' || types.length === 0) continue;
+      // Leading zeros show an id or a postal code.
+      const mayConvert =
+        typeof value === 'string' && !/^0\d+$/.test(value) && !this.#conversion.types.has(field);
+      this.#lookalikes.set(
+        field,
+        mayConvert ? types.filter((type) => toType(value, type) !== undefined) : [],
+      );
+    }
+  }
+
+  /** Warns about unused types, and about text that looks like another type, once all documents are added. */
+  finish(): void {
+    if (this.#conversion.defined === undefined)
+      for (const field of this.#unseen)
+        this.#conversion.warn(`type ${field}`, `--type names ${field}, which no document has`);
+    const flags = [...this.#lookalikes].flatMap(([field, [type]]) =>
+      type === undefined ? [] : `${field}=${type}`,
+    );
+    if (flags.length > 0)
+      this.#conversion.warn(
+        'text',
+        `some fields stay text; to convert them, add --schema or --type ${flags.join()}`,
+      );
+  }
+}
+
+/** Returns the name of a value's type; empty for null and for a missing field. */
+function typeAt(document: Fieldset, field: string): string {
+  const value = valueIn(document, field.split('.'));
+  if (value === undefined || value === null) return '';
+  if (value instanceof Date) return 'date';
+  if (value instanceof Uint8Array) return 'bytes';
+  return typeof value === 'string' ? 'text' : typeof value;
+}

@@ -1,0 +1,52 @@
+import { createReadStream } from 'node:fs';
+import { TextDecoder } from 'node:util';
+import { encodingOf, firstNonUtf8Line } from '../../../src/lib/text/decode-text.ts';
+import { context } from '../../context.ts';
+import { badUsage } from '../../output/failure.ts';
+
+/** Maximum number of characters in a line, or in a record of several lines: half of what a string can hold. */
+export const RECORD_LENGTH_MAX: number = 256 * 1024 * 1024;
+
+/**
+ * Yields the lines of a UTF-8 or UTF-16 file with their line breaks, but without the byte-order mark that editors add.
+ *
+ * @param file - path, or `-` for standard input
+ * @throws CommandFailure BAD_USAGE if the file is not text
+ */
+export async function* readLines(file: string): AsyncGenerator<string, void, undefined> {
+  const input = file === '-' ? context().stdin : createReadStream(file);
+  let decoder: TextDecoder | undefined;
+  let rest = '';
+  let line = 1;
+  for await (const bytes of input as AsyncIterable<Buffer>) {
+    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
+    const text = decode(decoder, bytes, line);
+    rest += text;
+    if (rest.length > RECORD_LENGTH_MAX) throw tooLong(line);
+    // Splitting a long line again after each read would take quadratic time.
+    if (!/[\r\n]/.test(text)) continue;
+    const parts = rest.split(/(?<=\n)|(?<=\r)(?!\n)/);
+    // A final CR may be the first half of a CRLF.
+    rest = rest.endsWith('\n') ? '' : (parts.pop() ?? '');
+    line += parts.length;
+    yield* parts;
+  }
+  yield rest + (decoder === undefined ? '' : decode(decoder, undefined, line));
+}
+
+/** @param bytes - the next bytes, which start on `line`; undefined at the end of the file */
+function decode(decoder: TextDecoder, bytes: Uint8Array | undefined, line: number): string {
+  try {
+    return decoder.decode(bytes, { stream: bytes !== undefined });
+  } catch {
+    // The first bytes may continue a character of the previous read.
+    const start = bytes?.findIndex((byte) => byte >> 6 !== 0b10);
+    const isKnown = bytes !== undefined && decoder.encoding === 'utf-8';
+    const at = isKnown ? line + firstNonUtf8Line(bytes.subarray(start)).line - 1 : line;
+    throw badUsage(`line ${at}: the file is neither UTF-8 nor UTF-16`);
+  }
+}
+
+export function tooLong(line: number): Error {
+  return badUsage(`line ${line}: the record that starts here does not end; write one record per line`);
+}

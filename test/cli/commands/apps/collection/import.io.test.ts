@@ -1,0 +1,181 @@
+/** Imports of other databases' exports. The samples of PostgreSQL and SQLite are as psql and sqlite3 write them. */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { clientOf } from '../../../../client/fixture.ts';
+import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { type Ended, run } from '../../../run-cli.ts';
+
+type Importer = (
+  file: string,
+  content: string,
+  flags?: string,
+) => Promise<Ended & { readonly documents: unknown }>;
+
+const DEFINITION = `
+import { z } from '${import.meta.resolve('zod')}';
+import { defineCollection } from '${new URL('../../../../../dist/package/index.js', import.meta.url).href}';
+const schema = z.object({
+  id: z.number(), name: z.string(), price: z.number(), big: z.bigint(), ok: z.boolean(), at: z.date(), tags: z.array(z.string()),
+  meta: z.object({ seen: z.date() }).optional(), raw: z.instanceof(Uint8Array).nullable(), zip: z.string(), role: z.string().default('guest'),
+});
+export const items = defineCollection('items', { schema, key: 'id', indexes: { byZip: { on: ['zip'], unique: true }, byTime: { on: ['at'] } } });
+`;
+const POSTGRES_CSV = String.raw`id,name,price,big,ok,at,tags,meta,raw,zip
+1,"Zoë, ""Z""${'\r\n'}Jr",19.99,9007199254740993,t,2026-01-02 10:00:00.123+00,"{red,""dark \""blue\""""}","{""seen"": ""2026-01-01""}",\x00ff,01234
+2,"",0.5,2,f,1960-04-30 22:00:00+02,{},,,10115
+`;
+const ROW_TO_JSON = String.raw`{"id":1,"name":"Zoë, \"Z\"\r\nJr","price":19.99,"big":9007199254740993,"ok":true,"at":"2026-01-02T10:00:00.123+00:00","tags":["red","dark \"blue\""],"meta":{"seen": "2026-01-01"},"raw":"\\x00ff","zip":"01234"}
+{"id":2,"name":"","price":0.5,"big":2,"ok":false,"at":"1960-04-30T22:00:00+02:00","tags":[],"meta":null,"raw":null,"zip":"10115"}
+`;
+const ITEMS = [
+  {
+    id: 1,
+    name: 'Zoë, "Z"\r\nJr',
+    price: 19.99,
+    big: 9_007_199_254_740_993n,
+    ok: true,
+    at: new Date('2026-01-02T10:00:00.123Z'),
+    tags: ['red', 'dark "blue"'],
+    meta: { seen: new Date('2026-01-01') },
+    raw: new Uint8Array([0, 255]),
+    zip: '01234',
+    role: 'guest',
+  },
+  {
+    id: 2,
+    name: '',
+    price: 0.5,
+    big: 2n,
+    ok: false,
+    at: new Date('1960-04-30T20:00Z'),
+    tags: [],
+    raw: null,
+    zip: '10115',
+    role: 'guest',
+  },
+];
+
+async function importer(): Promise<Importer> {
+  const cluster = await InProcessCluster.start(1);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const [cwd, endpoints] = [temporaryDirectory(), [cluster.address(1)]];
+  writeFileSync(join(cwd, 'items.mjs'), DEFINITION);
+  const { collections } = clientOf(endpoints);
+  return async (file, content, flags = '') => {
+    writeFileSync(join(cwd, file), content);
+    const given = flags.replace('SCHEMA', join(cwd, 'items.mjs')).split(' ').filter(Boolean);
+    const ended = await run(['collection', 'import', 'items', join(cwd, file), ...given], {
+      endpoints,
+      cwd,
+      env: { KVORUM_TIMEOUT: '30s' },
+    });
+    const status = await collections.describe('items');
+    const page = status && (await (await collections.open('items')).query(status.key));
+    return { ...ended, documents: page?.documents ?? [] };
+  };
+}
+
+const AT = new Date('2026-01-31T14:05Z');
+
+test.each([
+  ['CSV of psql, by a schema', 'a.csv', POSTGRES_CSV, '--schema SCHEMA', ITEMS],
+  ['row_to_json, by a schema', 'a.jsonl', ROW_TO_JSON, '--schema SCHEMA', ITEMS],
+  [
+    'CSV of a German Excel',
+    'a.csv',
+    '\ufeffsep=;\r\nid;price;at;note;\r\n;;;;\r\n007;1.234,5;31.01.2026 14:05;;\r\n',
+    '--key-field id --type price=number-comma,at=date-dmy',
+    [{ id: '007', price: 1_234.5, at: AT, note: null }],
+  ],
+  [
+    'tab-separated text of an American Excel',
+    'a.txt',
+    'id\tok\tat\r\n1\tTRUE\t1/31/2026 2:05 PM\r\n',
+    '--key-field id --format csv --type id=number --type ok=boolean,at=date-mdy',
+    [{ id: 1, ok: true, at: AT }],
+  ],
+  [
+    'JSON of sqlite3',
+    'a.json',
+    '[{"id":1,"price":19.989999999999998436,"ok":1,"at":1769868300,"meta":"{\\"a\\":1}"},\n{"id":2,"at":null}]',
+    '--key-field id --type ok=boolean,at=date-seconds,meta=json',
+    [
+      { id: 1, price: 19.99, ok: true, at: AT, meta: { a: 1 } },
+      { id: 2, at: null },
+    ],
+  ],
+  [
+    'MongoDB Extended JSON',
+    'a.json',
+    JSON.stringify({
+      _id: { $oid: '65b000000000000000000001' },
+      numbers: [
+        { $numberInt: '1' },
+        { $numberLong: '2' },
+        { $numberDouble: '-Infinity' },
+        { $numberDecimal: '1.50' },
+      ],
+      big: { $numberLong: '9007199254740993' },
+      times: [{ $date: AT }, { $date: { $numberLong: '-1000' } }],
+      raw: { $binary: { base64: 'AP8=', subType: '00' } },
+      uuid: { $binary: { base64: 'AAECAwQFBgcICQoLDA0ODw==', subType: '04' } },
+    }),
+    '--key-field _id --type big=bigint',
+    [
+      {
+        _id: '65b000000000000000000001',
+        numbers: [1, 2, -Infinity, 1.5],
+        big: 9_007_199_254_740_993n,
+        times: [AT, new Date(-1_000)],
+        raw: new Uint8Array([0, 255]),
+        uuid: '00010203-0405-0607-0809-0a0b0c0d0e0f',
+      },
+    ],
+  ],
+])('%s is imported with its types, and without a warning', async (_, file, content, flags, expected) => {
+  const { status, stderr, documents } = await (await importer())(file, content, flags);
+  expect([status, stderr]).toEqual([0, expect.not.stringContaining('warning')]);
+  expect(documents).toEqual(expected);
+});
+
+test('another type than in an index, text that looks like a number, and a rounded number cause warnings', async () => {
+  const load = await importer();
+  await load('a.csv', POSTGRES_CSV, '--schema SCHEMA');
+  const { status, stderr } = await load(
+    'b.csv',
+    'id,at,count,share\n3,2026-01-01,7,0.12345678901234567890123\n',
+    '--type id=number,share=number,cuont=number',
+  );
+  expect(status).toBe(0);
+  for (const text of [
+    'line 2: at has the type text, but its index holds the type date',
+    '--type at=date,count=number',
+    'line 2: share: 0.12345678901234567890123 is rounded',
+    '--type names cuont',
+  ])
+    expect(stderr).toContain(text);
+});
+
+test('invalid and refused lines are named, and --continue imports the others', async () => {
+  const load = await importer();
+  const rows = [
+    '3,c,1,1,t,2026-01-01,{},,,10115',
+    '4,d,much,1,t,2026-01-01,{},,,4',
+    '5,e',
+    '6,f,1,1,t,2026-01-01,{},,,6',
+  ];
+  const file = POSTGRES_CSV + rows.join('\n');
+  expect(await load('a.csv', file, '--schema SCHEMA')).toMatchObject({ status: 2, documents: [] });
+  const { status, stderr, documents } = await load('a.csv', file, '--schema SCHEMA --continue');
+  expect([status, documents]).toMatchObject([2, [{ id: 1 }, { id: 2 }, { id: 6 }]]);
+  for (const text of [
+    /line 5: .*byZip/,
+    /line 6: .*price/,
+    /line 7: it has 2 of/,
+    /3 lines skipped; 3 documents imported/,
+  ])
+    expect(stderr).toMatch(text);
+});
