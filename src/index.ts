@@ -107,6 +107,7 @@ export type {
   SchemaValue,
   ValueAtPath,
   ValuesAtPaths,
+  IndexablePath,
   WithDerived,
 } from './client/collection/define-collection.ts';
 export { Collection } from './client/collection/collection.ts';

@@ -10,7 +10,7 @@ import { StoreError } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { SINCE } from '../lib/base/version.ts';
 import { formatHostPort } from '../lib/text/format-host-port.ts';
-import { pickOptions, CALL_OPTIONS } from './calls/option-names.ts';
+import { CALL_OPTIONS, pickOptions, WRITE_OPTIONS } from './calls/option-names.ts';
 import { timeLeft } from './calls/time-left.ts';
 import type { WatchOptions } from './calls/watches.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
@@ -79,7 +79,7 @@ export class GatewayClient {
     options: CallOptions = {},
   ): Promise<GatewayResult> {
     const command = { kind: 'rollback', revision, ...withDefaults(change) } as const;
-    const call = timeLeft(options);
+    const call = timeLeft(pickOptions(options, WRITE_OPTIONS, { call: 'rollback()', known: WRITE_OPTIONS }));
     // A rollback needs only write permission.
     const earlier = await ifAllowed(this.read({ ...pickOptions(options, CALL_OPTIONS), revision }));
     if (earlier !== undefined && usesForwardAuth(JSON.parse(earlier.document)))

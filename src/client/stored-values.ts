@@ -1,6 +1,9 @@
 /** What becomes of the values in documents, job input, step results and signals, which are stored as typed JSON. */
 
 import { types } from 'node:util';
+import { type FieldMap, readFields } from '../core/machine/framework/field.ts';
+import { Fields, parse } from '../core/machine/framework/parse.ts';
+import type { SchemaIssue } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { attempt, type StandardSchema } from '../lib/codec/standard-schema.ts';
 import { warnOnce } from '../lib/process/warn-once.ts';
@@ -82,6 +85,24 @@ export function withBuffers(schema: StandardSchema, value: unknown): unknown {
     return result === undefined ? Infinity : (result.issues?.length ?? 0);
   };
   return found > 0 && issuesOf(converted) < issuesOf(value) ? converted : value;
+}
+
+/**
+ * Lists the invalid fields of a value that a map of `field` types has rejected.
+ *
+ * @param message - why it was rejected, which is the issue if each field is valid
+ */
+export function issuesOfFields(
+  what: string,
+  value: unknown,
+  map: FieldMap,
+  message: string,
+): readonly SchemaIssue[] {
+  const issues = Object.entries(map).flatMap(([name, type]) => {
+    const parsed = parse(() => readFields(new Fields(what, value), { [name]: type }));
+    return parsed.kind === 'parsed' ? [] : { message: parsed.message, path: [name] };
+  });
+  return issues.length === 0 || !isPlain(value) ? [{ message }] : issues;
 }
 
 /** Whether the typed JSON of a value may have bytes. */

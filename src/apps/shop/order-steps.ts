@@ -1,5 +1,6 @@
 /** Steps shared by several order routes. */
 
+import { CALL_OPTIONS, pickOptions } from '../../client/calls/option-names.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { ShopCallOptions, ShopReply } from '../../client/shop/shop-channel.ts';
 import { archivedMessage, isInRange } from '../../core/machine/features/shop/archive/archive-requests.ts';
@@ -75,7 +76,7 @@ export async function isGone(
   call: CallOptions,
 ): Promise<boolean> {
   const query = { kind: 'read-order', orderId, carts: true };
-  const { result, index } = await client.machine('shop').query(query, call);
+  const { result, index } = await client.machine('shop').query(query, pickOptions(call, CALL_OPTIONS));
   return orderId <= index && (result as { readonly order?: Order }).order === undefined;
 }
 

@@ -49,6 +49,14 @@ export type IndexPath<Document, Depth extends unknown[] = []> = Depth['length'] 
           | `${Name}.${IndexPath<Document[Name], [...Depth, unknown]>}`;
       }[keyof Document & string];
 
+/**
+ * The paths that the indexes of a definition with the `Given` options can be on. The compiler checks them once before it
+ * knows what `derive` returns, and must then accept any path.
+ */
+export type IndexablePath<Schema, Derived, Given> = ['derive', unknown] extends [Given, Derived]
+  ? string
+  : IndexPath<WithDerived<Schema, Derived>>;
+
 /** The type of the indexed values at a path. */
 export type ValueAtPath<Document, Path> = unknown extends Document
   ? IndexValue
@@ -141,13 +149,14 @@ export type DocumentOf<Defined> = Defined extends DefinedCollection<infer Types>
 export function defineCollection<
   const Schema extends CollectionSchema,
   const Key extends KeyField<SchemaValue<Schema, 'output'>>,
-  const Indexes extends Readonly<Record<string, IndexOptions<IndexPath<WithDerived<Schema, Derived>>>>> =
+  const Indexes extends Readonly<Record<string, IndexOptions<IndexablePath<Schema, Derived, Given>>>> =
     // oxlint-disable-next-line typescript/no-generated-empty-object-type -- a collection without indexes has no index names
     Record<never, never>,
   Derived = unknown,
+  Given extends keyof CollectionOptions<Schema, Key, Indexes> = never,
 >(
   name: string,
-  options: CollectionOptions<Schema, Key, Indexes, Derived>,
+  options: CollectionOptions<Schema, Key, Indexes, Derived> & { readonly [Name in Given]?: unknown },
 ): DefinedCollection<{
   document: WithDerived<Schema, Derived>;
   input: SchemaValue<Schema, 'input'>;

@@ -17,7 +17,7 @@ import {
 } from '../../lib/codec/standard-schema.ts';
 import { fromTaggedValue, toTypedJson } from '../../lib/codec/typed-json.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
-import { warnIfChanged, withBuffers } from '../stored-values.ts';
+import { issuesOfFields, warnIfChanged, withBuffers } from '../stored-values.ts';
 import { ForeignValues, knownFields } from './foreign-values.ts';
 import { type Fieldset, isPlain, nested, own, patched, withoutUnset } from './plain-objects.ts';
 import { asksForMore } from './schema-probes.ts';
@@ -212,7 +212,9 @@ export class DocumentShape {
       return fields.finish(readFields(fields, map));
     });
     if (parsed.kind === 'parsed') return parsed.value;
-    throw new StoreError(parsed.code, parsed.message, { issues: [{ message: parsed.message }] });
+    throw new StoreError(parsed.code, parsed.message, {
+      issues: issuesOfFields(this.#what, output, map, parsed.message),
+    });
   }
 
   #validate(schema: StandardSchema, input: unknown): unknown {

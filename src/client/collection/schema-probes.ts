@@ -62,20 +62,21 @@ export function tryValues(
 /** Whether a schema looks for a field that a document lacks, or lists the fields of one of its objects. */
 export function asksForMore(run: RunSchema, document: unknown): boolean {
   let asks = false;
-  const observed = (value: unknown): unknown => {
-    if (!isPlain(value)) return value;
-    const has = (target: object, name: string | symbol): boolean => {
+  const handler: ProxyHandler<object> = {
+    has(target, name) {
       asks ||= typeof name === 'string' && !(name in target);
       return name in target;
-    };
-    const ownKeys = (target: object): (string | symbol)[] => {
+    },
+    get(target, name) {
+      asks ||= typeof name === 'string' && !(name in target);
+      return observed(Reflect.get(target, name));
+    },
+    ownKeys(target) {
       asks = true;
       return Reflect.ownKeys(target);
-    };
-    const get = (target: object, name: string | symbol): unknown =>
-      has(target, name) ? observed(Reflect.get(target, name)) : undefined;
-    return new Proxy({ ...value }, { has, get, ownKeys });
+    },
   };
+  const observed = (value: unknown): unknown => (isPlain(value) ? new Proxy({ ...value }, handler) : value);
   return run(observed(document)) === undefined || asks;
 }
 

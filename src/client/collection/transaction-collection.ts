@@ -204,7 +204,8 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   /** Adds the comparison for a page, unless an earlier read of the same page implies it. */
   #compare(span: IndexSpan & { readonly count: number }, revision: number): void {
     const page = JSON.stringify(span);
-    if ((this.#compared.get(page) ?? Infinity) <= revision) return;
+    // A transaction with one comparison counts as a single read, which is not validated.
+    if (this.#compared.size > 1 && (this.#compared.get(page) ?? Infinity) <= revision) return;
     this.#compared.set(page, revision);
     this.#host.compare({ target: 'documents', ...span, revision });
   }

@@ -4,7 +4,7 @@ import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { isStandardSchema, type StandardSchema, validate } from '../../lib/codec/standard-schema.ts';
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
-import { warnIfChanged, withBuffers, mayHaveBytes } from '../stored-values.ts';
+import { issuesOfFields, mayHaveBytes, warnIfChanged, withBuffers } from '../stored-values.ts';
 
 /** Serializes values to text and parses them back. */
 export interface Shape<Value, Written = Value> {
@@ -90,7 +90,7 @@ function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {
     if (parsed.kind === 'parsed') return parsed.value;
     throw new StoreError(parsed.code, parsed.message, {
       outcome: 'not-applied',
-      issues: [{ message: parsed.message }],
+      issues: issuesOfFields(what, value ?? {}, fields, parsed.message),
     });
   };
   const parseText = (text: string): unknown => fromJson(JSON.parse(text === '' ? '{}' : text), fields);

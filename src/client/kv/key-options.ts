@@ -2,7 +2,7 @@
 
 import type { KvFilter } from '../../core/machine/store/keys/kv-types.ts';
 import { type OptionSpec, READ_OPTIONS, WRITE_OPTIONS } from '../calls/option-names.ts';
-import type { CallOptions } from '../options.ts';
+import type { CallOptions, ReadOptions } from '../options.ts';
 import type {
   DeleteOptions,
   ListOptions,
@@ -36,9 +36,13 @@ export const RANGE: OptionSpec<RangeOptions> = {
   call: 'range()',
   known: { ...PAGE, ...FILTER, reverse: true, sortBy: true },
 };
-export const SCAN: OptionSpec<ScanOptions> = {
+export const RANGE_OPERATION: OptionSpec<Omit<RangeOptions, keyof ReadOptions>> = {
+  call: 'op.range()',
+  known: { ...FILTER, revision: true, limit: true, keysOnly: true, reverse: true, sortBy: true },
+};
+export const SCAN: OptionSpec<RangeOptions & ScanOptions> = {
   call: 'scan()',
-  known: { ...PAGE, ...FILTER, reverse: true, snapshot: true },
+  known: { ...RANGE.known, snapshot: true },
 };
 export const LIST: OptionSpec<ListOptions> = {
   call: 'list()',

@@ -12,10 +12,11 @@ import type {
 } from '../../core/machine/features/shop/shop-types.ts';
 import type { OfKind } from '../../core/machine/framework/requests.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
+import { pickOptions, WRITE_OPTIONS, type OptionSpec } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyRequest } from '../copy-request.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
-import type { CallOptions, ReadOptions } from '../options.ts';
+import type { ReadOptions, WriteOptions } from '../options.ts';
 
 /** Result of a command. A command rejected by a business rule has changed nothing. */
 export type ShopReply<Kind extends ShopResult['kind']> = Extract<ShopResult, { kind: Kind | 'refused' }> & {
@@ -28,7 +29,15 @@ export type ShopReply<Kind extends ShopResult['kind']> = Extract<ShopResult, { k
  * `ifRevisions`, the command applies only if the record has one of these revisions. `actor` names on whose behalf
  * the command is sent, for the audit log (`npx kvorum audit`).
  */
-export interface ShopCallOptions extends CallOptions, Repeatable, Conditional, OnBehalf {}
+export interface ShopCallOptions extends WriteOptions, Repeatable, Conditional, OnBehalf {}
+
+export const SHOP_OPTIONS: OptionSpec<ShopCallOptions>['known'] = {
+  ...WRITE_OPTIONS,
+  idempotencyKey: true,
+  caller: true,
+  ifRevisions: true,
+  actor: true,
+};
 
 /** Sends commands and queries to the `shop` state machine, and checks that each result has the expected kind. */
 export class ShopChannel {
@@ -41,8 +50,10 @@ export class ShopChannel {
   async command<Kind extends ShopResult['kind']>(
     kind: Kind,
     command: ShopCommandRequest,
-    { idempotencyKey, caller, ifRevisions, actor, ...options }: ShopCallOptions,
+    given: ShopCallOptions,
   ): Promise<ShopReply<Kind>> {
+    const options = pickOptions(given, WRITE_OPTIONS, { call: `shop ${command.kind}`, known: SHOP_OPTIONS });
+    const { idempotencyKey, caller, ifRevisions, actor } = given;
     const body = {
       ...copyRequest(command),
       ...(idempotencyKey !== undefined && { idempotencyKey }),
@@ -61,7 +72,8 @@ export class ShopChannel {
   async query<Kind extends ShopQueryResult['kind']>(
     kind: Kind,
     query: ShopQueryRequest,
-    options: ReadOptions,
+    // A server passes one set of options to all calls of a request, and a read changes nothing to attribute.
+    { actor: _, ...options }: ReadOptions & OnBehalf,
   ): Promise<OfKind<ShopQueryResult, Kind>> {
     const { result } = await this.#machine.query(query as ShopQuery, options);
     return expectKind(result, kind);

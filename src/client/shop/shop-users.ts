@@ -6,7 +6,7 @@ import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { eachItem } from '../paged-items.ts';
-import { type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
+import { SHOP_OPTIONS, type ShopCallOptions, ShopChannel, type ShopReply } from './shop-channel.ts';
 
 export interface NewUser {
   readonly name: string;
@@ -78,7 +78,9 @@ export class ShopUsers {
     { name, password, label }: { readonly name: string; readonly password: string; readonly label?: string },
     options: ShopCallOptions = {},
   ): Promise<StartedSession | undefined> {
-    const call = timeLeft(options);
+    const call = timeLeft(
+      pickOptions(options, SHOP_OPTIONS, { call: 'startSession()', known: SHOP_OPTIONS }),
+    );
     const checked = await this.#check(name, password, pickOptions(options, CALL_OPTIONS));
     if (checked === undefined) return undefined;
     const token = newToken();

@@ -3,9 +3,9 @@ import type { CommandsOf, DefinedMachine, ResultOf } from '../../core/machine/fr
 import type { KvQueryResult, KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import type { Bytes } from '../bytes.ts';
 import { LazyBody } from '../calls/call.ts';
-import { checkOptionNames } from '../calls/option-names.ts';
+import { checkOptionNames, pickOptions } from '../calls/option-names.ts';
 import { copyRequest } from '../copy-request.ts';
-import { PUT_OPERATION } from '../kv/key-options.ts';
+import { PUT_OPERATION, RANGE_OPERATION } from '../kv/key-options.ts';
 import { deleteCommand, getQuery, putCommand, rangeQuery, toBounds } from '../kv/key-requests.ts';
 import { asDeleted, asPut } from '../kv/key-results.ts';
 import type {
@@ -75,7 +75,7 @@ export const op = {
     range: KeyRange,
     options: Pick<RangeOptions, 'limit' | 'reverse' | 'keysOnly'> = {},
   ): Operation<RangeResult> => ({
-    request: rangeQuery(range, options),
+    request: rangeQuery(range, pickOptions(options, RANGE_OPERATION.known, RANGE_OPERATION)),
     shape: (result) => {
       const { entries, more } = result as KvQueryResult & { readonly kind: 'range' };
       return { entries: entries.map(KeyValue.of), more };

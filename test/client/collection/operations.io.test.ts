@@ -199,3 +199,14 @@ test("a document counts towards the bytes that a slow reader's watch may buffer"
   const { bytes } = new EventBatch([{ revision: 1, machine: COLLECTIONS, kind: 'put', key: 'a/1', value }]);
   expect(bytes).toBeGreaterThan(101_000);
 });
+
+test('a user who may only write upserts without reading, unless the definition needs the stored document', async () => {
+  const { root, writer } = await guarded();
+  const schema = z.object({ id: z.string(), title: z.string(), note: z.string().optional() });
+  const notes = defineCollection('tickets', { schema, key: 'id' });
+  await root.collection(notes).insert({ id: 'n', title: 'old', note: 'kept' });
+  await writer.collection(notes).upsert({ id: 'n', title: 'new' });
+  expect(await root.collection(notes).get('n')).toEqual({ id: 'n', title: 'new', note: 'kept' });
+  const derived = defineCollection('tickets', { schema, key: 'id', derive: () => ({ at: new Date() }) });
+  await expect(writer.collection(derived).upsert({ id: 'n', title: 'newer' })).rejects.toMatchObject(DENIED);
+});

@@ -4,6 +4,7 @@ import { defineCollection } from '../../../src/client/collection/define-collecti
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { op } from '../../../src/client/txn/operations.ts';
 import type { Transaction } from '../../../src/client/txn/transact.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { fill, idsOf, open, ticket, tickets } from './fixture.ts';
 
 const notes = defineCollection('notes', {
@@ -112,3 +113,63 @@ test.each(['deleted', 'expired', 'dropped'])(
     expect([updated, await t.count()]).toEqual([undefined, 0]);
   },
 );
+
+test('a query and a scan continue past the documents that the transaction has deleted', async () => {
+  const store = open();
+  await fill(store.collection(tickets), 1_200);
+  const kept = await store.transact(async (tx) => {
+    const t = tx.collection(tickets);
+    for await (const { id, createdAt } of t.scan('byStatus'))
+      if (Number(createdAt) < 1_190_000) await t.delete(id);
+    return idsOf(await t.query('byStatus', { limit: 2 }));
+  });
+  expect([kept, await store.collection(tickets).count()]).toEqual([['t1190', 't1191'], 10]);
+});
+
+test('a failed write fails the transaction, unless the callback has caught its error', async () => {
+  const store = open();
+  const invalid = ticket(1, { status: 'lost' });
+  const unawaited = store.transact(async (tx) => {
+    void tx.collection(tickets).insert(invalid);
+    await tx.get('other');
+    tx.put('key', 'unawaited');
+  });
+  await expect(unawaited).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+  expect(await store.kv.get('key')).toBeUndefined();
+  await store.transact(async (tx) => {
+    try {
+      await tx.collection(tickets).insert(invalid);
+    } catch {
+      tx.put('key', 'caught');
+    }
+  });
+  expect((await store.kv.get('key'))?.text()).toBe('caught');
+});
+
+test('a callback that throws a StoreError after inconsistent reads runs again', async () => {
+  const store = open();
+  await fill(store.collection(tickets), 1);
+  await store.kv.put('current', 't0');
+  let attempts = 0;
+  await store.transact(async (tx) => {
+    const id = (await tx.get('current'))?.text() ?? '';
+    const { op: write } = store.collection(tickets);
+    if (++attempts === 1)
+      await store
+        .txn()
+        .do(write.delete('t0'), write.insert(ticket(1)), op.put('current', 't1'))
+        .commit();
+    await tx
+      .collection(tickets)
+      .insert({ ...(await tx.collection(tickets).get(id)), id: 'copy', email: 'copy' } as never);
+  });
+  expect(attempts).toBe(2);
+});
+
+test('a second do() replaces the first, with a warning', async () => {
+  const store = open();
+  const warnings = captureWarnings();
+  await store.txn().do(op.put('a', '')).do(op.put('b', '')).commit();
+  expect(await store.kv.count({ prefix: '' })).toBe(1);
+  await expect.poll(() => warnings).toMatchObject([{ code: 'KVORUM_OPERATIONS_REPLACED' }]);
+});

@@ -143,3 +143,22 @@ test('valibot, arktype and field infer types too, and a collection opened by nam
   expectTypeOf(documents).toEqualTypeOf<readonly Readonly<Record<string, unknown>>[]>();
   expect(documents).toEqual([{ id: 'b', age: 2 }]);
 });
+
+test('an index can be on a derived field, but not on an unknown one', () => {
+  const derived = defineCollection('users', {
+    schema,
+    key: 'id',
+    derive: (user) => ({ lower: user.nick?.toLowerCase() }),
+    indexes: { byLower: { on: ['lower'] } },
+  });
+  expectTypeOf<DocumentOf<typeof derived>['lower']>().toEqualTypeOf<string | undefined>();
+  compiles(() =>
+    defineCollection('users', {
+      schema,
+      key: 'id',
+      derive: (user) => ({ lower: user.nick?.toLowerCase() }),
+      // @ts-expect-error -- derive returns no such field
+      indexes: { byUpper: { on: ['upper'] } },
+    }),
+  );
+});

@@ -291,6 +291,17 @@ test('a watch without events is notified of a later revision once its last revis
   expect(hub.deliver(history)).toEqual([]);
 });
 
+test('an idle watch is notified of a compaction that no revision follows', () => {
+  const hub = new WatchHub(limits);
+  const history = new History();
+  open(hub, history, 'a');
+  history.put('b', 'b');
+  hub.deliver(history);
+  history.compactedRevision = 2;
+  expect(hub.deliver(history)).toMatchObject([{ watches: [1], after: 0, revision: 2, events: [] }]);
+  expect(hub.deliver(history)).toEqual([]);
+});
+
 test('one message reports the progress of all watches without events', () => {
   const hub = new WatchHub(limits);
   const history = new History();

@@ -1,0 +1,186 @@
+/**
+ * Every write of the client, against each option. The methods come from the list of entry points, which another test
+ * compares with the client, and a write is any method that sends a command. So a new one cannot be forgotten.
+ */
+
+import { setImmediate } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { type Client, op } from '../../src/client/client.ts';
+import type { StoreError } from '../../src/lib/base/errors.ts';
+import { MemoryChannel } from '../../src/testing/memory/memory-channel.ts';
+import { type MemoryStore, memoryStore } from '../../src/testing/memory/memory-store.ts';
+import { CLIENT_ENTRY_POINTS, PARTS } from '../stress/permissions/entry-points/client-entry-points.ts';
+import { captureWarnings } from '../support/capture-output.ts';
+import { until } from '../support/until.ts';
+import { ticket, tickets } from './collection/fixture.ts';
+import { clientOf, refusingEndpoint } from './fixture.ts';
+
+const LOCK = { fence: 'a lock' };
+const MEMBER_CHANGE = { fence: 'cluster member-change' };
+const RECEIVE = { fence: 'receive()', timeoutMs: 'receive()' };
+/** The options that a write ignores, each with the name that its warning gives the call. It honours all others. */
+const REPORTED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'locks.mutex().lock': LOCK,
+  'locks.mutex().tryLock': LOCK,
+  'locks.readWrite().read': LOCK,
+  'locks.readWrite().write': LOCK,
+  'locks.semaphore().acquire': LOCK,
+  'locks.semaphore().tryAcquire': LOCK,
+  'locks.election().campaign': LOCK,
+  'locks.barrier().hold': LOCK,
+  'locks.barrier().wait': LOCK,
+  'past.compact': { fence: 'kvorum-past compact' },
+  'past.keep': { fence: 'kvorum-past keep' },
+  'past.erase': { fence: 'kvorum-past erase' },
+  'members.add': { fence: 'cluster join' },
+  'members.join': { fence: 'cluster join' },
+  'members.promote': MEMBER_CHANGE,
+  'members.demote': MEMBER_CHANGE,
+  'members.remove': MEMBER_CHANGE,
+  'members.replace': MEMBER_CHANGE,
+  'members.skipEntry': { fence: 'cluster skip-entry' },
+  'leader.transfer': { fence: 'cluster leader-transfer' },
+  'queue().receive': RECEIVE,
+  'queue().messages': RECEIVE,
+  'job().work': { fence: 'work()', timeoutMs: 'work()', signal: 'work()' },
+};
+
+/** The entry points of these methods only read. */
+const CALLS = {
+  ...CLIENT_ENTRY_POINTS,
+  transact: (client: Client) => client.transact(async (tx) => tx.put('x', 'y')),
+  'txn().commit': (client: Client) => client.txn().do(op.put('x', 'y')).commit(),
+};
+
+/** Calls a method with these options added to its last parameter. Resolves to `ok`, or to the code of its error. */
+async function outcomeOf(client: Client, name: string, options: object): Promise<string> {
+  const [, part = '', method = ''] = /^(?:(.*)\.)?(\w+)$/.exec(name) ?? [];
+  const prototype = Object.getPrototypeOf(PARTS[part]?.(client)) as Record<
+    string,
+    (...given: object[]) => unknown
+  >;
+  const original = prototype[method] as (...given: object[]) => unknown;
+  prototype[method] = function (this: unknown, ...given) {
+    prototype[method] = original;
+    const last = parameterCount(original) - 1;
+    return original.apply(this, Object.assign(given, { [last]: { ...given[last], ...options } }));
+  };
+  try {
+    const result = Object(
+      (CALLS[name as keyof typeof CALLS] as (client: Client) => unknown)(client),
+    ) as object;
+    await (Symbol.asyncIterator in result
+      ? (result as AsyncIterableIterator<unknown>).next()
+      : Promise.resolve(result));
+    return 'ok';
+  } catch (error) {
+    return (error as StoreError).code;
+  }
+}
+
+/** Unlike `length`, this also counts the parameters that have defaults. */
+function parameterCount(method: unknown): number {
+  let [depth, count] = [0, 1];
+  for (const sign of String(method)) {
+    if ('({['.includes(sign)) depth++;
+    if (')}]'.includes(sign) && --depth === 0) break;
+    if (sign === ',' && depth === 1) count++;
+  }
+  return count;
+}
+
+/** Returns a store in which the methods that read first find something to write. */
+async function storeFor(name: string): Promise<MemoryStore> {
+  const store = memoryStore({ time: 'virtual' });
+  onTestFinished(() => store.close());
+  // A query would otherwise define its index.
+  if (name.startsWith('collection().')) await store.collection(tickets).insert(ticket(1));
+  if (name === 'shop.users.startSession') await outcomeOf(store, 'shop.users.register', {});
+  return store;
+}
+
+async function isWrite(name: string): Promise<boolean> {
+  const store = await storeFor(name);
+  const spies = [
+    vi.spyOn(MemoryChannel.prototype, 'command'),
+    vi.spyOn(MemoryChannel.prototype, 'adminChange'),
+  ];
+  const hasSent = (): boolean => spies.some(({ mock }) => mock.calls.length > 0);
+  let hasEnded = name.endsWith('watch');
+  void outcomeOf(store, name, {}).then(() => (hasEnded = true));
+  await setImmediate();
+  await until(`${name} ends or sends a command`, () => hasEnded || hasSent());
+  const isSending = hasSent();
+  for (const spy of spies) spy.mockRestore();
+  await store.close();
+  return isSending;
+}
+
+test('every write honours or reports fence, timeoutMs and signal, and reports an unknown option', async () => {
+  const warnings = captureWarnings();
+  const hasWarning = (text: string): boolean => warnings.some(({ message }) => message.includes(text));
+  const names = Object.entries(CALLS).flatMap(([name, call]) => (typeof call === 'string' ? [] : name));
+  const writes: string[] = [];
+  for (const name of names) if (await isWrite(name)) writes.push(name);
+  expect(writes).toEqual(expect.arrayContaining([...Object.keys(REPORTED), 'kv.put', 'collection().update']));
+  expect(warnings).toEqual([]);
+
+  // Without a node, a call ends only by its own options, since the client's timeout is longer than the test's.
+  const endpoint = await refusingEndpoint();
+  const unreachable = (): Client => clientOf([endpoint], { timeoutMs: 3_600_000 });
+  for (const [at, name] of writes.entries()) {
+    const fenced = async (isHeld: boolean | undefined): Promise<string> => {
+      const store = await storeFor(name);
+      const held = await store.locks.mutex('fence').lock();
+      if (isHeld === false) await held.release();
+      return outcomeOf(store, name, isHeld === undefined ? {} : { fence: held.fence });
+    };
+    const honours = {
+      async fence() {
+        // `ready` changes no data, and refuses the option.
+        if (name === 'collection().ready') return expect(await fenced(true)).toBe('BAD_REQUEST');
+        expect([name, await fenced(false), await fenced(true)]).toEqual([
+          name,
+          'LOCK_GONE',
+          await fenced(undefined),
+        ]);
+      },
+      async timeoutMs() {
+        expect(`${name} ${await outcomeOf(unreachable(), name, { timeoutMs: 5 })}`).toMatch(
+          / (?:UNREACHABLE|TIMEOUT)$/,
+        );
+      },
+      async signal() {
+        const stop = new AbortController();
+        const outcome = outcomeOf(unreachable(), name, { signal: stop.signal });
+        await setImmediate();
+        stop.abort();
+        expect([name, await outcome]).toEqual([name, 'ABORTED']);
+      },
+    };
+    const values = { fence: { lock: 'x', token: 1 }, timeoutMs: 5, signal: new AbortController().signal };
+    for (const option of ['fence', 'timeoutMs', 'signal'] as const) {
+      const call = REPORTED[name]?.[option];
+      if (call === undefined) await honours[option]();
+      else {
+        void outcomeOf(unreachable(), name, { [option]: values[option] });
+        await until(`${name} reports ${option}`, () => hasWarning(`${call} has no option "${option}"`));
+      }
+    }
+    let outcome: string | undefined;
+    void outcomeOf(unreachable(), name, { [`unknown${at}`]: 1 }).then((code) => (outcome = code));
+    await until(
+      `${name} reports an unknown option`,
+      () => outcome === 'BAD_REQUEST' || hasWarning(`"unknown${at}"`),
+    );
+  }
+  const expected = Object.values(REPORTED).flatMap((each) =>
+    Object.entries(each).map(([option, call]) => `${call} has no option "${option}"`),
+  );
+  expect(
+    warnings.filter(
+      ({ message }) =>
+        !/"unknown|waiting for the store/.test(message) && !expected.some((each) => message.startsWith(each)),
+    ),
+  ).toEqual([]);
+});
