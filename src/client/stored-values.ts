@@ -69,7 +69,7 @@ export function warnIfChanged(
   const place = path.length === 0 ? 'is' : `has at ${path.join('.')}`;
   const message = `${what} ${place} ${kind}, which is not read back as it was written: convert it to plain data or a Uint8Array`;
   // The steps and list items of a loop differ only in their numbers.
-  warnOnce('KVORUM_VALUE_CHANGED', message, message.replaceAll(/\d+/g, ''));
+  warnOnce(message, { code: 'KVORUM_VALUE_CHANGED', subject: message.replaceAll(/\d+/g, '') });
 }
 
 /** Returns a value that was read, with its bytes as `Buffer`s if the schema has fewer issues with those. */

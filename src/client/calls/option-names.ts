@@ -116,10 +116,9 @@ function nameOf(machine: string, body: () => unknown): string {
 
 function warn(name: string, call: string, known: object): void {
   const advice = suggestion(name, Object.keys(known));
-  warnOnce(
-    'KVORUM_UNKNOWN_OPTION',
-    `${call} has no option ${JSON.stringify(name)}, so it has no effect${advice}`,
-  );
+  warnOnce(`${call} has no option ${JSON.stringify(name)}, so it has no effect${advice}`, {
+    code: 'KVORUM_UNKNOWN_OPTION',
+  });
 }
 
 function suggestion(name: string, known: readonly string[]): string {

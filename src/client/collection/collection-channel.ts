@@ -139,10 +139,9 @@ export class CollectionChannel {
       if (!result.failedIndexes.includes(name)) continue;
       const effect = unique ? 'enforces no uniqueness' : 'serves no queries';
       const index = `the index ${name} of ${JSON.stringify(this.defined.name)}`;
-      warnOnce(
-        'KVORUM_INDEX_FAILED',
-        `${index} has failed, and ${effect}: ready() builds it again, or says why it cannot`,
-      );
+      warnOnce(`${index} has failed, and ${effect}: ready() builds it again, or says why it cannot`, {
+        code: 'KVORUM_INDEX_FAILED',
+      });
     }
   }
 

@@ -153,7 +153,7 @@ export class DocumentShape {
     const restored = foreign.restore(output, changed, patch) as Fieldset;
     for (const path of foreign.stale.slice(0, 1)) {
       const message = `${path} of ${this.#what} keeps its value, because the schema computes it from a value that it would transform twice: compute it in derive()`;
-      warnOnce('KVORUM_STALE_VALUE', message);
+      warnOnce(message, { code: 'KVORUM_STALE_VALUE' });
     }
     return this.#withDerived(restored);
   }

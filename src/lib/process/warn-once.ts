@@ -3,7 +3,10 @@ const SUBJECTS_MAX = 1_000;
 const WARNED = new Set<string>();
 
 /** Emits a process warning, unless there has been one with this code and subject. */
-export function warnOnce(code: string, message: string, subject: string = message): void {
+export function warnOnce(
+  message: string,
+  { code, subject = message }: { readonly code: string; readonly subject?: string },
+): void {
   const known = `${code} ${subject}`;
   if (WARNED.has(known)) return;
   const [oldest = ''] = WARNED;

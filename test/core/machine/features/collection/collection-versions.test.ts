@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { COLLECTIONS } from '../../../../../src/core/machine/features/collection/collection-requests.ts';
+import { type Txn, TXN_PARTS_MAX } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
+import { createTxn } from '../../../../../src/core/machine/root/txn/txn.ts';
+import { PROTOCOL_13, SINCE } from '../../../../../src/lib/base/version.ts';
+import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
+import { Store } from '../../store.ts';
+import { definitionOn, writeOf } from './stored-documents.ts';
+
+test('from cluster version 14, the result of a write names the failed indexes', () => {
+  const store = new Store(builtInMachines());
+  store.tick({ raiseTo: PROTOCOL_13 });
+  for (const id of [1, 2]) store.run(COLLECTIONS, writeOf({ id, email: 'same' }));
+  const write = writeOf({ id: 3 }, definitionOn('email'));
+  expect(store.run(COLLECTIONS, write)).not.toHaveProperty('failedIndexes');
+  expect(store.upgrade().run(COLLECTIONS, write)).toHaveProperty('failedIndexes', ['by-email']);
+});
+
+test('a transaction with more parts than version 13 parses needs version 14', () => {
+  const machine = createTxn(new Map(builtInMachines().map((each) => [each.name, each])));
+  const versionFor = (length: number): number | undefined => {
+    const success = Array.from({ length }, (_, id) => ({
+      kind: 'command',
+      machine: COLLECTIONS,
+      body: writeOf({ id }),
+    }));
+    return machine.since?.((machine.parseCommand({ kind: 'txn', success }) as { value: Txn }).value);
+  };
+  expect([TXN_PARTS_MAX, TXN_PARTS_MAX + 1].map(versionFor)).toEqual([
+    PROTOCOL_13,
+    SINCE.largeDocumentTransactions,
+  ]);
+});
