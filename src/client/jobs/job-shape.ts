@@ -48,15 +48,15 @@ export function shapeOf(what: string, schema: JobSchema = {}): Shape<unknown> {
  *
  * @throws StoreError BAD_REQUEST if the value contains itself
  */
-export function serialize(
-  what: string,
-  value: unknown,
-  options: { readonly hasSchema: boolean } = { hasSchema: false },
-): string {
+export function serialize(what: string, value: unknown): string {
+  const text = toText(what, value);
+  warnIfChanged(what, value, { hasSchema: false });
+  return text;
+}
+
+function toText(what: string, value: unknown): string {
   try {
-    const text = toTypedJson(value);
-    warnIfChanged(what, value, options);
-    return text;
+    return toTypedJson(value);
   } catch (error) {
     throw new StoreError('BAD_REQUEST', `${what} cannot be stored as JSON: ${errorMessage(error)}`);
   }
@@ -72,9 +72,10 @@ function shapeOfSchema(what: string, schema: StandardSchema): Shape<unknown> {
     isOpaque: true,
     read,
     write(value) {
-      const text = serialize(what, value, { hasSchema: true });
+      const text = toText(what, value);
       // Validates what the reader will see, so that a value that JSON cannot hold fails in the writer.
       read(text);
+      warnIfChanged(what, value, { hasSchema: true });
       return text;
     },
   };

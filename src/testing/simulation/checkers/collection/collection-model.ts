@@ -131,7 +131,14 @@ export class CollectionModel {
     const expiresMs = ttlMs === undefined ? before?.expiresMs : ttlMs > 0 ? timeMs + ttlMs : undefined;
     collection.documents.set(ticket.id, { ticket, revision, expiresMs });
     this.changes.push([`${write.collection}/${ticket.id}`, ticket]);
-    return { kind: 'written', created: before === undefined };
+    const failedIndexes = [...collection.indexes].flatMap(([name, { state }]) =>
+      state === 'failed' ? name : [],
+    );
+    return {
+      kind: 'written',
+      created: before === undefined,
+      ...(failedIndexes.length > 0 && { failedIndexes }),
+    };
   }
 }
 
