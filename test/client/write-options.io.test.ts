@@ -116,71 +116,78 @@ async function isWrite(name: string): Promise<boolean> {
   return isSending;
 }
 
-test('every write honours or reports fence, timeoutMs and signal, and reports an unknown option', async () => {
-  const warnings = captureWarnings();
-  const hasWarning = (text: string): boolean => warnings.some(({ message }) => message.includes(text));
-  const names = Object.entries(CALLS).flatMap(([name, call]) => (typeof call === 'string' ? [] : name));
-  const writes: string[] = [];
-  for (const name of names) if (await isWrite(name)) writes.push(name);
-  expect(writes).toEqual(expect.arrayContaining([...Object.keys(REPORTED), 'kv.put', 'collection().update']));
-  expect(warnings).toEqual([]);
+const NAMES = Object.entries(CALLS).flatMap(([name, call]) => (typeof call === 'string' ? [] : name));
+const EXPECTED_WARNINGS = Object.values(REPORTED).flatMap((each) =>
+  Object.entries(each).map(([option, call]) => `${call} has no option "${option}"`),
+);
+/** The warnings of each test so far. A process gives each warning only once, and methods may share one. */
+const CAPTURED: (readonly Error[])[] = [];
+const hasWarning = (text: string): boolean => CAPTURED.flat().some(({ message }) => message.includes(text));
 
+test('the methods that send a command are the writes', async () => {
+  const found: boolean[] = [];
+  for (const name of ['kv.put', 'collection().update', 'members.add', 'kv.get'])
+    found.push(await isWrite(name));
+  expect([found, NAMES]).toEqual([[true, true, true, false], expect.arrayContaining(Object.keys(REPORTED))]);
+});
+
+test.each(NAMES)('%s, if it writes, honours or reports each option', async (name) => {
+  const warnings = captureWarnings();
+  CAPTURED.push(warnings);
+  if (await isWrite(name)) await checkOptions(name);
+  const others = warnings.filter(
+    ({ message }) => !EXPECTED_WARNINGS.some((each) => message.startsWith(each)),
+  );
+  expect(others.filter(({ message }) => !/"unknown|waiting for the store/.test(message))).toEqual([]);
+});
+
+async function checkOptions(name: string): Promise<void> {
   // Without a node, a call ends only by its own options, since the client's timeout is longer than the test's.
   const endpoint = await refusingEndpoint();
   const unreachable = (): Client => clientOf([endpoint], { timeoutMs: 3_600_000 });
-  for (const [at, name] of writes.entries()) {
-    const fenced = async (isHeld: boolean | undefined): Promise<string> => {
-      const store = await storeFor(name);
-      const held = await store.locks.mutex('fence').lock();
-      if (isHeld === false) await held.release();
-      return outcomeOf(store, name, isHeld === undefined ? {} : { fence: held.fence });
-    };
-    const honours = {
-      async fence() {
-        // `ready` changes no data, and refuses the option.
-        if (name === 'collection().ready') return expect(await fenced(true)).toBe('BAD_REQUEST');
-        expect([name, await fenced(false), await fenced(true)]).toEqual([
-          name,
-          'LOCK_GONE',
-          await fenced(undefined),
-        ]);
-      },
-      async timeoutMs() {
-        expect(`${name} ${await outcomeOf(unreachable(), name, { timeoutMs: 5 })}`).toMatch(
-          / (?:UNREACHABLE|TIMEOUT)$/,
-        );
-      },
-      async signal() {
-        const stop = new AbortController();
-        const outcome = outcomeOf(unreachable(), name, { signal: stop.signal });
-        await setImmediate();
-        stop.abort();
-        expect([name, await outcome]).toEqual([name, 'ABORTED']);
-      },
-    };
-    const values = { fence: { lock: 'x', token: 1 }, timeoutMs: 5, signal: new AbortController().signal };
-    for (const option of ['fence', 'timeoutMs', 'signal'] as const) {
-      const call = REPORTED[name]?.[option];
-      if (call === undefined) await honours[option]();
-      else {
-        void outcomeOf(unreachable(), name, { [option]: values[option] });
-        await until(`${name} reports ${option}`, () => hasWarning(`${call} has no option "${option}"`));
-      }
+  const at = NAMES.indexOf(name);
+  const fenced = async (isHeld: boolean | undefined): Promise<string> => {
+    const store = await storeFor(name);
+    const held = await store.locks.mutex('fence').lock();
+    if (isHeld === false) await held.release();
+    return outcomeOf(store, name, isHeld === undefined ? {} : { fence: held.fence });
+  };
+  const honours = {
+    async fence() {
+      // `ready` changes no data, and refuses the option.
+      if (name === 'collection().ready') return expect(await fenced(true)).toBe('BAD_REQUEST');
+      expect([name, await fenced(false), await fenced(true)]).toEqual([
+        name,
+        'LOCK_GONE',
+        await fenced(undefined),
+      ]);
+    },
+    async timeoutMs() {
+      expect(`${name} ${await outcomeOf(unreachable(), name, { timeoutMs: 5 })}`).toMatch(
+        / (?:UNREACHABLE|TIMEOUT)$/,
+      );
+    },
+    async signal() {
+      const stop = new AbortController();
+      const outcome = outcomeOf(unreachable(), name, { signal: stop.signal });
+      await setImmediate();
+      stop.abort();
+      expect([name, await outcome]).toEqual([name, 'ABORTED']);
+    },
+  };
+  const values = { fence: { lock: 'x', token: 1 }, timeoutMs: 5, signal: new AbortController().signal };
+  for (const option of ['fence', 'timeoutMs', 'signal'] as const) {
+    const call = REPORTED[name]?.[option];
+    if (call === undefined) await honours[option]();
+    else {
+      void outcomeOf(unreachable(), name, { [option]: values[option] });
+      await until(`${name} reports ${option}`, () => hasWarning(`${call} has no option "${option}"`));
     }
-    let outcome: string | undefined;
-    void outcomeOf(unreachable(), name, { [`unknown${at}`]: 1 }).then((code) => (outcome = code));
-    await until(
-      `${name} reports an unknown option`,
-      () => outcome === 'BAD_REQUEST' || hasWarning(`"unknown${at}"`),
-    );
   }
-  const expected = Object.values(REPORTED).flatMap((each) =>
-    Object.entries(each).map(([option, call]) => `${call} has no option "${option}"`),
+  let outcome: string | undefined;
+  void outcomeOf(unreachable(), name, { [`unknown${at}`]: 1 }).then((code) => (outcome = code));
+  await until(
+    `${name} reports an unknown option`,
+    () => outcome === 'BAD_REQUEST' || hasWarning(`"unknown${at}"`),
   );
-  expect(
-    warnings.filter(
-      ({ message }) =>
-        !/"unknown|waiting for the store/.test(message) && !expected.some((each) => message.startsWith(each)),
-    ),
-  ).toEqual([]);
-});
+}

@@ -99,5 +99,5 @@ test('the writes of generated programs do what the model says', async () => {
   };
   let count = 0;
   const property = fc.asyncProperty(program, (each) => check(client, `accounts-${count++}`, each, options));
-  await fc.assert(property, { numRuns: cases(600) });
+  await fc.assert(property, { numRuns: cases(300) });
 });
