@@ -2,6 +2,7 @@
 
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
+import { isGone } from '../../src/apps/shop/order-steps.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { sizeOf } from '../../src/core/records/size-of.ts';
 import { TRUST_STORE_KEYS } from '../../src/lib/base/gateway-store-keys.ts';
@@ -80,6 +81,58 @@ test('a recovered node keeps its id and the services, unless its cluster had rem
   await using recovered = await begin(disks, disks.directory(3), begun!);
   expect((await recovered.kv.get('a'))?.text()).toBe('kept');
   expect(await recovered.registry.lookup('api')).toMatchObject([{ id: 'api-1' }]);
+});
+
+/** Creates one of everything that gets an ID, and returns the IDs by kind. */
+async function issueIds(client: Client, name: string): Promise<Readonly<Record<string, number>>> {
+  const { users, products, orders } = client.shop;
+  const login = { name, email: `${name}@example.org`, password: 'correct horse' };
+  const { user } = await users.register(login).then(accepted);
+  const { session } = (await users.startSession(login))!;
+  const { product } = await products.add({ sku: name, name, priceMinor: 1, stock: 9 }).then(accepted);
+  const lines = [{ sku: name, quantity: 1 }];
+  const { order } = await orders.place({ userId: user.userId, lines }).then(accepted);
+  const { revision } = await client.kv.put(name, '');
+  await client.auth.addUser(name);
+  const { id: token } = await client.auth.createToken(name).then(accepted);
+  const job = await client.queue('jobs').send('');
+  const ids = { user: user.userId, session: session.sessionId, product: product.productId };
+  return { ...ids, order: order.orderId, revision, token, job: job.id };
+}
+
+function accepted<Reply extends { readonly kind: string }>(reply: Reply): Exclude<Reply, { kind: 'refused' }> {
+  expect(reply.kind).not.toBe('refused');
+  return reply as Exclude<Reply, { kind: 'refused' }>;
+}
+
+test('no ID is issued twice by a cluster, two restores of its backup, and a recovery', async () => {
+  await using disks = await Disks.create(2);
+  const [address = ''] = disks.addresses;
+  const node = await disks.start(1, { members: [{ id: 1, address }] });
+  await using client = connect(address, { timeoutMs: 60_000 });
+  await client.kv.put('a', '');
+  const backup = await backupFrom(address);
+  const issued = [await issueIds(client, 'lost')];
+  await client.close();
+  await node.stop();
+  const serve = async (name: string, directory: string, begun: NewClusterIdentity): Promise<void> => {
+    const started = await disks.start(1, { clusterId: begun.clusterId, members: [], directory, address });
+    await using later = connect(address, { timeoutMs: 60_000 });
+    issued.push(await issueIds(later, name));
+    // A retried cancellation of a deleted cart relies on this.
+    const last = issued.at(-1)!['order']!;
+    const isOrderGone = (id: number): Promise<boolean> => isGone({ client: later } as never, id, {});
+    expect(await Promise.all([last - 1, last, last + 1_000].map(isOrderGone))).toEqual([true, false, false]);
+    await later.close();
+    await started.stop();
+  };
+  for (const number of [8, 9]) {
+    const directory = disks.directory(number);
+    await serve(`restored${number}`, directory, await restoreBackup(Readable.from([backup]), directory));
+  }
+  await serve('recovered', disks.directory(9), (await recoverDirectory(disks.directory(9), () => true))!);
+  for (const [at, ids] of issued.slice(1).entries())
+    for (const [kind, id] of Object.entries(ids)) expect(id, kind).toBeGreaterThan(issued[at]![kind]!);
 });
 
 test.each([

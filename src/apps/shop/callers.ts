@@ -42,12 +42,12 @@ export interface Gates {
 
 const ANYONE: Caller = { isStaff: false, isAdmin: false, keyOwner: 0 };
 /**
- * The caller for any application with the service key. Its `keyOwner` cannot collide with a user id: user ids are
- * log indexes, which never get this high.
+ * The caller for any application with the service key. Its `keyOwner` cannot collide with a user id: user ids
+ * never get this high.
  */
 const SERVICE_CALLER: Caller = { isStaff: true, isAdmin: false, keyOwner: Number.MAX_SAFE_INTEGER - 1 };
 
-/** Lowest `keyOwner` of a gateway consumer. User ids are log indexes, which never get this high, so none can collide. */
+/** Lowest `keyOwner` of a gateway consumer. User ids never get this high, so none can collide. */
 const CONSUMER_IDS_START = 2 ** 52;
 
 const SERVICE_KEY_LENGTH_MIN = 32;

@@ -67,8 +67,7 @@ export async function changeOrder(
 }
 
 /**
- * Whether the order does not exist and never will. Order ids are log indexes, so an id above the current index may
- * still be assigned.
+ * Whether the order does not exist and never will. Order ids follow the log index, so a higher id may still be assigned.
  */
 export async function isGone(
   { client }: ShopDependencies,
@@ -77,7 +76,8 @@ export async function isGone(
 ): Promise<boolean> {
   const query = { kind: 'read-order', orderId, carts: true };
   const { result, index } = await client.machine('shop').query(query, pickOptions(call, CALL_OPTIONS));
-  return orderId <= index && (result as { readonly order?: Order }).order === undefined;
+  const { order, idOffset = 0 } = result as { readonly order?: Order; readonly idOffset?: number };
+  return order === undefined && orderId <= index + idOffset;
 }
 
 /** An order line in a request, which identifies the product by SKU or by id. */

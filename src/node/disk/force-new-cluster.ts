@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { CLOCK } from '../../core/machine/framework/command.ts';
 import type { Upgrade } from '../../core/machine/framework/internal-command.ts';
 import { REVISIONS_SKIPPED } from '../../core/machine/framework/limits.ts';
@@ -16,9 +17,15 @@ import type { Identity } from '../storage/identity.ts';
 import type { LogStorage } from '../storage/log-storage.ts';
 import type { NodeStorages } from './storages.ts';
 
+/** The floor of revisions and IDs starts at this time, and rises by `NUMBERS_PER_MS`, faster than any cluster issues them. */
+const FLOOR_EPOCH_MS: number = Date.UTC(2026, 0, 1);
+const NUMBERS_PER_MS = 100;
+/** Keeps revisions and IDs within the 15 digits that the HTTP APIs accept, on a host whose clock is centuries ahead. */
+const FLOOR_MAX: number = 2 ** 49;
+
 /**
  * Starts a new single-node cluster if the identity has `beginsAlone`, as after `recover` or a restore from a backup.
- * Appends two log entries: one makes the node the only member, and one skips revisions. After a crash, both may be
+ * Appends two log entries: one makes the node the only member, and one skips revisions and IDs. After a crash, both may be
  * appended again, which is harmless, since the node has served nothing yet.
  *
  * @returns the replica's initial state
@@ -87,8 +94,15 @@ function newClusterCommand({ entries, tree }: Restored, { clusterId }: Identity)
   const number = numberInId(clusterId);
   const body: Upgrade = {
     raiseTo: PROTOCOL_VERSION,
-    skip: REVISIONS_SKIPPED,
+    // The random part separates two restores of one backup even if the hosts' clocks are far behind.
+    skip: REVISIONS_SKIPPED + randomInt(REVISIONS_SKIPPED),
+    floor: numberFloor(Date.now()),
     ...(number !== undefined && { number }),
   };
   return encodeLogged(msgpackCodec, { machine: CLOCK, session: undefined, body, timeMs, wallMs: Date.now() });
+}
+
+/** Returns a number above all that were issued before this time, also by a cluster from another restore of the same backup. */
+function numberFloor(wallMs: number): number {
+  return Math.min(Math.max(0, wallMs - FLOOR_EPOCH_MS) * NUMBERS_PER_MS, FLOOR_MAX);
 }

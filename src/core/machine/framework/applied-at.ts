@@ -4,7 +4,7 @@ import type { RecordTree } from '../../records/record-tree.ts';
 import type { ValueLimits } from '../../records/size-of.ts';
 import type { LoggedCommand } from './command.ts';
 import type { At, VersionedAt } from './machine.ts';
-import { readVersion, type RootState } from './root-records.ts';
+import { readIdOffset, readVersion, type RootState } from './root-records.ts';
 
 /**
  * The log position and time of one command, as a state machine sees them. The cluster version is read lazily, to
@@ -45,6 +45,11 @@ export class AppliedAt implements VersionedAt {
   /** The version of a state machine that declares none. Other machines get their `at` from `activeMachine`. */
   get version(): number {
     return 0;
+  }
+
+  /** Returns the ID for what the command creates. Unlike the log index, it is not issued again after a restore. */
+  static id(at: At): number {
+    return at.index + readIdOffset((at as AppliedAt).#tree);
   }
 
   /**

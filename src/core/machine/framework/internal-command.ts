@@ -39,6 +39,8 @@ export interface Upgrade {
    * cluster version, so that an older node, which would ignore this field, cannot apply it.
    */
   readonly skip?: number;
+  /** With `skip`, from cluster version 14: IDs are skipped too, and both they and the revision reach at least this number. */
+  readonly floor?: number;
   /** Custom state machines that every member runs. */
   readonly enable?: readonly string[];
   readonly activate?: readonly Activation[];

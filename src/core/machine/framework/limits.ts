@@ -80,8 +80,8 @@ export const STORE_FULL_SHARE = 0.98;
 export const STORE_RESERVE_SHARE = 0.1;
 
 /**
- * Number of revisions that a recovered or restored cluster skips, since the old cluster may have reached later
- * revisions than the records show. At 10,000 changes a second, this is about a day's worth.
+ * Minimum number of revisions and IDs that a recovered or restored cluster skips, since the old cluster may have issued
+ * later ones than the records show.
  */
 export const REVISIONS_SKIPPED = 1_000_000_000;
 

@@ -30,6 +30,7 @@ const MEMBERS = 'members';
 const MACHINES = 'machines';
 const STATE_LIMIT = 'state-limit';
 const NUMBER = 'number';
+const ID_OFFSET = 'id-offset';
 
 /** Keys of the records that backup code also needs. */
 export const STATE_KEY: string = `${SPACE}/${STATE}`;
@@ -88,6 +89,15 @@ export function writeClusterNumber(tree: RecordTree, number: number): void {
 /** Returns the number (1 to 2^32 - 1) that distinguishes clusters of the same name. Undefined before cluster version 12. */
 export function readClusterNumber(spaces: ReadSpaces): number | undefined {
   return spaces.space(SPACE).get<number>(NUMBER);
+}
+
+/** Returns what is added to a log index to form an ID. It is 0 until a restore or recovery skips IDs. */
+export function readIdOffset(spaces: ReadSpaces): number {
+  return spaces.space(SPACE).get<number>(ID_OFFSET) ?? 0;
+}
+
+export function writeIdOffset(tree: RecordTree, offset: number): void {
+  tree.space(SPACE).put(ID_OFFSET, offset);
 }
 
 /** Returns the sorted names of the enabled custom state machines. Once enabled, a machine stays enabled. */

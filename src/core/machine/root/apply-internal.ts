@@ -5,9 +5,11 @@ import type { InternalCommand, Upgrade } from '../framework/internal-command.ts'
 import type { At } from '../framework/machine.ts';
 import {
   enableMachines,
+  readIdOffset,
   readVersion,
   type RootState,
   writeClusterNumber,
+  writeIdOffset,
   writeStateLimit,
   writeVersion,
 } from '../framework/root-records.ts';
@@ -59,10 +61,16 @@ export function applyInternal(entry: AppliedEntry, before: RootState, command: I
       break;
   }
   const aged = continueErasure(entry, withEpochs(tree, before, rules.history));
-  const skip = command.kind === 'upgrade' ? (command.skip ?? 0) : 0;
-  const state = skip === 0 ? aged : skipRevisions(tree, aged, skip);
+  const state = command.kind === 'upgrade' ? skipLostNumbers(tree, aged, command) : aged;
   const outcome = { kind: 'applied', result: null, revision: state.revision, index: at.index } as const;
   return { state, outcome, added: undefined };
+}
+
+/** Skips the revisions and IDs that the predecessor of a restored or recovered cluster may have issued. */
+function skipLostNumbers(tree: RecordTree, state: RootState, { skip = 0, floor }: Upgrade): RootState {
+  if (skip === 0) return state;
+  if (floor !== undefined) writeIdOffset(tree, Math.max(readIdOffset(tree) + skip, floor - state.index));
+  return skipRevisions(tree, state, Math.max(skip, (floor ?? 0) - state.revision));
 }
 
 function raiseVersion({ machines }: Rules, tree: RecordTree, { raiseTo = 0, number }: Upgrade, at: At): void {

@@ -3,6 +3,7 @@
 import { assert } from '../../../../lib/base/assert.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
 import type { Applied, At } from '../../framework/machine.ts';
 import { withPaymentStatus } from './money.ts';
 import { applyOrderChange, type OrderChange, unchanged } from './order-change.ts';
@@ -138,7 +139,7 @@ function created(records: Records, order: Order, lines: readonly OrderLine[], at
 function newOrder(userId: number, state: OrderState, lines: readonly OrderLine[], at: At): Order {
   const totalMinor = totalOf(lines);
   assert(Number.isSafeInteger(totalMinor), 'limits keep the total a safe integer');
-  const first = { orderId: at.index, userId, ...firstLineFields(lines), totalMinor };
+  const first = { orderId: AppliedAt.id(at), userId, ...firstLineFields(lines), totalMinor };
   const order: Order = { ...first, state, createdWallMs: at.wallMs };
   return at.clusterVersion < SINCE.carts ? order : { ...order, lines };
 }

@@ -3,13 +3,14 @@
  * - `o/<id>` stores an order or a cart.
  * - `ou/<user>/<id>` indexes orders by user.
  * - `ol/<list>/<index>/<id>` indexes orders by state, from cluster version 6 on. `list` is the state; an order with a
- *   refund due is also listed under `due`. `index` is the log index of the command that moved the order to its state.
+ *   refund due is also listed under `due`. `index` is the order's `stateIndex`.
  * - `ot/…` indexes orders by creation time: see `order-time-index.ts`.
  */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
 import { addDeadline, removeDeadline } from './deadlines.ts';
 import { idsByTime, type TimedSelection, timeKeys } from './order-time-index.ts';
@@ -31,7 +32,7 @@ export function linesOf({
   return lines ?? [{ productId, productName, priceMinor, quantity }];
 }
 
-/** Stores an order. Returns it with its new revision and the log index of its last state change. */
+/** Stores an order. Returns it with its new revision and `stateIndex`. */
 export function putOrder(records: Records, before: Order | undefined, after: Order, at: At): Order {
   const { orderId, userId } = after;
   if (before === undefined) records.put(`ou/${orderedKey(userId)}/${orderedKey(orderId)}`, 1);
@@ -39,7 +40,7 @@ export function putOrder(records: Records, before: Order | undefined, after: Ord
     records.put(orderKey(orderId), after);
     return after;
   }
-  const stateIndex = before?.state === after.state ? (before.stateIndex ?? orderId) : at.index;
+  const stateIndex = before?.state === after.state ? (before.stateIndex ?? orderId) : AppliedAt.id(at);
   const order: Order = { ...after, lines: linesOf(after), stateIndex, modRevision: at.revision };
   updateIndexes(records, before, order, at);
   records.put(orderKey(orderId), order);

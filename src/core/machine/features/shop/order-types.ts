@@ -92,7 +92,7 @@ export interface Order {
   readonly refunds?: readonly Refund[];
   /** Amount that the shop owes the customer and has not refunded yet. Absent if there is none. */
   readonly refundDueMinor?: number;
-  /** Log index of the command that moved the order to its current state. */
+  /** Position of the command that moved the order to its current state, in the sequence of ids. */
   readonly stateIndex?: number;
   /** Revision of the last change. Absent if that change predates cluster version 6. */
   readonly modRevision?: number;

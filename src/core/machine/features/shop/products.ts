@@ -2,6 +2,7 @@ import { assert, unreachable } from '../../../../lib/base/assert.ts';
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
 import { SUPPLIED_MAX } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { refuse } from './refusal.ts';
@@ -90,7 +91,7 @@ function addProduct(
   if (sku !== undefined && findProduct(records, sku) !== undefined) return skuTaken(sku);
   const pieces = { stock, reserved: 0, sold: 0, supplied: stock };
   const product: Product = {
-    productId: at.index,
+    productId: AppliedAt.id(at),
     ...(sku !== undefined && { sku }),
     name,
     description,

@@ -1,6 +1,8 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
 import type { ReadRecords } from '../../../records/records.ts';
+import type { ReadSpaces } from '../../../records/spaces.ts';
 import { page } from '../../framework/page.ts';
+import { readIdOffset } from '../../framework/root-records.ts';
 import type { Steps } from '../../framework/steps.ts';
 import { archiveFilesAfter, readArchiveSummary } from './archive/archive-records.ts';
 import { listEvents } from './change-log.ts';
@@ -17,7 +19,7 @@ import { findUser, readUser } from './users.ts';
 type QueryOf<Kind> = Extract<ShopQuery, { readonly kind: Kind }>;
 
 /** Runs a query of the shop. A list query is a generator (`Steps`), so that the caller can pause between items. */
-export function queryShop(records: ReadRecords, query: ShopQuery): ShopQueryResult | Steps<ShopQueryResult> {
+export function queryShop(records: ReadRecords, query: ShopQuery, spaces?: ReadSpaces): ShopQueryResult | Steps<ShopQueryResult> {
   switch (query.kind) {
     case 'read-settings':
       return { kind: 'settings', settings: readSettings(records) };
@@ -43,7 +45,7 @@ export function queryShop(records: ReadRecords, query: ShopQuery): ShopQueryResu
     case 'list-products':
       return listProducts(records, query);
     case 'read-order':
-      return readOneOrder(records, query);
+      return readOneOrder(records, query, spaces);
     case 'list-orders':
       return listOrders(records, query);
     case 'find-orders':
@@ -87,12 +89,15 @@ function* listProducts(
 function readOneOrder(
   records: ReadRecords,
   { orderId, carts = false }: QueryOf<'read-order'>,
+  spaces: ReadSpaces | undefined,
 ): ShopQueryResult {
   const order = readLiveOrder(records, orderId);
+  const idOffset = order === undefined && spaces !== undefined ? readIdOffset(spaces) : 0;
   return {
     kind: 'order',
     ...optionalField('order', order?.state === 'cart' && !carts ? undefined : order),
     ...optionalField('archivedIds', readArchiveSummary(records).orderIds),
+    ...(idOffset > 0 && { idOffset }),
   };
 }
 

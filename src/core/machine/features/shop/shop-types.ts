@@ -1,6 +1,6 @@
 /**
- * Commands, queries, results and events of the state machine `shop`. The id of a user, product or order is the log
- * index of the command that created it, so ids are unique across all three kinds. Money is in minor units (cents).
+ * Commands, queries, results and events of the state machine `shop`. The id of a user, product or order follows from the log
+ * index of the command that created it (`AppliedAt.id`), so ids are unique across all three kinds. Money is in minor units (cents).
  */
 
 import type { PasswordHash } from '../../../../lib/base/password-hash.ts';
@@ -253,6 +253,8 @@ export type ShopQueryResult =
       readonly order?: Order;
       /** Lowest and highest id of all archived orders. Absent if there are none. */
       readonly archivedIds?: ArchivedRange;
+      /** If there is no such order, in a restored or recovered cluster: a new id is the log index plus this. */
+      readonly idOffset?: number;
     }
   | ({ readonly kind: 'archives' } & ArchivePage)
   | {

@@ -25,6 +25,7 @@ import { applyUserCommand } from './users.ts';
 export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_REQUESTS, {
   apply: applyShop,
   query: queryShop,
+  spacesFor: ({ kind }) => [SHOP_REQUESTS.name, ...(kind === 'read-order' ? ['root'] : [])],
   expire: expireShop,
   nextDeadlineMs: nextShopDeadlineMs,
   upgrade: upgradeShop,

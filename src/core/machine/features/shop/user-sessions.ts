@@ -6,6 +6,7 @@
 
 import { binaryText, orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { addDeadline, removeDeadline } from './deadlines.ts';
 import { refuse, unknownUser } from './refusal.ts';
@@ -45,7 +46,7 @@ export function startSession(
   const surplus = others.slice(0, Math.max(0, others.length + 1 - SESSIONS_OF_USER_MAX));
   const ended = surplus.map((record) => remove(records, record));
   const session: ShopSession = {
-    sessionId: at.index,
+    sessionId: AppliedAt.id(at),
     userId,
     ...(label !== undefined && { label }),
     startedWallMs: at.wallMs,

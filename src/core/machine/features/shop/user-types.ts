@@ -22,7 +22,7 @@ export interface User {
 
 /** A login session. Only the user has the session token; the state machine stores the token's hash. */
 export interface ShopSession {
-  /** Log index of the command that started the session. */
+  /** Increases with each session that is started. */
   readonly sessionId: number;
   readonly userId: number;
   /** Device or application that uses the session, such as the name of a browser. */

@@ -2,6 +2,7 @@ import { unreachable } from '../../../../lib/base/assert.ts';
 import { orderedKey } from '../../../../lib/base/binary-string.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { addDeadline } from './deadlines.ts';
 import { refuse, type Refused, unknownUser } from './refusal.ts';
@@ -75,7 +76,7 @@ function registerUser(records: Records, command: CommandOf<'register-user'>, at:
   if (ownerOfName(records, name) !== undefined) return nameTaken(name);
   if (ownerOfEmail(records, email) !== undefined) return emailTaken(email);
   const user: UserRecord = {
-    userId: at.index,
+    userId: AppliedAt.id(at),
     name,
     email,
     ...(displayName !== undefined && { displayName }),

@@ -192,7 +192,7 @@ function forbidSource(source: string): never {
 
 function sourceError(source: string): MachineRuleError {
   const instead = /random|generate/i.test(source)
-    ? 'let the caller send a random value, or use at.index'
+    ? 'let the caller send a random value, or use at.revision'
     : 'use at.timeMs or at.wallMs';
   return new MachineRuleError(`${source} differs between nodes: ${instead}`);
 }

@@ -170,7 +170,7 @@ function addToken(
   if (table.getToken(records, key) !== undefined)
     return refuse('token-exists', 'the store has this token already');
   const token: TokenRecord = {
-    id: at.index,
+    id: AppliedAt.id(at),
     user,
     createdWallMs: at.wallMs,
     ...(label !== undefined && { label }),
@@ -179,7 +179,7 @@ function addToken(
     ...(ttlMs !== undefined && { deadlineMs: at.timeMs + ttlMs, endsWallMs: at.wallMs + ttlMs }),
   };
   table.putToken(records, key, token);
-  return { result: { kind: 'token', id: at.index }, events: [eventOf('token', String(at.index))] };
+  return { result: { kind: 'token', id: token.id }, events: [eventOf('token', String(token.id))] };
 }
 
 function endToken(records: Records, id: number): Applied<AuthResult> {

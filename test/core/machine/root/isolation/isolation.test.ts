@@ -189,7 +189,7 @@ test('a machine without a version gets one warning for each source', async () =>
   await until('both are reported', () => warnings.length >= 2);
   expect(warnings.map(({ message }) => message)).toEqual([
     'user: Date.now() differs between nodes: use at.timeMs or at.wallMs',
-    'user: crypto.randomUUID() differs between nodes: let the caller send a random value, or use at.index',
+    'user: crypto.randomUUID() differs between nodes: let the caller send a random value, or use at.revision',
   ]);
 });
 
