@@ -86,6 +86,8 @@ export const OPERATION_STATUS: Readonly<Record<string, ExitStatus>> = {
   NOT_FOUND: EXIT.notFoundOrFalse,
   IDENTITY_MISMATCH: EXIT.denied,
   CHANGED: EXIT.conflict,
+  S3_DENIED: EXIT.denied,
+  S3_UNREACHABLE: EXIT.notReachable,
 };
 
 type Meanings = Readonly<Record<number, string>>;

@@ -198,9 +198,12 @@ function licences(modules) {
     .toSorted((one, other) => one.localeCompare(other))
     .map((path) => {
       const { name, version } = JSON.parse(readFileSync(join(path, 'package.json'), 'utf8'));
-      const file = readdirSync(path).find((each) => /^licen[cs]e/i.test(each));
-      if (file === undefined || !existsSync(join(path, file))) throw new Error(`${name} has no licence file`);
-      return `${name} ${version}\n\n${readFileSync(join(path, file), 'utf8').trim()}\n`;
+      // The packages of the AWS SDK share one licence, whose file some of them lack.
+      const folder = name.startsWith('@aws-sdk/') ? join(path, '..', 'core') : path;
+      const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
+      if (file === undefined || !existsSync(join(folder, file)))
+        throw new Error(`${name} has no licence file`);
+      return `${name} ${version}\n\n${readFileSync(join(folder, file), 'utf8').trim()}\n`;
     })
     .join('\n----\n\n');
 }

@@ -4,6 +4,7 @@ import { isRecord } from '../../src/lib/base/is-object.ts';
 import { nearestWord } from '../../src/lib/config/nearest-word.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { readYesNo } from '../../src/lib/text/read-yes-no.ts';
+import { isS3Address } from '../../src/lib/text/s3-address.ts';
 import type { ProgramKind } from '../supervisor/program-kinds.ts';
 import type { Fields } from './site-file.ts';
 
@@ -128,6 +129,7 @@ function resolveSetting(declared: Field, sources: FieldSources, faults: Settings
     given === undefined ? { kind: 'file', path: place } : { kind: 'derived', from: given.from };
   try {
     const texts = textsOf(declared, written === undefined ? given?.value : fields[written]);
+    if (texts.some(isS3Address)) return { ...common, isPath: false, texts, origin };
     const fault =
       isPath && (given === undefined || given.from === field)
         ? texts.map(findPathError).find((each) => each !== undefined)

@@ -11,6 +11,7 @@ import type { NodeId } from '../lib/base/flavor.ts';
 import type { Alarm, MemberAddress, NodeStatus } from '../wire/client-frames.ts';
 import { backupAlarms } from './backup/backup-alarm.ts';
 import type { BackupState } from './backup/backup-file.ts';
+import { lastCommandWallMs } from './backup/describe-entries.ts';
 import { type LogHealth, logHealth } from './backup/log-health.ts';
 import type { MembershipView } from './clients/admin-handler.ts';
 import type { ClientHub } from './clients/client-hub.ts';
@@ -92,6 +93,7 @@ export class NodeView {
         earlierClients: hub.earlierClients,
         ownMachines: config.machines.length,
         wallMs: Date.now(),
+        clusterWallMs: this.#clusterWallMs,
         ...metrics.stages.diskCounts,
       },
     );
@@ -108,19 +110,25 @@ export class NodeView {
       ...(clusterNumber !== undefined && { clusterNumber }),
       revision,
       position: replica.applied,
-      takenMs: Date.now(),
+      // A follower's clock may be slightly behind, but a backup must not seem older than its contents.
+      takenMs: Math.max(this.#clusterWallMs, lastCommandWallMs(replica)),
     };
     return { header, view: replica.records.view() };
   }
 
+  get #clusterWallMs(): number {
+    const now = { monotonicMs: performance.now(), wallMs: Date.now() };
+    return this.core?.replica.clusterWallMs(now) ?? now.wallMs;
+  }
+
   get #backupAges(): BackupAges {
     const tree = this.core?.replica.records;
-    return tree === undefined ? { ageMs: undefined, late: [] } : backupAges(tree, Date.now());
+    return tree === undefined ? { ageMs: undefined, late: [] } : backupAges(tree, this.#clusterWallMs);
   }
 
   get #logHealth(): LogHealth {
     const tree = this.core?.replica.records;
-    return tree === undefined ? { counts: {}, alarms: [] } : logHealth(tree, Date.now());
+    return tree === undefined ? { counts: {}, alarms: [] } : logHealth(tree, this.#clusterWallMs);
   }
 
   /** Set while this node cannot apply an entry within the time limit for custom state machines. */

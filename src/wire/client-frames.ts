@@ -197,9 +197,10 @@ export interface NodeStatus {
    * - `openPorts`: 1 if nodes on other hosts may join through this node without a certificate
    * - `backupAgeMs`: age of the last successful backup; absent if there is none
    * - `backupLogAgeMs`, `backupLogGaps`: age of the last shipped log segment, and number of gaps; absent without continuous backup
-   * - `recoverableFromMs`, `recoverableToMs`, `recoverableFromRevision`, `recoverableToRevision`: the latest range of point-in-time restore
+   * - `recoverableFromMs`, `recoverableToMs`, `recoverableFromRevision`, `recoverableToRevision`: the current range of point-in-time restore
+   * - `recoverableVerified`: 1 if that range was verified at its destination, and 0 if the destination is a command
    * - `earlierClients`: connections from clients of earlier releases
-   * - `wallMs`: the node's wall clock
+   * - `wallMs`, `clusterWallMs`: the node's wall clock, and the cluster's
    * - `slowLogSyncs`: number of `logSyncs` that took more than 100 ms
    * - `storeAlarms`: number of alarms about the store, which come first in `alarms`
    * - `quotaAlarms`: number of alarms about key quotas, which come next

@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DrillCluster } from '../../cluster/drill-cluster.ts';
@@ -8,6 +7,7 @@ import { startNode } from '../../src/node/node.ts';
 import { LogStore } from '../../src/node/storage/log/log-store.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { createScheduler, FastForwardClock, openCluster } from '../operations/backup/scheduler-fixture.ts';
+import { storedBackup } from '../support/stored-backup.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 import { run } from './run-cli.ts';
@@ -49,7 +49,7 @@ test('a restore also warns of an erasure in a cluster that was restored from the
   const clock = new FastForwardClock('2026-01-01T12:00Z');
   const report = await createScheduler(client, folder, clock).scheduler.runOnce(new AbortController().signal);
   const backup = join(folder, report!.file);
-  await using successor = await DrillCluster.start(createReadStream(backup), undefined);
+  await using successor = await DrillCluster.start(storedBackup(backup), undefined);
   await using later = connect(successor.address);
   await later.kv.delete('person/1');
   await later.past.erase();

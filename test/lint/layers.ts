@@ -57,7 +57,7 @@ export const LAYERS: readonly Layer[] = [
     path: 'src/operations',
     imports: [...SERVICES, 'src/wire', 'src/node'],
     declarations: true,
-    packages: ['age-encryption'],
+    packages: ['@aws-sdk/client-s3', '@scure/base', 'age-encryption'],
   },
   { path: 'src/index.ts', imports: ['src/lib', 'src/core', 'src/wire', 'src/node', 'src/client'] },
   {
@@ -141,6 +141,16 @@ export const FEATURE_IMPORTS: readonly {
     file: `${REPLICA}/maintenance/preferred-leaders.ts`,
     features: ['leader', 'maintenance'],
     reason: "the leader's half of preferred leaders, which needs Raft",
+  },
+  {
+    file: 'src/operations/backup/undo/document-subject.ts',
+    features: ['collection'],
+    reason: 'writes documents back without a schema',
+  },
+  {
+    file: 'src/node/backup/replayed-items.ts',
+    features: ['collection'],
+    reason: 'reads the documents to undo',
   },
   {
     file: 'src/node/backup/backup-counts.ts',

@@ -97,10 +97,12 @@ async function issueIds(client: Client, name: string): Promise<Readonly<Record<s
   const { id: token } = await client.auth.createToken(name).then(accepted);
   const job = await client.queue('jobs').send('');
   const ids = { user: user.userId, session: session.sessionId, product: product.productId };
-  return { ...ids, order: order.orderId, revision, token, job: job.id };
+  return { ...ids, order: order.orderId, revision, token, job };
 }
 
-function accepted<Reply extends { readonly kind: string }>(reply: Reply): Exclude<Reply, { kind: 'refused' }> {
+function accepted<Reply extends { readonly kind: string }>(
+  reply: Reply,
+): Exclude<Reply, { kind: 'refused' }> {
   expect(reply.kind).not.toBe('refused');
   return reply as Exclude<Reply, { kind: 'refused' }>;
 }
@@ -132,7 +134,7 @@ test('no ID is issued twice by a cluster, two restores of its backup, and a reco
   }
   await serve('recovered', disks.directory(9), (await recoverDirectory(disks.directory(9), () => true))!);
   for (const [at, ids] of issued.slice(1).entries())
-    for (const [kind, id] of Object.entries(ids)) expect(id, kind).toBeGreaterThan(issued[at]![kind]!);
+    expect(Object.keys(ids).filter((kind) => ids[kind]! <= issued[at]![kind]!)).toEqual([]);
 });
 
 test.each([

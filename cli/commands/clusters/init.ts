@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import type { SiteAnswers } from '../../../cluster/site/site-files.ts';
 import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { systemCode } from '../../../src/lib/files/disk-error.ts';
+import { isS3Address } from '../../../src/lib/text/s3-address.ts';
 import { splitList } from '../../../src/lib/text/split-list.ts';
 import { hostOf, parseHosts } from '../../../src/operations/node/hosts.ts';
 import { context } from '../../context.ts';
@@ -36,7 +37,10 @@ export function addInitCommand(program: Command): void {
       .description("Generate a site's configuration and certificates")
       .option('--hosts <list>', 'names or addresses of the hosts; "this" for three nodes on this host')
       .option('--names <list>', 'host names at which clients reach the gateways; "" for none')
-      .option('--backups <folder>', 'backup directory on each host, such as a mounted disk; "" for none')
+      .option(
+        '--backups <folder>',
+        'backup directory on each host, such as a mounted disk, or an S3 address; "" for none',
+      )
       .option('--cluster-id <name>', 'name of the cluster', 'site')
       .option('--out <folder>', 'new directory for the files', 'kvorum-site')
       .option('--json', 'print JSON'),
@@ -84,9 +88,9 @@ async function readAnswers({ hosts, names, backups, clusterId }: InitFlags): Pro
       backups,
       'Which directory should hold backups, such as /mnt/backups? ',
     );
-    if (folder !== '' && !isAbsolute(folder))
+    if (folder !== '' && !isAbsolute(folder) && !isS3Address(folder))
       throw badUsage(
-        `--backups ${folder}: give an absolute path, such as /mnt/backups; for other destinations, see \`backup run --help\``,
+        `--backups ${folder}: give an absolute path, such as /mnt/backups, or s3://BUCKET/PREFIX; for other destinations, see \`backup run --help\``,
       );
     return {
       clusterId,

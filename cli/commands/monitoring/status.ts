@@ -205,7 +205,8 @@ function recoverableNotes(counts: Readonly<Record<string, number>> = {}): readon
     return 'backupLogAgeMs' in counts ? ['point-in-time restore: not before the next full backup'] : [];
   const from = { wallMs: recoverableFromMs, revision: recoverableFromRevision };
   const to = { wallMs: recoverableToMs, revision: recoverableToRevision };
-  return [`point-in-time restore: ${formatRecoverable({ from, to })}`];
+  const isVerified = counts['recoverableVerified'] !== 0;
+  return [`point-in-time restore: ${formatRecoverable({ from, to }, { isVerified })}`];
 }
 
 function noteOn({ endpoint, name = '', status, condition, error }: EvaluatedNode): readonly string[] {

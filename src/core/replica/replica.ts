@@ -287,6 +287,11 @@ export class Replica {
     return this.#state.tree;
   }
 
+  /** Returns the cluster's wall-clock time, which differs from `now` if this host's clock is wrong. */
+  clusterWallMs(now: Now): number {
+    return this.#maintenance.clock.correct(now).wallMs;
+  }
+
   /** The entry that this node cannot apply within the time limit, if there is one. */
   get stall(): Stall | undefined {
     return this.#overruns?.apply.stall;

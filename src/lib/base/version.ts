@@ -118,8 +118,10 @@ export const SINCE = {
   workflows: 13,
 
   // Version 14 (0.14.0): operating workflows, more kinds of index, and verified backups.
+  compressedBackups: 14,
   failedIndexReports: 14,
   largeDocumentTransactions: 14,
+  verifiedBackups: 14,
   workflowRuns: 14,
 } as const;
 

@@ -7,6 +7,8 @@ export interface ReplaceOptions {
   readonly mode?: number;
   /** Path of the temporary file, in the same directory. By default, the final path plus `.draft`. */
   readonly draft?: string;
+  /** Reads the temporary file back once it is closed, as FUSE mounts require. If it throws, the old file stays. */
+  readonly verify?: (draft: string) => Promise<void>;
   /** Makes the file's directory entry durable; `syncDirectory` by default. */
   readonly syncFolder?: (folder: string) => Promise<void> | void;
 }
@@ -53,7 +55,7 @@ export async function replaceFileBy<Result>(
 async function replaceNow<Result>(
   path: string,
   write: (file: FileHandle) => Promise<Result>,
-  { mode = 0o600, draft = `${path}.draft`, syncFolder = syncDirectory }: ReplaceOptions,
+  { mode = 0o600, draft = `${path}.draft`, verify, syncFolder = syncDirectory }: ReplaceOptions,
 ): Promise<Result> {
   const file = await open(draft, 'w', mode);
   let result: Result;
@@ -64,6 +66,7 @@ async function replaceNow<Result>(
     } finally {
       await file.close();
     }
+    await verify?.(draft);
     await rename(draft, path);
   } catch (error) {
     await rm(draft, { force: true }).catch(() => undefined);

@@ -1,7 +1,7 @@
 import {
   BACKUPS,
+  isVerifiable,
   type LogRange,
-  type Recoverable,
   recoverable,
 } from '../../core/machine/features/backup/backup-requests.ts';
 import { logRangesIn } from '../../core/machine/features/backup/log-ranges.ts';
@@ -19,7 +19,7 @@ export interface LogHealth {
 /** An alarm is raised after this many ms without a new segment. An idle cluster gets one every 30 s. */
 const LOG_LATE_MS = 120_000;
 
-/** Returns the most recent recoverable range and the alarms. Both are empty unless a plan ships the log. */
+/** Returns what the current destinations can restore, and the alarms. Both are empty unless a plan ships the log. */
 export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
   const ranges = logRangesIn(spaces.space(BACKUPS));
   const open = ranges.filter(({ isOpen }) => isOpen);
@@ -28,9 +28,14 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
   // See `backupAges` for why both clocks are needed.
   const ageOf = ({ reportedMs, reportedWallMs }: LogRange): number =>
     Math.max(0, Math.round(wallMs - reportedWallMs), timeMs - reportedMs);
-  const [newest] = ranges
-    .flatMap((range) => recoverable(range) ?? [])
-    .toSorted((one, other) => other.to.wallMs - one.to.wallMs);
+  const [newest] = open
+    .flatMap((range) => {
+      const points = recoverable(range);
+      return points === undefined ? [] : [{ ...points, isVerified: isVerifiable(range) }];
+    })
+    .toSorted(
+      (one, other) => Number(other.isVerified) - Number(one.isVerified) || other.to.wallMs - one.to.wallMs,
+    );
   const counts = {
     backupLogAgeMs: Math.max(...open.map(ageOf)),
     backupLogGaps: ranges.filter(({ followsGap }) => followsGap).length,
@@ -39,13 +44,13 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
       recoverableToMs: newest.to.wallMs,
       recoverableFromRevision: newest.from.revision,
       recoverableToRevision: newest.to.revision,
+      recoverableVerified: Number(newest.isVerified),
     }),
   };
   const alarms = open.flatMap((range): readonly Alarm[] => {
     const problem = problemOf(range, ageOf(range));
     if (problem === undefined) return [];
-    const last = ranges.flatMap((each) => (each.plan === range.plan && recoverable(each)) || []).at(-1);
-    const message = `the continuous backup of the plan ${range.plan} ${problem}. ${describeRange(last)}`;
+    const message = `the continuous backup of the plan ${range.plan} ${problem}. ${describeRange(range)}`;
     return [{ code: 'BACKUP_LATE', message }];
   });
   return { counts, alarms };
@@ -59,8 +64,9 @@ function problemOf({ from, followsGap }: LogRange, ageMs: number): string | unde
   return from === undefined && followsGap ? 'has a gap, and waits for a new full backup' : undefined;
 }
 
-function describeRange(range: Recoverable | undefined): string {
-  if (range === undefined) return 'Only full backups can be restored';
-  const { from, to } = range;
+function describeRange(range: LogRange): string {
+  const points = recoverable(range);
+  if (points === undefined) return '`npx kvorum backup list` shows what can be restored';
+  const { from, to } = points;
   return `It can restore ${timestampText(from.wallMs)} to ${timestampText(to.wallMs)} UTC (revision ${to.revision})`;
 }

@@ -1,4 +1,4 @@
-import { CLOCK, type LoggedCommand } from '../../core/machine/framework/command.ts';
+import { CLOCK, type LoggedCommand, type StoreEvent } from '../../core/machine/framework/command.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import {
   readEnabledMachines,
@@ -9,8 +9,10 @@ import {
 import { createRoot, type Root } from '../../core/machine/root/root.ts';
 import { EntryProgress } from '../../core/machine/root/time-limit/entry-progress.ts';
 import { decodeToApply } from '../../core/machine/root/txn/txn-chunks.ts';
+import { readEvents } from '../../core/machine/store/history/read-events.ts';
 import type { Entry, Position } from '../../core/raft/entry.ts';
 import { RecordTree } from '../../core/records/record-tree.ts';
+import type { ReadSpaces } from '../../core/records/spaces.ts';
 import { isSkipEntry } from '../../core/replica/apply/overruns/skip-entries.ts';
 import { LocalModules } from '../../core/replica/maintenance/local-modules.ts';
 import { REPLICA_LIMITS } from '../../core/replica/shared/config.ts';
@@ -30,6 +32,18 @@ export interface RecoveryTarget {
   readonly wallMs: number;
 }
 
+/** Follows the commands of a replay. */
+export interface ReplayObserver {
+  wants(machine: string, key: string): boolean;
+  /**
+   * Called after each command.
+   *
+   * @param events - undefined if they were too large for the cluster's history
+   * @param revision - the revision after the command
+   */
+  applied(events: readonly StoreEvent[] | undefined, revision: Revision, wallMs: number): void;
+}
+
 /** Point-in-time restore: loads a full backup into memory, and applies later log entries as a node would. */
 export class LogReplay {
   readonly #base: BackupHeader;
@@ -40,6 +54,7 @@ export class LogReplay {
   #position: Position;
   #wallMs: number | undefined;
   #isPastTime = false;
+  observer: ReplayObserver | undefined;
 
   private constructor(
     base: BackupHeader,
@@ -77,6 +92,16 @@ export class LogReplay {
     const { revision } = readRootState(this.#tree);
     const takenMs = this.#wallMs ?? this.#base.takenMs;
     return { ...this.#base, revision, position: this.#position, takenMs };
+  }
+
+  /** The current state. Never change it. */
+  get records(): ReadSpaces {
+    return this.#tree;
+  }
+
+  /** The log time of the current state, in ms. */
+  get timeMs(): number {
+    return readRootState(this.#tree).timeMs;
   }
 
   get hasReachedTarget(): boolean {
@@ -133,11 +158,23 @@ export class LogReplay {
     const progress = new EntryProgress();
     progress.skipped = skipped;
     progress.revisionMax = this.#target.revision;
+    const before = readRootState(this.#tree).revision;
     this.#root.apply(this.#tree, logged, position, undefined, progress);
     this.#wallMs = logged.wallMs;
+    if (this.observer !== undefined) this.#report(this.observer, before, logged.wallMs);
     if (logged.machine !== CLOCK) return;
     this.#modules.follow(this.#tree);
     this.#requireCode();
+  }
+
+  #report(observer: ReplayObserver, before: Revision, wallMs: number): void {
+    const { revision, compactedRevision } = readRootState(this.#tree);
+    if (revision === before) return observer.applied([], revision, wallMs);
+    if (compactedRevision > before) return observer.applied(undefined, revision, wallMs);
+    const { events } = readEvents(this.#tree, before + 1, Infinity, (machine, key) =>
+      observer.wants(machine, key),
+    );
+    observer.applied(events, revision, wallMs);
   }
 
   /** Every enabled state machine is needed, even if no command names it, because its timers change the state too. */

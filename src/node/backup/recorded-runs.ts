@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs';
 import { type BackupRun, BACKUPS } from '../../core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
@@ -8,8 +7,7 @@ import { readBackup } from './backup-file.ts';
 const [FROM, TO] = [`${BACKUPS}/r`, `${BACKUPS}/s`];
 
 /** Returns the successful backup runs that are recorded inside this backup file. A corrupt file yields none. */
-export async function recordedRuns(path: string): Promise<readonly BackupRun[]> {
-  const file = createReadStream(path);
+export async function recordedRuns(file: AsyncIterable<Uint8Array>): Promise<readonly BackupRun[]> {
   const runs: BackupRun[] = [];
   try {
     const { records } = await readBackup(file);
@@ -20,8 +18,6 @@ export async function recordedRuns(path: string): Promise<readonly BackupRun[]> 
     }
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-  } finally {
-    file.destroy();
   }
   return runs.filter(({ fault }) => fault === undefined);
 }

@@ -1,17 +1,20 @@
-import { rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { access, constants, rm, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { stampOf } from '../../core/records/stamp.ts';
 import type { StagedChange } from '../../core/replica/shared/output.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
+import { exists } from '../../lib/files/disk-error.ts';
+import { persistFile } from '../../lib/files/persist-file.ts';
 import type { NewClusterIdentity } from '../disk/recover-directory.ts';
 import { requireEmpty } from '../peers/join-directory.ts';
 import { acquireDirectoryLock } from '../storage/directory-lock.ts';
-import { readIdentity, writeIdentity } from '../storage/identity.ts';
+import { readIdentity, RESTORING_FILE, writeIdentity } from '../storage/identity.ts';
 import { LogStore } from '../storage/log/log-store.ts';
 import { LevelState } from '../storage/state/level-state.ts';
-import { type BackupHeader, type BackupRecord, readBackup } from './backup-file.ts';
+import { type Backup, type BackupHeader, type BackupRecord, readBackup } from './backup-file.ts';
 import { NewCluster } from './new-cluster.ts';
+import { TrialNode } from './trial-node.ts';
 
 /** The new cluster, and the backup from which it was restored. */
 export interface RestoredBackup extends NewClusterIdentity {
@@ -19,8 +22,9 @@ export interface RestoredBackup extends NewClusterIdentity {
 }
 
 /**
- * Restores a backup into the data directory of a new cluster's first node. The directory must be empty. The node's
- * identity file is written last, and only if the backup's hashes match. After an error, the directory is empty again.
+ * Restores a backup into the data directory of a new cluster's first node. The directory must be empty, or hold an
+ * interrupted restore. The node's identity file is written last, and only if a node can start from the backup. After an
+ * error, the directory is empty again.
  *
  * @param onRecords - called with all records of the backup, part by part
  * @throws StoreError BACKUP_CORRUPT, DIRECTORY_MISMATCH, DIRECTORY_LOCKED, DISK_FULL, DISK_FAILED
@@ -31,13 +35,22 @@ export async function restoreBackup(
   onRecords: (part: readonly BackupRecord[]) => void = () => undefined,
 ): Promise<RestoredBackup> {
   await requireFree(directory);
+  const backup = await readTested(bytes);
   const lock = await acquireDirectoryLock(directory);
+  const clear = async (): Promise<void> => {
+    for (const name of ['log', 'state', RESTORING_FILE])
+      await rm(join(directory, name), { recursive: true, force: true });
+  };
   try {
-    await requireEmpty(directory);
+    await requireFree(directory);
+    await clear();
     try {
-      return await fill(directory, bytes, onRecords);
+      await persistFile(join(directory, RESTORING_FILE), '', { draft: join(directory, RESTORING_FILE) });
+      const restored = await fill(directory, backup, onRecords);
+      await rm(join(directory, RESTORING_FILE));
+      return restored;
     } catch (error) {
-      for (const name of ['log', 'state']) await rm(join(directory, name), { recursive: true, force: true });
+      await clear();
       throw error;
     }
   } finally {
@@ -45,15 +58,45 @@ export async function restoreBackup(
   }
 }
 
+/** Makes the checks of `restoreBackup`, and writes nothing. Returns the backup's header. */
+export async function testRestore(
+  bytes: AsyncIterable<Uint8Array>,
+  directory: string,
+): Promise<BackupHeader> {
+  await requireFree(directory);
+  const { header, records } = await readTested(bytes);
+  for await (const _ of records());
+  return header;
+}
+
+/** Reads a backup whose records end only once a node has started from them in memory. */
+async function readTested(bytes: AsyncIterable<Uint8Array>): Promise<Backup> {
+  const { header, records } = await readBackup(bytes);
+  const trial = new TrialNode();
+  async function* tested(): AsyncGenerator<readonly BackupRecord[], void, undefined> {
+    for await (const part of records()) {
+      trial.add(part);
+      yield part;
+    }
+    await trial.run(header);
+  }
+  return { header, records: tested };
+}
+
 /** Rejects an unsuitable directory before anything is written there. */
 async function requireFree(directory: string): Promise<void> {
-  const found = await stat(directory).catch(() => undefined);
-  if (found === undefined) return;
-  if (!found.isDirectory()) throw wrongDirectory(`${directory} is a file, not a directory`);
+  let existing = resolve(directory);
+  while ((await stat(existing).catch(() => undefined)) === undefined) existing = dirname(existing);
+  const isNew = existing !== resolve(directory);
+  if (!(await stat(existing)).isDirectory())
+    throw wrongDirectory(`${isNew ? existing : directory} is a file, not a directory`);
+  await access(existing, constants.W_OK | constants.X_OK);
+  if (isNew) return;
   const identity = await readIdentity(directory);
   if (identity !== undefined) {
     throw wrongDirectory(`${directory} holds node ${identity.nodeId} of cluster ${identity.clusterId}`);
   }
+  if (await exists(join(directory, RESTORING_FILE))) return;
   await requireEmpty(directory).catch((error: unknown) => {
     throw error instanceof StoreError ? wrongDirectory(`${directory} is not empty`, error) : error;
   });
@@ -66,10 +109,9 @@ function wrongDirectory(message: string, cause?: unknown): StoreError {
 
 async function fill(
   directory: string,
-  bytes: AsyncIterable<Uint8Array>,
+  { header, records }: Backup,
   onRecords: (part: readonly BackupRecord[]) => void,
 ): Promise<RestoredBackup> {
-  const { header, records } = await readBackup(bytes);
   const cluster = new NewCluster();
   const packing = { codec: msgpackCodec, openRecordsMax: 1 };
   const state = new LevelState({ directory: join(directory, 'state'), packing });

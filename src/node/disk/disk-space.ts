@@ -1,4 +1,3 @@
-import { statfs } from 'node:fs/promises';
 import {
   type DiskCapacity,
   type DiskSpaceChanged,
@@ -12,13 +11,7 @@ import type { NodeConfig } from '../config.ts';
 import type { EventLog } from '../event-log.ts';
 import type { LogStorage } from '../storage/log-storage.ts';
 import type { StateStorage } from '../storage/state-storage.ts';
-
-/** Space that an unprivileged process may still use on a file system. */
-export interface FreeSpace {
-  readonly bytes: number;
-  /** Files that can still be created; Infinity if the file system has no fixed number of inodes. */
-  readonly files: number;
-}
+import { type FreeSpace, freeSpaceReader } from './free-space.ts';
 
 export interface DiskSpaceOptions {
   readonly directory: string;
@@ -188,16 +181,11 @@ export function watchDiskSpace(
     directory,
     log,
     state,
-    free: freeSpaceAt,
+    free: freeSpaceReader(),
     reserveBytes,
     pollMs,
     events,
     onChange: (diskSpace) => onInput({ kind: 'disk-space', diskSpace }),
     onFreeBytes: (bytes) => onInput({ kind: 'free-space', bytes, reserveBytes }),
   });
-}
-
-async function freeSpaceAt(directory: string): Promise<FreeSpace> {
-  const { bavail, bsize, files, ffree } = await statfs(directory);
-  return { bytes: bavail * bsize, files: files > 0 ? ffree : Infinity };
 }

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
+import { exists } from '../../lib/files/disk-error.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { acquireDirectoryLock } from '../storage/directory-lock.ts';
@@ -9,6 +10,7 @@ import {
   generateIncarnation,
   type Identity,
   readIdentity,
+  RESTORING_FILE,
   writeIdentity,
 } from '../storage/identity.ts';
 import { type KnownAddresses, readAddresses, writeAddresses } from '../storage/known-addresses.ts';
@@ -74,6 +76,12 @@ export async function openStorages(config: NodeConfig, metrics: Metrics): Promis
 }
 
 async function makeIdentity({ directory, clusterId, id, address, members }: NodeConfig): Promise<Identity> {
+  if (await exists(join(directory, RESTORING_FILE))) {
+    const advice = 'Run `npx kvorum backup restore` again.';
+    throw new StoreError('DIRECTORY_MISMATCH', `${directory} holds a restore that was interrupted`, {
+      advice,
+    });
+  }
   if (!members.some((member) => member.id === id)) {
     throw new StoreError('CONFIG_INVALID', `members: ${directory} is new: list all nodes of the new cluster`);
   }

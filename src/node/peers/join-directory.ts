@@ -81,7 +81,7 @@ export function identityOfJoinedNode(
 const DRAFT = 'joining';
 
 /**
- * Rejects a directory that contains anything but lock, join and certificate files. Other files may hold another node's
+ * Rejects a directory that contains anything but lock, join and certificate files, and a new volume's `lost+found`. Other files may hold another node's
  * votes and acknowledged entries.
  *
  * @throws StoreError DIRECTORY_MISMATCH
@@ -89,7 +89,11 @@ const DRAFT = 'joining';
 export async function requireEmpty(directory: string): Promise<void> {
   const names = await readdir(directory);
   const strange = names.find(
-    (name) => !name.startsWith('lock-') && !name.startsWith(DRAFT) && !NODE_CERTIFICATE_FILES.includes(name),
+    (name) =>
+      !name.startsWith('lock-') &&
+      !name.startsWith(DRAFT) &&
+      name !== 'lost+found' &&
+      !NODE_CERTIFICATE_FILES.includes(name),
   );
   if (strange === undefined) return;
   const message = `${directory} contains ${strange}, but no identity: a new member must start with an empty directory`;

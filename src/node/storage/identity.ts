@@ -195,3 +195,6 @@ function parseIdentity(path: string, text: string): Identity {
 function mismatch(place: string, what: string, cause?: unknown): StoreError {
   return new StoreError('DIRECTORY_MISMATCH', `${place}: ${what}`, { cause });
 }
+
+/** Exists while a backup is being restored into a data directory, which has no identity until then. */
+export const RESTORING_FILE = 'restoring';

@@ -3,7 +3,8 @@
  * cryptography, and is loaded only when something is encrypted or decrypted.
  */
 
-import type { Identity, Stanza } from 'age-encryption';
+import type { webcrypto } from 'node:crypto';
+import type { Decrypter, Identity, Stanza } from 'age-encryption';
 import { StoreError } from '../../lib/base/errors.ts';
 import { OperationError } from '../../lib/base/operation-error.ts';
 
@@ -28,6 +29,8 @@ export const USE_AGE_ADVICE =
 
 const MAGIC = 'age-encryption.org/';
 const ARMOR_MAGIC = '-----BEGIN AGE ENCRYPTED FILE-----';
+/** Precedes an X25519 private key in PKCS #8 (RFC 8410, section 7). */
+const X25519_PKCS8_START: Buffer = Buffer.from('302e020100300506032b656e04220420', 'hex');
 
 /** Whether a file that starts with these bytes is in the binary age format. */
 export function isEncrypted(start: Uint8Array): boolean {
@@ -67,42 +70,104 @@ export async function* decryptStream(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const source = stored[Symbol.asyncIterator]();
-  const start = await readAtLeast(source, ARMOR_MAGIC.length);
+  const { start, whole } = await peek(stored, ARMOR_MAGIC.length);
+  if (!needsDecryption(start, identities, name)) return yield* whole;
   let sourceError: unknown;
-  async function* whole(): AsyncGenerator<Uint8Array> {
+  async function* observed(): AsyncGenerator<Uint8Array> {
     try {
-      yield start;
-      yield* { [Symbol.asyncIterator]: () => source };
+      yield* whole;
     } catch (error) {
       sourceError = error;
       throw error;
     }
   }
-  if (startsWith(start, ARMOR_MAGIC))
-    throw new StoreError('BACKUP_CORRUPT', `${name} is in ASCII armor`, { advice: USE_AGE_ADVICE });
-  if (!isEncrypted(start)) return yield* whole();
-  if (identities.length === 0) {
-    const advice = 'Add --identity FILE, with the private key of one of its recipients.';
-    throw new OperationError('IDENTITY_MISSING', `${name} is encrypted`, advice);
-  }
-  const { Decrypter } = await import('age-encryption');
-  const decrypter = new Decrypter();
-  for (const identity of identities) decrypter.addIdentity(identity);
-  // The library tries identities in order, so it reaches this one only if no other matches.
-  decrypter.addIdentity({ unwrapFileKey: (stanzas: Stanza[]) => Promise.reject(mismatch(name, stanzas)) });
   try {
-    yield* await decrypter.decrypt(toWebStream(whole()));
+    yield* await (await decrypterOf(identities)).decrypt(toWebStream(observed()));
   } catch (cause) {
-    if (cause === sourceError || cause instanceof OperationError) throw cause;
-    const message = `${name} cannot be decrypted: it is truncated or corrupt`;
-    throw new StoreError('BACKUP_CORRUPT', message, { cause });
+    throw cause === sourceError ? cause : decryptionError(cause, name);
   }
 }
 
-function mismatch(name: string, stanzas: readonly Stanza[]): OperationError {
-  const isNative = stanzas.some(({ args }) => args[0] === 'X25519' || args[0] === 'mlkem768x25519');
-  const advice = isNative
+/** Returns a function that decrypts small files like `decryptStream`. It imports the private keys only once. */
+export function fileDecrypter(
+  identities: Identities,
+): (file: Uint8Array, name: string) => Promise<Uint8Array> {
+  let decrypter: Promise<Decrypter> | undefined;
+  return async (file, name) => {
+    if (!needsDecryption(file, identities, name)) return file;
+    decrypter ??= decrypterOf(identities);
+    return (await decrypter).decrypt(file).catch((cause: unknown) => {
+      throw decryptionError(cause, name);
+    });
+  };
+}
+
+/** Whether an error means that a file is encrypted, and none of the identities opens it. */
+export function lacksIdentity(error: unknown): boolean {
+  return error instanceof OperationError && error.code.startsWith('IDENTITY_');
+}
+
+/** Reads at least this many bytes of a stream, unless it is shorter. `whole` yields the stream from its beginning. */
+export async function peek(
+  bytes: AsyncIterable<Uint8Array>,
+  length: number,
+): Promise<{ readonly start: Uint8Array; readonly whole: AsyncIterable<Uint8Array> }> {
+  const source = bytes[Symbol.asyncIterator]();
+  let start = Buffer.alloc(0);
+  while (start.length < length) {
+    const next = await source.next();
+    if (next.done === true) break;
+    start = Buffer.concat([start, next.value]);
+  }
+  async function* whole(): AsyncGenerator<Uint8Array> {
+    yield start;
+    yield* { [Symbol.asyncIterator]: () => source };
+  }
+  return { start, whole: whole() };
+}
+
+function needsDecryption(start: Uint8Array, identities: Identities, name: string): boolean {
+  if (startsWith(start, ARMOR_MAGIC))
+    throw new StoreError('BACKUP_CORRUPT', `${name} is in ASCII armor`, { advice: USE_AGE_ADVICE });
+  if (!isEncrypted(start)) return false;
+  if (identities.length > 0) return true;
+  const advice = 'Add --identity FILE, with the private key of one of its recipients.';
+  throw new OperationError('IDENTITY_MISSING', `${name} is encrypted`, advice);
+}
+
+async function decrypterOf(identities: Identities): Promise<Decrypter> {
+  const age = await import('age-encryption');
+  const decrypter = new age.Decrypter();
+  for (const identity of identities) decrypter.addIdentity(await imported(identity));
+  // The library tries identities in order, so it reaches this one only if no other matches.
+  decrypter.addIdentity({ unwrapFileKey: (stanzas: Stanza[]) => Promise.reject(new NoMatch(stanzas)) });
+  return decrypter;
+}
+
+/** Converts an X25519 private key to a `CryptoKey`. The library would import it again for each file, which takes 0.7 ms. */
+async function imported(identity: string | Identity): Promise<string | Identity | webcrypto.CryptoKey> {
+  if (typeof identity !== 'string' || !identity.startsWith('AGE-SECRET-KEY-1')) return identity;
+  const { bech32 } = await import('@scure/base');
+  const key = Buffer.concat([X25519_PKCS8_START, bech32.decodeToBytes(identity).bytes]);
+  return crypto.subtle.importKey('pkcs8', key, 'X25519', false, ['deriveBits']).catch(() => identity);
+}
+
+/** None of the identities belongs to a recipient of the file. */
+class NoMatch extends Error {
+  readonly isNative: boolean;
+
+  constructor(stanzas: readonly Stanza[]) {
+    super('no identity matches');
+    this.isNative = stanzas.some(({ args }) => args[0] === 'X25519' || args[0] === 'mlkem768x25519');
+  }
+}
+
+function decryptionError(cause: unknown, name: string): Error {
+  if (!(cause instanceof NoMatch))
+    return new StoreError('BACKUP_CORRUPT', `${name} cannot be decrypted: it is truncated or corrupt`, {
+      cause,
+    });
+  const advice = cause.isNative
     ? 'Use the private key of one of its recipients. After a key rotation, older backups need the older key.'
     : USE_AGE_ADVICE;
   return new OperationError('IDENTITY_MISMATCH', `${name} is encrypted to other keys`, advice);
@@ -110,17 +175,6 @@ function mismatch(name: string, stanzas: readonly Stanza[]): OperationError {
 
 function startsWith(bytes: Uint8Array, text: string): boolean {
   return Buffer.from(text).equals(bytes.subarray(0, text.length));
-}
-
-/** Reads whole chunks until they have this length, or the source ends. */
-async function readAtLeast(source: AsyncIterator<Uint8Array>, length: number): Promise<Uint8Array> {
-  let bytes = Buffer.alloc(0);
-  while (bytes.length < length) {
-    const next = await source.next();
-    if (next.done === true) break;
-    bytes = Buffer.concat([bytes, next.value]);
-  }
-  return bytes;
 }
 
 function toWebStream(source: AsyncIterator<Uint8Array>): ReadableStream<Uint8Array> {

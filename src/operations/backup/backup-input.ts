@@ -1,11 +1,10 @@
-import { constants, createReadStream } from 'node:fs';
-import { access, stat } from 'node:fs/promises';
 import { OperationError } from '../../lib/base/operation-error.ts';
-import { systemCode } from '../../lib/files/disk-error.ts';
 import type { BackupHeader } from '../../node/backup/backup-file.ts';
 import type { BackupTimes } from '../../node/backup/backup-times.ts';
 import type { TrialNode } from '../../node/backup/trial-node.ts';
-import { decryptStream, type Identities } from './age-stream.ts';
+import type { Identities } from './age-stream.ts';
+import { decodeStream } from './backup-encoding.ts';
+import type { BackupStorage } from './storage/backup-storage.ts';
 
 /** Size and origin of a backup that has been read completely. */
 export interface CheckedBackup {
@@ -17,6 +16,7 @@ export interface CheckedBackup {
 
 /** How to read backups, and where to report on it. */
 export interface BackupReading {
+  readonly storage: BackupStorage;
   readonly identities: Identities;
   /** Receives a sentence on each file that is skipped. */
   readonly notify: (message: string) => void;
@@ -28,40 +28,35 @@ export interface BackupReading {
 export const PROGRESS_INTERVAL_MS = 5_000;
 
 /**
- * Opens a backup file, and decrypts it if it is encrypted.
+ * Opens a backup file, and decrypts and decompresses it.
  *
  * @throws OperationError if the file does not exist
  */
 export async function openBackupFile(
   file: string,
-  { identities, onProgress }: BackupReading,
+  { storage, identities, onProgress }: BackupReading,
 ): Promise<AsyncIterable<Uint8Array>> {
-  return decryptStream(readWithProgress(file, await sizeOfFile(file), onProgress), identities, file);
-}
-
-async function sizeOfFile(file: string): Promise<number> {
-  const found = await stat(file).catch((error: unknown) => {
-    if (systemCode(error) !== 'ENOENT') throw error;
-    const advice = 'Check the name of the backup. `npx kvorum backup save FILE` creates one.';
-    throw new OperationError('ENOENT', `there is no file ${file}`, advice);
-  });
-  if (found.isDirectory()) {
+  const found = await storage.stat(file);
+  if (found !== undefined)
+    return decodeStream(withProgress(storage.read(file), file, found.bytes, onProgress), identities, file);
+  if (await storage.isDirectory(file)) {
     const advice =
       'Name the file that `npx kvorum backup save` has written. A restore from a directory needs --latest, --time or --revision.';
     throw new OperationError('EISDIR', `${file} is a directory, not a backup`, advice);
   }
-  await access(file, constants.R_OK);
-  return found.size;
+  const advice = 'Check the name of the backup. `npx kvorum backup save FILE` creates one.';
+  throw new OperationError('ENOENT', `there is no file ${file}`, advice);
 }
 
-async function* readWithProgress(
+async function* withProgress(
+  stored: AsyncIterable<Uint8Array>,
   file: string,
   size: number,
   report: (message: string) => void,
 ): AsyncGenerator<Uint8Array> {
   let read = 0;
   let reportedMs = performance.now();
-  for await (const bytes of createReadStream(file) as AsyncIterable<Uint8Array>) {
+  for await (const bytes of stored) {
     yield bytes;
     read += bytes.length;
     if (size === 0 || performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;

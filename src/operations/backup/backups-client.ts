@@ -6,9 +6,11 @@ import {
   type BackupList,
   type BackupPlan,
   type BackupReport,
+  type BackupRun,
   type BackupSchedule,
   type LogCommand,
   type LogRange,
+  type PlanRetention,
 } from '../../core/machine/features/backup/backup-requests.ts';
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
@@ -34,6 +36,12 @@ export class BackupsClient {
     return expectKind(result, 'planned').plan;
   }
 
+  /** Stores the retention policy of a plan. */
+  async retain(retention: PlanRetention, options: CallOptions = {}): Promise<void> {
+    const { result } = await this.#machine.command({ kind: 'retain', ...retention }, options);
+    if (result.kind === 'refused') throw tooManyPlans();
+  }
+
   /** Deletes a plan. Resolves to false if no plan has this name. */
   async unplan(plan: string, options: CallOptions = {}): Promise<boolean> {
     const { result } = await this.#machine.command({ kind: 'unplan', plan }, options);
@@ -57,6 +65,10 @@ export class BackupsClient {
     return expectKind(result, 'logged').range !== undefined;
   }
 
+  async correctLog(correction: FieldsOf<'correct-log'>, options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'correct-log', ...correction }, options);
+  }
+
   /** Switches a plan's continuous backup off, if it is on. Resolves to whether it was. */
   async endLog(plan: string, options: CallOptions = {}): Promise<boolean> {
     const { logRanges = [] } = await this.list(options);
@@ -68,6 +80,11 @@ export class BackupsClient {
   async pruneLog(pruned: FieldsOf<'prune-log'>, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'prune-log', ...pruned }, options);
   }
+}
+
+/** Returns the successful runs of a plan, newest first. */
+export function goodRunsOf({ runs, good }: BackupList, plan: string): readonly BackupRun[] {
+  return [...runs, ...good].filter((run) => run.plan === plan && run.fault === undefined);
 }
 
 function tooManyPlans(): StoreError {

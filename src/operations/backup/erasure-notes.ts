@@ -3,15 +3,13 @@
  * erasure in a file beside the backups, which outlives the cluster.
  */
 
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { Erasure } from '../../core/machine/store/history/mvcc-requests.ts';
-import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { numberInId } from '../../lib/text/cluster-name.ts';
 import type { BackupHeader } from '../../node/backup/backup-file.ts';
 import type { BackupClusterIdentity } from './plan/backup-names.ts';
+import { type BackupStorage, childPath } from './storage/backup-storage.ts';
 
 /** What a restore needs to know of an erasure. */
 export type KnownErasure = Pick<Erasure, 'revision' | 'wallMs'>;
@@ -20,16 +18,15 @@ type ErasureNote = KnownErasure & BackupClusterIdentity;
 
 const NOTE_NAME = /^erasure-[0-9a-f]{8}\.json$/;
 
-/** Notes a cluster's latest erasure in its backup directory. */
-export function writeErasureNote(
-  directory: string,
+/** Returns the file that notes a cluster's latest erasure in its backup directory. */
+export function erasureNote(
   { clusterId, clusterNumber = 0 }: BackupClusterIdentity,
   { revision, wallMs }: KnownErasure,
-): Promise<void> {
+): { readonly name: string; readonly note: ErasureNote } {
   const note: ErasureNote = { revision, wallMs, clusterId, clusterNumber };
   // A restored cluster must not replace the note of its predecessor, whose number it keeps.
   const name = `erasure-${(numberInId(clusterId) ?? clusterNumber).toString(16).padStart(8, '0')}.json`;
-  return replaceFile(join(directory, name), `${JSON.stringify(note)}\n`);
+  return { name, note };
 }
 
 /** Returns a running cluster's latest erasure, if restoring the backup undoes it. */
@@ -48,13 +45,14 @@ export async function findErasureInCluster(
 
 /** Returns a noted erasure that restoring the backup undoes. */
 export async function findNotedErasure(
+  storage: BackupStorage,
   directory: string,
   header: BackupHeader,
 ): Promise<KnownErasure | undefined> {
-  const names = await readdir(directory).catch(() => []);
+  const names = await storage.list(directory).catch(() => []);
   for (const name of names.filter((each) => NOTE_NAME.test(each))) {
     try {
-      const note = JSON.parse(await readFile(join(directory, name), 'utf8')) as ErasureNote;
+      const note = JSON.parse(String(await storage.readWhole(childPath(directory, name)))) as ErasureNote;
       if (Number.isFinite(note.wallMs) && undoes(header, note, note)) return note;
     } catch {
       // A damaged note must not prevent a restore.

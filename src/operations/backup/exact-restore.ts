@@ -115,6 +115,11 @@ export class ExactRestore {
   }
 }
 
+/** Returns the prefixes of Kvorum's own keys that a restore of this prefix skips. */
+export function reservedWithin(prefix: string): readonly string[] {
+  return RESERVED_PREFIXES.filter((each) => !prefix.startsWith(each));
+}
+
 function noCounts(): DifferenceCounts {
   return { added: 0, changed: 0, removed: 0, unchanged: 0, leased: 0 };
 }
@@ -129,9 +134,7 @@ async function* comparePrefix(
   backup: AsyncIterator<BackedUpKey, void>,
   cluster: AsyncIterator<KeyValue, void>,
 ): AsyncGenerator<KeyDifference, void, undefined> {
-  const skipped = RESERVED_PREFIXES.filter((each) => !prefix.startsWith(each)).map((each) =>
-    Buffer.from(each),
-  );
+  const skipped = reservedWithin(prefix).map((each) => Buffer.from(each));
   let [saved, current] = [await nextOf(backup), await nextOf(cluster)];
   for (;;) {
     const currentKey = current?.keyBytes;

@@ -1,13 +1,13 @@
-import { existsSync } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Client } from '../../client/client.ts';
 import type { CallOptions } from '../../client/options.ts';
+import { isVerifiable } from '../../core/machine/features/backup/backup-requests.ts';
 import { OperationError } from '../../lib/base/operation-error.ts';
 import { uniqueClusterId } from '../../lib/text/cluster-name.ts';
-import { AGE_SUFFIX, type Identities } from './age-stream.ts';
+import type { Identities } from './age-stream.ts';
 import { BackupsClient } from './backups-client.ts';
-import { readBackupHeader } from './read-backup-header.ts';
+import { listBackups } from './read-backup-header.ts';
+import { childPath } from './storage/backup-storage.ts';
+import { openStorage } from './storage/open-storage.ts';
 
 /** The newest backup in a directory. */
 export interface NewestBackup {
@@ -30,15 +30,13 @@ export async function findNewestInDirectory(
 ): Promise<NewestBackup> {
   const clusters = new Set<string>();
   let newest: { readonly file: string; readonly cluster: string; readonly takenMs: number } | undefined;
-  for (const name of await readdir(folder)) {
-    if (!name.endsWith('.backup') && !name.endsWith(`.backup${AGE_SUFFIX}`)) continue;
-    const file = join(folder, name);
-    const header = await readBackupHeader(file, identities);
+  const storage = await openStorage(folder);
+  await storage.check(folder);
+  for (const { path: file, header } of await listBackups(storage, folder, identities)) {
     if (header === undefined) continue;
     if (header === 'encrypted') {
-      const { mtimeMs } = await stat(file);
-      if (mtimeMs > (newest?.takenMs ?? -1))
-        newest = { file, cluster: 'an unknown cluster', takenMs: mtimeMs };
+      const takenMs = (await storage.stat(file))?.modifiedMs ?? -1;
+      if (takenMs > (newest?.takenMs ?? -1)) newest = { file, cluster: 'an unknown cluster', takenMs };
       continue;
     }
     const { clusterId, clusterNumber, takenMs } = header;
@@ -52,7 +50,7 @@ export async function findNewestInDirectory(
 }
 
 /**
- * Finds the newest good backup that the cluster has recorded and that exists on this host.
+ * Finds the newest good backup that the cluster has recorded and that this host can read.
  *
  * @throws OperationError NOT_FOUND
  */
@@ -61,9 +59,10 @@ export async function findNewestKnownToCluster(client: Client, call: CallOptions
   const known = [...good, ...runs.filter(({ fault }) => fault === undefined)].toSorted(
     (one, other) => other.id - one.id,
   );
-  const files = known.map(({ place, file }) => join(place, file));
-  const found = files.find((file) => existsSync(file));
-  if (found !== undefined) return found;
+  for (const { place, file } of known.filter(isVerifiable)) {
+    const path = childPath(place, file);
+    if ((await (await openStorage(place)).stat(path)) !== undefined) return path;
+  }
   const [last] = known;
   throw new OperationError(
     'NOT_FOUND',

@@ -1,31 +1,25 @@
 /** Failures that users of other backup schedulers have reported, and how this scheduler handles them. */
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { gunzipSync } from 'node:zlib';
+import { expect, onTestFinished, test } from 'vitest';
 import { BACKUP_RUNS_MAX } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
+import { clusterClock } from '../../../src/operations/backup/describe-cluster.ts';
 import { findNewestInDirectory } from '../../../src/operations/backup/find-backup.ts';
-import { Watchdog } from '../../../src/operations/backup/plan/backup-scheduler.ts';
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
-import { FolderTarget } from '../../../src/operations/backup/plan/folder-target.ts';
 import { PipeTarget } from '../../../src/operations/backup/plan/pipe-target.ts';
 import { UserCommand } from '../../../src/operations/backup/plan/user-command.ts';
+import { Watchdog } from '../../../src/operations/backup/plan/watchdog.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
-import {
-  BERLIN,
-  backupsIn,
-  createScheduler,
-  DEFAULT_RETENTION,
-  openCluster,
-  FastForwardClock,
-} from './scheduler-fixture.ts';
+import { backupsIn, createScheduler, keepLast, openCluster, FastForwardClock } from './scheduler-fixture.ts';
 
 const START = '2026-03-09T12:00Z';
-const GOOD = { bytes: 5, revision: 1 };
+const GOOD = { bytes: 5, header: { revision: 1, takenMs: 1 } };
 const DAY = 86_400_000;
 
 async function* nothing(): AsyncGenerator<Uint8Array> {}
@@ -39,9 +33,9 @@ function fakeTarget(store: BackupTarget['store'] = () => Promise.resolve(GOOD)):
   return {
     place: 'nowhere',
     recipients: [],
-    log: pipeTo('true').log,
+    fingerprint: '',
     store,
-    prune: () => Promise.resolve(undefined),
+    storeSegment: () => Promise.resolve(),
   };
 }
 
@@ -111,7 +105,6 @@ test('a backup directory holds only complete backups, which only their owner can
 test('clusters with the same id can share a backup directory, and delete only their own backups', async () => {
   const folder = temporaryDirectory();
   const { signal } = new AbortController();
-  const lastOnly = { last: 1, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
   // Earlier releases recorded no cluster number. Only the first cluster has a record of one of these backups.
   const known = writeEarlierBackup(folder, '20260302T020000Z', 1);
   const unknown = writeEarlierBackup(folder, '20260303T020000Z', 2);
@@ -121,7 +114,7 @@ test('clusters with the same id can share a backup directory, and delete only th
   const last: (string | undefined)[] = [];
   for (const [at, { client }] of [first, second].entries()) {
     const clock = new FastForwardClock(START);
-    const { scheduler } = createScheduler(client, new FolderTarget(folder, lastOnly, BERLIN), clock);
+    const { scheduler } = createScheduler(client, folder, clock, { retention: keepLast(1) });
     for (let hour = 0; hour < 2; hour++) {
       clock.set(Date.parse(START) + (2 * at + hour) * 3_600_000);
       last[at] = (await scheduler.runOnce(signal))?.file;
@@ -147,8 +140,7 @@ test('a backup of an earlier release is pruned even after the cluster has droppe
   await backups.report({ ...report, file: known });
   const clock = new FastForwardClock(START);
   const take = async (last: number): Promise<string | undefined> => {
-    const rules = { last, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
-    const { scheduler } = createScheduler(client, new FolderTarget(folder, rules, BERLIN), clock);
+    const { scheduler } = createScheduler(client, folder, clock, { retention: keepLast(last) });
     clock.set(clock.nowMs() + 3_600_000);
     return (await scheduler.runOnce(signal))?.file;
   };
@@ -194,7 +186,7 @@ test('a missing directory is not created, and a failed backup deletes no older b
 });
 
 async function* firstBytes(file: string): AsyncGenerator<Uint8Array> {
-  yield readFileSync(file).subarray(0, -40);
+  yield gunzipSync(readFileSync(file)).subarray(0, -40);
 }
 
 test('a pipe command gets the complete backup and its name, and the backup fails if the command fails', async () => {
@@ -214,6 +206,9 @@ test('a pipe command gets the complete backup and its name, and the backup fails
   const faults = [
     ['false', 'false exited with status 1'],
     ["sh -c 'cat >/dev/null; exit 3'", 'sh exited with status 3'],
+    // This backup fits into the system's buffer, so no write fails.
+    ["sh -c 'head -c 10 >/dev/null'", 'sh exited before it had read all its input'],
+    ['true', 'true exited before it had read all its input'],
     ['/no/such/program', 'cannot be started'],
   ] as const;
   for (const [line, fault] of faults)
@@ -324,9 +319,59 @@ test('two backups within one second both stay, since the shipped log may start f
   const { client } = await openCluster(1);
   const [folder, clock] = [temporaryDirectory(), new FastForwardClock(START)];
   const take = (): Promise<unknown> => {
-    const target = new FolderTarget(folder, { ...DEFAULT_RETENTION, last: 2 }, BERLIN);
-    return createScheduler(client, target, clock).scheduler.runOnce(new AbortController().signal);
+    return createScheduler(client, folder, clock, { retention: { last: 2 } }).scheduler.runOnce(
+      new AbortController().signal,
+    );
   };
   await Promise.all([take(), take()]);
   expect(backupsIn(folder)).toHaveLength(2);
+});
+
+test('a single backup follows the retention of its plan, and prunes nothing beside a schedule', async () => {
+  const { client } = await openCluster(1);
+  const [folder, clock] = [temporaryDirectory(), new FastForwardClock(START)];
+  const take = async (retention = {}): Promise<number> => {
+    clock.set(clock.nowMs() + DAY);
+    await createScheduler(client, folder, clock, { retention }).scheduler.runOnce(
+      new AbortController().signal,
+    );
+    return backupsIn(folder).length;
+  };
+  await take(keepLast(9));
+  for (let day = 2; day <= 10; day++) expect(await take()).toBe(Math.min(day, 9));
+  await new BackupsClient(client).plan({ plan: 'main', everyMs: DAY, lateMs: DAY, schedule: 'daily' });
+  expect(await take(keepLast(1))).toBe(10);
+  expect((await new BackupsClient(client).list()).retentions).toMatchObject([{ retention: { last: 9 } }]);
+});
+
+test('an empty directory in the place of a used one is refused, and an emptied one is not', async () => {
+  const { client } = await openCluster(1);
+  const [folder, clock] = [join(temporaryDirectory(), 'mounted'), new FastForwardClock(START)];
+  const take = (): Promise<unknown> =>
+    createScheduler(client, folder, clock).scheduler.runOnce(new AbortController().signal);
+  mkdirSync(folder);
+  await take();
+  for (const name of backupsIn(folder)) rmSync(join(folder, name));
+  expect(await take()).not.toHaveProperty('fault');
+  renameSync(folder, `${folder}.disk`);
+  mkdirSync(folder);
+  expect(await take()).toMatchObject({ fault: expect.stringContaining('probably not mounted') });
+  expect(readdirSync(folder)).toEqual([]);
+  writeFileSync(join(folder, '.kvorum'), '');
+  expect(await take()).not.toHaveProperty('fault');
+});
+
+test('a backup is dated by the cluster, even if the clock of its host has jumped', async () => {
+  const { client } = await openCluster(1);
+  const [folder, beforeMs] = [temporaryDirectory(), Date.now()];
+  await client.kv.put('a', '');
+  const now = Date.now;
+  onTestFinished(() => void (Date.now = now));
+  Date.now = () => now() + 3_600_000;
+  const { scheduler } = createScheduler(client, folder, new FastForwardClock(START), {
+    clock: clusterClock(client),
+  });
+  const report = await scheduler.runOnce(new AbortController().signal);
+  expect(report?.takenMs).toBeGreaterThanOrEqual(beforeMs);
+  for (const timeMs of [report?.takenMs, report?.slotMs]) expect(timeMs).toBeLessThan(beforeMs + 1_800_000);
 });

@@ -1,9 +1,9 @@
-import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
 import { restoreBackup } from '../../../src/node/backup/restore-backup.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
+import { storedBackup } from '../../support/stored-backup.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { BERLIN, backupsIn, createScheduler, openCluster, FastForwardClock } from './scheduler-fixture.ts';
 
@@ -50,7 +50,7 @@ test('a month of backups follows its schedule despite leader changes, lost hosts
   const days = ['0322', '0329', '0331', '0403', '0404', '0405', '0406', '0407', '0408', '0409'];
   expect(retained.map((name) => name.slice(-23, -15))).toEqual(days.map((each) => `2026${each}`));
   for (const name of retained) {
-    const restored = await restoreBackup(createReadStream(join(folder, name)), temporaryDirectory());
+    const restored = await restoreBackup(storedBackup(join(folder, name)), temporaryDirectory());
     expect(restored.header.clusterId).toBe('test');
   }
 });

@@ -1,10 +1,20 @@
 import { expect, test } from 'vitest';
+import type { RetentionPolicy } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { TimeZone } from '../../../src/lib/calendar/time-zone.ts';
-import { type RetentionPolicy, outdatedBackups } from '../../../src/operations/backup/plan/retention.ts';
+import { outdatedBackups, retentionOf } from '../../../src/operations/backup/plan/retention.ts';
 import { slotAt } from '../../../src/operations/backup/plan/slots.ts';
 
-const NONE: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+const NONE: RetentionPolicy = {
+  last: 0,
+  hourly: 0,
+  daily: 0,
+  weekly: 0,
+  monthly: 0,
+  yearly: 0,
+  logMs: 0,
+  timeZone: 'UTC',
+};
 const DEFAULT_RETENTION: RetentionPolicy = { ...NONE, daily: 7, weekly: 4, monthly: 12 };
 const utc = new TimeZone('UTC');
 
@@ -13,7 +23,7 @@ interface DatedBackup {
 }
 
 function prune(backups: readonly DatedBackup[], rules: RetentionPolicy, zone = utc): readonly DatedBackup[] {
-  const outdated = new Set(outdatedBackups(backups, rules, zone));
+  const outdated = new Set(outdatedBackups(backups, { ...rules, timeZone: zone.name }));
   return backups.filter((backup) => !outdated.has(backup));
 }
 
@@ -65,4 +75,10 @@ test('only the last backup of an hour or day is retained for it, and --keep-last
   expect(prune(backups, { ...NONE, hourly: 24 })).toEqual([second, last]);
   expect(prune(backups, { ...NONE, daily: 3 })).toEqual([last]);
   expect(prune(backups, { ...NONE, daily: 3, last: 4 })).toEqual(backups.slice(1));
+});
+
+test('a rule that is not given stays as the plan has recorded it', () => {
+  const frequent = retentionOf(undefined, { daily: 30, logMs: 5 }, DAY_MS / 4);
+  expect(frequent).toMatchObject({ hourly: 24, daily: 30, weekly: 4, logMs: 5 });
+  expect(retentionOf(frequent, { weekly: 0 }, DAY_MS)).toEqual({ ...frequent, weekly: 0 });
 });

@@ -6,27 +6,42 @@ import { type Client, connect } from '../../../src/client/client.ts';
 import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { TimeZone } from '../../../src/lib/calendar/time-zone.ts';
+import { DESTINATION_MARKER } from '../../../src/lib/files/mounted-disk.ts';
+import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import {
   BackupScheduler,
   type BackupSchedulerEvent,
   type BackupSchedulerOptions,
 } from '../../../src/operations/backup/plan/backup-scheduler.ts';
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
-import { FolderTarget } from '../../../src/operations/backup/plan/folder-target.ts';
-import type { RetentionPolicy } from '../../../src/operations/backup/plan/retention.ts';
+import { Inventory } from '../../../src/operations/backup/plan/inventory.ts';
+import { StorageTarget } from '../../../src/operations/backup/plan/storage-target.ts';
+import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 
 export const BERLIN: TimeZone = new TimeZone('Europe/Berlin');
-export const DEFAULT_RETENTION: RetentionPolicy = {
-  last: 1,
-  hourly: 0,
-  daily: 7,
-  weekly: 4,
-  monthly: 12,
-  yearly: 0,
-};
+/** Rules that keep only the most recent backups. */
+export const keepLast = (last: number): BackupSchedulerOptions['retention'] => ({
+  last,
+  daily: 0,
+  weekly: 0,
+  monthly: 0,
+});
 
-export const backupsIn = (folder: string): readonly string[] => readdirSync(folder).toSorted();
+export const backupsIn = (folder: string): readonly string[] =>
+  readdirSync(folder)
+    .filter((name) => name !== DESTINATION_MARKER)
+    .toSorted();
+
+export function folderTarget(
+  client: Client,
+  folder: string,
+  recipients: readonly string[] = [],
+): StorageTarget {
+  return new StorageTarget(new Inventory(new DiskStorage(), folder), recipients, () =>
+    new BackupsClient(client).list(),
+  );
+}
 
 /** A fake clock that jumps ahead whenever a scheduler sleeps. */
 export class FastForwardClock {
@@ -81,7 +96,8 @@ export function createScheduler(
     client,
     schedule: { plan: 'main', everyMs: DAY_MS, lateMs: 2 * DAY_MS, schedule: 'daily' },
     cadence: { everyMs: DAY_MS, atMinutes: 180, weekday: 0, zone: BERLIN },
-    target: typeof target === 'string' ? new FolderTarget(target, DEFAULT_RETENTION, BERLIN) : target,
+    target: typeof target === 'string' ? folderTarget(client, target) : target,
+    retention: { timeZone: BERLIN.name },
     request: (signal) =>
       requestBackup({ client, call: { timeoutMs: 30_000, signal }, http: () => Promise.resolve(http) }),
     notify: (each) => events.push(each),

@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs';
 import { binaryText, bytesText } from '../../../src/client/bytes.ts';
 import type { Order, Product } from '../../../src/core/machine/features/shop/shop-types.ts';
 import { fromKvRow } from '../../../src/core/machine/store/keys/kv-records.ts';
@@ -6,6 +5,7 @@ import type { KvRow } from '../../../src/core/machine/store/keys/kv-records.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { readBackup } from '../../../src/node/backup/backup-file.ts';
 import { deepEqual } from '../../../src/testing/simulation/deep-equal.ts';
+import { storedBackup } from '../../support/stored-backup.ts';
 import type { FinalKey, FinalState } from './checks/evidence.ts';
 
 /** Records of a backup that clients can read, decoded from its file. */
@@ -22,7 +22,7 @@ export async function readContents(file: string): Promise<BackupContents> {
   const expiring = new Set<string>();
   const products: Product[] = [];
   const orders: Order[] = [];
-  const { header, records } = await readBackup(createReadStream(file));
+  const { header, records } = await readBackup(storedBackup(file));
   for await (const part of records()) {
     for (const { key, encoded } of part) {
       if (key.startsWith(RECORD_PREFIXES.key)) {

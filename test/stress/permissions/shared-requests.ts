@@ -29,6 +29,7 @@ import type { LeaseCommand, LeaseQuery } from '../../../src/core/machine/store/k
 import type { LockCommand, LockQuery } from '../../../src/core/machine/store/lock/lock-requests.ts';
 import type { QuotaCommand, QuotaQuery } from '../../../src/core/machine/store/quota/quota-requests.ts';
 import type { SessionsCommand, SessionsQuery } from '../../../src/core/machine/store/sessions/sessions.ts';
+import { DEFAULT_RETENTION } from '../../../src/operations/backup/plan/retention.ts';
 import { type GeneratedRequest, type Draw, fixedRequest, type RequestGenerators, VALUE } from './draw.ts';
 import { SERVICES } from './edges.ts';
 import { every, type Need, only } from './rules.ts';
@@ -183,6 +184,8 @@ export const BACKUP_COMMANDS: RequestGenerators<BackupCommand['kind']> = {
   report: fixedRequest(part('write', 'backup'), { plan: 'main', ...RUN }),
   'begin-log': fixedRequest(part('write', 'backup'), { plan: 'main', host: 'h', ...LOG, afterIndex: 1 }),
   'extend-log': fixedRequest(part('write', 'backup'), { id: 1, lastIndex: 2 }),
+  'correct-log': fixedRequest(part('write', 'backup'), { id: 1 }),
+  retain: fixedRequest(part('write', 'backup'), { plan: 'main', retention: DEFAULT_RETENTION }),
   'end-log': fixedRequest(part('write', 'backup'), { plan: 'main' }),
   'prune-log': fixedRequest(part('write', 'backup'), { ...LOG, index: 1, from: { revision: 1, wallMs: 1 } }),
 };

@@ -11,6 +11,7 @@ import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { sleep } from '../../../src/lib/process/retry.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { listSegments, type SegmentFile } from '../../../src/operations/backup/log/segment-names.ts';
+import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage.ts';
 import { until } from '../../support/until.ts';
 import { kvorum, launch } from '../../system/processes/command.ts';
 import { untilReady } from '../nemesis/faults/operator.ts';
@@ -79,7 +80,7 @@ export async function runRestores(options: RestoresOptions): Promise<RestoresRes
       problems.push(...found);
       restored.push(revision);
     }
-    const segments = (await listSegments(join(folder, 'log'))).length;
+    const segments = (await listSegments(new DiskStorage(), join(folder, 'log'))).length;
     const first = present(
       runs.findLast(({ fault }) => fault === undefined),
       'there is a full backup',
@@ -187,7 +188,7 @@ class RestoreCheck {
 
   /** Damages a segment and then deletes it. Each time, the error must name it and the latest revision that works. */
   async damage(firstBackup: string): Promise<readonly string[]> {
-    const segments = await listSegments(join(dirname(firstBackup), 'log'));
+    const segments = await listSegments(new DiskStorage(), join(dirname(firstBackup), 'log'));
     const hasNoOverlap = (one: SegmentFile): boolean =>
       segments.every(
         (other) => other === one || other.lastIndex <= one.afterIndex || other.afterIndex >= one.lastIndex,

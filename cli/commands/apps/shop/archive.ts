@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { checkDirectory } from '../../../../src/apps/shop/archive/archive-directory.ts';
 import { archiveOrders, countOrders } from '../../../../src/apps/shop/archive/archive-run.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
 import type { ArchiveFile, ArchivePage } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { MINUTE_MS } from '../../../../src/lib/base/time-units.ts';
 import { makeSchedule, type Schedule } from '../../../../src/lib/calendar/schedule.ts';
+import { requireDirectory } from '../../../../src/lib/files/mounted-disk.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { durationWithin } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -108,7 +108,7 @@ function scheduleOf({ every: everyMs, cron, timeZone }: Flags): Schedule | undef
 
 async function confirm(client: Client, call: CallOptions, flags: Flags): Promise<boolean> {
   const beforeWallMs = cutoffOf(flags);
-  await checkDirectory(flags.to);
+  await requireDirectory(flags.to);
   return isExplicitlyConfirmed(flags, async () => {
     const count = await countOrders(client, beforeWallMs, call);
     const gone = [`${plural(count, 'order')} closed before ${formatTimestamp(beforeWallMs)}`];

@@ -7,8 +7,8 @@ import { DEFAULT_ENDPOINTS } from '../../../../src/client/default-endpoints.ts';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
-import type { LogReplay } from '../../../../src/node/backup/log-replay.ts';
-import { decryptStream, type Identities } from '../../../../src/operations/backup/age-stream.ts';
+import type { Identities } from '../../../../src/operations/backup/age-stream.ts';
+import { decodeStream } from '../../../../src/operations/backup/backup-encoding.ts';
 import {
   type BackupReading,
   type CheckedBackup,
@@ -19,6 +19,8 @@ import {
   findNotedErasure,
   type KnownErasure,
 } from '../../../../src/operations/backup/erasure-notes.ts';
+import type { Replayed } from '../../../../src/operations/backup/log/replay-to-point.ts';
+import { openStorage } from '../../../../src/operations/backup/storage/open-storage.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
 import { connectNamed } from '../../../connection/connect-named.ts';
 import type { DataFlags } from '../../../connection/data-command.ts';
@@ -58,29 +60,69 @@ export function addPointFlags(command: Command): Command {
         .conflicts('latest'),
     )
     .option('--latest', 'replay all of the shipped log')
-    .option('--machine <file>', 'module with custom state machines, as given to the nodes', collect);
+    .addOption(machineOption());
+}
+
+export function machineOption(): Option {
+  return new Option('--machine <file>', 'module with custom state machines, as given to the nodes').argParser(
+    collect,
+  );
 }
 
 export function hasPoint({ time, revision, latest }: PointFlags): boolean {
   return time !== undefined || revision !== undefined || latest === true;
 }
 
-/**
- * Returns a function that opens the state to restore as a full backup, and may be called several times. That state is a
- * backup file as it is, or the moment that the flags select. The log is replayed once, when the first bytes are read.
- */
-export function backupOpener(
-  source: string,
-  flags: PointFlags,
-  identities: Identities,
-): () => Promise<AsyncIterable<Uint8Array>> {
-  if (!hasPoint(flags)) return () => openBackupInput(source, flags, identities);
-  let replay: LogReplay | undefined;
-  async function* replayed(): AsyncGenerator<Uint8Array> {
-    replay ??= await replayLog(source, flags, identities);
-    yield* replay.encode();
+/** The state that a command restores: a backup file as it is, or the moment that the flags select. */
+export class RestoreSource {
+  readonly #source: string;
+  readonly #flags: PointFlags;
+  readonly #identities: Identities;
+  #replayed: Promise<Replayed> | undefined;
+
+  constructor(source: string, flags: PointFlags, identities: Identities) {
+    this.#source = source;
+    this.#flags = flags;
+    this.#identities = identities;
   }
-  return () => Promise.resolve(replayed());
+
+  /** Yields the state as a full backup. It may be called several times, and the log is replayed only once. */
+  async *bytes(): AsyncGenerator<Uint8Array> {
+    if (hasPoint(this.#flags)) yield* (await (this.#replayed ??= this.#replay())).replay.encode();
+    else yield* await openBackupInput(this.#source, this.#flags, this.#identities);
+  }
+
+  /**
+   * Warns if the state predates an erasure that the shipped log, the note beside it or its cluster knows of. A restore as
+   * a new cluster asks only at endpoints that the user has given.
+   *
+   * @param client - the cluster into which keys are restored, if any
+   */
+  async warnOfErasure(header: BackupHeader, client?: Client): Promise<void> {
+    const { base = this.#source, erasure: logged } = (await this.#replayed) ?? {};
+    let erasure = logged !== undefined && logged.revision > header.revision ? logged : undefined;
+    erasure ??= await findNotedErasure(await openStorage(base), dirname(base), header);
+    if (client !== undefined || this.#flags.endpoints !== DEFAULT_ENDPOINTS)
+      erasure ??= await askCluster(header, this.#flags, client).catch(() => undefined);
+    if (erasure !== undefined) warn(erasure);
+  }
+
+  async #replay(): Promise<Replayed> {
+    const [source, flags] = [this.#source, this.#flags];
+    if (source === '-') throw badUsage('--time, --revision and --latest need a backup directory');
+    const { replayToPoint } = await import('../../../../src/operations/backup/log/replay-to-point.ts');
+    const target = { revision: flags.revision ?? Infinity, wallMs: flags.time ?? Infinity };
+    const point = { target, isLatest: flags.latest === true, modules: flags.machine ?? [] };
+    const replayed = await replayToPoint(source, point, await readingOf(source, flags, this.#identities));
+    const { revision, takenMs, position } = replayed.replay.header;
+    const moment = `revision ${revision}, at ${formatTimestamp(takenMs)}`;
+    if (point.isLatest && replayed.segments.every(({ lastIndex }) => lastIndex < position.index))
+      printStderr(
+        `warning: there is no shipped log after ${replayed.base}, so this is only that full backup: ${moment}`,
+      );
+    else if (flags.json !== true) note(`replayed the log to ${moment}`);
+    return replayed;
+  }
 }
 
 /** Opens a backup: a file, or standard input for `-`. */
@@ -89,49 +131,18 @@ export async function openBackupInput(
   flags: JsonFlag,
   identities: Identities,
 ): Promise<AsyncIterable<Uint8Array>> {
-  if (file !== '-') return openBackupFile(file, readingOf(flags, identities));
+  if (file !== '-') return openBackupFile(file, await readingOf(file, flags, identities));
   if (context().stdin.isTTY) throw badUsage('a backup is binary: name a file, or pipe one in');
-  return decryptStream(context().stdin, identities, 'standard input');
+  return decodeStream(context().stdin, identities, 'standard input');
 }
 
-/** Replays the shipped log up to the moment that the flags select. */
-export async function replayLog(
+export async function readingOf(
   source: string,
-  flags: PointFlags,
+  { json }: JsonFlag,
   identities: Identities,
-): Promise<LogReplay> {
-  if (source === '-') throw badUsage('--time, --revision and --latest need a backup directory');
-  const { replayToPoint } = await import('../../../../src/operations/backup/log/replay-to-point.ts');
-  const target = { revision: flags.revision ?? Infinity, wallMs: flags.time ?? Infinity };
-  const point = { target, isLatest: flags.latest === true, modules: flags.machine ?? [] };
-  const { replay, base, erasure } = await replayToPoint(source, point, readingOf(flags, identities));
-  const { revision, takenMs } = replay.header;
-  if (flags.json !== true) note(`replayed the log to revision ${revision}, at ${formatTimestamp(takenMs)}`);
-  if (erasure !== undefined && erasure.revision > revision) warn(erasure);
-  else await warnOfLaterErasure(replay.header, base, flags);
-  return replay;
-}
-
-function readingOf({ json }: JsonFlag, identities: Identities): BackupReading {
-  return { identities, notify: note, onProgress: json === true ? () => undefined : note };
-}
-
-/**
- * Warns if the backup predates an erasure that the note beside it or its cluster knows of. A restore as a new cluster
- * asks only at endpoints that the user has given.
- *
- * @param client - the cluster into which keys are restored, if any
- */
-export async function warnOfLaterErasure(
-  header: BackupHeader,
-  file: string,
-  flags: DataFlags,
-  client?: Client,
-): Promise<void> {
-  let erasure = await findNotedErasure(dirname(file), header);
-  if (client !== undefined || flags.endpoints !== DEFAULT_ENDPOINTS)
-    erasure ??= await askCluster(header, flags, client).catch(() => undefined);
-  if (erasure !== undefined) warn(erasure);
+): Promise<BackupReading> {
+  const storage = await openStorage(source);
+  return { storage, identities, notify: note, onProgress: json === true ? () => undefined : note };
 }
 
 function warn({ revision, wallMs }: KnownErasure): void {

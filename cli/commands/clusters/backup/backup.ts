@@ -15,9 +15,11 @@ import { openBackupInput, printBackupSummary } from './backup-source.ts';
 import { addDrillCommand } from './drill.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 import { addListBackupsCommand } from './list.ts';
+import { addPruneBackupsCommand } from './prune.ts';
 import { addRestoreBackupCommand } from './restore.ts';
 import { addRunBackupsCommand } from './run.ts';
 import { addSaveBackupCommand } from './save.ts';
+import { addUndoCommand } from './undo.ts';
 
 /** Adds `kvorum backup`, which saves and restores all data of a cluster. */
 export function addBackupCommand(program: Command): void {
@@ -25,8 +27,10 @@ export function addBackupCommand(program: Command): void {
   addSaveBackupCommand(backup);
   addVerifyBackupCommand(backup);
   addRestoreBackupCommand(backup);
+  addUndoCommand(backup);
   addRunBackupsCommand(backup);
   addListBackupsCommand(backup);
+  addPruneBackupsCommand(backup);
   addUnplanBackupsCommand(backup);
   addDrillCommand(backup);
 }

@@ -4,12 +4,13 @@ import type { DrillCluster } from '../../../../cluster/drill-cluster.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { Identities } from '../../../../src/operations/backup/age-stream.ts';
+import { openStorage } from '../../../../src/operations/backup/storage/open-storage.ts';
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { reported } from '../../../output/failure.ts';
 import { formatTime, note, print, printJson, printTable } from '../../../output/output.ts';
-import { addPointFlags, backupOpener, hasPoint, type PointFlags } from './backup-source.ts';
+import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 
 interface DrillFlags extends PointFlags, IdentityFlags {
@@ -31,29 +32,42 @@ export function addDrillCommand(parent: Command): void {
     'npx kvorum backup drill --time 10m            # the state of 10 minutes ago',
   ]);
   addPointFlags(addIdentityFlag(command))
-    .argument('[file]', 'the backup, or a backup directory to replay (default: the newest good backup)')
-    .addOption(new Option('--to <dir>', 'backup directory, as given to `backup run`').env('KVORUM_BACKUP_TO'))
+    .argument('[file]', 'the backup, or a backup directory or S3 address (default: the newest good backup)')
+    .addOption(
+      new Option('--to <dir>', 'backup directory or S3 address, as given to `backup run`').env(
+        'KVORUM_BACKUP_TO',
+      ),
+    )
     .option('--check', 'exit after the check')
     .addHelpText('after', HELP)
     .action(
       reported(async (given: string | undefined, flags: DrillFlags) => {
         const identities = await identitiesOf(flags);
-        const file = given ?? (await (hasPoint(flags) ? findDirectory : findBackup)(flags, identities));
+        const file = await (hasPoint(flags) ? findDirectory : findBackup)(given, flags, identities);
         if (file !== undefined) await drill(file, flags, identities);
       }),
     );
 }
 
-/** Finds the directory to replay: `--to`, or that of the newest backup. */
-async function findDirectory(flags: DrillFlags, identities: Identities): Promise<string | undefined> {
-  if (flags.to !== undefined) return flags.to;
-  const file = await findBackup(flags, identities);
+/** Finds the source to replay: the argument, `--to`, or that of the newest backup. */
+async function findDirectory(
+  given: string | undefined,
+  flags: DrillFlags,
+  identities: Identities,
+): Promise<string | undefined> {
+  if (given !== undefined || flags.to !== undefined) return given ?? flags.to;
+  const file = await findBackup(undefined, flags, identities);
   return file === undefined ? undefined : dirname(file);
 }
 
-/** Finds the newest backup. If the cluster cannot name one, reports why and returns undefined. */
-async function findBackup(flags: DrillFlags, identities: Identities): Promise<string | undefined> {
-  const { to } = flags;
+/** Finds the named or else the newest backup. If the cluster cannot name one, reports why and returns undefined. */
+async function findBackup(
+  given: string | undefined,
+  flags: DrillFlags,
+  identities: Identities,
+): Promise<string | undefined> {
+  if (given !== undefined && !(await (await openStorage(given)).isDirectory(given))) return given;
+  const to = given ?? flags.to;
   const { findNewestInDirectory, findNewestKnownToCluster } =
     await import('../../../../src/operations/backup/find-backup.ts');
   if (to === undefined) {
@@ -83,7 +97,9 @@ async function drill(file: string, flags: DrillFlags, identities: Identities): P
   requireNodeJs();
   const { DrillCluster } = await import('../../../../cluster/drill-cluster.ts');
   const beganMs = performance.now();
-  await using cluster = await DrillCluster.start(await backupOpener(file, flags, identities)(), machine);
+  const source = new RestoreSource(file, flags, identities);
+  await using cluster = await DrillCluster.start(source.bytes(), machine);
+  await source.warnOfErasure(cluster.header);
   const keys = await cluster.check();
   printDrillResult(file, cluster, {
     keys,

@@ -2,19 +2,31 @@ import type { Command } from 'commander';
 import {
   type BackupPlan,
   type BackupRun,
+  isVerifiable,
   type LogRange,
+  type PlanRetention,
   recoverable,
 } from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
-import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import {
+  dataCommand,
+  type DataFlags,
+  withClient,
+  type CliContext,
+} from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
+import { reported } from '../../../output/failure.ts';
 import { fitColumns } from '../../../output/fit-columns.ts';
 import { formatRecoverable } from '../../../output/format-recoverable.ts';
 import { formatTime, note, printJson, printTable } from '../../../output/output.ts';
+import { describeRetention } from './keep-flags.ts';
+import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
+import { openInventory } from './open-inventory.ts';
 
-interface ListFlags extends DataFlags, PeriodFlags {
+interface ListFlags extends DataFlags, PeriodFlags, IdentityFlags {
+  readonly to?: string;
   readonly limit?: number;
 }
 
@@ -25,36 +37,77 @@ const OPTIONAL_COLUMNS = ['HOST', 'TOOK', 'PLACE', 'REVISION'];
 
 /** Adds `kvorum backup list`, which shows the backup plans and the results of recent runs. */
 export function addListBackupsCommand(parent: Command): void {
-  const command = dataCommand(parent, 'list', 'List recent backups taken by `kvorum backup run`', [
-    'npx kvorum backup list',
-    'npx kvorum backup list --since 7d',
-  ])
+  const command = dataCommand(
+    parent,
+    'list [destination]',
+    'List recent backups, or the files at a destination',
+    [
+      'npx kvorum backup list',
+      'npx kvorum backup list --since 7d',
+      'npx kvorum backup list s3://backups/shop',
+    ],
+  )
     .alias('ls')
+    .option('--to <dir>', 'list the backups in this directory or at this S3 address, without a cluster')
     .option('--limit <count>', 'list at most this many, newest first', parseWhole);
-  addPeriodFlags(command);
-  onCluster(command, async ({ client, call }, flags: ListFlags) => {
-    const { plans, good, runs: all, logRanges = [] } = await new BackupsClient(client).list(call);
-    const newest = all.filter(({ wallMs }) => isWithin(flags, wallMs));
-    const runs = newest.slice(0, flags.limit);
-    if (flags.json === true) {
-      printJson({
-        plans: plans.map((plan) => planJson(plan, good)),
-        runs: runs.map(runJson),
-        logRanges: logRanges.map(rangeJson),
-      });
-      return;
-    }
-    const { headings, rows } = fitColumns(
-      { headings: HEADINGS, rows: runs.map(toCells) },
-      OPTIONAL_COLUMNS,
-      context().stdout.columns,
-    );
-    printTable(headings, rows);
-    if (all.length === 0)
-      note('No backups recorded: `npx kvorum backup run --to DIR` takes them automatically.');
-    for (const plan of plans) note(describePlan(plan, good));
-    for (const range of logRanges) note(describeLogRange(range));
-  });
+  addIdentityFlag(addPeriodFlags(command)).action(
+    reported((given: string | undefined, flags: ListFlags) => {
+      const destination = given ?? flags.to;
+      return destination === undefined
+        ? withClient(flags, (work) => listRuns(work, flags))
+        : listFiles(destination, flags);
+    }),
+  );
+}
+
+async function listRuns({ client, call }: CliContext, flags: ListFlags): Promise<void> {
+  const {
+    plans,
+    good,
+    runs: all,
+    logRanges = [],
+    retentions = [],
+  } = await new BackupsClient(client).list(call);
+  const runs = all.filter(({ wallMs }) => isWithin(flags, wallMs)).slice(0, flags.limit);
+  if (flags.json === true) {
+    const listed = { plans: plans.map((plan) => planJson(plan, good)), runs: runs.map(runJson) };
+    return printJson({ ...listed, logRanges: logRanges.map(rangeJson), retentions });
+  }
+  const { headings, rows } = fitColumns(
+    { headings: HEADINGS, rows: runs.map(toCells) },
+    OPTIONAL_COLUMNS,
+    context().stdout.columns,
+  );
+  printTable(headings, rows);
+  if (all.length === 0)
+    note('No backups recorded: `npx kvorum backup run --to DIR` takes them automatically.');
+  for (const plan of plans) note(describePlan(plan, good));
+  for (const each of retentions) note(describePlanRetention(each));
+  for (const range of logRanges) note(describeLogRange(range));
+}
+
+async function listFiles(destination: string, flags: ListFlags): Promise<void> {
+  const { listDestination } = await import('../../../../src/operations/backup/list-destination.ts');
+  const all = await listDestination(await openInventory(destination), await identitiesOf(flags));
+  const files = all
+    .filter(({ point }) => point === undefined || isWithin(flags, point.wallMs))
+    .slice(0, flags.limit);
+  const listed = files.map(({ file, bytes, point, state, logUntilMs }) => ({
+    taken: point === undefined ? null : formatTimestamp(point.wallMs),
+    file,
+    bytes,
+    revision: point?.revision ?? null,
+    state,
+    logUntil: logUntilMs === undefined ? null : formatTimestamp(logUntilMs),
+  }));
+  if (flags.json === true) return printJson({ backups: listed });
+  const rows = listed.map((each) => Object.values(each).map((value) => String(value ?? '-')));
+  printTable(['TAKEN', 'FILE', 'BYTES', 'REVISION', 'STATE', 'LOG UNTIL'], rows);
+  if (all.length === 0) note(`There is no backup in ${destination}.`);
+}
+
+function describePlanRetention({ plan, retention }: PlanRetention): string {
+  return `plan ${plan}: ${describeRetention(retention)}`;
 }
 
 function toCells(run: BackupRun): readonly string[] {
@@ -82,7 +135,9 @@ function describeLogRange(range: LogRange): string {
   const { plan, place, isOpen, followsGap } = range;
   const points = recoverable(range);
   const what =
-    points === undefined ? 'has no full backup to start from' : `restores ${formatRecoverable(points)}`;
+    points === undefined
+      ? 'has no full backup to start from'
+      : `restores ${formatRecoverable(points, { isVerified: isVerifiable(range) })}`;
   return `plan ${plan}: ${followsGap ? 'after a gap, ' : ''}the log at ${place} ${what}${isOpen ? '' : '; ended'}`;
 }
 
@@ -103,6 +158,7 @@ function rangeJson(range: LogRange): object {
     to,
     open: isOpen,
     followsGap,
+    verified: isVerifiable(range),
   };
 }
 

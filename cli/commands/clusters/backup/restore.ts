@@ -10,14 +10,7 @@ import {
 } from '../../../input/confirm.ts';
 import { badUsage, reported } from '../../../output/failure.ts';
 import { note, printJson } from '../../../output/output.ts';
-import {
-  addPointFlags,
-  backupOpener,
-  hasPoint,
-  type PointFlags,
-  replayLog,
-  warnOfLaterErasure,
-} from './backup-source.ts';
+import { addPointFlags, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 
 const HELP = `
@@ -32,8 +25,8 @@ With --exact, the prefix becomes as it was: later keys are removed and changed v
 a preview and asks; a script needs --yes. Keys that others write meanwhile are kept, and the exit status is then 6.`;
 
 const COLLECTIONS_NOTE =
-  'warning: --prefix restores only keys, not the collections in this backup. To restore one, start ' +
-  '`npx kvorum backup drill`, and copy it with `npx kvorum collection export` and `import`.';
+  'warning: --prefix restores only keys, not the collections in this backup. To restore one, use ' +
+  '`npx kvorum backup undo`, or start `npx kvorum backup drill` and copy it with `npx kvorum collection export`.';
 
 interface RestoreFlags extends PointFlags, ConfirmFlags, IdentityFlags {
   readonly prefix?: string;
@@ -50,12 +43,13 @@ export function addRestoreBackupCommand(parent: Command): void {
     [
       'npx kvorum backup restore monday.backup /var/lib/kvorum',
       'npx kvorum backup restore /mnt/backups /var/lib/kvorum --time 2026-01-31T12:00Z',
+      'npx kvorum backup restore s3://backups/shop /var/lib/kvorum --latest',
       'npx kvorum backup restore monday.backup --prefix user/',
       'npx kvorum backup restore monday.backup --prefix user/ --exact --dry-run',
     ],
   );
   addPointFlags(addIdentityFlag(addConfirmFlags(command)))
-    .argument('<file>', 'the backup, or a backup directory to replay; - reads standard input')
+    .argument('<file>', 'the backup, or a backup directory or S3 address to replay; - reads standard input')
     .argument('[dir]', 'empty directory for the first node of the new cluster')
     .option('--prefix <prefix>', 'restore only the keys with this prefix, into the running cluster')
     .option('--overwrite', 'with --prefix: also overwrite existing keys')
@@ -79,15 +73,18 @@ export function addRestoreBackupCommand(parent: Command): void {
 async function restoreAll(file: string, directory: string, flags: RestoreFlags): Promise<void> {
   const { json = false, dryRun = false } = flags;
   process.umask(0o077);
-  if (dryRun && hasPoint(flags)) await replayLog(file, flags, await identitiesOf(flags));
-  // A dry run reports no losses, because a full restore accepts only an empty directory.
-  if (dryRun) return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
-  const { restoreBackup } = await import('../../../../src/node/backup/restore-backup.ts');
-  const { header, clusterId, nodeId } = await restoreBackup(
-    await backupOpener(file, flags, await identitiesOf(flags))(),
-    directory,
-  );
-  if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags);
+  const source = new RestoreSource(file, flags, await identitiesOf(flags));
+  const { restoreBackup, testRestore } = await import('../../../../src/node/backup/restore-backup.ts');
+  if (dryRun) {
+    const header = await testRestore(source.bytes(), directory);
+    await source.warnOfErasure(header);
+    if (!json)
+      note(`revision ${header.revision} of cluster ${header.clusterId} can be restored to ${directory}`);
+    // A dry run reports no losses, because a full restore accepts only an empty directory.
+    return void (await isConfirmed({ json, dryRun }, () => ({ question: '', gone: [] })));
+  }
+  const { header, clusterId, nodeId } = await restoreBackup(source.bytes(), directory);
+  await source.warnOfErasure(header);
   if (json) return printJson({ clusterId, node: nodeId, revision: header.revision });
   note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);
   note(
@@ -106,14 +103,14 @@ async function restorePrefix(
   const { readBackup } = await import('../../../../src/node/backup/backup-file.ts');
   const { keysAmong } = await import('../../../../src/node/backup/backup-keys.ts');
   if (file === '-') throw badUsage('--prefix needs a file, since the backup is checked first');
-  const openBytes = backupOpener(file, flags, await identitiesOf(flags));
+  const source = new RestoreSource(file, flags, await identitiesOf(flags));
   const { BackupCounts } = await import('../../../../src/node/backup/backup-counts.ts');
   const counts = new BackupCounts();
   const counting = { add: counts.add.bind(counts), run: () => Promise.resolve() };
-  const { header, times } = await checkBackup(await openBytes(), counting);
+  const { header, times } = await checkBackup(source.bytes(), counting);
   if (counts.collections > 0) note(COLLECTIONS_NOTE);
-  if (!hasPoint(flags)) await warnOfLaterErasure(header, file, flags, client);
-  const open = async (): Promise<Backup> => readBackup(await openBytes());
+  await source.warnOfErasure(header, client);
+  const open = (): Promise<Backup> => readBackup(source.bytes());
   if (flags.exact === true) {
     const { restoreExactly } = await import('./restore-exactly.ts');
     return restoreExactly({ header, timeMs: times.timeMs, open }, prefix, flags, { client, call });

@@ -3,39 +3,33 @@ import {
   BACKUP_EVERY_MS,
   type BackupSchedule,
   PLAN_NAME_LENGTH_MAX,
+  type RetentionPolicy,
 } from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import { DAY_MS } from '../../../../src/lib/base/time-units.ts';
 import { indexOfName, WEEKDAYS } from '../../../../src/lib/calendar/calendar-names.ts';
 import { TimeZone } from '../../../../src/lib/calendar/time-zone.ts';
-import type { RetentionPolicy } from '../../../../src/operations/backup/plan/retention.ts';
 import type { BackupCadence } from '../../../../src/operations/backup/plan/slots.ts';
 import { dropFalseVariable } from '../../../input/drop-false-variable.ts';
-import { parsePause, parseWhole, timeParser } from '../../../input/parsers.ts';
+import { timeParser } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
+import { type KeepFlags, keepOptions, rulesOf } from './keep-flags.ts';
 import { addRecipientFlags, type RecipientFlags } from './key-flags.ts';
 
 /** Flags of `kvorum backup run`. Each also has an environment variable, such as KVORUM_BACKUP_KEEP_DAILY. */
-export interface RunFlags extends RecipientFlags {
+export interface RunFlags extends RecipientFlags, KeepFlags {
   readonly to?: string;
   readonly pipe?: string;
   /** Interval between backups. */
   readonly every: Period;
   readonly at: TimeOfDay;
   readonly timeZone: TimeZone;
-  readonly keepLast?: number;
-  readonly keepHourly?: number;
-  readonly keepDaily?: number;
-  readonly keepWeekly?: number;
-  readonly keepMonthly?: number;
-  readonly keepYearly?: number;
   /** Whether to ship the log between full backups. */
   readonly continuous?: boolean;
-  /** How long the shipped log is kept, in ms. */
-  readonly keepLog?: number;
   readonly after?: string;
   /** Age of the last good backup at which an alarm is raised, in ms. */
   readonly alarmAfter?: number;
   readonly plan: string;
+  readonly once?: boolean;
 }
 
 interface Period {
@@ -52,19 +46,13 @@ interface TimeOfDay {
 }
 
 const WEEK_MS: number = 7 * DAY_MS;
-/**
- * Default of `--keep-hourly` if backups run more often than daily. For other schedules the default is 0, because the
- * hourly rule would retain 24 daily backups.
- */
-const DEFAULT_KEEP_HOURLY = 24;
 
 const parsePeriod = timeParser(BACKUP_EVERY_MS);
 
 /** Adds the flags of `kvorum backup run`, each with its environment variable. */
 export function addRunOptions(command: Command): void {
-  const zone = new TimeZone('UTC');
   const options = [
-    new Option('--to <dir>', 'directory for the backups'),
+    new Option('--to <dir>', 'directory or S3 address (s3://bucket/prefix) for the backups'),
     new Option('--pipe <command>', 'command that receives each backup on its standard input'),
     withDefault(
       new Option('--every <time>', 'interval between backups, such as 6h, 1d or 1w'),
@@ -78,17 +66,9 @@ export function addRunOptions(command: Command): void {
     ),
     new Option('--time-zone <name>', 'such as Europe/Berlin, or local')
       .argParser(parseZone)
-      .default(zone, 'UTC'),
-    keepOption('last', 'the most recent (default: 1)'),
-    keepOption('hourly', `one per hour (default: ${DEFAULT_KEEP_HOURLY} if --every is shorter than a day)`),
-    keepOption('daily', 'one per day (default: 7)'),
-    keepOption('weekly', 'one per week (default: 4)'),
-    keepOption('monthly', 'one per month (default: 12)'),
-    keepOption('yearly', 'one per year (default: 0)'),
+      .default(new TimeZone('UTC'), 'UTC'),
     new Option('--continuous', 'also ship the log between backups, for point-in-time restore'),
-    new Option('--keep-log <time>', 'how long to keep the shipped log in --to (default: 7d)').argParser(
-      parsePause,
-    ),
+    ...keepOptions(),
     new Option('--after <command>', 'command to run after each good backup'),
     new Option(
       '--alarm-after <time>',
@@ -111,10 +91,6 @@ function withDefault<T>(option: Option, parse: (text: string) => T, text: string
   return option.argParser(parse).default(parse(text), text);
 }
 
-function keepOption(period: keyof RetentionPolicy, what: string): Option {
-  return new Option(`--keep-${period} <count>`, `backups to keep in --to: ${what}`).argParser(parseWhole);
-}
-
 function parseTimeOfDay(text: string): TimeOfDay {
   const match = /^(?:([a-z]+) +)?(\d{1,2}):(\d\d)$/i.exec(text.trim());
   const [hour, minute] = [Number(match?.[2]), Number(match?.[3])];
@@ -132,7 +108,7 @@ function parseZone(text: string): TimeZone {
   }
 }
 
-function parsePlan(text: string): string {
+export function parsePlan(text: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(text) && text.length <= PLAN_NAME_LENGTH_MAX) return text;
   throw new InvalidArgumentError('It must be a name of letters, digits, dots, dashes and underscores.');
 }
@@ -144,7 +120,7 @@ export function checkRunFlags(flags: RunFlags): void {
   if (to !== undefined && pipe !== undefined) throw badUsage('give --to or --pipe, not both');
   if (to === undefined && pipe === undefined)
     throw badUsage('give a destination for the backups: --to DIR or --pipe COMMAND');
-  retentionPolicyOf(flags);
+  retentionRulesOf(flags);
 }
 
 /** @throws CommandFailure if `--every` and `--at` are invalid or incompatible */
@@ -162,22 +138,15 @@ export function scheduleOf({ every, at, timeZone, alarmAfter, plan }: RunFlags):
 }
 
 /**
- * Returns the backup retention policy, from the `--keep-*` flags and their defaults.
+ * Returns the rules of the retention policy that the flags set.
  *
  * @throws CommandFailure if a `--keep-*` flag is given without `--to`
  */
-export function retentionPolicyOf(flags: RunFlags): RetentionPolicy {
-  const { every, keepLast, keepHourly, keepDaily, keepWeekly, keepMonthly, keepYearly, keepLog } = flags;
-  const given = [keepLast, keepHourly, keepDaily, keepWeekly, keepMonthly, keepYearly, keepLog];
-  if (flags.to === undefined && given.some((count) => count !== undefined))
+export function retentionRulesOf(flags: RunFlags): Partial<RetentionPolicy> {
+  const rules = rulesOf(flags);
+  if (flags.to === undefined && Object.keys(rules).length > 0)
     throw badUsage('--keep-* needs --to; with --pipe, that command or --after must delete old backups');
-  return {
-    last: keepLast ?? 1,
-    hourly: keepHourly ?? (every.ms < DAY_MS ? DEFAULT_KEEP_HOURLY : 0),
-    daily: keepDaily ?? 7,
-    weekly: keepWeekly ?? 4,
-    monthly: keepMonthly ?? 12,
-    yearly: keepYearly ?? 0,
-    ...(keepLog !== undefined && { logMs: keepLog }),
-  };
+  const { name: timeZone } = flags.timeZone;
+  // The default zone of a single backup says nothing about the plan's.
+  return flags.once === true && timeZone === 'UTC' ? rules : { ...rules, timeZone };
 }

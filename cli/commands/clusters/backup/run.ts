@@ -3,6 +3,7 @@ import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { requestBackup } from '../../../../src/client/cluster/request-backup.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
+import { systemCode } from '../../../../src/lib/files/disk-error.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import type { LogShipperEvent } from '../../../../src/operations/backup/log/log-shipper.ts';
@@ -11,6 +12,7 @@ import type {
   BackupSchedulerEvent,
 } from '../../../../src/operations/backup/plan/backup-scheduler.ts';
 import type { BackupTarget } from '../../../../src/operations/backup/plan/backup-target.ts';
+import { openStorage } from '../../../../src/operations/backup/storage/open-storage.ts';
 import { abortOnStop } from '../../../connection/abort-on-stop.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
@@ -22,20 +24,19 @@ import { recipientsOf } from './key-flags.ts';
 import {
   addRunOptions,
   checkRunFlags,
-  retentionPolicyOf,
+  retentionRulesOf,
   cadenceOf,
   type RunFlags,
   scheduleOf,
 } from './run-options.ts';
 
-interface Flags extends DataFlags, RunFlags {
-  readonly once?: boolean;
-}
+type Flags = DataFlags & RunFlags;
 
 const HELP = `
 Run it on several hosts: one is active at a time, and another takes over if it fails. Each backup is verified, and old
 ones are deleted only after that. Commands receive the name of the backup as $KVORUM_BACKUP_FILE.
-With --continuous, changes reach the same destination within 5 seconds, as log segments with names of their own.`;
+With --continuous, changes reach the same destination within 5 seconds, as log segments with names of their own.
+The cluster remembers the --keep-* flags as the plan's retention policy.`;
 
 /** Adds `kvorum backup run`, which takes backups on a schedule until it receives a stop signal. */
 export function addRunBackupsCommand(parent: Command): void {
@@ -44,7 +45,8 @@ export function addRunBackupsCommand(parent: Command): void {
     'npx kvorum backup run --to /mnt/backups --continuous',
     'npx kvorum backup run --to /mnt/backups --every 6h --keep-hourly 8 --keep-daily 30',
     'npx kvorum backup run --to /mnt/backups --recipients-file recipients.txt',
-    "npx kvorum backup run --pipe 'aws s3 cp - s3://backups/$KVORUM_BACKUP_FILE' --at 01:30",
+    'npx kvorum backup run --to s3://backups/shop --continuous',
+    "npx kvorum backup run --pipe 'restic backup --stdin' --at 01:30",
   ]);
   addRunOptions(command);
   command
@@ -59,7 +61,7 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
   // Only the user who runs this command may read the backups.
   process.umask(0o077);
   checkRunFlags(flags);
-  const target = await targetOf(flags);
+  const target = await targetOf(client, flags);
   const { BackupScheduler } = await import('../../../../src/operations/backup/plan/backup-scheduler.ts');
   const { UserCommand } = await import('../../../../src/operations/backup/plan/user-command.ts');
   const after =
@@ -75,6 +77,7 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
     schedule: scheduleOf(flags),
     cadence: cadenceOf(flags),
     target,
+    retention: retentionRulesOf(flags),
     request: (signal) =>
       requestBackup({
         client,
@@ -127,15 +130,18 @@ async function serve({ client, http, target, scheduler, stopping }: Serving, fla
   if (failures.length > 0) throw failures[0];
 }
 
-async function targetOf(flags: Flags): Promise<BackupTarget> {
-  const { to, pipe, timeZone } = flags;
-  const rules = retentionPolicyOf(flags);
+async function targetOf(client: Client, flags: Flags): Promise<BackupTarget> {
+  const { to, pipe } = flags;
   const recipients = await recipientsOf(flags);
   if (to !== undefined) {
-    const { FolderTarget } = await import('../../../../src/operations/backup/plan/folder-target.ts');
-    const target = new FolderTarget(to, rules, timeZone, recipients);
-    await target.check();
-    return target;
+    const { Inventory } = await import('../../../../src/operations/backup/plan/inventory.ts');
+    const { StorageTarget } = await import('../../../../src/operations/backup/plan/storage-target.ts');
+    const inventory = new Inventory(await openStorage(to), to);
+    await inventory.storage.check(inventory.place).catch((error: unknown) => {
+      // A schedule outlasts an outage of its destination.
+      if (systemCode(error) !== 'S3_UNREACHABLE' || flags.once === true) throw error;
+    });
+    return new StorageTarget(inventory, recipients, () => new BackupsClient(client).list());
   }
   const { PipeTarget } = await import('../../../../src/operations/backup/plan/pipe-target.ts');
   const { UserCommand } = await import('../../../../src/operations/backup/plan/user-command.ts');
@@ -149,6 +155,8 @@ function printSchedulerEvent(event: BackupSchedulerEvent, json: boolean): void {
   switch (event.kind) {
     case 'waits':
       return note(`the next backup is due at ${formatTimestamp(event.until)}`);
+    case 'not-pruned':
+      return note('nothing was pruned, because the plan has a schedule; `npx kvorum backup prune` does that');
     case 'trouble':
       return note(`the backup is good, but a later step failed: ${event.message}`);
     case 'good': {

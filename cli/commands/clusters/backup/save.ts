@@ -2,15 +2,21 @@ import type { FileHandle } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { requestBackup } from '../../../../src/client/cluster/request-backup.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { SINCE } from '../../../../src/lib/base/version.ts';
+import { isS3Address } from '../../../../src/lib/text/s3-address.ts';
 import {
   AGE_SUFFIX,
-  decryptStream,
   type EncryptedStream,
-  encryptStream,
   isEncrypted,
-  type Recipients,
 } from '../../../../src/operations/backup/age-stream.ts';
+import {
+  decodeStream,
+  decompressStart,
+  encodeStream,
+  type Encoding,
+} from '../../../../src/operations/backup/backup-encoding.ts';
 import { type CheckedBackup, checkBackup } from '../../../../src/operations/backup/backup-input.ts';
+import { describeCluster } from '../../../../src/operations/backup/describe-cluster.ts';
 import { writeSynced } from '../../../../src/operations/backup/write-synced.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
@@ -34,17 +40,22 @@ export function addSaveBackupCommand(parent: Command): void {
   const command = dataCommand(parent, 'save', 'Save a backup of all data in the cluster', [
     'npx kvorum backup save monday.backup',
     'npx kvorum backup save monday.backup.age --recipients-file recipients.txt',
-    'npx kvorum backup save - | gzip > monday.backup.gz',
+    "npx kvorum backup save - | ssh store 'cat > monday.backup'",
   ])
     .argument('<file>', 'file to write; - writes to standard output')
     .option('--force', 'replace any file; without it, only an earlier backup is replaced')
     .addHelpText('after', HELP);
   onCluster(addRecipientFlags(command), async (work, file: string, flags: SaveFlags) => {
     if (file === '-' && context().stdout.isTTY) throw badUsage('a backup is binary: name a file or a pipe');
+    if (isS3Address(file))
+      throw badUsage('to store one backup in S3, run `npx kvorum backup run --once --to s3://BUCKET/PREFIX`');
     const recipients = await recipientsOf(flags);
+    // A caller who may not read the status still gets a backup, which every release can restore.
+    const version = (await describeCluster(work.client).catch(() => undefined))?.version ?? 0;
+    const encoding = { recipients, isCompressed: version >= SINCE.compressedBackups };
     const saved = await (file === '-'
-      ? savePipe(await encryptStream(await requestBackup(work), recipients))
-      : saveFile(work, file, recipients, flags));
+      ? savePipe(await encodeStream(await requestBackup(work), encoding))
+      : saveFile(work, file, encoding, flags));
     const isPlain = recipients.length === 0;
     printBackupSummary(isPlain ? 'saved' : 'saved and encrypted', saved, flags.json === true && file !== '-');
     if (isPlain && file.endsWith(AGE_SUFFIX)) note(`warning: ${file} is not encrypted: add --recipient`);
@@ -55,15 +66,16 @@ export function addSaveBackupCommand(parent: Command): void {
 async function saveFile(
   work: CliContext,
   file: string,
-  recipients: Recipients,
+  encoding: Encoding,
   { force }: SaveFlags,
 ): Promise<CheckedBackup> {
   const { isBackup } = await import('../../../../src/node/backup/backup-file.ts');
   const save = async (output: FileHandle): Promise<CheckedBackup> =>
-    copy(await encryptStream(await requestBackup(work), recipients), writeSynced(output));
+    copy(await encodeStream(await requestBackup(work), encoding), writeSynced(output));
   // Only its name shows that an encrypted file is a backup.
-  const mayBeEncrypted = recipients.length > 0 && file.endsWith(`.backup${AGE_SUFFIX}`);
-  const isOwn = (start: Buffer): boolean => isBackup(start) || (mayBeEncrypted && isEncrypted(start));
+  const mayBeEncrypted = encoding.recipients.length > 0 && file.endsWith(`.backup${AGE_SUFFIX}`);
+  const isOwn = (start: Buffer): boolean =>
+    isBackup(decompressStart(start)) || (mayBeEncrypted && isEncrypted(start));
   return writeOutputFile(file, save, { draft: `${file}.partial`, isOwn, force });
 }
 
@@ -98,7 +110,7 @@ async function copy(
     }
   }
   try {
-    return await checkBackup(decryptStream(written(), backup.identities, 'the backup'));
+    return await checkBackup(decodeStream(written(), backup.identities, 'the backup'));
   } catch (error) {
     if (!(error instanceof StoreError && error.code === 'BACKUP_CORRUPT')) throw error;
     throw new StoreError('UNREACHABLE', `${error.message}; it was corrupted in transit: save again`, {

@@ -123,5 +123,5 @@ function checkBackup(statuses: readonly NodeStatus[]): UpgradeCheck {
     return { check: 'backup', state: 'ready', detail: `${formatTime(ageMs)} old` };
   const unknown = describeNonReportingNodes(statuses) ?? 'the cluster knows of none';
   const detail = ageMs === undefined ? unknown : `the last good one is ${formatTime(ageMs)} old`;
-  return { check: 'backup', state: 'note', detail: `${detail}: \`npx kvorum backup save FILE\`` };
+  return { check: 'backup', state: 'note', detail: `${detail}: \`npx kvorum backup run --once --to DIR\`` };
 }

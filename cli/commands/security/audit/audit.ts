@@ -1,10 +1,12 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { ChangeBursts } from '../../../../src/lib/text/change-bursts.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { AuditFilter } from '../../../../src/node/audit/audit-filter.ts';
 import type { AuditedKey, AuditEntry } from '../../../../src/node/audit/audit-line.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { parseEnd, parseStart, parseWhole } from '../../../input/parsers.ts';
 import { note, printJson, printTable, shorten, toWord } from '../../../output/output.ts';
+import { burstsJson, printBursts } from '../../../output/print-bursts.ts';
 import { readAuditEntries } from './read-audit-entries.ts';
 
 interface AuditFlags extends DataFlags {
@@ -15,15 +17,18 @@ interface AuditFlags extends DataFlags {
   readonly machine?: string;
   readonly prefix?: string;
   readonly limit?: number;
+  readonly summary?: boolean;
 }
 
 /** Number of changes that the table shows unless `--limit` is given. */
 const DEFAULT_TABLE_LIMIT = 1_000;
+const BURST_HEADINGS = ['USER', 'CHANGE'];
 
 /** Adds `kvorum audit`, which queries the audit log: who changed what. */
 export function addAuditCommand(parent: Command): void {
   const command = dataCommand(parent, 'audit [key]', 'Show the audit log: who changed what and when', [
     'npx kvorum audit --since 2h',
+    'npx kvorum audit --since 2h --summary',
     'npx kvorum audit orders/7',
     'npx kvorum audit --user ann --prefix orders/',
     'npx kvorum audit --since 2026-01-01 --until 2026-01-31 --json > january.jsonl',
@@ -34,9 +39,16 @@ export function addAuditCommand(parent: Command): void {
     .option('--address <address>', 'only changes from this address')
     .option('--machine <name>', 'only changes to this state machine, such as kv, shop or kvorum-collection')
     .option('--prefix <prefix>', 'only changes of keys with this prefix')
-    .option('--limit <count>', `print only the newest changes (a table: ${DEFAULT_TABLE_LIMIT})`, parseWhole);
+    .option('--limit <count>', `print only the newest changes (a table: ${DEFAULT_TABLE_LIMIT})`, parseWhole)
+    .addOption(
+      new Option(
+        '--summary',
+        'list the largest bursts of similar changes, with their times and revisions',
+      ).conflicts('limit'),
+    );
   onCluster(command, async (work, key: string | undefined, flags: AuditFlags) => {
     const changes = readAuditEntries(work, filterOf(key, flags), note);
+    if (flags.summary === true) return summarize(work, changes, flags);
     const { json = false, limit = json ? Infinity : DEFAULT_TABLE_LIMIT } = flags;
     if (json && limit === Infinity) {
       for await (const change of changes) printJson(change);
@@ -44,10 +56,30 @@ export function addAuditCommand(parent: Command): void {
     }
     const { newest, total } = await lastOf(changes, limit);
     if (json) return newest.forEach(printJson);
-    if (newest.length > 0) printTable(['TIME', 'USER', 'ADDRESS', 'CHANGE'], newest.flatMap(rowsOf));
+    if (newest.length > 0)
+      printTable(['TIME', 'REVISION', 'USER', 'ADDRESS', 'CHANGE'], newest.flatMap(rowsOf));
     if (newest.length < total) note(`${total - newest.length} earlier changes: add --limit ${total}`);
     if (total === 0) note(await explainEmptyResult(work));
   });
+}
+
+async function summarize(
+  work: CliContext,
+  entries: AsyncIterable<AuditEntry>,
+  { json }: AuditFlags,
+): Promise<void> {
+  const bursts = new ChangeBursts();
+  for await (const { time, user, command, changes, more = 0, revision } of entries) {
+    // A key counts by its first segment, which for a document is its collection.
+    const texts = changes.map((change) =>
+      describeChange({ ...change, key: `${/^[^/]*\//.exec(change.key)?.[0] ?? ''}*` }),
+    );
+    for (const [at, text] of (texts.length === 0 ? [command] : texts).entries())
+      bursts.add([user, text], revision, Date.parse(time), at === texts.length - 1 ? 1 + more : 1);
+  }
+  if (json === true) burstsJson(bursts, BURST_HEADINGS).forEach(printJson);
+  else if (bursts.count > 0) printBursts(bursts, BURST_HEADINGS);
+  else note(await explainEmptyResult(work));
 }
 
 function filterOf(
@@ -81,12 +113,15 @@ function rowsOf({
   command,
   changes,
   more,
+  revision,
 }: AuditEntry): readonly (readonly string[])[] {
   const texts = changes.length === 0 ? [command] : changes.map(describeChange);
   if (more !== undefined) texts.push(`and ${more} more`);
   const who = actor === undefined ? user : `${actor} by ${user}`;
   return texts.map((text, n) =>
-    n === 0 ? [formatTimestamp(Date.parse(time)), who, address, text] : ['', '', '', text],
+    n === 0
+      ? [formatTimestamp(Date.parse(time)), String(revision), who, address, text]
+      : ['', '', '', '', text],
   );
 }
 

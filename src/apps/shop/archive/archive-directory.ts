@@ -1,8 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { access, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { access, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Order } from '../../../core/machine/features/shop/shop-types.ts';
-import { StoreError } from '../../../lib/base/errors.ts';
 import { replaceFileBy, syncDirectory } from '../../../lib/files/atomic-file.ts';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
 
@@ -90,18 +89,6 @@ export class ArchiveDirectory {
     const start = join(this.#path, `orders-${fileId}`);
     return { fileId, sha256, pendingPath: `${start}.${sha256}.pending`, path: `${start}.jsonl` };
   }
-}
-
-/**
- * Checks that the directory exists. It is never created, because a missing one may be a disk that is not mounted.
- *
- * @throws StoreError CONFIG_INVALID
- */
-export async function checkDirectory(path: string): Promise<void> {
-  const found = await unlessMissing(stat(path));
-  if (found?.isDirectory() === true) return;
-  const advice = `Mount its disk, or create it: mkdir -m 700 ${path}`;
-  throw new StoreError('CONFIG_INVALID', `there is no directory ${path}`, { advice });
 }
 
 function sha256Of(data: string | Uint8Array): string {

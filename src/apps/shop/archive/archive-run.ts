@@ -5,6 +5,7 @@
  */
 
 import { hostname } from 'node:os';
+import { dirname, resolve } from 'node:path';
 import type { Client } from '../../../client/client.ts';
 import type { CallOptions } from '../../../client/options.ts';
 import { isSettled } from '../../../core/machine/features/shop/archive/archive-requests.ts';
@@ -12,8 +13,9 @@ import { ARCHIVE_ORDERS_MAX } from '../../../core/machine/features/shop/shop-lim
 import type { ArchiveFile, Order, OrderPosition } from '../../../core/machine/features/shop/shop-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
+import { requireDirectory, requireMounted } from '../../../lib/files/mounted-disk.ts';
 import { uniqueClusterId } from '../../../lib/text/cluster-name.ts';
-import { ArchiveDirectory, checkDirectory, type PendingFile } from './archive-directory.ts';
+import { ArchiveDirectory, type PendingFile } from './archive-directory.ts';
 
 export interface ArchiveRunOptions {
   readonly client: Client;
@@ -56,9 +58,21 @@ export interface Selection {
 
 /** Completes the files of interrupted runs, and then archives all orders that are old enough. */
 export async function archiveOrders(options: ArchiveRunOptions): Promise<ArchiveReport> {
-  await checkDirectory(options.directory);
+  await requireDirectory(options.directory);
+  await requireMounted(options.directory, () => hasArchivedTo(options));
   const directory = new ArchiveDirectory(options.directory, await clusterIdOf(options));
   return new ArchiveRun(options, directory).run();
+}
+
+/** Whether the cluster lists an archive file that this host wrote to the directory. */
+async function hasArchivedTo({ client, call, directory }: ArchiveRunOptions): Promise<boolean> {
+  for (let after = 0; ;) {
+    const { files, more } = await client.shop.orders.archives({}, { ...call, after });
+    if (files.some(({ host, path }) => host === hostname() && dirname(path) === resolve(directory)))
+      return true;
+    if (!more) return false;
+    after = files.at(-1)?.sequence ?? after;
+  }
 }
 
 class ArchiveRun {

@@ -93,7 +93,9 @@ export function readClusterNumber(spaces: ReadSpaces): number | undefined {
 
 /** Returns what is added to a log index to form an ID. It is 0 until a restore or recovery skips IDs. */
 export function readIdOffset(spaces: ReadSpaces): number {
-  return spaces.space(SPACE).get<number>(ID_OFFSET) ?? 0;
+  const records = spaces.space(SPACE);
+  // A command must not flush the buffered root state.
+  return (records instanceof RecordSpace ? records.settled : records).get<number>(ID_OFFSET) ?? 0;
 }
 
 export function writeIdOffset(tree: RecordTree, offset: number): void {

@@ -1,13 +1,11 @@
-import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { clusterName } from '../../../lib/text/cluster-name.ts';
 import { formatTimestamp } from '../../../lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import type { RecoveryTarget } from '../../../node/backup/log-replay.ts';
 import type { BackupReading } from '../backup-input.ts';
-import { isSameCluster } from '../plan/backup-names.ts';
-import { readBackupHeader } from '../read-backup-header.ts';
+import { type BackupClusterIdentity, isSameCluster } from '../plan/backup-names.ts';
+import { listBackups } from '../read-backup-header.ts';
 
 interface FullBackup extends BackupHeader {
   readonly path: string;
@@ -17,21 +15,21 @@ interface FullBackup extends BackupHeader {
  * Returns the full backups in a directory from which a replay can reach the target, newest first. They belong to one
  * cluster: a restored cluster shares the directory with its predecessor, and the target decides between them.
  *
+ * @param cluster - ignores the backups of all other clusters
  * @throws OperationError NOT_FOUND, BAD_USAGE
  */
 export async function findBases(
   directory: string,
   target: RecoveryTarget,
-  { identities, notify }: BackupReading,
+  { storage, identities, notify }: BackupReading,
+  cluster?: BackupClusterIdentity,
 ): Promise<readonly string[]> {
   const backups: FullBackup[] = [];
   const encrypted: string[] = [];
-  for (const name of (await readdir(directory)).filter((each) => /\.backup(?:\.age)?$/.test(each))) {
-    const path = join(directory, name);
-    const header = await readBackupHeader(path, identities);
+  for (const { path, header } of await listBackups(storage, directory, identities)) {
     if (header === 'encrypted') encrypted.push(path);
     else if (header === undefined) notify(`${path} is not readable as a backup, and is skipped`);
-    else backups.push({ ...header, path });
+    else if (cluster === undefined || isSameCluster(header, cluster)) backups.push({ ...header, path });
   }
   backups.sort((one, other) => other.takenMs - one.takenMs);
   const names = [...new Set(backups.map(({ clusterId }) => clusterName(clusterId)))];

@@ -6,7 +6,7 @@ import { atEndpoint } from '../../../client/connections/refused-client.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { decodeLogChunks, type LogChunk } from '../../../node/backup/log-chunk.ts';
-import { Watchdog } from '../plan/backup-scheduler.ts';
+import { Watchdog } from '../plan/watchdog.ts';
 
 /** Time in ms for a node to report its status. A node that needs longer is asked for its log last. */
 const STATUS_TIMEOUT_MS = 1_000;

@@ -3,25 +3,28 @@
  *
  * The cluster records how far the log has been shipped, so any process of the plan can resume there. A segment that was
  * stored but not recorded is shipped again, and a restore ignores the overlap. If the next entries are gone, a new range
- * begins at the end of the log, and gets a full backup while its segments are already being shipped.
+ * begins at the end of the log, and gets a full backup while its segments are already being shipped. The same happens if
+ * the destination has changed, or has lost files of the range.
  */
 
 import { hostname } from 'node:os';
 import type { Client } from '../../../client/client.ts';
-import type {
-  BackupReport,
-  LogRange,
-  RecoveryPoint,
-} from '../../../core/machine/features/backup/backup-requests.ts';
+import type { LogRange } from '../../../core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import { Backoff, retry, sleep } from '../../../lib/process/retry.ts';
+import { SINCE } from '../../../lib/base/version.ts';
+import { Backoff, sleep } from '../../../lib/process/retry.ts';
 import { BackupsClient } from '../backups-client.ts';
+import { type BackupClock, describeCluster } from '../describe-cluster.ts';
 import { BackupNames } from '../plan/backup-names.ts';
-import { describeError, sanitizeText, Watchdog } from '../plan/backup-scheduler.ts';
+import type { TakenBackup } from '../plan/backup-scheduler.ts';
 import type { BackupTarget } from '../plan/backup-target.ts';
+import { describeError, sanitizeText } from '../plan/report-text.ts';
+import { Watchdog } from '../plan/watchdog.ts';
 import { whileLocked } from '../plan/while-locked.ts';
 import type { LogReader } from './log-reader.ts';
 import { PendingSegment } from './pending-segment.ts';
+import { RangeReports } from './range-reports.ts';
+import { type Gap, RangeVerifier } from './range-verifier.ts';
 
 /** Events that the shipper emits, for display and logging. */
 export type LogShipperEvent =
@@ -34,22 +37,22 @@ export interface LogShipperOptions {
   readonly client: Client;
   readonly plan: string;
   readonly reader: Pick<LogReader, 'read'>;
-  readonly target: Pick<BackupTarget, 'place' | 'log'>;
+  readonly target: BackupTarget;
   /** Takes a full backup now, to the same destination. Resolves to undefined if interrupted. */
-  readonly takeBackup: (signal: AbortSignal) => Promise<BackupReport | undefined>;
+  readonly takeBackup: (signal: AbortSignal) => Promise<TakenBackup | undefined>;
   readonly notify: (event: LogShipperEvent) => void;
   /** Default: `SHIP_INTERVAL_MS`. */
   readonly intervalMs?: number;
+  /** Paces the shipper. Default: the monotonic clock. */
+  readonly clock?: BackupClock;
 }
 
 /** Interval in ms at which the log is read. Changes are stored at once. */
 const SHIP_INTERVAL_MS = 2_000;
 /** Entries without changes are stored only every this many intervals, so that an idle cluster produces few files. */
 const IDLE_INTERVALS = 15;
-/** Minimum number of intervals between two searches for missing segments. */
-const SEARCH_INTERVALS = 15;
-/** A search is followed by a pause of this many times its duration, since a directory may hold very many segments. */
-const SEARCH_PAUSE_FACTOR = 100;
+/** Intervals between two verifications of the destination. */
+const VERIFY_INTERVALS = 10;
 /** Time in ms for storing one segment. */
 const STORE_TIMEOUT_MS = 120_000;
 /** Attempts to store a segment before the lock is released, so that another host can try. */
@@ -59,25 +62,35 @@ const RETRY_INTERVALS = 3;
 /** Time in ms for the last segment after a stop signal. */
 const SHUTDOWN_TIMEOUT_MS = 5_000;
 /** Minimum and maximum delay in ms after a failed full backup. */
-const BACKUP_BACKOFF_MS = { min: 60_000, max: 3_600_000 } as const;
+const BACKUP_BACKOFF_MS = { min: 5_000, max: 3_600_000 } as const;
+
+const MONOTONIC_CLOCK: BackupClock = {
+  nowMs: () => performance.now(),
+  sleep: (ms, signal) => sleep(ms, { signal }),
+};
 
 /** Ships the log of a plan. A distributed lock ensures that only one shipper per plan is active. */
 export class LogShipper {
   readonly #options: LogShipperOptions;
   readonly #intervalMs: number;
+  readonly #clock: BackupClock;
   readonly #backups: BackupsClient;
+  readonly #verifier: RangeVerifier | undefined;
   /** The failure that was last reported; empty while shipping works, and undefined before it starts. */
   #failure: string | undefined;
   #isActive = false;
   /** Whether the next segment is due even without changes. */
   #isDue = false;
-  /** When the next search for missing segments is due, by `performance.now()`. */
-  #searchDueMs = 0;
+  /** The cluster's version, as it was last seen. */
+  #version = 0;
 
   constructor(options: LogShipperOptions) {
     this.#options = options;
     this.#intervalMs = options.intervalMs ?? SHIP_INTERVAL_MS;
+    this.#clock = options.clock ?? MONOTONIC_CLOCK;
     this.#backups = new BackupsClient(options.client);
+    const { inventory } = options.target;
+    this.#verifier = inventory && new RangeVerifier(this.#backups, inventory, () => this.#clock.nowMs());
   }
 
   /**
@@ -98,7 +111,7 @@ export class LogShipper {
         );
       } catch (error) {
         this.#reportFailure(error);
-        await sleep(RETRY_INTERVALS * this.#intervalMs, { signal: stop });
+        await this.#clock.sleep(RETRY_INTERVALS * this.#intervalMs, stop);
       }
     }
   }
@@ -122,44 +135,40 @@ export class LogShipper {
 
   /** Returns the plan's open range if this process can continue it, or else a new one. */
   async #resume(turn: AbortSignal): Promise<LogRange> {
-    const { plan, reader, target } = this.#options;
+    const { client, plan, target } = this.#options;
     const { logRanges = [] } = await this.#backups.list({ timeoutMs: Infinity, signal: turn });
+    const cluster = await describeCluster(client);
+    this.#version = cluster.version;
     const open = logRanges.find((range) => range.isOpen && range.plan === plan);
     if (open === undefined) return this.#begin(turn, undefined);
-    const { files, place, lastIndex: index } = open;
-    const { header } = await reader.read(undefined, turn);
-    if (new BackupNames(header, plan).prefix !== files)
+    const { files, place, fingerprint, lastIndex: index } = open;
+    if (new BackupNames(cluster, plan).prefix !== files)
       return this.#begin(turn, { index, reason: 'the cluster was restored or recovered' });
     if (sanitizeText(target.place) !== place)
       return this.#begin(turn, { index, reason: `the earlier segments went to ${place}` });
-    const gap = await this.#findGap(open, index, turn);
-    return gap === undefined ? open : this.#begin(turn, gap);
+    if (fingerprint === target.fingerprint || this.#version < SINCE.verifiedBackups) return open;
+    const change = fingerprint === undefined ? 'are not recorded' : 'have changed';
+    return this.#begin(turn, { index, reason: `the recipients or the command ${change}` });
   }
 
-  /** Checks that the destination has the segment that ends at `index`, and from time to time all earlier ones. */
-  async #findGap(range: LogRange, index: number, turn: AbortSignal): Promise<Gap | undefined> {
-    const { id, files, place, afterIndex } = range;
-    const { log } = this.#options.target;
-    if (index === afterIndex) return undefined;
-    const holdsLast = await log.holds(files, index);
-    const beganMs = performance.now();
-    if (holdsLast && beganMs < this.#searchDueMs) return undefined;
-    let missing = await log.findMissing?.(files, afterIndex, index);
-    const pauseMs = (performance.now() - beganMs) * SEARCH_PAUSE_FACTOR;
-    this.#searchDueMs = beganMs + Math.max(pauseMs, SEARCH_INTERVALS * this.#intervalMs);
-    if (missing !== undefined) {
-      // A process with a shorter `--keep-log` may have pruned the range.
-      const { logRanges = [] } = await this.#backups.list({ timeoutMs: Infinity, signal: turn });
-      const prunedIndex = logRanges.find((each) => each.id === id)?.afterIndex ?? afterIndex;
-      if (prunedIndex > missing.afterIndex) missing = await log.findMissing?.(files, prunedIndex, index);
+  /** Verifies the destination until the range ends, beside the shipping. Resolves to the first gap; never rejects. */
+  async #verify({ files }: LogRange, ended: AbortSignal): Promise<Gap | undefined> {
+    const { client, plan } = this.#options;
+    while (!ended.aborted) {
+      try {
+        const cluster = await describeCluster(client);
+        this.#version = Math.max(this.#version, cluster.version);
+        const names = new BackupNames(cluster, plan);
+        const canCorrect = this.#version >= SINCE.verifiedBackups;
+        const gap =
+          names.prefix === files ? await this.#verifier?.verify(names, canCorrect, ended) : undefined;
+        if (gap !== undefined) return gap;
+      } catch (error) {
+        if (!ended.aborted) this.#notifyFailure(error);
+      }
+      await this.#clock.sleep(VERIFY_INTERVALS * this.#intervalMs, ended);
     }
-    if (missing === undefined)
-      return holdsLast ? undefined : { index, reason: `the last segment is missing from ${place}` };
-    return {
-      index: missing.afterIndex,
-      reason: `the log from entry ${missing.afterIndex + 1} to ${missing.lastIndex} is missing from ${place}`,
-      previousTo: missing.intactTo ?? { revision: 0, wallMs: 0 },
-    };
+    return undefined;
   }
 
   async #begin(turn: AbortSignal, gap: Gap | undefined): Promise<LogRange> {
@@ -168,8 +177,16 @@ export class LogShipper {
     const shortened = gap?.previousTo && { previousTo: gap.previousTo };
     const { header } = await reader.read(undefined, turn);
     const destination = { place: sanitizeText(target.place), files: new BackupNames(header, plan).prefix };
+    const verified = this.#version >= SINCE.verifiedBackups && { fingerprint: target.fingerprint };
     return this.#backups.beginLog(
-      { plan, host: sanitizeText(hostname()), ...destination, ...shortened, afterIndex: header.lastIndex },
+      {
+        plan,
+        host: sanitizeText(hostname()),
+        ...destination,
+        ...shortened,
+        ...verified,
+        afterIndex: header.lastIndex,
+      },
       { timeoutMs: Infinity, signal: turn },
     );
   }
@@ -179,8 +196,11 @@ export class LogShipper {
     const segment = new PendingSegment(range.lastIndex);
     const reports = new RangeReports(this.#backups, range.id, ended);
     let needsBackup = range.from === undefined;
+    const verification: { gap?: Gap | undefined } = {};
+    void this.#verify(range, ended).then((gap) => (verification.gap = gap));
     for (let idle = 0; ; idle++) {
-      const [beganMs, isLast] = [performance.now(), stop.aborted];
+      if (verification.gap !== undefined) return verification.gap;
+      const [beganMs, isLast] = [this.#clock.nowMs(), stop.aborted];
       const reason = reports.isClosed
         ? 'continuous backup was switched off'
         : await this.#fill(range, segment, turn);
@@ -188,8 +208,6 @@ export class LogShipper {
       const isDue =
         hasChanges || isFull || isLast || this.#isDue || reason !== undefined || idle >= IDLE_INTERVALS;
       if (lastIndex > afterIndex && isDue) {
-        const gap = await this.#findGap(range, afterIndex, turn);
-        if (gap !== undefined) return gap;
         [this.#isDue, idle] = [false, 0];
         await this.#store(range, segment, turn);
         reports.send(segment);
@@ -201,7 +219,8 @@ export class LogShipper {
       if (isLast || reason !== undefined) await reports.settled();
       if (isLast) return undefined;
       if (reason !== undefined) return { index: lastIndex, reason };
-      if (!isFull) await sleep(Math.max(0, beganMs + this.#intervalMs - performance.now()), { signal: stop });
+      if (!isFull)
+        await this.#clock.sleep(Math.max(0, beganMs + this.#intervalMs - this.#clock.nowMs()), stop);
       turn.throwIfAborted();
     }
   }
@@ -229,21 +248,30 @@ export class LogShipper {
 
   async #store({ files }: LogRange, segment: PendingSegment, turn: AbortSignal): Promise<void> {
     const { afterIndex, lastIndex, chunks } = segment;
-    const shouldRetry = (error: unknown, attempt: number): boolean => {
-      if (!turn.aborted) this.#reportFailure(error);
-      return attempt < STORE_ATTEMPTS;
-    };
-    await retry({ delayMs: this.#intervalMs, signal: turn, shouldRetry }, async () => {
+    const isCompressed = this.#version >= SINCE.compressedBackups;
+    for (let attempt = 1; ; attempt++) {
       const watchdog = new Watchdog(STORE_TIMEOUT_MS, turn);
       const { signal } = watchdog;
       try {
-        await this.#options.target.log.store({ files, afterIndex, lastIndex, chunks, signal });
+        await this.#options.target.storeSegment({
+          files,
+          afterIndex,
+          lastIndex,
+          chunks,
+          isCompressed,
+          signal,
+        });
+        break;
       } catch (error) {
-        throw signal.aborted ? signal.reason : error;
+        turn.throwIfAborted();
+        const cause: unknown = signal.aborted ? signal.reason : error;
+        if (attempt === STORE_ATTEMPTS) throw cause;
+        this.#reportFailure(cause);
       } finally {
         watchdog.stop();
       }
-    });
+      await this.#clock.sleep(this.#intervalMs, turn);
+    }
     if (this.#failure !== '') this.#options.notify({ kind: 'shipping', index: lastIndex });
     this.#failure = '';
   }
@@ -254,8 +282,8 @@ export class LogShipper {
     while (!ended.aborted) {
       try {
         const report = await this.#options.takeBackup(ended);
-        if (report !== undefined && report.fault === undefined) {
-          const from = { revision: report.revision, wallMs: Date.now() };
+        if (report?.takenMs !== undefined) {
+          const from = { revision: report.revision, wallMs: report.takenMs };
           await this.#backups.extendLog({ id, lastIndex: 0, from }, { timeoutMs: Infinity, signal: ended });
           this.#isDue = true;
           return;
@@ -263,25 +291,21 @@ export class LogShipper {
       } catch (error) {
         if (!ended.aborted) this.#options.notify({ kind: 'shipping-failed', message: describeError(error) });
       }
-      await sleep(backoff.nextMs(), { signal: ended });
+      await this.#clock.sleep(backoff.nextMs(), ended);
     }
   }
 
   /** @throws StoreError DENIED, which no retry can fix */
   #reportFailure(error: unknown): void {
     if (error instanceof StoreError && error.code === 'DENIED') throw error;
+    this.#notifyFailure(error);
+  }
+
+  #notifyFailure(error: unknown): void {
     const message = describeError(error);
     if (message !== this.#failure) this.#options.notify({ kind: 'shipping-failed', message });
     this.#failure = message;
   }
-}
-
-/** Why the log cannot be continued after an index. */
-interface Gap {
-  readonly index: number;
-  readonly reason: string;
-  /** The state to which the range is shortened, because segments are missing. */
-  readonly previousTo?: RecoveryPoint;
 }
 
 interface Signals {
@@ -289,35 +313,4 @@ interface Signals {
   readonly turn: AbortSignal;
   readonly stop: AbortSignal;
   readonly ended: AbortSignal;
-}
-
-/** Time in ms for one report. If it fails, the next report covers its segment too. */
-const REPORT_TIMEOUT_MS = 10_000;
-
-/** Reports stored segments without waiting, so that the last entries are shipped even if the cluster has lost its quorum. */
-class RangeReports {
-  readonly #backups: BackupsClient;
-  readonly #id: number;
-  readonly #signal: AbortSignal;
-  #last: Promise<unknown> = Promise.resolve();
-  /** Whether the cluster has closed the range, as `backup unplan` does. */
-  isClosed = false;
-
-  constructor(backups: BackupsClient, id: number, signal: AbortSignal) {
-    this.#backups = backups;
-    this.#id = id;
-    this.#signal = signal;
-  }
-
-  send({ lastIndex, point }: PendingSegment): void {
-    const report = { id: this.#id, lastIndex, ...(point !== undefined && { to: point }) };
-    this.#last = this.#backups.extendLog(report, { timeoutMs: REPORT_TIMEOUT_MS, signal: this.#signal }).then(
-      (isOpen) => (this.isClosed ||= !isOpen),
-      () => undefined,
-    );
-  }
-
-  async settled(): Promise<void> {
-    await this.#last;
-  }
 }

@@ -1,14 +1,12 @@
 import type { Index } from '../../../lib/base/flavor.ts';
 import { DAY_MS } from '../../../lib/base/time-units.ts';
-import type { SegmentFile } from './segment-names.ts';
+import { type LogSpan, unbrokenSpans } from './segment-names.ts';
 
 /** Position and time of a full backup. */
 interface Base {
   readonly index: Index;
   readonly wallMs: number;
 }
-
-type Span = Pick<SegmentFile, 'afterIndex' | 'lastIndex'>;
 
 /** Returns the backup from which the log is kept: the newest that is `keepMs` older than the latest, or else the oldest. */
 export function oldestBase<Backup extends Base>(
@@ -28,12 +26,12 @@ export function oldestBase<Backup extends Base>(
  */
 export function neededBases<Backup extends Base>(
   backups: readonly Backup[],
-  segments: readonly Span[],
+  segments: readonly LogSpan[],
   keepMs: number,
 ): readonly Backup[] {
   const fromIndex = oldestBase(backups, keepMs)?.index ?? 0;
   const periodMs = Math.max(1, Math.min(keepMs, DAY_MS));
-  const ranges = unbrokenRanges(segments);
+  const ranges = unbrokenSpans(segments);
   const needed = new Map<string, Backup>();
   for (const backup of backups) {
     const { index, wallMs } = backup;
@@ -42,14 +40,4 @@ export function neededBases<Backup extends Base>(
     if (index >= fromIndex && range !== -1 && !needed.has(key)) needed.set(key, backup);
   }
   return [...needed.values()];
-}
-
-function unbrokenRanges(segments: readonly Span[]): readonly Span[] {
-  const ranges: { readonly afterIndex: Index; lastIndex: Index }[] = [];
-  for (const { afterIndex, lastIndex } of segments) {
-    const last = ranges.at(-1);
-    if (last === undefined || afterIndex > last.lastIndex) ranges.push({ afterIndex, lastIndex });
-    else last.lastIndex = Math.max(last.lastIndex, lastIndex);
-  }
-  return ranges;
 }

@@ -1,20 +1,18 @@
-import { createReadStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
+import { dirname } from 'node:path';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { formatTimestamp } from '../../../lib/text/timestamp.ts';
 import { type BackupHeader, readBackup } from '../../../node/backup/backup-file.ts';
-import { decodeLogChunks, type LogChunk } from '../../../node/backup/log-chunk.ts';
 import { LogReplay, type RecoveryTarget } from '../../../node/backup/log-replay.ts';
 import { loadMachines } from '../../../node/load-machines.ts';
-import { decryptStream, type Identities } from '../age-stream.ts';
+import { lacksIdentity } from '../age-stream.ts';
 import { type BackupReading, openBackupFile, PROGRESS_INTERVAL_MS } from '../backup-input.ts';
 import { type KnownErasure } from '../erasure-notes.ts';
-import { clusterPrefix } from '../plan/backup-names.ts';
+import { type BackupClusterIdentity, clusterPrefix } from '../plan/backup-names.ts';
+import { childPath } from '../storage/backup-storage.ts';
 import { findBases, precedes, tooEarly } from './find-bases.ts';
 import { indexInName, listSegments, LOG_DIRECTORY, type SegmentFile } from './segment-names.ts';
+import { SegmentReader } from './segment-reader.ts';
 
 /** The moment to restore. */
 export interface RestorePoint {
@@ -23,12 +21,20 @@ export interface RestorePoint {
   readonly isLatest: boolean;
   /** Paths of the modules with custom state machines. */
   readonly modules: readonly string[];
+  /** Selects the backups of one cluster. By default, the target decides. */
+  readonly cluster?: BackupClusterIdentity;
 }
 
-export interface Replayed {
+/** A full backup in memory, and the log that may follow it. */
+export interface LoadedBase {
   readonly replay: LogReplay;
   /** Path of the full backup from which the replay started. */
   readonly base: string;
+  /** The segments of the backup's cluster, ordered by their first entry. */
+  readonly segments: readonly SegmentFile[];
+}
+
+export interface Replayed extends LoadedBase {
   /** The latest erasure that the shipped log knows of. */
   readonly erasure: KnownErasure | undefined;
 }
@@ -46,19 +52,12 @@ const NEWEST_SEGMENTS = 3;
  */
 export async function replayToPoint(
   source: string,
-  { target, isLatest, modules }: RestorePoint,
+  point: RestorePoint,
   options: BackupReading,
 ): Promise<Replayed> {
-  const isDirectory = (await stat(source).catch(() => undefined))?.isDirectory() === true;
-  const bases = isDirectory ? await findBases(source, target, options) : [source];
-  const { base, replay } = await loadBase(bases, target, modules, options);
-  const directory = isDirectory ? source : dirname(source);
-  const all = await listSegments(directory, join(directory, LOG_DIRECTORY));
-  const { clusterId, clusterNumber } = replay.header;
-  // A restored cluster keeps its predecessor's number, and reuses its log indexes for other entries.
-  const segments = all.filter(
-    (each) => each.clusterNumber === clusterNumber && each.files.startsWith(clusterPrefix(clusterId)),
-  );
+  const { target, isLatest } = point;
+  const loaded = await loadBase(source, target, point, options);
+  const { base, replay, segments } = loaded;
   await replaySegments(replay, segments, options);
   const { header } = replay;
   if (!replay.hasReachedTarget && !isLatest)
@@ -73,22 +72,42 @@ export async function replayToPoint(
       'NOT_FOUND',
       `the cluster never had revision ${target.revision}: it jumped to ${header.revision}`,
     );
-  return { replay, base, erasure: await latestErasureIn(segments, options.identities) };
+  return { ...loaded, erasure: await latestErasureIn(segments, options) };
 }
 
-/** Loads the first backup that is intact. */
-async function loadBase(
-  bases: readonly string[],
-  target: RecoveryTarget,
-  modules: readonly string[],
+/** Loads the newest intact full backup that contains nothing from after `start`, for a replay up to the point. */
+export async function loadBase(
+  source: string,
+  start: RecoveryTarget,
+  point: RestorePoint,
   options: BackupReading,
-): Promise<{ readonly base: string; readonly replay: LogReplay }> {
+): Promise<LoadedBase> {
+  const { storage } = options;
+  const isDirectory = await storage.isDirectory(source);
+  const bases = isDirectory ? await findBases(source, start, options, point.cluster) : [source];
+  const { base, replay } = await loadFirstIntact(bases, start, point, options);
+  const directory = isDirectory ? source : dirname(source);
+  const all = await listSegments(storage, directory, childPath(directory, LOG_DIRECTORY));
+  const { clusterId, clusterNumber } = replay.header;
+  // A restored cluster keeps its predecessor's number, and reuses its log indexes for other entries.
+  const segments = all.filter(
+    (each) => each.clusterNumber === clusterNumber && each.files.startsWith(clusterPrefix(clusterId)),
+  );
+  return { base, replay, segments };
+}
+
+async function loadFirstIntact(
+  bases: readonly string[],
+  start: RecoveryTarget,
+  { target, modules }: RestorePoint,
+  options: BackupReading,
+): Promise<Omit<LoadedBase, 'segments'>> {
   const machines = await loadMachines(modules);
   for (let at = 0; ; at++) {
     const path = bases[at] ?? '';
     try {
       const backup = await readBackup(await openBackupFile(path, options));
-      if (!precedes(backup.header, target)) throw tooEarly(path, backup.header);
+      if (!precedes(backup.header, start)) throw tooEarly(path, backup.header);
       return { base: path, replay: await LogReplay.load(backup, machines, target) };
     } catch (error) {
       if (!isDamage(error) || at === bases.length - 1) throw error;
@@ -98,16 +117,18 @@ async function loadBase(
 }
 
 /** Applies segments until the target or their end. Segments may overlap, so another may replace a damaged one. */
-async function replaySegments(
+export async function replaySegments(
   replay: LogReplay,
   segments: readonly SegmentFile[],
-  { identities, onProgress }: BackupReading,
+  options: BackupReading,
 ): Promise<void> {
+  const reader = new SegmentReader(options);
   const index = (): number => replay.header.position.index;
   let damage: { readonly lastIndex: number; readonly message: string } | undefined;
   let missing: string | undefined;
   let reportedMs = performance.now();
-  for (const { path, files, afterIndex, lastIndex } of segments) {
+  for (const [at, segment] of segments.entries()) {
+    const { path, files, afterIndex, lastIndex } = segment;
     if (replay.hasReachedTarget) break;
     if (lastIndex <= index()) continue;
     if (afterIndex > index()) {
@@ -116,7 +137,8 @@ async function replaySegments(
       break;
     }
     try {
-      for (const chunk of await readSegment(path, identities)) replay.apply(chunk);
+      const chunks = await reader.read(segment, (count) => segments.slice(at + 1, at + 1 + count));
+      for (const chunk of chunks) replay.apply(chunk);
       if (index() < lastIndex && !replay.hasReachedTarget)
         throw new StoreError('BACKUP_CORRUPT', 'it is truncated');
     } catch (error) {
@@ -125,7 +147,7 @@ async function replaySegments(
     }
     if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
     reportedMs = performance.now();
-    onProgress(
+    options.onProgress(
       `replaying the log: revision ${replay.header.revision}, ${formatTimestamp(replay.header.takenMs)}`,
     );
   }
@@ -138,32 +160,24 @@ async function replaySegments(
 /** Every chunk names the cluster's latest erasure, so the newest segment shows whether the restore undoes one. */
 async function latestErasureIn(
   segments: readonly SegmentFile[],
-  identities: Identities,
+  options: BackupReading,
 ): Promise<KnownErasure | undefined> {
+  const reader = new SegmentReader(options);
   let erasure: KnownErasure | undefined;
-  for (const { path } of segments.slice(-NEWEST_SEGMENTS)) {
+  for (const segment of segments.slice(-NEWEST_SEGMENTS)) {
     try {
-      for (const { header } of await readSegment(path, identities)) erasure = header.erasure ?? erasure;
+      for (const { header } of await reader.read(segment)) erasure = header.erasure ?? erasure;
     } catch (error) {
-      if (!isDamage(error) && !(error instanceof OperationError)) throw error;
+      if (!isDamage(error) && !lacksIdentity(error)) throw error;
     }
   }
   return erasure;
 }
 
-async function readSegment(path: string, identities: Identities): Promise<Iterable<LogChunk>> {
-  const file = createReadStream(path);
-  try {
-    return decodeLogChunks(await buffer(decryptStream(file, identities, path)));
-  } finally {
-    file.destroy();
-  }
-}
-
-function describeLatest({ revision, takenMs }: BackupHeader): string {
+export function describeLatest({ revision, takenMs }: BackupHeader): string {
   return `The latest moment that can be restored is revision ${revision}, at ${formatTimestamp(takenMs)}`;
 }
 
-function isDamage(error: unknown): error is StoreError {
+export function isDamage(error: unknown): error is StoreError {
   return error instanceof StoreError && error.code === 'BACKUP_CORRUPT';
 }

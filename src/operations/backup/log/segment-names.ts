@@ -1,9 +1,6 @@
-import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Index } from '../../../lib/base/flavor.ts';
-import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { AGE_SUFFIX, type Recipients } from '../age-stream.ts';
-import type { SegmentTask } from './log-target.ts';
+import { type BackupStorage, childPath } from '../storage/backup-storage.ts';
 
 /** A log segment, as its file name describes it. */
 export interface SegmentFile {
@@ -22,7 +19,10 @@ export const LOG_DIRECTORY = 'log';
 const NAME = /^(kvorum-.+-([0-9a-f]{8})-)(\d{16})-(\d{16})\.log(?:\.age)?$/;
 
 /** Returns a segment's file name, which ends with the indexes of its first and last entry. Names sort in log order. */
-export function segmentName({ files, afterIndex, lastIndex }: SegmentTask, recipients: Recipients): string {
+export function segmentName(
+  { files, afterIndex, lastIndex }: Omit<SegmentFile, 'path' | 'clusterNumber'>,
+  recipients: Recipients,
+): string {
   const suffix = recipients.length === 0 ? '' : AGE_SUFFIX;
   return `${files}${indexInName(afterIndex + 1)}-${indexInName(lastIndex)}.log${suffix}`;
 }
@@ -32,15 +32,18 @@ export function indexInName(index: Index): string {
 }
 
 /** Lists the segments in some directories, ordered by their first entry. A missing directory has none. */
-export async function listSegments(...directories: readonly string[]): Promise<readonly SegmentFile[]> {
+export async function listSegments(
+  storage: BackupStorage,
+  ...directories: readonly string[]
+): Promise<readonly SegmentFile[]> {
   const segments: SegmentFile[] = [];
   for (const directory of directories) {
-    for (const name of await listNames(directory)) {
+    for (const name of await storage.list(directory)) {
       const [, files, number = '', first, last] = NAME.exec(name) ?? [];
       if (files === undefined) continue;
       const indexes = { afterIndex: Number(first) - 1, lastIndex: Number(last) };
       segments.push({
-        path: join(directory, name),
+        path: childPath(directory, name),
         files,
         clusterNumber: Number.parseInt(number, 16),
         ...indexes,
@@ -50,7 +53,16 @@ export async function listSegments(...directories: readonly string[]): Promise<r
   return segments.sort((one, other) => one.afterIndex - other.afterIndex);
 }
 
-/** Lists a directory. A missing directory is empty. */
-export async function listNames(directory: string): Promise<readonly string[]> {
-  return (await unlessMissing(readdir(directory))) ?? [];
+/** Consecutive log entries. */
+export type LogSpan = Pick<SegmentFile, 'afterIndex' | 'lastIndex'>;
+
+/** Merges segments, which are ordered by their first entry, into spans without a gap. */
+export function unbrokenSpans(segments: readonly LogSpan[]): readonly LogSpan[] {
+  const spans: { readonly afterIndex: Index; lastIndex: Index }[] = [];
+  for (const { afterIndex, lastIndex } of segments) {
+    const last = spans.at(-1);
+    if (last === undefined || afterIndex > last.lastIndex) spans.push({ afterIndex, lastIndex });
+    else last.lastIndex = Math.max(last.lastIndex, lastIndex);
+  }
+  return spans;
 }

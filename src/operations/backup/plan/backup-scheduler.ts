@@ -1,39 +1,43 @@
 import { hostname } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../../../client/client.ts';
-import {
-  BACKUP_TEXT_LENGTH_MAX,
-  type BackupReport,
-  type BackupSchedule,
+import type {
+  BackupList,
+  BackupReport,
+  BackupSchedule,
+  RetentionPolicy,
 } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Erasure } from '../../../core/machine/store/history/mvcc-requests.ts';
 import { backoffMs } from '../../../lib/base/backoff-ms.ts';
-import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
-import { diskAdvice } from '../../../lib/files/disk-error.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { eitherSignal } from '../../../lib/process/either-signal.ts';
 import { sleep } from '../../../lib/process/retry.ts';
-import { BackupsClient } from '../backups-client.ts';
-import { BackupNames, type BackupClusterIdentity } from './backup-names.ts';
-import type { BackupTarget } from './backup-target.ts';
+import { BackupsClient, goodRunsOf } from '../backups-client.ts';
+import { type BackupClock, clusterClock, describeCluster } from '../describe-cluster.ts';
+import { erasureNote } from '../erasure-notes.ts';
+import { childPath } from '../storage/backup-storage.ts';
+import { BackupNames } from './backup-names.ts';
+import type { BackupTarget, StoredBackup } from './backup-target.ts';
+import type { Inventory } from './inventory.ts';
+import { planPruning, prune } from './pruning.ts';
+import { describeError, sanitizeText } from './report-text.ts';
+import { retentionOf } from './retention.ts';
 import { isDue, type BackupCadence, type Slot, slotAt } from './slots.ts';
+import { Watchdog } from './watchdog.ts';
 import { whileLocked } from './while-locked.ts';
 
-/** The clock that determines when backups are due. Tests inject their own. */
-export interface SchedulerClock {
-  /** Returns the wall-clock time in milliseconds since the Unix epoch. The time may jump. */
-  nowMs(): number;
-  /** Sleeps. Resolves early if the signal is aborted. */
-  sleep(ms: number, signal: AbortSignal): Promise<void>;
+/** The outcome of a backup. */
+export interface TakenBackup extends BackupReport {
+  /** The cluster's time of the backup's state. Absent if the backup failed. */
+  readonly takenMs?: number;
 }
-
-export const SYSTEM_CLOCK: SchedulerClock = {
-  nowMs: () => Date.now(),
-  sleep: (ms, signal) => sleep(ms, { signal }),
-};
 
 /** Events that the scheduler emits, for display and logging. */
 export type BackupSchedulerEvent =
   | { readonly kind: 'waits'; readonly until: Date }
   | { readonly kind: 'good' | 'bad'; readonly report: BackupReport }
+  /** A single backup has pruned nothing, because the plan has a schedule. */
+  | { readonly kind: 'not-pruned' }
   /** The backup succeeded, but a later step failed, such as pruning old backups. */
   | { readonly kind: 'trouble'; readonly message: string };
 
@@ -42,12 +46,14 @@ export interface BackupSchedulerOptions {
   readonly schedule: BackupSchedule;
   readonly cadence: BackupCadence;
   readonly target: BackupTarget;
+  /** The rules to change in the plan's retention policy. */
+  readonly retention: Partial<RetentionPolicy>;
   /** Requests a backup from the cluster. */
   readonly request: (signal: AbortSignal) => Promise<AsyncIterable<Uint8Array>>;
   /** Hook that runs after each good backup and receives its file name. */
   readonly after?: ((file: string) => Promise<void>) | undefined;
   readonly notify: (news: BackupSchedulerEvent) => void;
-  readonly clock?: SchedulerClock;
+  readonly clock?: BackupClock;
 }
 
 /** Interval in ms at which the scheduler re-reads the wall clock while waiting, because that clock may jump. */
@@ -66,13 +72,15 @@ const ERASURE_POLL_MS = 3_000;
 /** Takes the scheduled backups of a plan. A distributed lock ensures that only one scheduler per plan is active. */
 export class BackupScheduler {
   readonly #options: BackupSchedulerOptions;
-  readonly #clock: SchedulerClock;
+  readonly #clock: BackupClock;
   readonly #backups: BackupsClient;
   #consecutiveFailures = 0;
+  /** Whether this process runs the schedule, or stands by for it. */
+  #isScheduled = false;
 
   constructor(options: BackupSchedulerOptions) {
     this.#options = options;
-    this.#clock = options.clock ?? SYSTEM_CLOCK;
+    this.#clock = options.clock ?? clusterClock(options.client);
     this.#backups = new BackupsClient(options.client);
   }
 
@@ -83,6 +91,7 @@ export class BackupScheduler {
    */
   async run(signal: AbortSignal): Promise<void> {
     const { schedule } = this.#options;
+    this.#isScheduled = true;
     while (!signal.aborted) {
       await whileLocked(this.#options.client, `kvorum/backup/${schedule.plan}`, signal, (turn) =>
         this.#runSchedule(turn),
@@ -97,7 +106,7 @@ export class BackupScheduler {
   }
 
   /** Takes one backup now, regardless of the schedule, even while another scheduler is running the plan. */
-  async runOnce(signal: AbortSignal): Promise<BackupReport | undefined> {
+  async runOnce(signal: AbortSignal): Promise<TakenBackup | undefined> {
     return this.#take(undefined, signal);
   }
 
@@ -106,7 +115,9 @@ export class BackupScheduler {
     const { schedule, cadence, notify } = this.#options;
     const call = { timeoutMs: Infinity, signal: turn };
     const { sinceWallMs } = await this.#backups.plan(schedule, call);
+    await this.#retention(await this.#backups.list(call), turn);
     for (;;) {
+      await this.#clock.synchronize?.();
       const slot = slotAt(cadence, this.#clock.nowMs());
       const erasure = await latestErasure(this.#options.client, turn);
       const runs = await this.#goodRuns(turn);
@@ -125,9 +136,10 @@ export class BackupScheduler {
 
   /** Returns the successful runs of this plan, newest first. */
   async #goodRuns(turn: AbortSignal): Promise<readonly BackupReport[]> {
-    const { runs, good } = await this.#backups.list({ timeoutMs: Infinity, signal: turn });
-    const { plan } = this.#options.schedule;
-    return [...runs, ...good].filter((run) => run.plan === plan && run.fault === undefined);
+    return goodRunsOf(
+      await this.#backups.list({ timeoutMs: Infinity, signal: turn }),
+      this.#options.schedule.plan,
+    );
   }
 
   /** Waits for the end of the slot, or for another erasure, after which the plan needs a backup without the erased data. */
@@ -151,7 +163,7 @@ export class BackupScheduler {
   }
 
   /** Takes a backup under a lock that excludes other processes. Resolves to undefined if interrupted. */
-  #take(slotMs: number | undefined, signal: AbortSignal): Promise<BackupReport | undefined> {
+  #take(slotMs: number | undefined, signal: AbortSignal): Promise<TakenBackup | undefined> {
     const name = `kvorum/backup/${this.#options.schedule.plan}/at-work`;
     return whileLocked(this.#options.client, name, signal, async (turn) =>
       this.#takeAndReport(slotMs ?? (await this.#unusedSecond(turn)), turn),
@@ -161,50 +173,57 @@ export class BackupScheduler {
   /** Returns the current second, or the next one that names no backup yet, so that no backup is overwritten. */
   async #unusedSecond(turn: AbortSignal): Promise<number> {
     const used = new Set((await this.#goodRuns(turn)).map(({ slotMs }) => slotMs));
+    await this.#clock.synchronize?.();
     let timeMs = Math.floor(this.#clock.nowMs() / 1_000) * 1_000;
     while (used.has(timeMs)) timeMs += 1_000;
     return timeMs;
   }
 
-  async #takeAndReport(slotMs: number, turn: AbortSignal): Promise<BackupReport> {
+  async #takeAndReport(slotMs: number, turn: AbortSignal): Promise<TakenBackup> {
     const { schedule, target, notify } = this.#options;
     const beganMs = performance.now();
-    const { names, ...outcome } = await this.#store(slotMs, turn);
+    const outcome = await this.#store(slotMs, turn);
     const report = {
       plan: schedule.plan,
       slotMs,
       tookMs: Math.round(performance.now() - beganMs),
       host: sanitizeText(hostname()),
       place: sanitizeText(target.place),
-      ...outcome,
+      file: outcome.file,
+      ...('fault' in outcome
+        ? { bytes: 0, revision: 0, fault: outcome.fault }
+        : { bytes: outcome.bytes, revision: outcome.header.revision }),
     };
-    this.#consecutiveFailures = report.fault === undefined ? 0 : this.#consecutiveFailures + 1;
-    notify({ kind: report.fault === undefined ? 'good' : 'bad', report });
+    this.#consecutiveFailures = 'fault' in outcome ? this.#consecutiveFailures + 1 : 0;
+    notify({ kind: 'fault' in outcome ? 'bad' : 'good', report });
     await this.#backups.report(report, { timeoutMs: Infinity, signal: turn });
-    if (report.fault === undefined && names !== undefined) await this.#afterBackup(names, report.file, turn);
-    return report;
+    if ('fault' in outcome) return report;
+    await this.#afterBackup(outcome.names, outcome.file, turn);
+    return { ...report, takenMs: outcome.header.takenMs };
   }
 
-  async #store(
-    slotMs: number,
-    turn: AbortSignal,
-  ): Promise<Pick<BackupReport, 'file' | 'bytes' | 'revision' | 'fault'> & { readonly names?: BackupNames }> {
+  async #store(slotMs: number, turn: AbortSignal): Promise<StoreOutcome> {
     const { client, schedule, target, request } = this.#options;
     const watchdog = new Watchdog(STALL_TIMEOUT_MS, turn);
     const { signal } = watchdog;
     let file = '';
     try {
-      const names = new BackupNames(await clusterOf(client), schedule.plan, {
-        isEncrypted: target.recipients.length > 0,
-      });
+      const cluster = await describeCluster(client);
+      const names = new BackupNames(cluster, schedule.plan, { isEncrypted: target.recipients.length > 0 });
       file = names.nameAt(slotMs);
+      const { logRanges = [] } = await this.#backups.list({ signal });
+      const shipped = logRanges.find(({ isOpen, plan }) => isOpen && plan === schedule.plan);
+      const isBase = (shipped?.fingerprint ?? target.fingerprint) === target.fingerprint;
+      const isCompressed = cluster.version >= SINCE.compressedBackups;
       const backup = withProgress(await request(signal), watchdog);
-      const { bytes, revision } = await target.store({ backup, names, slotMs, signal });
-      return { names, file, bytes, revision };
+      return {
+        names,
+        file,
+        ...(await target.store({ backup, names, slotMs, isBase, isCompressed, signal })),
+      };
     } catch (error) {
       if (turn.aborted) throw error;
-      const cause: unknown = signal.aborted ? signal.reason : error;
-      return { file, bytes: 0, revision: 0, fault: describeError(cause) };
+      return { file, fault: describeError(signal.aborted ? signal.reason : error) };
     } finally {
       watchdog.stop();
     }
@@ -212,20 +231,17 @@ export class BackupScheduler {
 
   /** Prunes old backups and runs the `after` hook. A failure here does not mark the backup as failed. */
   async #afterBackup(names: BackupNames, file: string, turn: AbortSignal): Promise<void> {
-    const { target, after, notify } = this.#options;
-    const prune = async (): Promise<void> => {
-      const pruned = await target.prune(names, file, await this.#goodRuns(turn));
-      if (pruned !== undefined)
-        await this.#backups.pruneLog(
-          { ...pruned, place: sanitizeText(target.place) },
-          { timeoutMs: Infinity, signal: turn },
-        );
-    };
-    const noteErasure = async (): Promise<void> => {
-      const erasure = await latestErasure(this.#options.client, turn);
-      if (erasure !== undefined) await target.noteErasure?.(names, erasure);
-    };
-    for (const step of [noteErasure, prune, () => after?.(file)]) {
+    const {
+      target: { inventory },
+      after,
+      notify,
+    } = this.#options;
+    const steps = [
+      () => inventory && this.#noteErasure(inventory, names, turn),
+      () => inventory && this.#prune(inventory, names, turn),
+      () => after?.(file),
+    ];
+    for (const step of steps) {
       try {
         await step();
       } catch (error) {
@@ -233,16 +249,51 @@ export class BackupScheduler {
       }
     }
   }
+
+  /** Notes the latest erasure at the destination, so that restoring an earlier backup from there warns. */
+  async #noteErasure(inventory: Inventory, { cluster }: BackupNames, turn: AbortSignal): Promise<void> {
+    const erasure = await latestErasure(this.#options.client, turn);
+    if (erasure === undefined) return;
+    const { name, note } = erasureNote(cluster, erasure);
+    await inventory.writeJson(childPath(inventory.place, name), note, turn);
+  }
+
+  async #prune(inventory: Inventory, names: BackupNames, turn: AbortSignal): Promise<void> {
+    const { schedule, notify } = this.#options;
+    const call = { timeoutMs: Infinity, signal: turn };
+    const list = await this.#backups.list(call);
+    if (!this.#isScheduled && list.plans.some(({ plan }) => plan === schedule.plan))
+      return notify({ kind: 'not-pruned' });
+    const pruning = await planPruning(
+      inventory,
+      names,
+      await this.#retention(list, turn),
+      goodRunsOf(list, schedule.plan),
+    );
+    const place = sanitizeText(inventory.place);
+    await prune(inventory, names, pruning, (log) => this.#backups.pruneLog({ ...log, place }, call));
+  }
+
+  /** Returns the plan's retention policy with this process's rules, and records it for the plan's other processes. */
+  async #retention(list: BackupList, turn: AbortSignal): Promise<RetentionPolicy> {
+    const { client, schedule, target, retention: given } = this.#options;
+    const { plan, everyMs } = schedule;
+    const recorded = list.retentions?.find((each) => each.plan === plan)?.retention;
+    const retention = retentionOf(recorded, given, everyMs);
+    if (target.inventory === undefined || isDeepStrictEqual(retention, recorded)) return retention;
+    const version = (await describeCluster(client).catch(() => undefined))?.version ?? 0;
+    if (version < SINCE.verifiedBackups) return retention;
+    // This marks the destination, which a recorded policy implies. The next backup reports a failure.
+    await target.inventory.check(() => Promise.resolve(list)).catch(() => undefined);
+    await this.#backups.retain({ plan, retention }, { timeoutMs: Infinity, signal: turn });
+    return retention;
+  }
 }
 
-async function clusterOf(client: Client): Promise<BackupClusterIdentity> {
-  for (const report of await client.statusAll()) {
-    if (!('status' in report)) continue;
-    const { clusterId, counts } = report.status;
-    return { clusterId, clusterNumber: counts['clusterNumber'] };
-  }
-  throw new StoreError('UNREACHABLE', 'no node responds');
-}
+type StoreOutcome = { readonly file: string } & (
+  | { readonly fault: string }
+  | (StoredBackup & { readonly names: BackupNames })
+);
 
 async function* withProgress(
   backup: AsyncIterable<Uint8Array>,
@@ -253,60 +304,6 @@ async function* withProgress(
     yield piece;
   }
   watchdog.reportProgress();
-}
-
-/** Describes an error and its remedy, for the list of backups. */
-export function describeError(error: unknown): string {
-  const message = errorMessage(error);
-  const advice = error instanceof StoreError ? error.advice : (diskAdvice(error) ?? '');
-  return sanitizeText(advice === '' ? message : `${message}. ${advice}`);
-}
-
-/** Sanitizes and truncates a text so that the cluster accepts it. */
-export function sanitizeText(text: string): string {
-  return text
-    .replaceAll(/\p{Cc}+/gu, ' ')
-    .slice(0, BACKUP_TEXT_LENGTH_MAX)
-    .toWellFormed();
-}
-
-/** Aborts work that has stalled, such as a transfer whose peer has lost power. */
-export class Watchdog {
-  readonly #controller = new AbortController();
-  readonly #stallMs: number;
-  readonly #unlisten: () => void;
-  #timer: NodeJS.Timeout | undefined;
-
-  /**
-   * @param stallMs - longest allowed time without progress
-   * @param signal - also aborts the work
-   */
-  constructor(stallMs: number, signal: AbortSignal) {
-    this.#stallMs = stallMs;
-    const abort = (): void => this.#controller.abort(signal.reason);
-    signal.addEventListener('abort', abort);
-    this.#unlisten = () => signal.removeEventListener('abort', abort);
-    if (signal.aborted) abort();
-    this.reportProgress();
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal;
-  }
-
-  /** Records progress, which restarts the stall timer. */
-  reportProgress(): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => {
-      const message = `no progress for ${Math.round(this.#stallMs / 1_000)} s`;
-      this.#controller.abort(new StoreError('TIMEOUT', message, { outcome: 'not-applied' }));
-    }, this.#stallMs);
-  }
-
-  stop(): void {
-    clearTimeout(this.#timer);
-    this.#unlisten();
-  }
 }
 
 /** Reads the cluster's latest erasure; undefined if there is none. Waits for the cluster as long as necessary. */

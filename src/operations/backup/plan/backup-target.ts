@@ -1,49 +1,61 @@
-import type { BackupReport } from '../../../core/machine/features/backup/backup-requests.ts';
+import { createHash } from 'node:crypto';
+import type { Index } from '../../../lib/base/flavor.ts';
+import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import type { Recipients } from '../age-stream.ts';
-import type { KnownErasure } from '../erasure-notes.ts';
-import type { LogTarget, PrunedLog } from '../log/log-target.ts';
 import type { BackupNames } from './backup-names.ts';
+import type { Inventory } from './inventory.ts';
 
-/** Size and revision of a backup that has been stored and test-restored. */
+/** A backup that has been stored and test-restored. */
 export interface StoredBackup {
   readonly bytes: number;
-  readonly revision: number;
+  readonly header: Pick<BackupHeader, 'revision' | 'takenMs'>;
 }
 
-/** File name, size and revision of a backup that the cluster has recorded. */
-export type StoredRun = Pick<BackupReport, 'file' | 'bytes' | 'revision'>;
+interface StoreTask {
+  readonly isCompressed: boolean;
+  /** Aborts the task. An aborted task leaves nothing that looks like a complete file. */
+  readonly signal: AbortSignal;
+}
 
 /** One backup to be stored. */
-export interface BackupTask {
+export interface BackupTask extends StoreTask {
   readonly backup: AsyncIterable<Uint8Array>;
   readonly names: BackupNames;
   /** Time at which the backup is due. */
   readonly slotMs: number;
-  /** Aborts the task. An aborted task leaves nothing that looks like a complete backup. */
-  readonly signal: AbortSignal;
+  /** Whether the shipped log may start from this backup. It may not if that log is encrypted to other recipients. */
+  readonly isBase: boolean;
 }
 
-/** A destination for backups. */
+/** One log segment to be stored. */
+export interface SegmentTask extends StoreTask {
+  /** Prefix of the file name, see `BackupNames.prefix`. */
+  readonly files: string;
+  readonly afterIndex: Index;
+  readonly lastIndex: Index;
+  readonly chunks: readonly Uint8Array[];
+}
+
+/** A destination for backups and log segments. */
 export interface BackupTarget {
   /** Describes the destination, without secrets. */
   readonly place: string;
   /** Public keys to which everything at the destination is encrypted. */
   readonly recipients: Recipients;
-  /** Stores the log segments of continuous backup at the same destination. */
-  readonly log: LogTarget;
+  /** See `fingerprintOf`. */
+  readonly fingerprint: string;
+  /** The files at the destination. Absent if it cannot be inspected. */
+  readonly inventory?: Inventory;
   /**
    * Stores a backup and tests it by starting an in-memory node from it. The backup counts as stored only if that test
    * succeeds.
-   *
-   * @throws StoreError or a system error
    */
   store(task: BackupTask): Promise<StoredBackup>;
-  /** Notes the latest erasure at the destination, so that restoring an earlier backup from there warns. */
-  noteErasure?(names: BackupNames, erasure: KnownErasure): Promise<void>;
-  /**
-   * Deletes outdated backups and log segments. Called after a good backup.
-   *
-   * @param runs - the good backups that the cluster has recorded
-   */
-  prune(names: BackupNames, newest: string, runs: readonly StoredRun[]): Promise<PrunedLog | undefined>;
+  storeSegment(task: SegmentTask): Promise<void>;
+}
+
+/** Returns a hash that changes with the destination or its recipients, and reveals neither. */
+export function fingerprintOf(destination: readonly string[], recipients: Recipients): string {
+  const text = JSON.stringify([destination, recipients.toSorted()]);
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }

@@ -1,27 +1,41 @@
+import type { RetentionPolicy } from '../../../core/machine/features/backup/backup-requests.ts';
 import { DAY_MS, HOUR_MS } from '../../../lib/base/time-units.ts';
-import { type TimeZone } from '../../../lib/calendar/time-zone.ts';
+import { TimeZone } from '../../../lib/calendar/time-zone.ts';
+
+/** The policy of a plan for which no rule was ever given. */
+export const DEFAULT_RETENTION: RetentionPolicy = {
+  last: 1,
+  hourly: 0,
+  daily: 7,
+  weekly: 4,
+  monthly: 12,
+  yearly: 0,
+  logMs: 7 * DAY_MS,
+  timeZone: 'UTC',
+};
+
+/** Default of `hourly` if backups run more often than daily. Otherwise that rule would retain 24 daily backups. */
+export const DEFAULT_HOURLY = 24;
 
 /**
- * Retention policy: keep the `last` newest backups, plus the newest backup of each of the last `hourly` hours,
- * `daily` days, `weekly` weeks, `monthly` months and `yearly` years.
+ * Returns a plan's policy. A rule that is given replaces the recorded one, and all others stay.
+ *
+ * @param everyMs - the interval between the plan's backups
  */
-export interface RetentionPolicy {
-  readonly last: number;
-  readonly hourly: number;
-  readonly daily: number;
-  readonly weekly: number;
-  readonly monthly: number;
-  readonly yearly: number;
-  /** How long the log of continuous backup is kept, in ms. Default: `KEEP_LOG_MS`. */
-  readonly logMs?: number | undefined;
+export function retentionOf(
+  recorded: RetentionPolicy | undefined,
+  given: Partial<RetentionPolicy>,
+  everyMs: number,
+): RetentionPolicy {
+  const hourly = everyMs < DAY_MS ? DEFAULT_HOURLY : 0;
+  const before = recorded ?? DEFAULT_RETENTION;
+  return { ...before, hourly: before.hourly > 0 ? before.hourly : hourly, ...given };
 }
-
-export const KEEP_LOG_MS: number = 7 * DAY_MS;
 
 /** Days from Monday to Thursday: the Unix epoch began on a Thursday, but retention weeks begin on Monday. */
 const DAYS_AFTER_MONDAY = 3;
 
-type Period = Exclude<keyof RetentionPolicy, 'last' | 'logMs'>;
+type Period = Exclude<keyof RetentionPolicy, 'last' | 'logMs' | 'timeZone'>;
 
 /** For each kind of period, a function that returns the same key for all times within one period. */
 const PERIOD_KEYS: { readonly [Name in Period]: (shownMs: number, timeMs: number) => string } = {
@@ -42,8 +56,8 @@ const PERIOD_KEYS: { readonly [Name in Period]: (shownMs: number, timeMs: number
 export function outdatedBackups<Backup extends { readonly slotMs: number }>(
   backups: readonly Backup[],
   rules: RetentionPolicy,
-  zone: TimeZone,
 ): readonly Backup[] {
+  const zone = new TimeZone(rules.timeZone);
   const newestFirst = backups.toSorted((one, other) => other.slotMs - one.slotMs);
   const retained = new Set(newestFirst.slice(0, Math.max(1, rules.last)));
   for (const [name, periodOf] of Object.entries(PERIOD_KEYS) as [Period, (typeof PERIOD_KEYS)[Period]][]) {

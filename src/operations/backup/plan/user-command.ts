@@ -1,10 +1,12 @@
 import { once } from 'node:events';
 import { basename } from 'node:path';
+import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { Subprocess } from '../../../lib/process/subprocess.ts';
 import { splitLine } from '../../../lib/text/split-line.ts';
+import { InputChannel } from './input-channel.ts';
 
 /** Environment variable that holds the backup's file name. */
 const FILE_VARIABLE = 'KVORUM_BACKUP_FILE';
@@ -23,7 +25,7 @@ const GRACE_MS = 10_000;
 export class UserCommand {
   /** Name of the program, without its arguments, which may contain secrets. */
   readonly program: string;
-  readonly #commandLine: readonly string[];
+  readonly words: readonly string[];
   readonly #environment: NodeJS.ProcessEnv;
 
   /** @throws OperationError if the command uses shell syntax but does not invoke a shell */
@@ -36,7 +38,7 @@ export class UserCommand {
     const strange = words.find((word) => SHELL_SYNTAX.test(word.replaceAll(FILE_VARIABLE_PATTERN, '')));
     if (strange !== undefined && !SHELL.test(program))
       throw invalid(`${JSON.stringify(strange)} needs a shell; wrap the command in sh -c '...'`);
-    this.#commandLine = words;
+    this.words = words;
     this.#environment = environment;
     this.program = program;
   }
@@ -66,33 +68,43 @@ export class UserCommand {
 
   /** Starts the process. Its output goes to stderr, because stdout is reserved for data. */
   async start(file: string, input: 'pipe' | 'ignore'): Promise<RunningCommand> {
-    const words = this.#commandLine.map((word) => word.replaceAll(FILE_VARIABLE_PATTERN, () => file));
+    const words = this.words.map((word) => word.replaceAll(FILE_VARIABLE_PATTERN, () => file));
     const env = { ...this.#environment, [FILE_VARIABLE]: file };
+    const channel = input === 'pipe' ? await InputChannel.open() : undefined;
     // A separate process group lets a signal reach every process that a script starts.
-    const subprocess = new Subprocess(words, { env, stdio: [input, 2, 2], detached: true });
+    const subprocess = new Subprocess(words, {
+      env,
+      stdio: [channel?.reader ?? input, 2, 2],
+      detached: true,
+    });
     try {
       await once(subprocess.child, 'spawn');
     } catch (cause) {
+      channel?.close();
       const message = `${this.program} cannot be started: ${errorMessage(cause)}`;
       throw new StoreError('CONFIG_INVALID', message, { cause });
     }
-    return new RunningCommand(this.program, subprocess);
+    return new RunningCommand(this.program, subprocess, channel);
   }
 }
 
 export class RunningCommand {
   readonly #program: string;
   readonly #subprocess: Subprocess;
+  readonly #channel: InputChannel | undefined;
+  readonly #input: Writable | null;
   #killed: Promise<void> | undefined;
 
-  constructor(program: string, subprocess: Subprocess) {
+  constructor(program: string, subprocess: Subprocess, channel: InputChannel | undefined) {
     this.#program = program;
     this.#subprocess = subprocess;
+    this.#channel = channel;
+    this.#input = channel?.writer ?? subprocess.child.stdin;
   }
 
   /** Writes bytes to standard input, with backpressure: resolves when the process can accept more or has exited. */
   async write(bytes: Uint8Array): Promise<void> {
-    const { stdin } = this.#subprocess.child;
+    const stdin = this.#input;
     if (stdin === null || stdin.write(bytes)) return;
     await Promise.race([new Promise((resolve) => stdin.once('drain', resolve)), this.#subprocess.exited]);
   }
@@ -100,14 +112,21 @@ export class RunningCommand {
   /**
    * Closes standard input and waits for the process to exit.
    *
-   * @throws StoreError ABORTED if the process fails
+   * @throws StoreError ABORTED if the process fails, or has not read all its input
    */
   async finish(): Promise<void> {
-    this.#subprocess.child.stdin?.end();
+    const hasExitedEarly = this.#input !== null && this.hasExited;
+    this.#input?.end();
     const [status, signal] = await this.#subprocess.exited;
-    if (status === 0) return;
-    const message = `${this.#program} exited with ${signal ?? `status ${status}`}`;
-    throw new StoreError('ABORTED', message, { outcome: 'not-applied' });
+    const hasUnread = status === 0 && (hasExitedEarly || (await this.#channel?.hasUnread()) === true);
+    this.#channel?.close();
+    if (status === 0 && !hasUnread) return;
+    const how = hasUnread ? 'before it had read all its input' : `with ${signal ?? `status ${status}`}`;
+    const message = `${this.#program} exited ${how}`;
+    throw new StoreError('ABORTED', message, {
+      outcome: 'not-applied',
+      advice: 'Check the command and its output.',
+    });
   }
 
   /** Kills the process before closing its input, so that it cannot mistake a partial backup for a complete one. */
@@ -128,7 +147,8 @@ export class RunningCommand {
     await killing;
     // Kill the rest of the process group: processes that a script started may still be running.
     this.#subprocess.kill('SIGKILL');
-    this.#subprocess.child.stdin?.destroy();
+    this.#input?.destroy();
+    this.#channel?.close();
   }
 
   get hasExited(): boolean {

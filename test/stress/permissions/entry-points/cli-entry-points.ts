@@ -212,6 +212,8 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'backup restore': LOCAL,
   'backup run': ['--to', '.', '--once'],
   'backup list': [],
+  'backup prune': ['--to', '.', '--keep-last', '1', '--yes'],
+  'backup undo': ['.', '--prefix', 'a', '--revisions', '1', '--yes'],
   'backup unplan': [],
   'backup drill': [],
   recover: LOCAL,

@@ -2,6 +2,7 @@
  * Records of the state machine `kvorum-backup`, by key:
  * - `p<plan>`: the plan's schedule
  * - `g<plan>`: the plan's last successful run
+ * - `k<plan>`: the plan's retention policy
  * - `r<id>`: a run
  * - `s<id>`: a shipped range of the log, see `log-ranges.ts`
  */
@@ -10,7 +11,13 @@ import { orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
 import { readRootState } from '../../framework/root-records.ts';
-import { BACKUP_RUNS_MAX, type BackupPlan, type BackupRun, BACKUPS } from './backup-requests.ts';
+import {
+  BACKUP_RUNS_MAX,
+  type BackupPlan,
+  type BackupRun,
+  BACKUPS,
+  type PlanRetention,
+} from './backup-requests.ts';
 
 export const getPlan = (records: ReadRecords, plan: string): BackupPlan | undefined =>
   records.get<BackupPlan>(`p${plan}`);
@@ -33,9 +40,18 @@ export function putPlan(records: Records, plan: BackupPlan): void {
   records.put(`p${plan.plan}`, plan);
 }
 
-/** Deletes a plan. Returns whether it existed. */
+export function retentionsIn(records: ReadRecords): readonly PlanRetention[] {
+  return Array.from(records.range<PlanRetention>('k', 'l'), ([, retention]) => retention);
+}
+
+export function putRetention(records: Records, { plan, retention }: PlanRetention): void {
+  records.put(`k${plan}`, { plan, retention });
+}
+
+/** Deletes a plan and its retention policy. Returns whether either existed. */
 export function deletePlan(records: Records, plan: string): boolean {
-  return records.delete(`p${plan}`);
+  const hadRetention = records.delete(`k${plan}`);
+  return records.delete(`p${plan}`) || hadRetention;
 }
 
 /** Stores a run, and evicts the oldest run if there are too many. */

@@ -41,6 +41,29 @@ export interface BackupPlan extends BackupSchedule {
   readonly sinceMs: number;
 }
 
+/**
+ * Retention policy: keep the `last` newest backups, plus the newest backup of each of the last `hourly` hours,
+ * `daily` days, `weekly` weeks, `monthly` months and `yearly` years.
+ */
+export interface RetentionPolicy {
+  readonly last: number;
+  readonly hourly: number;
+  readonly daily: number;
+  readonly weekly: number;
+  readonly monthly: number;
+  readonly yearly: number;
+  /** How long the log of continuous backup is kept, in ms. */
+  readonly logMs: number;
+  /** Name of the time zone in which days are counted. */
+  readonly timeZone: string;
+}
+
+/** The retention policy of a plan, which need not have a schedule. */
+export interface PlanRetention {
+  readonly plan: string;
+  readonly retention: RetentionPolicy;
+}
+
 /** Outcome of one backup, reported by the process that took it. */
 export interface BackupReport {
   readonly plan: string;
@@ -49,7 +72,7 @@ export interface BackupReport {
   /** Duration of the backup. */
   readonly tookMs: number;
   readonly host: string;
-  /** Destination of the backup: a directory, or the command that received it. */
+  /** Destination of the backup: a directory, an S3 address, or the command that received it. */
   readonly place: string;
   /** Name of the backup at its destination. */
   readonly file: string;
@@ -80,7 +103,7 @@ export interface RecoveryPoint {
 
 /** Where continuous backup stores its log segments. */
 export interface LogDestination {
-  /** A directory, or the command that receives the segments. */
+  /** A directory, an S3 address, or `PIPE_PLACE` and the command that receives the segments. */
   readonly place: string;
   /** Prefix of the segments' file names. The indexes of a segment's first and last entry follow it. */
   readonly files: string;
@@ -92,11 +115,13 @@ export interface LogRange extends LogDestination {
   readonly id: number;
   readonly plan: string;
   readonly host: string;
+  /** Hash of the place, the whole command and the recipients. Absent if the range began before cluster version 14. */
+  readonly fingerprint?: string;
   /** The segments contain the entries after this index. */
   readonly afterIndex: Index;
   /** Index of the last shipped entry. */
   readonly lastIndex: Index;
-  /** The earliest state that can be restored. Absent until the range has a full backup. */
+  /** The earliest state that can be restored. Absent while the destination has no full backup for the range. */
   readonly from?: RecoveryPoint;
   /** The state after the shipped entries. Absent until the first segment is stored. */
   readonly to?: RecoveryPoint;
@@ -125,14 +150,24 @@ export function recoverable({ from, to = from }: LogRange): Recoverable | undefi
   };
 }
 
+/** Starts the place of a destination that is a command. */
+export const PIPE_PLACE = '| ';
+
+/** Whether a destination can be inspected, so that what it can restore is verified. */
+export function isVerifiable({ place }: Pick<LogDestination, 'place'>): boolean {
+  return !place.startsWith(PIPE_PLACE);
+}
+
 /** Commands of continuous backup. */
 export type LogCommand =
   /** `previousTo` shortens the plan's open range, whose later segments are incomplete. */
   | ({ readonly kind: 'begin-log'; readonly previousTo?: RecoveryPoint } & Pick<
       LogRange,
-      'plan' | 'host' | 'place' | 'files' | 'afterIndex'
+      'plan' | 'host' | 'place' | 'files' | 'afterIndex' | 'fingerprint'
     >)
   | ({ readonly kind: 'extend-log' } & Pick<LogRange, 'id' | 'lastIndex' | 'from' | 'to'>)
+  /** Corrects what a range can restore, after its files were inspected. Without `from`, it can restore nothing. */
+  | ({ readonly kind: 'correct-log' } & Pick<LogRange, 'id' | 'from' | 'to'>)
   | { readonly kind: 'end-log'; readonly plan: string }
   /** The segments up to `index` were deleted, and `from` is the oldest full backup that still has its log. */
   | ({ readonly kind: 'prune-log'; readonly index: Index; readonly from: RecoveryPoint } & LogDestination);
@@ -141,12 +176,14 @@ export type BackupCommand =
   | LogCommand
   /** Stores a schedule, replacing any existing schedule of the same plan. */
   | ({ readonly kind: 'plan' } & BackupSchedule)
-  /** Deletes a plan. Its runs are retained. */
+  | ({ readonly kind: 'retain' } & PlanRetention)
+  /** Deletes a plan and its retention policy. Its runs are retained. */
   | { readonly kind: 'unplan'; readonly plan: string }
   | ({ readonly kind: 'report' } & BackupReport);
 
 export type BackupResult =
   | { readonly kind: 'planned'; readonly plan: BackupPlan }
+  | { readonly kind: 'retained' }
   | { readonly kind: 'unplanned'; readonly existed: boolean }
   | { readonly kind: 'reported'; readonly id: number }
   /** `range` is the open range that the command has begun or extended. */
@@ -167,6 +204,8 @@ export interface BackupList {
   readonly runs: readonly BackupRun[];
   /** The shipped log ranges, oldest first. Absent if there are none. */
   readonly logRanges?: readonly LogRange[];
+  /** Absent if there are none. */
+  readonly retentions?: readonly PlanRetention[];
 }
 
 export const BACKUPS = 'kvorum-backup';
@@ -180,6 +219,16 @@ const plan = field.text({
 const text = line({ max: BACKUP_TEXT_LENGTH_MAX });
 const count = field.integer({ min: 0 });
 const point = field.object({ revision: count, wallMs: count });
+const retention = field.object({
+  last: count,
+  hourly: count,
+  daily: count,
+  weekly: count,
+  monthly: count,
+  yearly: count,
+  logMs: count,
+  timeZone: text,
+});
 const logCommand = { since: SINCE.continuousBackup, needs: part('write', 'backup') };
 
 /** Requests of `kvorum-backup`. Listing backup plans and runs requires the same permission as reading a backup. */
@@ -187,11 +236,13 @@ export const BACKUP_REQUESTS: Requests<BackupCommand, BackupResult, BackupQuery,
   name: BACKUPS,
   since: SINCE.backupSchedule,
   isFree: true,
+  later: { fingerprint: SINCE.verifiedBackups },
   commands: {
     plan: {
       fields: { plan, everyMs: field.integer(BACKUP_EVERY_MS), lateMs: count, schedule: text },
       needs: part('write', 'backup'),
     },
+    retain: { since: SINCE.verifiedBackups, fields: { plan, retention }, needs: part('write', 'backup') },
     unplan: { fields: { plan }, needs: part('write', 'backup') },
     'begin-log': {
       ...logCommand,
@@ -202,11 +253,17 @@ export const BACKUP_REQUESTS: Requests<BackupCommand, BackupResult, BackupQuery,
         files: text,
         afterIndex: count,
         previousTo: field.optional(point),
+        fingerprint: field.optional(text),
       },
     },
     'extend-log': {
       ...logCommand,
       fields: { id: count, lastIndex: count, from: field.optional(point), to: field.optional(point) },
+    },
+    'correct-log': {
+      ...logCommand,
+      since: SINCE.verifiedBackups,
+      fields: { id: count, from: field.optional(point), to: field.optional(point) },
     },
     'end-log': { ...logCommand, fields: { plan } },
     'prune-log': { ...logCommand, fields: { place: text, files: text, index: count, from: point } },

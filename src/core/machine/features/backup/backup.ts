@@ -2,7 +2,17 @@ import { unreachable } from '../../../../lib/base/assert.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../../framework/built-in-machine.ts';
 import type { At } from '../../framework/machine.ts';
-import { addRun, deletePlan, getPlan, goodRunsIn, plansIn, putPlan, runsIn } from './backup-records.ts';
+import {
+  addRun,
+  deletePlan,
+  getPlan,
+  goodRunsIn,
+  plansIn,
+  putPlan,
+  putRetention,
+  retentionsIn,
+  runsIn,
+} from './backup-records.ts';
 import {
   BACKUP_PLANS_MAX,
   BACKUP_REQUESTS,
@@ -10,8 +20,17 @@ import {
   type BackupList,
   type BackupResult,
   type BackupSchedule,
+  type PlanRetention,
 } from './backup-requests.ts';
-import { beginLog, endLog, extendLog, logRangesIn, pruneLog, shippedIndex } from './log-ranges.ts';
+import {
+  beginLog,
+  correctLog,
+  endLog,
+  extendLog,
+  logRangesIn,
+  pruneLog,
+  shippedIndex,
+} from './log-ranges.ts';
 
 /**
  * The state machine `kvorum-backup` stores the backup schedules and the outcomes of recent runs. The backups themselves
@@ -29,6 +48,8 @@ function applyBackup(records: Records, command: BackupCommand, at: At): BackupRe
   switch (command.kind) {
     case 'plan':
       return plan(records, command, at);
+    case 'retain':
+      return retain(records, command);
     case 'unplan':
       endLog(records, command.plan);
       return { kind: 'unplanned', existed: deletePlan(records, command.plan) };
@@ -42,6 +63,8 @@ function applyBackup(records: Records, command: BackupCommand, at: At): BackupRe
       return beginLog(records, command, at);
     case 'extend-log':
       return extendLog(records, command, at);
+    case 'correct-log':
+      return correctLog(records, command);
     case 'end-log':
       endLog(records, command.plan);
       return { kind: 'logged' };
@@ -68,13 +91,22 @@ function plan(
   return { kind: 'planned', plan: planned };
 }
 
+function retain(records: Records, command: PlanRetention): BackupResult {
+  if (retentionsIn(records).filter((each) => each.plan !== command.plan).length >= BACKUP_PLANS_MAX)
+    return { kind: 'refused', reason: 'too-many-plans' };
+  putRetention(records, command);
+  return { kind: 'retained' };
+}
+
 function listBackups(records: ReadRecords): BackupList {
   const logRanges = logRangesIn(records);
+  const retentions = retentionsIn(records);
   return {
     kind: 'list',
     plans: plansIn(records),
     good: goodRunsIn(records),
     runs: runsIn(records),
     ...(logRanges.length > 0 && { logRanges }),
+    ...(retentions.length > 0 && { retentions }),
   };
 }

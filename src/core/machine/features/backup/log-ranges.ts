@@ -65,6 +65,14 @@ export function extendLog(records: Records, command: Command<'extend-log'>, at: 
   return put(records, { ...(from && { from }), ...range, ...(lastIndex > range.lastIndex && shipped) });
 }
 
+/** Replaces the first state that a range can restore, and the last if it is given. */
+export function correctLog(records: Records, { id, from, to }: Command<'correct-log'>): BackupResult {
+  const range = records.get<LogRange>(keyOf({ id }));
+  if (range === undefined) return { kind: 'logged' };
+  const { from: _, ...rest } = range;
+  return put(records, { ...rest, ...(from && { from }), ...(to && { to }) });
+}
+
 /** Closes the open range of a plan, and returns it; undefined if there is none. */
 export function endLog(records: Records, plan: string): LogRange | undefined {
   const open = logRangesIn(records).find((range) => range.isOpen && range.plan === plan);

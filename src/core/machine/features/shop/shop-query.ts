@@ -19,7 +19,11 @@ import { findUser, readUser } from './users.ts';
 type QueryOf<Kind> = Extract<ShopQuery, { readonly kind: Kind }>;
 
 /** Runs a query of the shop. A list query is a generator (`Steps`), so that the caller can pause between items. */
-export function queryShop(records: ReadRecords, query: ShopQuery, spaces?: ReadSpaces): ShopQueryResult | Steps<ShopQueryResult> {
+export function queryShop(
+  records: ReadRecords,
+  query: ShopQuery,
+  spaces?: ReadSpaces,
+): ShopQueryResult | Steps<ShopQueryResult> {
   switch (query.kind) {
     case 'read-settings':
       return { kind: 'settings', settings: readSettings(records) };

@@ -1,5 +1,6 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
-  createReadStream,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -9,99 +10,32 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { DrillCluster } from '../../../../../cluster/drill-cluster.ts';
-import { NodeHttp } from '../../../../../src/client/access/node-http.ts';
-import { type Client, connect } from '../../../../../src/client/client.ts';
-import type {
-  BackupReport,
-  LogRange,
-} from '../../../../../src/core/machine/features/backup/backup-requests.ts';
+import { programPath } from '../../../../../cluster/spawn-process.ts';
+import { connect } from '../../../../../src/client/client.ts';
 import { nodeConfig } from '../../../../../src/node/config.ts';
 import { startNode } from '../../../../../src/node/node.ts';
 import { BackupsClient } from '../../../../../src/operations/backup/backups-client.ts';
-import { LogReader } from '../../../../../src/operations/backup/log/log-reader.ts';
-import { LogShipper, type LogShipperEvent } from '../../../../../src/operations/backup/log/log-shipper.ts';
 import { listSegments } from '../../../../../src/operations/backup/log/segment-names.ts';
-import type { BackupTarget } from '../../../../../src/operations/backup/plan/backup-target.ts';
-import { FolderTarget } from '../../../../../src/operations/backup/plan/folder-target.ts';
 import { PipeTarget } from '../../../../../src/operations/backup/plan/pipe-target.ts';
 import { UserCommand } from '../../../../../src/operations/backup/plan/user-command.ts';
+import { DiskStorage } from '../../../../../src/operations/backup/storage/disk-storage.ts';
 import { fill, plainTickets, ticket, tickets } from '../../../../client/collection/fixture.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
-import {
-  backupsIn,
-  BERLIN,
-  createScheduler,
-  DEFAULT_RETENTION,
-  FastForwardClock,
-  openCluster,
-} from '../../../../operations/backup/scheduler-fixture.ts';
+import { backupsIn, openCluster } from '../../../../operations/backup/scheduler-fixture.ts';
+import { Shipping } from '../../../../operations/backup/shipping.ts';
 import { freePorts } from '../../../../support/free-ports.ts';
+import { storedBackup } from '../../../../support/stored-backup.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { until } from '../../../../support/until.ts';
 import { type Ended, run } from '../../../run-cli.ts';
 
-/** Continuous backup in this process, with a short interval. */
-class Shipping {
-  readonly events: LogShipperEvent[] = [];
-  readonly #client: Client;
-  readonly #target: BackupTarget;
-  readonly #clock = new FastForwardClock('2026-01-01T12:00Z');
-  stop: () => Promise<void> = () => Promise.resolve();
-
-  constructor(client: Client, target: BackupTarget) {
-    this.#client = client;
-    this.#target = target;
-    onTestFinished(() => this.stop());
-    this.start();
-  }
-
-  start(): void {
-    const stopping = new AbortController();
-    const running = new LogShipper({
-      client: this.#client,
-      plan: 'main',
-      reader: new LogReader(this.#client, new NodeHttp({})),
-      target: this.#target,
-      takeBackup: this.takeBackup,
-      notify: (event) => this.events.push(event),
-      intervalMs: 25,
-    }).run(stopping.signal);
-    this.stop = () => {
-      stopping.abort();
-      return running;
-    };
-  }
-
-  readonly takeBackup = (signal = new AbortController().signal): Promise<BackupReport | undefined> => {
-    this.#clock.set(this.#clock.nowMs() + 1_000);
-    return createScheduler(this.#client, this.#target, this.#clock).scheduler.runOnce(signal);
-  };
-
-  async ranges(): Promise<readonly LogRange[]> {
-    return (await new BackupsClient(this.#client).list()).logRanges ?? [];
-  }
-
-  /** Waits until there are this many ranges, and the last has its full backup. */
-  async based(count: number): Promise<void> {
-    await until(`the full backup of range ${count}`, async () => (await this.ranges())[count - 1]?.from);
-  }
-
-  /** Puts a key, and waits until that is shipped. Returns its revision. */
-  async put(key: string, value = 'x'): Promise<number> {
-    const { revision } = await this.#client.kv.put(key, value);
-    await until(
-      `revision ${revision}`,
-      async () => ((await this.ranges()).at(-1)?.to?.revision ?? 0) >= revision,
-    );
-    return revision;
-  }
-}
-
-const inFolder = (folder: string): FolderTarget =>
-  new FolderTarget(folder, { ...DEFAULT_RETENTION, last: 9 }, BERLIN);
+const segmentsIn = (folder: string): ReturnType<typeof listSegments> =>
+  listSegments(new DiskStorage(), join(folder, 'log'));
+const contains = (path: string, text: string): boolean => gunzipSync(readFileSync(path)).includes(text);
 const restore = (source: string, ...more: readonly (string | number)[]): Promise<Ended> =>
   run(['backup', 'restore', source, join(temporaryDirectory(), 'data'), '--json', ...more.map(String)]);
 const failure = (status: number, text: string): object => ({ status, stderr: expect.stringContaining(text) });
@@ -109,11 +43,19 @@ const restored = (revision: number): object => ({
   status: 0,
   stdout: expect.stringContaining(`"revision":${revision}}`),
 });
+const inAllWays = (...words: readonly string[]): Promise<readonly Ended[]> =>
+  Promise.all([
+    restore(words[0]!, ...words.slice(1)),
+    restore(words[0]!, ...words.slice(1), '--dry-run'),
+    run(['backup', 'drill', ...words, '--check']),
+  ]);
+const pipeTo = (folder: string): PipeTarget =>
+  new PipeTarget(new UserCommand('--pipe', `sh -c 'cat > ${folder}/$KVORUM_BACKUP_FILE'`, process.env));
 
 test('a restore to the middle of a backfill completes the index, and no command omits collections silently', async () => {
   const { cluster, client } = await openCluster(1);
   const [folder, directory] = [temporaryDirectory(), temporaryDirectory()];
-  const shipping = new Shipping(client, inFolder(folder));
+  const shipping = new Shipping(client, folder);
   await shipping.based(1);
   await fill(client.collection(plainTickets), 1_500);
   // This write adds the indexes, whose first step does not reach all documents.
@@ -188,7 +130,7 @@ test('a destination that is down delays no write, and a resulting gap is reporte
   await using client = connect(cluster.address(await cluster.leader()));
   const folder = join(temporaryDirectory(), 'mounted');
   mkdirSync(folder);
-  const shipping = new Shipping(client, inFolder(folder));
+  const shipping = new Shipping(client, folder);
   await shipping.based(1);
   const before = await shipping.put('before');
   await shipping.stop();
@@ -203,7 +145,10 @@ test('a destination that is down delays no write, and a resulting gap is reporte
   });
   // While this lock is held, no full backup can start.
   const held = await client.locks.mutex('kvorum/backup/main/at-work').lock();
+  // A running process may still hold the entries that it could not store.
+  await shipping.stop();
   renameSync(`${folder}-away`, folder);
+  shipping.start();
   const alarm = (): string | undefined =>
     cluster.nodes
       .get(1)
@@ -227,16 +172,15 @@ test('a destination that is down delays no write, and a resulting gap is reporte
 test('segments are pruned with their backups, and a lost last segment starts a new full backup', async () => {
   const { client } = await openCluster(1);
   const folder = temporaryDirectory();
-  const rules = { ...DEFAULT_RETENTION, last: 2 };
-  const shipping = new Shipping(client, new FolderTarget(folder, rules, BERLIN));
+  const shipping = new Shipping(client, folder, { last: 2 });
   await shipping.based(1);
   const pruned = await shipping.put('a');
   const second = await shipping.takeBackup();
   const kept = await shipping.put('b');
-  const [oldest] = await listSegments(join(folder, 'log'));
+  const [oldest] = await segmentsIn(folder);
   rmSync(join(folder, backupsIn(folder)[0]!));
   await shipping.takeBackup();
-  const segments = await listSegments(join(folder, 'log'));
+  const segments = await segmentsIn(folder);
   expect(segments[0]!.afterIndex).toBeGreaterThan(oldest!.afterIndex);
   expect(await shipping.ranges()).toMatchObject([
     { afterIndex: segments[0]!.afterIndex, from: { revision: second?.revision } },
@@ -260,16 +204,16 @@ test('segments are pruned with their backups, and a lost last segment starts a n
 test('a restored cluster shares the directory with its predecessor, and their logs are never mixed', async () => {
   const { client } = await openCluster(1);
   const folder = temporaryDirectory();
-  const old = new Shipping(client, inFolder(folder));
+  const old = new Shipping(client, folder);
   await old.based(1);
   const base = join(folder, backupsIn(folder)[0]!);
   // These entries have the same indexes as those of the restored cluster.
   for (let count = 0; count < 100; count++) await client.kv.put('bad deployment', '');
   const oldRevision = await old.put('old');
   await old.stop();
-  await using successor = await DrillCluster.start(createReadStream(base));
+  await using successor = await DrillCluster.start(storedBackup(base));
   await using later = connect(successor.address);
-  const shipping = new Shipping(later, inFolder(folder));
+  const shipping = new Shipping(later, folder);
   await shipping.based(2);
   const revision = await shipping.put('new');
   await shipping.stop();
@@ -287,7 +231,7 @@ test('a restored cluster shares the directory with its predecessor, and their lo
 test('a later backup of the same day deletes no backup that a recoverable range starts from', async () => {
   const { client } = await openCluster(1);
   const folder = temporaryDirectory();
-  const shipping = new Shipping(client, new FolderTarget(folder, DEFAULT_RETENTION, BERLIN));
+  const shipping = new Shipping(client, folder, {});
   await shipping.based(1);
   const first = await shipping.put('a');
   await shipping.stop();
@@ -304,7 +248,7 @@ test('a later backup of the same day deletes no backup that a recoverable range 
 test('a moment after the end of the log gets no advice to restore a later backup', async () => {
   const { client } = await openCluster(1);
   const folder = temporaryDirectory();
-  const shipping = new Shipping(client, inFolder(folder));
+  const shipping = new Shipping(client, folder);
   await shipping.based(1);
   const shipped = await shipping.put('a');
   await shipping.stop();
@@ -330,10 +274,7 @@ test('a moment after the end of the log gets no advice to restore a later backup
 test('only the log that --keep-log needs is kept, though its older backups stay', async () => {
   const { client } = await openCluster(1);
   const folder = temporaryDirectory();
-  const shipping = new Shipping(
-    client,
-    new FolderTarget(folder, { ...DEFAULT_RETENTION, last: 9, logMs: 0 }, BERLIN),
-  );
+  const shipping = new Shipping(client, folder, { last: 9, logMs: 0 });
   await shipping.based(1);
   await shipping.put('a');
   const newest = await shipping.takeBackup();
@@ -345,7 +286,7 @@ test('only the log that --keep-log needs is kept, though its older backups stay'
 test('a restore names a truncated segment, skips a damaged backup, and warns of a later erasure', async () => {
   const { client } = await openCluster(1);
   const folder = temporaryDirectory();
-  const shipping = new Shipping(client, inFolder(folder));
+  const shipping = new Shipping(client, folder);
   await shipping.based(1);
   const second = await shipping.takeBackup();
   truncateSync(join(folder, second!.file), 400);
@@ -358,9 +299,7 @@ test('a restore names a truncated segment, skips a damaged backup, and warns of 
   const ended = await restore(folder, '--revision', revision);
   expect(ended).toMatchObject(restored(revision));
   expect(ended.stderr).toMatch(/starting from an older backup[^]*from before the erasure/);
-  const { path } = (await listSegments(join(folder, 'log'))).find((each) =>
-    readFileSync(each.path).includes('user/ann'),
-  )!;
+  const { path } = (await segmentsIn(folder)).find((each) => contains(each.path, 'user/ann'))!;
   truncateSync(path, 0);
   expect(await restore(folder, '--revision', revision)).toMatchObject(
     failure(5, `${basename(path)} is damaged`),
@@ -370,13 +309,13 @@ test('a restore names a truncated segment, skips a damaged backup, and warns of 
 test('a segment that disappears from the middle shortens its range, and starts a new full backup', async () => {
   const { client } = await openCluster(1);
   const folder = temporaryDirectory();
-  const shipping = new Shipping(client, inFolder(folder));
+  const shipping = new Shipping(client, folder);
   await shipping.based(1);
   await shipping.put('a');
   const intact = await shipping.takeBackup();
   for (const key of ['b', 'lost/key', 'c', 'd']) await shipping.put(key);
-  const segments = await listSegments(join(folder, 'log'));
-  const lost = segments.find(({ path }) => readFileSync(path).includes('lost/key'))!;
+  const segments = await segmentsIn(folder);
+  const lost = segments.find(({ path }) => contains(path, 'lost/key'))!;
   rmSync(lost.path);
   await until('the new full backup', async () => {
     await client.kv.put('filler', '');
@@ -390,4 +329,84 @@ test('a segment that disappears from the middle shortens its range, and starts a
     { index: lost.afterIndex, reason: expect.stringContaining(`to ${lost.lastIndex} is missing`) },
   ]);
   expect(await restore(folder, '--revision', await shipping.put('after'))).toMatchObject({ status: 0 });
+});
+
+test('a dry run, a restore and a drill refuse and warn alike, and an interrupted restore can be repeated', async () => {
+  const { cluster, client } = await openCluster(1);
+  const folder = temporaryDirectory();
+  await client.kv.put('user/ann', 'x');
+  const options = { endpoints: [cluster.address(1)] };
+  const backUp = ['backup', 'run', '--once', '--to', folder, '--keep-last', '9'];
+  await run(backUp, options);
+  const [good, cut] = [join(folder, backupsIn(folder)[0]!), join(folder, 'cut')];
+  writeFileSync(cut, readFileSync(good).subarray(0, -4));
+  await client.kv.delete('user/ann');
+  await client.past.erase();
+  await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
+  await run(backUp, options);
+  for (const [words, outcome] of [
+    [[cut], failure(5, 'BACKUP_CORRUPT')],
+    [[join(folder, 'none')], failure(2, 'there is no file')],
+    [[good], failure(0, 'from before the erasure')],
+    [[folder, '--latest'], failure(0, 'there is no shipped log after')],
+  ] as const)
+    expect(await inAllWays(...words)).toMatchObject([outcome, outcome, outcome]);
+
+  const volume = temporaryDirectory();
+  mkdirSync(join(volume, 'lost+found'));
+  const interrupted = spawn(process.execPath, [programPath(), 'backup', 'restore', '-', volume]);
+  onTestFinished(() => void interrupted.kill('SIGKILL'));
+  interrupted.stdin.write(gunzipSync(readFileSync(good)).subarray(0, -40));
+  await until('the first records', () => readdirSync(volume).includes('state'));
+  interrupted.kill('SIGKILL');
+  await once(interrupted, 'exit');
+  const node = ['node', '--dir', volume, '--id', '1', '--members', '1=127.0.0.1:1', '--cluster-id', 'c'];
+  expect(await run(node)).toMatchObject(failure(4, 'a restore that was interrupted'));
+  expect(await run(['backup', 'restore', good, volume])).toMatchObject({ status: 0 });
+  expect(await run(['backup', 'restore', good, volume, '--dry-run'])).toMatchObject(
+    failure(2, 'holds node 1'),
+  );
+});
+
+test('prune previews and deletes by the retention of the plan, and list reads a destination without a cluster', async () => {
+  const { cluster, client } = await openCluster(1);
+  const folder = temporaryDirectory();
+  const shipping = new Shipping(client, folder);
+  await shipping.based(1);
+  await shipping.put('a');
+  const newest = await shipping.takeBackup();
+  const revision = await shipping.put('b');
+  await shipping.stop();
+  const prune = (...words: readonly string[]): Promise<Ended> =>
+    run(['backup', 'prune', '--json', ...words], { endpoints: [cluster.address(1)] });
+  const [oldest] = backupsIn(folder);
+  const tight = ['--keep-last', '1', '--keep-log', '0s'];
+  expect(JSON.parse((await prune()).stdout)).toEqual({ backups: [], segments: 0, kept: 2 });
+  expect(JSON.parse((await prune(...tight, '--dry-run')).stdout).gone).toEqual([
+    oldest,
+    expect.stringContaining('log segment'),
+  ]);
+  expect(await prune(...tight)).toMatchObject(failure(2, 'NOT_CONFIRMED'));
+  expect(JSON.parse((await prune(...tight, '--yes')).stdout)).toMatchObject({ backups: [oldest], kept: 1 });
+  expect(await shipping.ranges()).toMatchObject([{ from: { revision: newest?.revision } }]);
+  expect(await restore(folder, '--revision', revision)).toMatchObject(restored(revision));
+  expect(JSON.parse((await run(['backup', 'list', folder, '--json'])).stdout).backups).toMatchObject([
+    { file: newest?.file, bytes: newest?.bytes, revision: newest?.revision, logUntil: expect.any(String) },
+  ]);
+});
+
+test('a pipe destination is shown as unverified, and another command gets a new full backup', async () => {
+  const { cluster, client } = await openCluster(1);
+  const first = new Shipping(client, pipeTo(temporaryDirectory()));
+  await first.based(1);
+  await first.stop();
+  const folder = temporaryDirectory();
+  const second = new Shipping(client, pipeTo(folder));
+  await second.based(2);
+  const revision = await second.put('a');
+  await second.stop();
+  expect(await restore(folder, '--revision', revision)).toMatchObject(restored(revision));
+  expect((await run(['status'], { endpoints: [cluster.address(1)] })).stderr).toMatch(
+    /point-in-time restore: .*, unverified/,
+  );
 });

@@ -1,4 +1,4 @@
-import { createReadStream, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DrillCluster } from '../../../../../cluster/drill-cluster.ts';
@@ -12,6 +12,7 @@ import {
   openCluster,
   FastForwardClock,
 } from '../../../../operations/backup/scheduler-fixture.ts';
+import { storedBackup } from '../../../../support/stored-backup.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { run } from '../../../run-cli.ts';
 
@@ -62,7 +63,7 @@ test("a drill's cluster has its own token, and leaves no files behind", async ()
   const [name = ''] = backupsIn(folder);
   let place: string;
   {
-    await using drill = await DrillCluster.start(createReadStream(join(folder, name)));
+    await using drill = await DrillCluster.start(storedBackup(join(folder, name)));
     expect(await drill.check()).toBe(1);
     const { tokenFile = '' } = drill;
     place = dirname(tokenFile);

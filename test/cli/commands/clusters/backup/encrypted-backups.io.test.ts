@@ -3,10 +3,10 @@ import { dirname, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { findNewestInDirectory } from '../../../../../src/operations/backup/find-backup.ts';
-import { FolderTarget } from '../../../../../src/operations/backup/plan/folder-target.ts';
 import {
   backupsIn,
-  BERLIN,
+  folderTarget,
+  keepLast,
   createScheduler,
   FastForwardClock,
   openCluster,
@@ -67,12 +67,9 @@ test('without a private key, a plan prunes its own backups, encrypted or not, an
   const [own, other] = await Promise.all([openCluster(1), openCluster(1)]);
   const clock = new FastForwardClock('2026-03-09T12:00Z');
   const take = async ({ client }: typeof own, recipients: readonly string[]): Promise<string> => {
-    const rules = { last: 2, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
-    const { scheduler, events } = createScheduler(
-      client,
-      new FolderTarget(folder, rules, BERLIN, recipients),
-      clock,
-    );
+    const { scheduler, events } = createScheduler(client, folderTarget(client, folder, recipients), clock, {
+      retention: keepLast(2),
+    });
     clock.set(clock.nowMs() + 3_600_000);
     const report = await scheduler.runOnce(new AbortController().signal);
     expect(events).toMatchObject([{ kind: 'good' }]);

@@ -1,10 +1,10 @@
-import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { restoreExactly } from '../../../../../cli/commands/clusters/backup/restore-exactly.ts';
 import { context } from '../../../../../cli/context.ts';
 import { type Backup, readBackup } from '../../../../../src/node/backup/backup-file.ts';
 import { openCluster } from '../../../../operations/backup/scheduler-fixture.ts';
+import { storedBackup } from '../../../../support/stored-backup.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { runAtTerminal } from '../../../at-terminal.ts';
 import { type Ended, run } from '../../../run-cli.ts';
@@ -71,7 +71,7 @@ test('restore --exact fails with a conflict that names the keys which others wro
   await client.kv.put('u/later', 'new');
   const open = async (): Promise<Backup> => {
     await client.kv.put('u/busy', 'new');
-    return readBackup(createReadStream(file));
+    return readBackup(storedBackup(file));
   };
   const backup = { header: (await open()).header, timeMs: 0, open };
   const call = { timeoutMs: 60_000, signal: new AbortController().signal };

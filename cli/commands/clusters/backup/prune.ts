@@ -1,0 +1,78 @@
+import type { Command } from 'commander';
+import { isVerifiable } from '../../../../src/core/machine/features/backup/backup-requests.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import { BackupsClient, goodRunsOf } from '../../../../src/operations/backup/backups-client.ts';
+import { describeCluster } from '../../../../src/operations/backup/describe-cluster.ts';
+import { BackupNames } from '../../../../src/operations/backup/plan/backup-names.ts';
+import { sanitizeText } from '../../../../src/operations/backup/plan/report-text.ts';
+import { DEFAULT_RETENTION } from '../../../../src/operations/backup/plan/retention.ts';
+import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { note, printDone } from '../../../output/output.ts';
+import { describeRetention, type KeepFlags, keepOptions, rulesOf } from './keep-flags.ts';
+import { openInventory } from './open-inventory.ts';
+import { parsePlan } from './run-options.ts';
+
+interface PruneFlags extends DataFlags, ConfirmFlags, KeepFlags {
+  readonly to?: string;
+  readonly plan: string;
+}
+
+const HELP = `
+It applies the plan's retention policy. A --keep-* flag changes a rule for this run only. It writes nothing to the
+destination, so it also works on a full disk. It shows a preview and asks; a script needs --yes.`;
+
+/** Adds `kvorum backup prune`, which deletes outdated backups without taking a new one. */
+export function addPruneBackupsCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'prune [destination]',
+    'Delete the backups and log segments that a plan does not keep',
+    [
+      'npx kvorum backup prune --dry-run',
+      'npx kvorum backup prune --to /mnt/backups --keep-daily 3 --keep-log 1d',
+    ],
+  )
+    .option('--to <dir>', "directory or S3 address (default: that of the plan's last backup)")
+    .option('--plan <name>', 'name of the plan', parsePlan, 'main')
+    .addHelpText('after', HELP);
+  for (const option of keepOptions()) command.addOption(option);
+  onCluster(addConfirmFlags(command), (work, given: string | undefined, flags: PruneFlags) =>
+    pruneBackups(work, given ?? flags.to, flags),
+  );
+}
+
+async function pruneBackups(
+  { client, call }: CliContext,
+  to: string | undefined,
+  flags: PruneFlags,
+): Promise<void> {
+  const { plan } = flags;
+  const backups = new BackupsClient(client);
+  const list = await backups.list(call);
+  const [runs, rules] = [goodRunsOf(list, plan), rulesOf(flags)];
+  const recorded = list.retentions?.find((each) => each.plan === plan)?.retention;
+  const destination = to ?? runs.find(isVerifiable)?.place;
+  if (destination === undefined)
+    throw badUsage(`the plan ${plan} has no backup in a directory or in S3: name one with --to`);
+  if (recorded === undefined && Object.keys(rules).length === 0)
+    throw badUsage(
+      `the cluster knows no retention policy of the plan ${plan}: give one with --keep-daily and the like`,
+    );
+  const retention = { ...(recorded ?? DEFAULT_RETENTION), ...rules };
+  const inventory = await openInventory(destination);
+  const names = new BackupNames(await describeCluster(client), plan);
+  const { planPruning, prune } = await import('../../../../src/operations/backup/plan/pruning.ts');
+  const pruning = await planPruning(inventory, names, retention, runs);
+  const done = { backups: pruning.backups, segments: pruning.segments.length, kept: pruning.kept };
+  const what = `${plural(done.backups.length, 'backup')} and ${plural(done.segments, 'log segment')}`;
+  const gone = [...done.backups, ...(done.segments > 0 ? [plural(done.segments, 'log segment')] : [])];
+  if (flags.json !== true)
+    note(`${inventory.place} ${describeRetention(retention)}: ${plural(done.kept, 'backup')}`);
+  if (gone.length === 0 && flags.dryRun !== true) return printDone(flags, done, 'there is nothing to prune');
+  if (!(await isExplicitlyConfirmed(flags, () => ({ question: `Delete ${what}?`, gone })))) return;
+  const place = sanitizeText(inventory.place);
+  await prune(inventory, names, pruning, (log) => backups.pruneLog({ ...log, place }, call));
+  printDone(flags, done, `deleted ${what}`);
+}

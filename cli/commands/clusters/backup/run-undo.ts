@@ -1,0 +1,218 @@
+import { isVerifiable } from '../../../../src/core/machine/features/backup/backup-requests.ts';
+import { sleep } from '../../../../src/lib/process/retry.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
+import { PROGRESS_INTERVAL_MS } from '../../../../src/operations/backup/backup-input.ts';
+import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
+import { describeCluster } from '../../../../src/operations/backup/describe-cluster.ts';
+import { DocumentSubject } from '../../../../src/operations/backup/undo/document-subject.ts';
+import { keySubject } from '../../../../src/operations/backup/undo/key-subject.ts';
+import type { UndoSubject } from '../../../../src/operations/backup/undo/undo-subject.ts';
+import {
+  applyUndo,
+  planUndo,
+  type UndoAction,
+  type UndoItem,
+  type UndoPlan,
+  WRITING_ACTIONS,
+} from '../../../../src/operations/backup/undo/undo.ts';
+import type { UndoWindow } from '../../../../src/operations/backup/undo/window-changes.ts';
+import type { CliContext, DataFlags } from '../../../connection/data-command.ts';
+import { type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
+import { note, print, printJson, printStderr, printTable, shorten } from '../../../output/output.ts';
+import { burstsJson, printBursts } from '../../../output/print-bursts.ts';
+import { printable } from '../../../output/printable.ts';
+import { readingOf } from './backup-source.ts';
+import { identitiesOf, type IdentityFlags } from './key-flags.ts';
+
+export interface UndoFlags extends DataFlags, ConfirmFlags, IdentityFlags {
+  readonly collection?: string;
+  readonly prefix?: string;
+  readonly since?: number;
+  readonly until?: number;
+  readonly revisions?: readonly [first: number, last: number];
+  readonly onlyDeletions?: boolean;
+  readonly restoreErased?: boolean;
+  readonly machine?: readonly string[];
+}
+
+/** For each action: its field in JSON, and its meaning. */
+const ACTIONS: Readonly<Record<UndoAction, readonly [field: string, meaning: string]>> = {
+  restore: ['restored', 'deleted in the window'],
+  revert: ['reverted', 'changed in the window'],
+  remove: ['removed', 'created in the window'],
+  unchanged: ['unchanged', 'already as before the window'],
+  'changed-since': ['changedSince', 'skipped: changed after the window'],
+  expired: ['expired', 'skipped: the earlier TTL has run out'],
+  leased: ['leased', 'skipped: attached to a lease'],
+  refused: ['refused', 'refused by the cluster'],
+};
+
+/** Number of keys that a table shows for each action. `--json` lists all. */
+const SAMPLES_MAX = 3;
+/** How long to wait for the latest changes to be shipped, and how often to ask, in ms. */
+const SHIPPING_WAIT = { timeoutMs: 10_000, intervalMs: 200 } as const;
+
+/**
+ * Runs `backup undo`: shows a preview, asks, and writes the earlier versions.
+ *
+ * @throws CommandFailure NOT_CONFIRMED; RESTORE_CONFLICT if the cluster has refused an item
+ */
+export async function runUndo(work: CliContext, given: string | undefined, flags: UndoFlags): Promise<void> {
+  const { json = false, dryRun = false } = flags;
+  const [subject, window] = [subjectOf(work, flags), windowOf(flags)];
+  const identities = await identitiesOf(flags);
+  await work.client.ready(work.call);
+  const cluster = await describeCluster(work.client);
+  const shippedTo = await waitForShipping(work, cluster.revision);
+  const source = given ?? shippedTo;
+  if (source === undefined)
+    throw badUsage('the cluster has no continuous backup in a directory or in S3: name its destination');
+  const reading = await readingOf(source, flags, identities);
+  const whole = await planUndo({ source, reading, modules: flags.machine ?? [], cluster, subject, window });
+  const isWanted = ({ current }: UndoItem): boolean => flags.onlyDeletions !== true || current === undefined;
+  const plan = { ...whole, items: whole.items.filter(isWanted) };
+  await checkErasure(work, plan, flags);
+  if (plan.shipped.revision < cluster.revision) warnOfUnshipped(plan);
+  const writes = plan.items.filter(({ action }) => WRITING_ACTIONS.includes(action)).length;
+  if (!json) printPreview(plan, subject);
+  if (dryRun || writes === 0) {
+    if (json) return printItems(plan.items, subject, { dryRun, bursts: burstsJson(plan.bursts, ['CHANGE']) });
+    return note(dryRun ? 'This was a dry run: nothing was changed.' : 'There is nothing to undo.');
+  }
+  await isExplicitlyConfirmed(flags, () => ({
+    question: `Undo the changes of ${plural(writes, 'item')}?`,
+    gone: [],
+  }));
+  const items = await applyUndo(plan, subject, json ? () => undefined : progress(writes)).catch(
+    (error: unknown) => {
+      if (!json) note('The window may be partly undone. Run the command again to complete it.');
+      throw error;
+    },
+  );
+  if (json) printItems(items, subject, {});
+  else printOutcome(plan, items, subject);
+  const refused = items.filter(({ action }) => action === 'refused').length;
+  if (refused === 0) return;
+  const advice = 'All others were undone. Resolve these conflicts, and run the command again.';
+  throw new CommandFailure(
+    'RESTORE_CONFLICT',
+    EXIT.conflict,
+    `the cluster refused ${plural(refused, 'document')}`,
+    advice,
+  );
+}
+
+function subjectOf({ client, call }: CliContext, { collection, prefix }: UndoFlags): UndoSubject {
+  if (collection !== undefined) return new DocumentSubject(client, call, collection);
+  if (prefix !== undefined) return keySubject(client.kv, call, prefix);
+  throw badUsage('name what to undo: --collection NAME or --prefix PREFIX');
+}
+
+function windowOf({ since, until, revisions }: UndoFlags): UndoWindow {
+  if (revisions !== undefined)
+    return {
+      after: { revision: revisions[0] - 1, wallMs: Infinity },
+      upTo: { revision: revisions[1], wallMs: Infinity },
+    };
+  if (since === undefined || until === undefined)
+    throw badUsage('name the window: --since and --until, or --revisions');
+  if (until < since) throw badUsage('--until is before --since');
+  // Commands print whole seconds.
+  const lastMs = until % 1_000 === 0 ? until + 999 : until;
+  return { after: { revision: Infinity, wallMs: since - 1 }, upTo: { revision: Infinity, wallMs: lastMs } };
+}
+
+/** Waits a little for a revision to be shipped. Returns the latest destination of continuous backup, if it can be read. */
+async function waitForShipping({ client, call }: CliContext, revision: number): Promise<string | undefined> {
+  const deadlineMs = performance.now() + SHIPPING_WAIT.timeoutMs;
+  for (;;) {
+    const { logRanges = [] } = await new BackupsClient(client).list(call);
+    const isBehind = logRanges.some(({ isOpen, to }) => isOpen && (to?.revision ?? 0) < revision);
+    if (!isBehind || performance.now() > deadlineMs) {
+      const readable = logRanges.filter(isVerifiable);
+      return (readable.findLast(({ isOpen }) => isOpen) ?? readable.at(-1))?.place;
+    }
+    await sleep(SHIPPING_WAIT.intervalMs);
+  }
+}
+
+async function checkErasure(
+  { client, call }: CliContext,
+  { firstRevision }: UndoPlan,
+  flags: UndoFlags,
+): Promise<void> {
+  const [erasure] = (await client.past.erasures(call)).erasures;
+  if (erasure === undefined || erasure.revision < (firstRevision ?? Infinity)) return;
+  const message = `the window is before the erasure of ${formatTimestamp(erasure.wallMs)}, so undoing it may bring erased data back`;
+  if (flags.restoreErased === true) return printStderr(`warning: ${message}`);
+  const advice = 'Add --restore-erased, and afterwards delete and erase that data again.';
+  throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, message, advice);
+}
+
+function warnOfUnshipped({ shipped }: UndoPlan): void {
+  printStderr(
+    `warning: the shipped log ends at ${formatTimestamp(shipped.takenMs)}. Later writes are kept, but an item that ` +
+      'was created and deleted again since then comes back.',
+  );
+}
+
+function printPreview({ items, bursts }: UndoPlan, subject: UndoSubject): void {
+  if (bursts.count === 0) return note('The window has no such change.');
+  printBursts(bursts, ['CHANGE']);
+  print('');
+  const rows = byAction(items).map(([action, own]) => {
+    const samples = own.slice(0, SAMPLES_MAX).map(({ id }) => shorten(subject.nameOf(id), 30));
+    return [
+      action,
+      String(own.length),
+      ACTIONS[action][1],
+      samples.join(', ') + (own.length > SAMPLES_MAX ? ', ...' : ''),
+    ];
+  });
+  printTable(
+    ['ACTION', 'COUNT', 'BECAUSE', 'SAMPLES'],
+    rows.filter(([, count]) => count !== '0'),
+  );
+}
+
+function printOutcome(plan: UndoPlan, items: readonly UndoItem[], subject: UndoSubject): void {
+  const planned = new Set(plan.items);
+  for (const item of items.filter((each) => !planned.has(each)))
+    print(printable(`${subject.nameOf(item.id)}: ${item.reason ?? ACTIONS[item.action][1]}`));
+  const counts = byAction(items).filter(
+    ([action, own]) => own.length > 0 || WRITING_ACTIONS.includes(action),
+  );
+  note(
+    counts
+      .map(([action, own]) => `${own.length} ${ACTIONS[action][0].replace('Since', ' since')}`)
+      .join(', '),
+  );
+}
+
+/** Prints one line for each item, and then the counts. */
+function printItems(items: readonly UndoItem[], subject: UndoSubject, more: object): void {
+  for (const { id, action, reason } of items) printJson({ action, key: subject.nameOf(id), reason });
+  printJson({
+    ...more,
+    ...Object.fromEntries(byAction(items).map(([action, own]) => [ACTIONS[action][0], own.length])),
+  });
+}
+
+function byAction(items: readonly UndoItem[]): readonly (readonly [UndoAction, readonly UndoItem[]])[] {
+  return (Object.keys(ACTIONS) as UndoAction[]).map((action) => [
+    action,
+    items.filter((item) => item.action === action),
+  ]);
+}
+
+function progress(total: number): (count: number) => void {
+  let reportedMs = performance.now();
+  return (count) => {
+    if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) return;
+    reportedMs = performance.now();
+    note(`wrote ${Math.min(count, total)} of ${total}`);
+  };
+}

@@ -1,0 +1,47 @@
+import { statfs } from 'node:fs/promises';
+
+/** Space that an unprivileged process may still use on a file system. */
+export interface FreeSpace {
+  readonly bytes: number;
+  /** Files that can still be created; Infinity if the file system has no fixed number of inodes. */
+  readonly files: number;
+}
+
+/** The result of `statfs`. Node.js reports `frsize` only in its latest versions. */
+interface FileSystemStatus {
+  readonly bavail: number;
+  readonly bsize: number;
+  readonly frsize?: number;
+  readonly files: number;
+  readonly ffree: number;
+}
+
+/** Up to this size in bytes, `bsize` is taken as the block size without asking. */
+const USUAL_BLOCK_BYTES = 4_096;
+const STAT_TIMEOUT_MS = 5_000;
+
+/**
+ * Returns a function that reads the free space of one file system. Blocks are counted in `frsize`; on virtiofs and other
+ * FUSE mounts, `bsize` is a transfer size that may be 256 times larger (nodejs/node#62277).
+ */
+export function freeSpaceReader(
+  status: (path: string) => Promise<FileSystemStatus> = statfs,
+): (directory: string) => Promise<FreeSpace> {
+  let asked: Promise<number | undefined> | undefined;
+  return async (directory) => {
+    const { bavail, bsize, frsize, files, ffree } = await status(directory);
+    if (frsize === undefined && bsize > USUAL_BLOCK_BYTES) asked ??= fundamentalBlockBytes(directory);
+    return { bytes: bavail * (frsize ?? (await asked) ?? bsize), files: files > 0 ? ffree : Infinity };
+  };
+}
+
+/** Asks the `stat` program of GNU or BusyBox for `frsize`. Returns undefined if there is none. */
+async function fundamentalBlockBytes(directory: string): Promise<number | undefined> {
+  if (process.platform !== 'linux') return undefined;
+  const { execFile } = await import('node:child_process');
+  return new Promise((resolve) => {
+    execFile('stat', ['-f', '-c', '%S', '--', directory], { timeout: STAT_TIMEOUT_MS }, (_, text) =>
+      resolve(Number(text) > 0 ? Number(text) : undefined),
+    );
+  });
+}

@@ -1,0 +1,95 @@
+/** A stored backup or log segment is its contents, compressed with gzip, and then encrypted with age. Both are optional. */
+
+import { Readable } from 'node:stream';
+import { constants, createGunzip, createGzip, type Gunzip, gunzipSync, type Gzip } from 'node:zlib';
+import { StoreError } from '../../lib/base/errors.ts';
+import { systemCode } from '../../lib/files/disk-error.ts';
+import {
+  decryptStream,
+  type EncryptedStream,
+  encryptStream,
+  type Identities,
+  peek,
+  type Recipients,
+} from './age-stream.ts';
+
+/** How to store a file. */
+export interface Encoding {
+  readonly recipients: Recipients;
+  readonly isCompressed: boolean;
+}
+
+const GZIP_MAGIC: Buffer = Buffer.from([0x1f, 0x8b]);
+/** Higher levels need twice the CPU time, and save a few percent. */
+const GZIP_LEVEL = 3;
+
+/** Compresses and encrypts a stream, with backpressure. */
+export function encodeStream(
+  plain: AsyncIterable<Uint8Array>,
+  { recipients, isCompressed }: Encoding,
+): Promise<EncryptedStream> {
+  return encryptStream(
+    isCompressed ? through(plain, () => createGzip({ level: GZIP_LEVEL })) : plain,
+    recipients,
+  );
+}
+
+/** Decrypts and decompresses a stream, as far as it needs either. It throws like `decryptStream`. */
+export async function* decodeStream(
+  stored: AsyncIterable<Uint8Array>,
+  identities: Identities,
+  name: string,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const { start, whole } = await peek(decryptStream(stored, identities, name), GZIP_MAGIC.length);
+  try {
+    yield* isGzip(start) ? through(whole, createGunzip) : whole;
+  } catch (error) {
+    throw gzipError(error, name);
+  }
+}
+
+/**
+ * Decompresses a small file, if it is compressed.
+ *
+ * @throws StoreError BACKUP_CORRUPT
+ */
+export function decompress(bytes: Uint8Array, name: string): Uint8Array {
+  try {
+    return isGzip(bytes) ? gunzipSync(bytes) : bytes;
+  } catch (error) {
+    throw gzipError(error, name);
+  }
+}
+
+/** Returns the start of a file's contents, given the start of the file, which may be compressed. */
+export function decompressStart(start: Uint8Array): Uint8Array {
+  try {
+    return isGzip(start) ? gunzipSync(start, { finishFlush: constants.Z_SYNC_FLUSH }) : start;
+  } catch {
+    return start;
+  }
+}
+
+function isGzip(start: Uint8Array): boolean {
+  return GZIP_MAGIC.equals(start.subarray(0, GZIP_MAGIC.length));
+}
+
+async function* through(
+  bytes: AsyncIterable<Uint8Array>,
+  create: () => Gzip | Gunzip,
+): AsyncGenerator<Uint8Array> {
+  const [source, zlib] = [Readable.from(bytes, { objectMode: false }), create()];
+  source.on('error', (error) => zlib.destroy(error));
+  try {
+    yield* source.pipe(zlib) as AsyncIterable<Uint8Array>;
+  } finally {
+    source.destroy();
+  }
+}
+
+function gzipError(cause: unknown, name: string): unknown {
+  if (systemCode(cause)?.startsWith('Z_') !== true) return cause;
+  return new StoreError('BACKUP_CORRUPT', `${name} cannot be decompressed: it is truncated or corrupt`, {
+    cause,
+  });
+}

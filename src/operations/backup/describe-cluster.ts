@@ -1,0 +1,55 @@
+import type { Client } from '../../client/client.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { sleep } from '../../lib/process/retry.ts';
+import type { BackupClusterIdentity } from './plan/backup-names.ts';
+
+export interface ClusterDescription extends BackupClusterIdentity {
+  readonly version: number;
+  readonly revision: number;
+  /** The cluster's wall-clock time, in ms since the Unix epoch. */
+  readonly wallMs: number;
+}
+
+/**
+ * Asks the leader, or else any node, for the cluster's identity, version and time.
+ *
+ * @throws StoreError UNREACHABLE
+ */
+export async function describeCluster(client: Client): Promise<ClusterDescription> {
+  const statuses = (await client.statusAll()).flatMap((report) =>
+    'status' in report ? [report.status] : [],
+  );
+  const status = statuses.find(({ role }) => role === 'leader') ?? statuses[0];
+  if (status === undefined) throw new StoreError('UNREACHABLE', 'no node responds');
+  const { clusterId, clusterVersion: version, revision, counts } = status;
+  const wallMs = counts['clusterWallMs'] ?? counts['wallMs'] ?? Date.now();
+  return { clusterId, clusterNumber: counts['clusterNumber'], version, revision, wallMs };
+}
+
+/** The clock of a backup process. Tests inject their own. */
+export interface BackupClock {
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. The time may jump. */
+  nowMs(): number;
+  /** Sleeps. Resolves early if the signal is aborted. */
+  sleep(ms: number, signal: AbortSignal): Promise<void>;
+  /** Sets the clock by the cluster's, if a node responds. */
+  synchronize?(): Promise<void>;
+}
+
+/** Largest difference in ms between two clocks that is ignored, since a slow node may have caused it. */
+const SKEW_IGNORED_MS = 3_000;
+
+/** Returns a clock that shows the cluster's time, so that a host's wrong clock neither names nor prunes backups. */
+export function clusterClock(client: Client): BackupClock {
+  let offsetMs = 0;
+  return {
+    nowMs: () => Date.now() + offsetMs,
+    sleep: (ms, signal) => sleep(ms, { signal }),
+    synchronize: async () => {
+      const askedMs = Date.now();
+      const wallMs = (await describeCluster(client).catch(() => undefined))?.wallMs;
+      if (wallMs !== undefined)
+        offsetMs = Math.abs(wallMs - askedMs) > SKEW_IGNORED_MS ? wallMs - askedMs : 0;
+    },
+  };
+}

@@ -1,0 +1,26 @@
+import type { KvClient } from '../../../client/kv/kv-client.ts';
+import type { CallOptions } from '../../../client/options.ts';
+import { displayText, textKey } from '../../../lib/base/binary-string.ts';
+import { readKeyVersion } from '../../../node/backup/replayed-items.ts';
+import { reservedWithin } from '../exact-restore.ts';
+import type { UndoSubject } from './undo-subject.ts';
+
+/** The keys with a prefix. An id is the key as a binary string. */
+export function keySubject(kv: KvClient, call: CallOptions, prefix: string): UndoSubject {
+  const [wanted, skipped] = [textKey(prefix), reservedWithin(prefix)];
+  return {
+    wants: (machine, key) =>
+      machine === 'kv' && key.startsWith(wanted) && !skipped.some((each) => key.startsWith(each)),
+    changedBy: ({ key }) => ({ id: key }),
+    read: readKeyVersion,
+    begin: () => [],
+    nameOf: displayText,
+    async reverse({ id, current, earlier }, ttlMs) {
+      const [key, expected] = [Buffer.from(id, 'latin1'), { modRevision: current?.revision ?? 0 }];
+      const { kind } = await (earlier === undefined
+        ? kv.compareAndDelete(key, expected, call)
+        : kv.compareAndSet(key, expected, earlier.value, { ...call, ...(ttlMs !== undefined && { ttlMs }) }));
+      return { kind: kind === 'condition-failed' ? 'changed' : 'done' };
+    },
+  };
+}

@@ -1,0 +1,30 @@
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import type { ReadSpaces } from '../../../core/records/spaces.ts';
+import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
+
+/** A compare-and-swap that puts an earlier version in the place of the current one. Undefined means that there is none. */
+export interface Reversal {
+  readonly id: string;
+  readonly current: ItemVersion | undefined;
+  readonly earlier: ItemVersion | undefined;
+}
+
+/** `changed`: the item is no longer the current version. `refused`: the earlier version breaks a rule, such as uniqueness. */
+export type ReversalOutcome =
+  | { readonly kind: 'done' | 'changed' }
+  | { readonly kind: 'refused'; readonly reason: string };
+
+/** The items whose changes are undone: the keys with a prefix, or the documents of a collection. */
+export interface UndoSubject {
+  /** Whether the subject has events with this key. */
+  wants(machine: string, key: string): boolean;
+  /** Returns the id of the item that an event changes; `all` if it removes all items, and undefined if it changes none. */
+  changedBy(event: StoreEvent): { readonly id: string } | 'all' | undefined;
+  read(state: ReadSpaces, id: string): ItemVersion | undefined;
+  /** Notes what the subject needs from the state before the window. Returns the ids of all items if the window removed all. */
+  begin(state: ReadSpaces, { hasLostAll }: { readonly hasLostAll: boolean }): Iterable<string>;
+  /** Returns an item's key as the user knows it. */
+  nameOf(id: string): string;
+  /** @param ttlMs - the remaining TTL of the earlier version, if it has one */
+  reverse(reversal: Reversal, ttlMs: number | undefined): Promise<ReversalOutcome>;
+}

@@ -1,0 +1,202 @@
+/** The rule: an undo puts back what the window changed, except for what was changed after the window. */
+
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { Client } from '../../../../../src/client/client.ts';
+import { plainTickets, ticket, tickets } from '../../../../client/collection/fixture.ts';
+import { openCluster } from '../../../../operations/backup/scheduler-fixture.ts';
+import { Shipping } from '../../../../operations/backup/shipping.ts';
+import { cases } from '../../../../support/cases.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { until } from '../../../../support/until.ts';
+import { type Ended, run } from '../../../run-cli.ts';
+
+async function open() {
+  const { cluster, client } = await openCluster(1);
+  const shipping = new Shipping(client, temporaryDirectory());
+  await shipping.based(1);
+  const kvorum = (...words: readonly (string | number)[]): Promise<Ended> =>
+    run(words.map(String), { endpoints: [cluster.address(1)] });
+  const revision = async (): Promise<number> => (await client.kv.put('other', '')).revision;
+  /** Runs the writes of a mistake, and returns the flags of their window. */
+  const windowOf = async (mistake: () => Promise<unknown>): Promise<readonly string[]> => {
+    const first = await revision();
+    await mistake();
+    return ['--revisions', `${first}-${await revision()}`];
+  };
+  return {
+    client,
+    shipping,
+    kvorum,
+    windowOf,
+    undo: (...words: readonly string[]) => kvorum('backup', 'undo', ...words),
+  };
+}
+
+const countsOf = ({ stdout }: Ended): unknown => JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '');
+
+type Write = readonly [key: number, value: number | undefined];
+const writes = fc.array(fc.tuple(fc.nat(4), fc.option(fc.nat(2), { nil: undefined, freq: 2 })), {
+  maxLength: 8,
+});
+
+/** The same five items as keys or as documents. */
+function itemsOf(client: Client, kind: 'prefix' | 'collection') {
+  const documents = client.collection(plainTickets);
+  return {
+    flags: kind === 'prefix' ? ['--prefix', 'ü/'] : ['--collection', 'tickets'],
+    write: ([key, value]: Write): Promise<unknown> => {
+      if (kind === 'prefix')
+        return value === undefined ? client.kv.delete(`ü/${key}`) : client.kv.put(`ü/${key}`, String(value));
+      return value === undefined
+        ? documents.delete(`t${key}`)
+        : documents.upsert(ticket(key, { email: String(value) }));
+    },
+    read: async (key: number): Promise<number | undefined> => {
+      const text =
+        kind === 'prefix'
+          ? (await client.kv.get(`ü/${key}`))?.text()
+          : (await documents.get(`t${key}`))?.email;
+      return text === undefined ? undefined : Number(text);
+    },
+  };
+}
+
+test.each(['prefix', 'collection'] as const)(
+  'an undo of a %s follows the rule, and a second one changes nothing',
+  { timeout: 600_000 },
+  async (kind) => {
+    const { client, windowOf, undo } = await open();
+    const items = itemsOf(client, kind);
+    const model: (number | undefined)[] = Array.from({ length: 5 });
+    /** Returns the keys that were changed. */
+    const apply = async (list: readonly Write[]): Promise<readonly number[]> => {
+      const changed = [];
+      for (const [key, value] of list) {
+        await items.write([key, value]);
+        if (value !== undefined || model[key] !== undefined) changed.push(key);
+        model[key] = value;
+      }
+      return changed;
+    };
+    const property = fc.asyncProperty(
+      writes,
+      writes,
+      writes,
+      writes,
+      async (before, mistake, later, last) => {
+        await apply(before);
+        const earlier = [...model];
+        const window = await windowOf(() => apply(mistake));
+        const changedSince = await apply(later);
+        for (const key of model.keys()) if (!changedSince.includes(key)) model[key] = earlier[key];
+        for (const between of [last, []]) {
+          expect(await undo(...items.flags, ...window, '--yes')).toMatchObject({ status: 0 });
+          expect(await Promise.all([...model.keys()].map(items.read))).toEqual(model);
+          await apply(between);
+        }
+      },
+    );
+    await fc.assert(property, { numRuns: cases(24) });
+  },
+);
+
+test('an undo previews, reports duplicates, keeps TTLs, and completes in a second run', async () => {
+  const { client, kvorum, undo } = await open();
+  await client.auth.setMode('observe');
+  const documents = client.collection(tickets);
+  await Promise.all([0, 1, 2, 3, 4].map((number) => documents.insert(ticket(number))));
+  await documents.insert(ticket(5), { ttlMs: 3_600_000 });
+  const since = Date.now() + 2;
+  await until('the start of the window', () => Date.now() > since);
+  await Promise.all([0, 1, 2, 5].map((number) => documents.delete(`t${number}`)));
+  // The restored document needs the address that this one has to give up.
+  await documents.update('t3', { email: '0@example.com' });
+  await documents.insert(ticket(6));
+  const last = Date.now() + (Date.now() % 1_000 === 999 ? 2 : 1);
+  await until('the end of the window', () => Date.now() > last);
+  await documents.insert(ticket(7, { email: '1@example.com' }));
+  await documents.insert(ticket(2));
+  await documents.delete('t2');
+  const flags = [
+    '--collection',
+    'tickets',
+    '--since',
+    new Date(since).toISOString(),
+    '--until',
+    new Date(last).toISOString(),
+  ];
+
+  expect((await kvorum('audit', '--summary')).stdout).toMatch(
+    /Z +\d+-\d+ .* kvorum-collection delete tickets\/\* +\d$/m,
+  );
+  const preview = await undo(...flags);
+  expect(preview).toMatchObject({ status: 2, stdout: expect.stringMatching(/^restore +3 .* t0, t1, t5$/m) });
+  expect(countsOf(await undo(...flags, '--only-deletions', '--dry-run', '--json'))).toMatchObject({
+    restored: 3,
+    reverted: 0,
+    removed: 0,
+  });
+  const first = await undo(...flags, '--yes', '--json');
+  expect(first).toMatchObject({
+    status: 6,
+    stdout: expect.stringMatching(/"refused","key":"t1","reason":".*email/),
+  });
+  expect(countsOf(first)).toMatchObject({
+    restored: 2,
+    reverted: 1,
+    removed: 1,
+    changedSince: 1,
+    refused: 1,
+  });
+  await documents.delete('t7');
+  expect(countsOf(await undo(...flags, '--yes', '--json'))).toMatchObject({
+    restored: 1,
+    unchanged: 4,
+    refused: 0,
+  });
+  const all = await Promise.all([0, 1, 2, 3, 4, 5, 6].map((number) => documents.get(`t${number}`)));
+  expect(all).toEqual([ticket(0), ticket(1), undefined, ticket(3), ticket(4), ticket(5), undefined]);
+});
+
+test('an undo keeps the expiry time of keys, and skips expired and leased ones', async () => {
+  const { client, kvorum, windowOf, undo } = await open();
+  await using lease = await client.leases.grant({ ttlMs: 600_000 });
+  await client.kv.put('s/leased', '', { lease });
+  await client.kv.put('s/long', '', { ttlMs: 3_600_000 });
+  const window = await windowOf(async () => {
+    await client.kv.deletePrefix('s/');
+  });
+  expect(countsOf(await undo('--prefix', 's/', ...window, '--yes', '--json'))).toMatchObject({
+    restored: 1,
+    leased: 1,
+  });
+  const { leftMs } = JSON.parse((await kvorum('ttl', 's/long', '--json')).stdout) as { leftMs: number };
+  expect(leftMs).toBeLessThan(3_600_000);
+  const { revision } = await client.kv.put('e/short', '', { ttlMs: 1_000 });
+  await until('the expiry', async () => (await client.kv.get('e/short')) === undefined);
+  const after = `${revision + 1}-${(await client.kv.put('other', '')).revision}`;
+  expect(countsOf(await undo('--prefix', 'e/', '--revisions', after, '--yes', '--json'))).toMatchObject({
+    expired: 1,
+  });
+});
+
+test('an undo restores a dropped collection with its indexes, but only explicitly across an erasure', async () => {
+  const { client, windowOf, undo } = await open();
+  const documents = client.collection(tickets);
+  await Promise.all([0, 1].map((number) => documents.insert(ticket(number))));
+  const flags = [
+    '--collection',
+    'tickets',
+    ...(await windowOf(() => client.collections.drop('tickets'))),
+    '--yes',
+  ];
+  await client.past.erase();
+  await until('the erasure', async () => (await client.past.erasures()).erasures[0]);
+  expect(await undo(...flags)).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('--restore-erased'),
+  });
+  expect(await undo(...flags, '--restore-erased')).toMatchObject({ status: 0 });
+  expect((await documents.query('byEmail')).documents).toEqual([ticket(0), ticket(1)]);
+});
