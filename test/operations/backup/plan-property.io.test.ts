@@ -58,7 +58,7 @@ class VirtualClock {
         const member: unknown = Reflect.get(object, name);
         return this.observe(typeof member === 'function' ? member.bind(object) : member);
       },
-    }) as Value;
+    });
   }
 
   async advance(ms: number): Promise<void> {

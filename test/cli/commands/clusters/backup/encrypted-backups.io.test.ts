@@ -56,7 +56,7 @@ test('every backup command works with encrypted backups, and explains a missing 
     [backup('restore cut half --identity key'), 5, 'truncated or corrupt (BACKUP_CORRUPT)'],
   ]);
   expect(await client.kv.count({ prefix: 'user/' })).toBe(1);
-  expect(readdirSync(join(cwd, 'half'))).not.toContain('state');
+  expect(existsSync(join(cwd, 'half', 'state'))).toBe(false);
 
   await expectAll([[backup('save a.backup.age'), 2, 'add --force']]);
   await expectAll([[backup('save a.backup.age --recipients-file public'), 0, 'saved and encrypted']]);
