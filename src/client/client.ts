@@ -37,7 +37,7 @@ import { QuotasClient } from './quota/quotas-client.ts';
 import { RegistryClient } from './registry-client.ts';
 import { ShopClient } from './shop/shop-client.ts';
 import { SparesClient } from './spares-client.ts';
-import { transact, type TransactOptions, type Transaction } from './txn/transact.ts';
+import { transactInterruptibly, type TransactOptions, type Transaction } from './txn/transact.ts';
 import { Txn } from './txn/txn.ts';
 import { type KvWatchOptions, type WatchWithState, watchWithState } from './watch-with-state.ts';
 import type { Watch } from './watch.ts';
@@ -193,7 +193,7 @@ export class Client implements AsyncDisposable {
     body: (tx: Transaction) => Promise<Result>,
     options: TransactOptions = {},
   ): Promise<Result> {
-    return transact(this.#channel, body, options);
+    return transactInterruptibly(this.#channel, body, options);
   }
 
   /** Returns a client for one kind of job, defined with `defineJob`: work that is retried, scheduled and completed once. */

@@ -2,12 +2,15 @@ import type { TxnComparison, TxnRequest, TxnResult } from '../../core/machine/ro
 import { RANGE_LIMIT_MAX } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
+import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { pause } from '../../lib/process/node-globals.ts';
+import { clearTimeout, pause, setTimeout } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import { type Bytes, fromBinary, toBinary, toKey, toValue } from '../bytes.ts';
+import { onAbort } from '../calls/on-abort.ts';
 import {
   CALL_OPTIONS,
+  checkCallOptions,
   checkOptionNames,
   pickOptions,
   refuseUnknownOptions,
@@ -39,6 +42,41 @@ export interface TransactOptions extends WriteOptions {
 export const TRANSACT_TIMEOUT_MS = 30_000;
 /** Backoff bounds after a conflict, in ms. */
 const BACKOFF_MS = { min: 2, max: 200 } as const;
+
+/** Time in ms past the deadline for a read to fail with its own error, which says why the cluster has not responded. */
+const READ_FAILURE_MS = 100;
+
+/** Like `transact`, but it also ends by its deadline or signal while `body` waits for something other than the cluster. */
+export async function transactInterruptibly<Result>(
+  channel: ClusterChannel,
+  body: (tx: Transaction) => Promise<Result>,
+  options: TransactOptions,
+): Promise<Result> {
+  const { signal, timeoutMs = TRANSACT_TIMEOUT_MS } = options;
+  const invalid = checkCallOptions({ signal, timeoutMs });
+  if (invalid !== undefined) throw invalid;
+  let interrupt: ((error: StoreError) => void) | undefined;
+  const end = (code: 'TIMEOUT' | 'ABORTED', what: string) => (): void => {
+    const message = `the transaction ${what} while its callback was running`;
+    interrupt?.(new StoreError(code, message, { outcome: 'not-applied', cause: signal?.reason }));
+  };
+  const lateMs = timeoutMs + READ_FAILURE_MS;
+  const timer = lateMs > TIMER_MS_MAX ? undefined : setTimeout(end('TIMEOUT', 'timed out'), lateMs);
+  const abort = end('ABORTED', 'was aborted');
+  const unlisten = signal && onAbort(signal, abort);
+  const call = (tx: Transaction): Promise<Result> =>
+    new Promise((resolve, reject) => {
+      interrupt = reject;
+      if (signal?.aborted === true) abort();
+      else Promise.resolve(body(tx)).then(resolve, reject);
+    });
+  try {
+    return await transact(channel, call, options);
+  } finally {
+    clearTimeout(timer);
+    unlisten?.();
+  }
+}
 
 /** Runs `body` as an optimistic transaction, and retries it with backoff after a conflict. See `Client.transact`. */
 export async function transact<Result>(

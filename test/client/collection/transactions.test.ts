@@ -173,3 +173,24 @@ test('a second do() replaces the first, with a warning', async () => {
   expect(await store.kv.count({ prefix: '' })).toBe(1);
   await expect.poll(() => warnings).toMatchObject([{ code: 'KVORUM_OPERATIONS_REPLACED' }]);
 });
+
+test.each(['TIMEOUT', 'ABORTED'])(
+  'a transaction whose callback hangs fails with %s, and never commits',
+  async (code) => {
+    const store = open();
+    const stop = new AbortController();
+    let resume: (() => void) | undefined;
+    const call = store.transact(
+      async (tx) => {
+        tx.put('a', '');
+        await new Promise<void>((resolve) => (resume = resolve));
+      },
+      code === 'TIMEOUT' ? { timeoutMs: 1 } : { signal: stop.signal },
+    );
+    stop.abort();
+    await expect(call).rejects.toMatchObject({ code, outcome: 'not-applied' });
+    resume?.();
+    await store.kv.put('b', '');
+    expect(await store.kv.get('a')).toBeUndefined();
+  },
+);
