@@ -27,7 +27,7 @@ const TIMESTAMP_MIN = 1e12;
 
 /** Returns the origin of the schema's output at a place. In doubt it is `input`, which keeps the stored value. */
 export function originOf(run: RunSchema, document: unknown, place: Place): Origin {
-  if (!isRead(run, document, place)) return 'derived';
+  if (!isRead(run, document, place)) return isRandom(run, document, place) ? 'input' : 'derived';
   let isTested = false;
   for (const other of [undefined, ...otherValues(valueIn(document, place))]) {
     const effect = tryValues(run, document, [[place, other]])?.(place);
@@ -90,6 +90,16 @@ export function withValues(document: unknown, values: readonly (readonly [Place,
   for (const [place, value] of values)
     define(copy, place, value === undefined ? undefined : { value, writable: true });
   return copy;
+}
+
+/** Whether each run gives another value that is not a time, such as a generated ID or secret. */
+function isRandom(run: RunSchema, document: unknown, place: Place): boolean {
+  const next = (): unknown => valueIn(run(document), place);
+  const first = next();
+  if ((timeOf(first) ?? 0) >= TIMESTAMP_MIN) return false;
+  // A clock in another format may tick once between the runs.
+  const text = textOf(next());
+  return text !== textOf(first) && text !== textOf(next());
 }
 
 function isRead(run: RunSchema, document: unknown, place: Place): boolean {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { type } from 'arktype';
 import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
@@ -52,6 +53,15 @@ test.each([
 ])('an omitted field keeps its value under %s', async (_, value, stored) => {
   for (const schema of [base, base.loose()])
     expect(await afterUpdate(schema.extend({ value }), stored)).toEqual(stored);
+});
+
+test('a key or a secret that the schema generates at random stays', async () => {
+  const schema = z
+    .object({ title: z.string() })
+    .transform((note) => ({ ...note, id: randomUUID(), secret: randomUUID() }));
+  const t = open().collection(defineCollection('notes', { schema, key: 'id' }));
+  const note = await t.insert({ title: 'Old' });
+  expect(await t.update(note.id, { title: 'New' })).toEqual({ ...note, title: 'New' });
 });
 
 test('a value is never derived from one that is transformed twice', async () => {
