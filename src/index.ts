@@ -143,7 +143,7 @@ export type {
 export { defineJob } from './client/jobs/define-job.ts';
 export type { DefinedJob, JobOptions, ResultOf as JobResultOf } from './client/jobs/define-job.ts';
 export type { JobSchema, JobValueOf, Shape as JobShape } from './client/jobs/job-shape.ts';
-export type { PlainData, Stored, StoredName } from './client/stored-values.ts';
+export type { IfChanged, PlainData, Stored, StoredName } from './client/stored-values.ts';
 export type { SchemaIssue } from './lib/base/errors.ts';
 export type { SchemaResult, StandardSchema } from './lib/codec/standard-schema.ts';
 export { JobClient } from './client/jobs/job-client.ts';

@@ -26,14 +26,23 @@ export type Stored<Value> = Value extends PlainData | void
         : Value extends ReadonlySet<infer Item>
           ? Set<Stored<Item>>
           : Value extends readonly unknown[]
-            ? number extends Value['length']
-              ? Stored<Value[number]>[]
-              : { [At in keyof Value]: Stored<Value[At]> }
+            ? '0' extends keyof Value
+              ? { [At in keyof Value]: Stored<Value[At]> }
+              : Value extends readonly []
+                ? Value
+                : Stored<Value[number]>[]
             : Value extends ArrayBufferLike | ArrayBufferView | RegExp | Response | Blob
               ? object
               : Value extends object
                 ? { [Name in keyof Value as StoredName<Value, Name>]: Stored<Value[Name]> }
                 : Value;
+
+/** As the type of `this`, selects an overload only if storing changes a value's type, and so not for a type parameter. */
+export type IfChanged<Value> = unknown extends Value
+  ? object
+  : [Stored<Value>] extends [Value]
+    ? never
+    : object;
 
 /** The values that need no conversion. */
 export type PlainData = string | number | bigint | boolean | null | undefined | Date | Uint8Array;
@@ -43,7 +52,7 @@ export type StoredName<Value, Name extends keyof Value> = 0 extends 1 & Value[Na
   ? Name
   : Value[Name] extends (...args: never) => unknown
     ? never
-    : 'stack' extends keyof Value
+    : keyof Error extends keyof Value
       ? Value extends Error
         ? Exclude<Name, keyof Error>
         : Name
@@ -125,6 +134,8 @@ function changeIn(
     if (!KEPT_CLASSES.has(name)) return { path: [], kind: `an instance of ${String(name) || 'a class'}` };
     if (types.isDate(value) || types.isUint8Array(value)) return undefined;
   }
+  // `Promise.all` of calls without a result.
+  if (Array.isArray(value) && value.every((each) => each === undefined)) return undefined;
   const entries = isFieldset ? Object.entries(value) : Array.from(value as Iterable<unknown>).entries();
   for (const [name, each] of entries) {
     const change =

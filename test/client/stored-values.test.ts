@@ -2,6 +2,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
+import type { JobRun } from '../../src/client/jobs/job-run.ts';
 import { serialize } from '../../src/client/jobs/job-shape.ts';
 import type { Stored } from '../../src/client/stored-values.ts';
 import { field } from '../../src/core/machine/framework/field.ts';
@@ -25,12 +26,13 @@ test.each([
   [{ a: [1, new Error('lost')] }, 'has at a.1 an instance of Error'],
   [{ b: new ArrayBuffer(1) }, 'has at b an instance of ArrayBuffer'],
   [{ c: new Map([['k', new Float32Array(1)]]) }, 'has at c.0.1 an instance of Float32Array'],
-  [{ d: [undefined] }, 'has at d.0 undefined'],
+  [{ d: [1, undefined] }, 'has at d.1 undefined'],
   [{ e: () => 1 }, 'has at e a function'],
   [Buffer.from('a'), 'is an instance of Buffer'],
 ])('a value that is not read back as it is causes one warning with its path (%#)', async (value, text) => {
   const warnings = captureWarnings();
   serialize('the value', { at: new Date(), bytes: new Uint8Array(1), set: new Set([1n]), none: undefined });
+  serialize('the results of calls that return nothing', [undefined, undefined]);
   for (const step of [1, 2]) serialize(`the step ${step}`, value);
   await expect
     .poll(() => warnings)
@@ -48,6 +50,20 @@ test('the type of a stored value is that of what is read back', () => {
   }>();
   expectTypeOf<keyof Stored<Error & { code: string }>>().toEqualTypeOf<'code'>();
   expectTypeOf<Stored<ArrayBuffer>>().toEqualTypeOf<object>();
+});
+
+test('a step changes the type of its result only if storing does', () => {
+  const generic = <Result>(
+    run: JobRun,
+    action: () => Result,
+    undo: (result: Result) => void,
+  ): Promise<Result> => run.step('a', () => action(), { undo: (result) => undo(result) });
+  type Plain = { error: { name: string; message: string; stack?: string }; names: [string, ...string[]] };
+  const plain = (run: JobRun, value: Plain) => run.step('a', (_tx) => value);
+  const changed = (run: JobRun) => run.step('a', async (_tx) => new URL('https://example.com'));
+  expectTypeOf(generic<Plain>).returns.resolves.toEqualTypeOf<Plain>();
+  expectTypeOf(plain).returns.resolves.toEqualTypeOf<Plain>();
+  expectTypeOf(changed).returns.resolves.toEqualTypeOf<string>();
 });
 
 test.each([

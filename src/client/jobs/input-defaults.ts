@@ -12,14 +12,13 @@ const DEFAULTS_LENGTH_MAX = 65_536;
 const DEPTH_MAX = 16;
 
 /**
- * Returns the defaults in the handler's `input`, serialized; undefined if it has none.
+ * Returns the defaults in a schema's output, serialized; undefined if it has none.
  *
  * @param sent - the input before the schema was applied
- * @param parsed - another result of the schema, which shows where the defaults are even if the handler has added to `input`
  */
-export function findDefaults(sent: unknown, parsed: unknown, input: unknown): string | undefined {
+export function findDefaults(sent: unknown, parsed: unknown): string | undefined {
   const defaults = [...addedPaths(sent, parsed, [])]
-    .map((path) => [path, valueAt(input, path)] as const)
+    .map((path) => [path, valueAt(parsed, path)] as const)
     .filter(([, value]) => isStorable(value));
   const text = toTypedJson(defaults);
   return defaults.length === 0 || text.length > DEFAULTS_LENGTH_MAX ? undefined : text;
@@ -57,9 +56,8 @@ function isContainer(value: unknown): value is object {
   return Array.isArray(value) || (isObject(value) && Object.getPrototypeOf(value) === Object.prototype);
 }
 
-/** Whether a value is read back as it is. A `Map` or `Set` is left out, since the handler may have filled it. */
+/** Whether a value is read back as it is. */
 function isStorable(value: unknown): boolean {
-  if (value === undefined || value instanceof Map || value instanceof Set) return false;
   try {
     return isDeepStrictEqual(fromTypedJson(toTypedJson(value)), value);
   } catch {

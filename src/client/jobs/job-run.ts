@@ -4,15 +4,16 @@ import { fromTypedJson } from '../../lib/codec/typed-json.ts';
 import { toBinary } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { copyOf } from '../collection/plain-objects.ts';
 import type { QueueMessage } from '../queue/queue-message.ts';
-import type { Stored } from '../stored-values.ts';
+import type { IfChanged, Stored } from '../stored-values.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { Transaction } from '../txn/transact.ts';
 import { Txn } from '../txn/txn.ts';
 import { hostClock } from './host-clock.ts';
 import { findDefaults, withDefaults } from './input-defaults.ts';
 import type { Shape } from './job-shape.ts';
-import type { StepAttempt, StepOptions } from './step-options.ts';
+import type { StepAttempt, StepCall, StepOptions } from './step-options.ts';
 import type { WorkerContext } from './step-runner.ts';
 import { type FailureDetails, Workflow } from './workflow.ts';
 
@@ -55,7 +56,8 @@ export class JobRun {
   /** Created on first use, so that other jobs do not pay for it. */
   #workflow: Workflow | undefined;
   #onWorkflow: ((workflow: Workflow) => void) | undefined;
-  #input: unknown;
+  /** A copy of the input from before the handler could change it, if its schema may generate defaults. */
+  #original: unknown;
 
   /**
    * @internal
@@ -112,11 +114,19 @@ export class JobRun {
    * @param name - identifies the step within its job
    */
   step<Result>(
+    this: IfChanged<Result>,
     name: string,
     action: (tx: Transaction, step: StepAttempt) => Result | Promise<Result>,
-    options: StepOptions<Stored<Result>> = {},
-  ): Promise<Stored<Result>> {
-    return this.#steps().replay.step(name, action, options) as Promise<Stored<Result>>;
+    options?: StepOptions<Result>,
+  ): Promise<Stored<Result>>;
+  /** Runs a durable step whose result is read back with its own type, or has a generic type. */
+  step<Result>(
+    name: string,
+    action: (tx: Transaction, step: StepAttempt) => Result | Promise<Result>,
+    options?: StepOptions<Result>,
+  ): Promise<Result>;
+  step(name: string, action: StepCall['action'], options: StepOptions<never> = {}): Promise<unknown> {
+    return this.#steps().replay.step(name, action, options);
   }
 
   /**
@@ -185,15 +195,14 @@ export class JobRun {
   #readInput(): unknown {
     const input = this.#worker.input.read(this.#message.text());
     const defaults = this.#workflow?.defaults;
-    return (this.#input = defaults === undefined ? input : withDefaults(input, defaults));
+    if (defaults !== undefined) return withDefaults(input, defaults);
+    if (this.#worker.input.isOpaque === true) this.#original = copyOf(input);
+    return input;
   }
 
   #findDefaults(): string | undefined {
-    const { input } = this.#worker;
-    const text = this.#message.text();
-    return input.isOpaque === true
-      ? findDefaults(fromTypedJson(text), input.read(text), this.#input)
-      : undefined;
+    if (this.#original === undefined) return undefined;
+    return findDefaults(fromTypedJson(this.#message.text()), this.#original);
   }
 
   #steps(): Workflow {

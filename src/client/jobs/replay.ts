@@ -4,7 +4,7 @@
  * `Promise.race` and `catch`. Everything else, such as a wait or the end of the attempt, happens only while no step runs.
  */
 
-import { STEPS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { STEP_NAME_LENGTH_MAX, STEPS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { isSignal, needsUndo } from '../../core/machine/features/queue/queue-requests.ts';
 import type { StoredStep } from '../../core/machine/features/queue/step-types.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
@@ -13,7 +13,7 @@ import { bytesText } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
 import { Transaction } from '../txn/transact.ts';
 import { stepsFullError } from './job-signal.ts';
-import { StepFailures } from './step-failures.ts';
+import { divergenceError, StepFailures } from './step-failures.ts';
 import type { Attempt, StepLog } from './step-log.ts';
 import { checkName, checkStepOptions, misuse, type StepCall, type StepOptions } from './step-options.ts';
 import { GiveUp, runStep, type StepEnd, type WorkerContext } from './step-runner.ts';
@@ -39,6 +39,8 @@ export type ReplayEnd =
   | { readonly kind: 'waiting' }
   /** The worker is closing or the job is cancelled, so the next step is left to another delivery. */
   | { readonly kind: 'handover' }
+  /** The handler has left the recorded path, presumably because it does not recognize a replayed error. */
+  | { readonly kind: 'diverged'; readonly error: unknown; readonly step: string }
   | (Extract<StepEnd, { kind: 'backoff' | 'permanent' }> & { readonly step: string | undefined });
 
 /** A step or wait whose outcome the handler has not seen yet. */
@@ -75,6 +77,8 @@ export class Replay {
   readonly #pending = new Map<string, StepRequest>();
   /** Recorded steps that the handler has not reached in time. */
   readonly #missed = new Set<string>();
+  /** New steps that do not start while the handler may have left the recorded path. */
+  readonly #held: StepRequest[] = [];
   #wait: (Request & { readonly timeoutMs: number }) | undefined;
   /** The wait's command, while it is in flight. */
   #waiting: Promise<void> | undefined;
@@ -126,7 +130,8 @@ export class Replay {
   }
 
   /** See `JobRun.step`. */
-  step(name: string, action: StepCall['action'], options: StepOptions<never>): Promise<unknown> {
+  step(given: string, action: StepCall['action'], options: StepOptions<never>): Promise<unknown> {
+    const name = this.#nameOfCall(given);
     return this.#request(name, (request) => {
       const parents = request.parent?.path ?? [];
       checkName(name, this.#steps);
@@ -161,6 +166,19 @@ export class Replay {
       this.#wait = { ...request, timeoutMs: isNew ? timeoutMs() : 0 };
       this.#waits.add(name);
     });
+  }
+
+  /** A handler may call a step again once it has seen its failure. Each further call is recorded under a numbered name. */
+  #nameOfCall(given: string): string {
+    let name = given;
+    for (let call = 2; this.failures.has(name) && this.#steps.has(name) && !this.#pending.has(name); call++) {
+      const suffix = ` #${call}`;
+      if (this.#context.hasRunRecords)
+        name = given.slice(0, STEP_NAME_LENGTH_MAX - suffix.length).toWellFormed() + suffix;
+      else if (this.#log.forgetFailure(name)) this.#steps.delete(name);
+      else break;
+    }
+    return name;
   }
 
   /** Returns the steps whose compensation is needed and not known yet; optionally only those nested in one step. */
@@ -199,6 +217,7 @@ export class Replay {
     } else if (parent !== undefined) this.#track(this.#run(step));
     else if (this.#ended !== undefined || this.#stop?.kind === 'permanent') return;
     else if (closing.aborted || this.#log.isCancelled) this.#halt({ kind: 'handover' }, undefined);
+    else if (this.failures.findSkipped() !== undefined) this.#held.push(step);
     else this.#track(this.#run(step));
   }
 
@@ -262,6 +281,7 @@ export class Replay {
     const { signal } = this.#context;
     clearTimeout(this.#timer);
     if (signal.aborted) return this.#abort(signal.reason);
+    for (const step of this.#held.splice(0)) this.#start(step);
     const { entries } = this.#log;
     const at = entries.findIndex((each) => isOutcome(each) && this.#pending.has(each.name));
     const next = entries[at];
@@ -325,6 +345,13 @@ export class Replay {
       return this.#finish?.(stop);
     if (wait !== undefined && known !== undefined && known.state !== 'waiting')
       return this.#deliver(wait, { result: valueOf(known) });
+    const skipped = this.#log.find('gave-up') === undefined ? this.failures.findSkipped() : undefined;
+    const goesOn = ended === undefined ? this.#pending.size > 0 || wait !== undefined : 'result' in ended;
+    if (skipped !== undefined && (goesOn || hasGivenUp)) {
+      const { failure, next } = skipped;
+      if (this.#awaitsHandler([next])) return;
+      return this.#finish?.({ kind: 'diverged', error: divergenceError(failure), step: failure.name });
+    }
     if (hasGivenUp) {
       const [request = wait] = this.#pending.values();
       if (

@@ -34,6 +34,11 @@ export class StepFailures {
     this.#latest.add(failure);
   }
 
+  /** Whether the handler has seen a failure of this step. */
+  has(name: string): boolean {
+    return this.#seen.has(name);
+  }
+
   /** Notes that the handler has continued past all failures so far. */
   onContinue(): void {
     this.#latest.clear();
@@ -41,7 +46,14 @@ export class StepFailures {
 
   /** Returns the failures that have led to an error, innermost first. */
   causesOf(error: unknown): readonly SeenFailure[] {
-    return [...this.#seen.values()].filter((each) => isCausedBy(error, each.error));
+    const found = [...this.#seen.values()].filter((each) => isCausedBy(error, each.error));
+    // Unrelated steps may throw the same value, such as a string. The error is then that of the latest.
+    const isSuperseded = (failure: SeenFailure, at: number): boolean =>
+      !this.#latest.has(failure) &&
+      found
+        .slice(at + 1)
+        .some((each) => each.error === failure.error && !failure.parents.includes(each.name));
+    return found.filter((failure, at) => !isSuperseded(failure, at));
   }
 
   /**
@@ -52,9 +64,17 @@ export class StepFailures {
     const found = this.causesOf(error).find(
       (each) => each.unknownClass !== undefined && this.#wasPassed(each),
     );
-    if (found === undefined) return undefined;
-    const message = `the handler no longer catches the recorded error of the step ${JSON.stringify(found.name)}, whose class this worker does not know: pass \`errors: [${found.unknownClass}]\` to work()`;
-    return new StoreError('BAD_REQUEST', message, { cause: error });
+    return found && divergenceError(found);
+  }
+
+  /** Returns a replayed failure of an unknown class, if the handler has not reached the entry that followed it before. */
+  findSkipped(): { readonly failure: SeenFailure; readonly next: StoredStep } | undefined {
+    for (const failure of this.#seen.values()) {
+      const [next] = failure.unknownClass === undefined ? [] : this.#entriesAfter(failure);
+      if (next !== undefined && failure.parents.length === 0 && !this.#isReached(next))
+        return { failure, next };
+    }
+    return undefined;
   }
 
   /**
@@ -78,11 +98,21 @@ export class StepFailures {
   }
 
   /** Whether an earlier attempt went further after a failure than this one. */
-  #wasPassed({ name }: SeenFailure): boolean {
-    const { entries } = this.#log;
-    const later = entries.slice(entries.findIndex((each) => each.name === name && isStep(each)) + 1);
-    return later.some((each) => isOfHandler(each) && !this.#isReached(each));
+  #wasPassed(failure: SeenFailure): boolean {
+    return this.#entriesAfter(failure).some((each) => !this.#isReached(each));
   }
+
+  #entriesAfter({ name }: SeenFailure): readonly StoredStep[] {
+    const { entries } = this.#log;
+    return entries
+      .slice(entries.findIndex((each) => each.name === name && isStep(each)) + 1)
+      .filter(isOfHandler);
+  }
+}
+
+export function divergenceError({ name, unknownClass, error }: SeenFailure): StoreError {
+  const message = `the handler takes another path after the recorded error of the step ${JSON.stringify(name)}, whose class this worker does not know: pass \`errors: [${unknownClass}]\` to work()`;
+  return new StoreError('BAD_REQUEST', message, { cause: error });
 }
 
 /** Whether the handler itself has asked for an entry, unlike a nested step or a signal that came before any wait. */

@@ -76,6 +76,13 @@ export class StepLog {
     return this.entries.find((each) => each.state === state);
   }
 
+  /** Removes a failure that only this attempt knows, so that its step can run again. Returns whether there was one. */
+  forgetFailure(name: string): boolean {
+    const known = this.step(name);
+    if (known?.state === 'failed') this.entries = this.entries.filter((each) => each !== known);
+    return known?.state === 'failed';
+  }
+
   /** Returns the outcome of a wait. If its state is `waiting`, the job has returned to the queue. */
   async wait(name: string, timeoutMs: number): Promise<StoredStep> {
     const command = { kind: 'wait', ...this.#attempt.delivery, name, timeoutMs } as const;

@@ -16,6 +16,8 @@ type StoredError =
   | { readonly value: string }
   | {
       readonly class: string;
+      /** Names of its base classes, nearest first. */
+      readonly bases: readonly string[];
       readonly properties: Readonly<Record<string, string>>;
       /** Names of the properties that are not enumerable. */
       readonly hidden: readonly string[];
@@ -46,7 +48,7 @@ export class ErrorClasses {
     return toValue(JSON.stringify(this.#toStored(error, CAUSES_MAX)));
   }
 
-  /** Returns the error, and the name of its class if that is unknown. It is then a plain `Error` with the same properties. */
+  /** Returns the error, and the name of its class if that is unknown. It is then of its nearest known base class. */
   decode(bytes: Uint8Array): { readonly error: unknown; readonly unknownClass?: string } {
     const stored = JSON.parse(bytesText(bytes)) as StoredError;
     const error = this.#fromStored(stored);
@@ -75,7 +77,13 @@ export class ErrorClasses {
     const hidden = ['name', 'code', 'message', 'stack'].filter((key) => !Object.keys(error).includes(key));
     const hasCause = error.cause !== undefined && causesLeft > 0;
     const cause = hasCause ? { cause: this.#toStored(error.cause, causesLeft - 1) } : {};
-    return { class: name, properties: Object.fromEntries(properties), hidden, ...cause };
+    return {
+      class: name,
+      bases: basesOf(error),
+      properties: Object.fromEntries(properties),
+      hidden,
+      ...cause,
+    };
   }
 
   #fromStored(stored: StoredError): unknown {
@@ -90,7 +98,8 @@ export class ErrorClasses {
         configurable: true,
       });
     }
-    return Object.setPrototypeOf(error, this.#prototypeOf(stored.class) ?? Error.prototype);
+    const prototypes = [stored.class, ...stored.bases].map((name) => this.#prototypeOf(name));
+    return Object.setPrototypeOf(error, prototypes.find((each) => each !== undefined) ?? Error.prototype);
   }
 
   #prototypeOf(name: string): object | undefined {
@@ -100,6 +109,11 @@ export class ErrorClasses {
       (name === 'Error' || prototype instanceof Error ? (prototype as object) : undefined)
     );
   }
+}
+
+function basesOf(instance: object): readonly string[] {
+  const base: unknown = Object.getPrototypeOf(Object.getPrototypeOf(instance));
+  return base instanceof Error ? [base.constructor.name, ...basesOf(Object.getPrototypeOf(instance))] : [];
 }
 
 /** Serializes what `read` returns; undefined if that fails or is too large. */

@@ -72,6 +72,7 @@ export class Workflow {
     const end = await this.replay.follow(call);
     if (end.kind === 'waiting') throw SUSPENDED;
     this.#context.signal.throwIfAborted();
+    if (end.kind === 'diverged') throw await this.#explain(end);
     if (this.#giveUp !== undefined) throw await this.#compensate(this.#giveUp, callAgain);
     if (end.kind === 'handover' || this.#log.isCancelled) throw HANDED_OVER;
     if ('result' in end) return end.result;

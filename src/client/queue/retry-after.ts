@@ -9,9 +9,12 @@ export class RetryAfter extends Error {
   override readonly name: string = 'RetryAfter';
   readonly delayMs: number;
 
-  /** @throws StoreError BAD_REQUEST if the delay is negative, too long or not a number */
-  constructor(delayMs: number) {
-    super(`the queue is paused for ${delayMs} ms`);
+  /**
+   * @param options - `cause`: the error of a workflow's step, which then runs again
+   * @throws StoreError BAD_REQUEST if the delay is negative, too long or not a number
+   */
+  constructor(delayMs: number, options?: { readonly cause?: unknown }) {
+    super(`the queue is paused for ${delayMs} ms`, options);
     if (typeof delayMs !== 'number' || !(delayMs >= 0 && delayMs <= TTL_MAX_MS))
       throw new StoreError(
         'BAD_REQUEST',

@@ -36,36 +36,101 @@ test('a replay throws a caught error again, with its class, properties and cause
   expect(caught[3]).not.toBe(thrown[0]);
 });
 
-test("a worker that does not know an error's class does not repeat the step, and continues once it is declared", async () => {
+test.each<[string, (run: JobRun, error: unknown) => unknown]>([
+  ['rethrows', (_, error) => fail(error)],
+  ['takes another step', (run) => run.step('invoice', () => fail(new Error('paid twice')))],
+  ['waits', (run) => run.sleep('later', 1)],
+  ['gives up', (run) => run.giveUp('unknown error')],
+  ['returns', () => undefined],
+])(
+  "a worker that does not know an error's class and %s stops, until it is declared",
+  async (_, otherwise) => {
+    const store = open();
+    const payments: string[] = [];
+    const handler = async (_: unknown, run: JobRun): Promise<void> => {
+      try {
+        await run.step('card', () => (payments.push('card'), fail(new CardDeclined())));
+      } catch (error) {
+        if (!(error instanceof CardDeclined)) return void (await otherwise(run, error));
+        await run.step('wallet', () => payments.push('wallet'));
+      }
+      await run.waitFor('packed', day);
+    };
+    const first = store.job(flow).work(handler, off);
+    const id = await store.job(flow).send({});
+    await store.runDueJobs();
+    await first.close();
+    const second = store.job(flow).work(handler, off);
+    await store.runAllJobs();
+    expect((await store.queue('flow').get(id))?.reason).toContain('pass `errors: [CardDeclined]` to work()');
+    await second.close();
+    store.job(flow).work(handler, { ...off, errors: [CardDeclined] });
+    await store.queue('flow').returnFailed();
+    await store.runAllJobs();
+    expect([payments, (await store.queue('flow').getRun(id))?.state]).toEqual([
+      ['card', 'wallet'],
+      'completed',
+    ]);
+  },
+);
+
+test('a replayed error is an instance of a declared base class', async () => {
+  class CardExpired extends CardDeclined {}
   const store = open();
-  const payments: string[] = [];
-  const handler = async (_: unknown, run: JobRun): Promise<void> => {
-    try {
-      await run.step('card', () => (payments.push('card'), fail(new CardDeclined())));
-    } catch (error) {
-      if (!(error instanceof CardDeclined)) throw error;
-      await run.step('wallet', () => payments.push('wallet'));
-    }
-    await run.waitFor('packed', day);
-  };
-  const first = store.job(flow).work(handler, off);
-  const id = await store.job(flow).send({});
-  await store.runDueJobs();
-  await first.close();
-  const second = store.job(flow).work(handler, off);
+  const seen: boolean[] = [];
+  await store.job(flow).send({});
+  for (const _ of ['first', 'restarted']) {
+    await using worker = store.job(flow).work(
+      async (_input, run) => {
+        await run
+          .step('card', () => fail(new CardExpired()))
+          .catch((error: unknown) => seen.push(error instanceof CardDeclined));
+        await run.sleep('pause', 1);
+      },
+      { ...off, errors: [CardDeclined] },
+    );
+    store.advance(1);
+    await store.runDueJobs();
+    await worker.close();
+  }
+  expect(seen).toEqual([true, true]);
+});
+
+test('a handler may call a failed step again under its name, and a replay repeats none of those calls', async () => {
+  const store = open();
+  let calls = 0;
+  const id = await start(store, async (run) => {
+    const charge = (): Promise<unknown> => run.step('card', () => ++calls < 3 && fail(new Error('away')));
+    await charge().catch(charge).catch(charge);
+    await run.sleep('pause', 1);
+  });
   await store.runAllJobs();
-  expect((await store.queue('flow').get(id))?.reason).toContain('pass `errors: [CardDeclined]` to work()');
-  await second.close();
-  store.job(flow).work(handler, { ...off, errors: [CardDeclined] });
-  await store.queue('flow').returnFailed();
-  await store.runAllJobs();
-  expect([payments, (await store.queue('flow').getRun(id))?.state]).toEqual([
-    ['card', 'wallet'],
-    'completed',
+  expect([calls, await stepsOf(store, id)]).toEqual([
+    3,
+    ['card failed', 'card #2 failed', 'card #3 done', 'pause timed-out'],
   ]);
 });
 
+test('a caught failure is final even if a later step throws the same value', async () => {
+  const store = open();
+  const refused = new Error('refused');
+  const calls: string[] = [];
+  await start(store, async (run) => {
+    const step = (name: string, isRefused: boolean): Promise<unknown> =>
+      run.step(name, () => (calls.push(name), isRefused && fail(refused)));
+    await step('card', run.attempt === 1).catch(() => step('wallet', false));
+    await step('ship', run.attempt === 1);
+  });
+  await store.runAllJobs();
+  expect(calls).toEqual(['card', 'wallet', 'ship', 'ship']);
+});
+
 test.each<[string, (run: JobRun, error: unknown) => Promise<unknown>, number]>([
+  [
+    'pauses the queue for it after a further step',
+    (run, cause) => run.step('notify', () => 1).then(() => fail(new RetryAfter(5, { cause }))),
+    2,
+  ],
   [
     'rethrows it after a further step',
     (run, error) => run.step('notify', () => 1).then(() => fail(error)),
@@ -97,16 +162,18 @@ test.each<[string, (run: JobRun, error: unknown) => Promise<unknown>, number]>([
   },
 );
 
-test('a replay gets the generated defaults of the input, but not what the handler has added to it', async () => {
+test("a replay gets the generated defaults of the input, but not the handler's changes of it", async () => {
   const store = open();
   const fields = z.object({
     key: z.string().default(randomUUID),
     tags: z.array(z.string()).default(() => []),
+    fee: z.number().default(5),
   });
   const job = store.job(defineJob('flow', { fields }));
   const seen: unknown[] = [];
   job.work(async (input, run) => {
     input.tags.push('seen');
+    input.fee += 100;
     seen.push(input);
     await run.step('charge', () => run.attempt === 1 && fail(new Error('away')));
   }, off);
