@@ -52,18 +52,16 @@ test('the type of a stored value is that of what is read back', () => {
   expectTypeOf<Stored<ArrayBuffer>>().toEqualTypeOf<object>();
 });
 
+type PlainResult = { error: { name: string; message: string; stack?: string }; names: [string, ...string[]] };
+const genericStep = <Result>(run: JobRun, value: Result, undo: (result: Result) => void): Promise<Result> =>
+  run.step('a', () => value, { undo: (result) => undo(result) });
+const plainStep = (run: JobRun, value: PlainResult) => run.step('a', (_tx) => value);
+const changedStep = (run: JobRun) => run.step('a', async (_tx) => new URL('https://example.com'));
+
 test('a step changes the type of its result only if storing does', () => {
-  const generic = <Result>(
-    run: JobRun,
-    action: () => Result,
-    undo: (result: Result) => void,
-  ): Promise<Result> => run.step('a', () => action(), { undo: (result) => undo(result) });
-  type Plain = { error: { name: string; message: string; stack?: string }; names: [string, ...string[]] };
-  const plain = (run: JobRun, value: Plain) => run.step('a', (_tx) => value);
-  const changed = (run: JobRun) => run.step('a', async (_tx) => new URL('https://example.com'));
-  expectTypeOf(generic<Plain>).returns.resolves.toEqualTypeOf<Plain>();
-  expectTypeOf(plain).returns.resolves.toEqualTypeOf<Plain>();
-  expectTypeOf(changed).returns.resolves.toEqualTypeOf<string>();
+  expectTypeOf(genericStep<PlainResult>).returns.resolves.toEqualTypeOf<PlainResult>();
+  expectTypeOf(plainStep).returns.resolves.toEqualTypeOf<PlainResult>();
+  expectTypeOf(changedStep).returns.resolves.toEqualTypeOf<string>();
 });
 
 test.each([
