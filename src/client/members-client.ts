@@ -14,6 +14,7 @@ import type {
   PlacedFrame,
 } from '../wire/admin-frames.ts';
 import type { Reply } from './calls/call.ts';
+import { timeLeft } from './calls/time-left.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
 import { expectKind, builtInMachineClient } from './machine-client.ts';
 import type { CallOptions, ReadOptions } from './options.ts';
@@ -169,12 +170,14 @@ export class MembersClient {
     isDone: (roleOf: (id: NodeId) => MemberReport['role'] | undefined) => boolean,
     options: CallOptions,
   ): Promise<void> {
+    const left = timeLeft(options);
     try {
       await this.#channel.adminChange({ kind: 'member-change', changes }, options, () => undefined);
     } catch (error) {
       if (!(error instanceof StoreError) || error.outcome !== 'unknown') throw error;
       // Checks whether the change took effect: an earlier attempt may have succeeded and caused the retry to fail.
-      const { settled, members } = await this.list(options);
+      // If the check fails too, the outcome is still unknown.
+      const { settled, members } = await this.list(left()).catch(() => Promise.reject(error));
       const roles = new Map(members.map(({ id, role }) => [id, role]));
       if (!settled || !isDone((id) => roles.get(id))) throw error;
     }

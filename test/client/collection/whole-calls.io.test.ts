@@ -6,9 +6,12 @@ import { op } from '../../../src/client/client.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { TXN_COLLECTION_WORK_MAX } from '../../../src/core/machine/features/collection/collection-limits.ts';
 import { TXN_DELETED_KEYS_MAX } from '../../../src/core/machine/root/txn/txn-requests.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { RawClient } from '../../node/raw-client.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
-import { clientOf, refusingEndpoint } from '../fixture.ts';
+import { clientOf, refusingEndpoint, setUp } from '../fixture.ts';
 import { fill, plainTickets, ticket, tickets } from './fixture.ts';
 
 test('a write that waits for an earlier one of its document ends by its own deadline or signal', async () => {
@@ -25,6 +28,16 @@ test('a write that waits for an earlier one of its document ends by its own dead
   await expect(aborted).rejects.toMatchObject({ code: 'ABORTED', outcome: 'not-applied' });
   await client.close();
   expect(await Promise.all(endless)).toMatchObject([{ code: 'CLOSED' }, { code: 'CLOSED' }]);
+});
+
+test('a membership change that is aborted in flight has an unknown outcome, although its check fails', async () => {
+  const { cluster, client } = await setUp(1);
+  const stop = new AbortController();
+  cluster.fault = ({ kind }) => (kind === 'member-change' ? (stop.abort(), 'ignore') : undefined);
+  await expect(client.members.remove(1, { signal: stop.signal })).rejects.toMatchObject({
+    code: 'ABORTED',
+    outcome: 'unknown',
+  });
 });
 
 test('a transaction reads and updates as many documents as the guide says', async () => {
@@ -86,6 +99,13 @@ test('a failed index raises an alarm until it is ready, and warns only the write
     [{ message: expect.stringContaining('byEmail of "tickets"') }],
     [],
   ]);
+  const earlier = await RawClient.open(cluster.address(1), {
+    [PROTOCOL_HEADER]: String(SINCE.collections - 1),
+  });
+  earlier.send({ kind: 'status-request', request: 1 });
+  const { status } = await earlier.next('status');
+  earlier.close();
+  expect(status.alarms.map(({ code }) => code)).not.toContain('INDEX_FAILED');
   await client.collection(tickets).update('t1', { status: 'done' });
   await expect
     .poll(() => warnings)
