@@ -9,7 +9,7 @@ import { type DayNumber } from './time-zone.ts';
 export interface CronFields {
   readonly minutes: readonly number[];
   readonly hours: readonly number[];
-  /** Whether the hour field is a wildcard. If so, an hour that repeats when daylight saving time ends matches twice. */
+  /** Whether every hour matches. If so, an hour that repeats when daylight saving time ends matches twice. */
   readonly isHourly: boolean;
   /** Whether the expression matches this day. */
   isOn(day: DayNumber): boolean;
@@ -19,6 +19,8 @@ interface FieldRange {
   readonly name: string;
   readonly min: number;
   readonly max: number;
+  /** Number of distinct values, if `max` repeats `min`. */
+  readonly size?: number;
   /** Names for the values, starting at `min`. */
   readonly words?: readonly string[];
 }
@@ -31,7 +33,7 @@ const HOUR: FieldRange = { name: 'hour', min: 0, max: 23 };
 const DAY: FieldRange = { name: 'day of the month', min: 1, max: 31 };
 const MONTH: FieldRange = { name: 'month', min: 1, max: 12, words: MONTHS };
 /** The day-of-week field. Both 0 and 7 mean Sunday. */
-const WEEKDAY: FieldRange = { name: 'day of the week', min: 0, max: 7, words: WEEKDAYS };
+const WEEKDAY: FieldRange = { name: 'day of the week', min: 0, max: 7, size: 7, words: WEEKDAYS };
 
 const MACROS: Readonly<Record<string, string>> = {
   '@hourly': '0 * * * *',
@@ -68,12 +70,8 @@ export function readCron(text: string): CronFields {
   let comes = false;
   for (let each = 0; each < DAYS_SEARCHED && !comes; each++) comes = isOn(each);
   if (!comes) refuse(text, 'this date never occurs');
-  return {
-    minutes: readField(text, minute, MINUTE),
-    hours: readField(text, hour, HOUR),
-    isHourly: /^[*?]$/.test(hour),
-    isOn,
-  };
+  const [minutes, hours] = [readField(text, minute, MINUTE), readField(text, hour, HOUR)];
+  return { minutes, hours, isHourly: hours.length === HOUR.max + 1, isOn };
 }
 
 /** Parses the day-of-month field, in which `L` is the last day of the month. */
@@ -107,7 +105,7 @@ function isInLastDays(date: Date, count: number): boolean {
 
 /** Returns the values that a field matches, in ascending order. */
 function readField(text: string, field: string, range: FieldRange): readonly number[] {
-  const { min, max } = range;
+  const { min, max, size = max - min + 1 } = range;
   const found = field.split(',').flatMap((part) => {
     const match = /^(?:[*?]|(?<from>\w+)(?:-(?<to>\w+))?)(?:\/(?<step>\d+))?$/.exec(part);
     if (match === null)
@@ -123,7 +121,6 @@ function readField(text: string, field: string, range: FieldRange): readonly num
           : first
         : readNumber(text, to, range);
     // A range such as `fri-mon` or `22-2` wraps around.
-    const size = max - min + 1;
     const length = last >= first ? last - first : last + size - first;
     return Array.from(
       { length: Math.floor(length / every) + 1 },

@@ -19,6 +19,7 @@ test.each([
   ['0 0 1,15 JAN *', '2026-12-24T00:00Z', ['2027-01-01T00:00', '2027-01-15T00:00']],
   ['0 0 13 * friday', '2026-12-24T12:00Z', ['2026-12-25T00:00', '2027-01-01T00:00']],
   ['0 0 * * fri-mon', '2026-12-24T12:00Z', ['2026-12-25T00:00', '2026-12-26T00:00']],
+  ['0 0 * * fri-tue/2', '2026-12-25T12:00Z', ['2026-12-27T00:00', '2026-12-29T00:00']],
   ['0 12 * * 7', '2026-12-24T12:00Z', ['2026-12-27T12:00', '2027-01-03T12:00']],
   ['0 0 29 2 *', '2026-12-24T12:00Z', ['2028-02-29T00:00', '2032-02-29T00:00']],
   ['@daily', '2026-12-24T12:00Z', ['2026-12-25T00:00', '2026-12-26T00:00']],
@@ -131,4 +132,9 @@ test('many schedules in one time zone share its slow conversions', () => {
   for (let minute = 0; minute < 60; minute++)
     of(`${minute} 6-22 * * *`, 'Europe/Oslo').next(Date.UTC(2031, 5, 1));
   expect(format.mock.calls.length).toBeLessThan(200);
+});
+
+test.each(['*', '*/1', '0-23'])('the hours %s leave no gap when daylight saving time ends', (hours) => {
+  const schedule = of(`*/10 ${hours} * * *`, 'Europe/Berlin');
+  expect(between(schedule, '2027-10-30T12:00Z', '2027-10-31T12:00Z')).toHaveLength(24 * 6);
 });
