@@ -353,3 +353,26 @@ test.each(shortages)(
     });
   },
 );
+
+test('after a full disk, the state continues without a second copy of its records in memory', async () => {
+  const directory = temporaryDirectory();
+  const [stored, state] = [new StoredRecords(), stateIn(directory)];
+  await state.open();
+  const write = (index: number): Promise<void> =>
+    state.write([stored.change(`m/k${index}`, new Uint8Array(index % 2 === 0 ? 10 : 200_000))], {
+      index,
+      term: 1,
+    });
+  for (let index = 1; index <= 4; index++) await write(index);
+  const trees = vi.spyOn(RecordTree, 'untracked');
+  vi.spyOn(StateDatabase.prototype, 'write').mockRejectedValueOnce(
+    Object.assign(new Error('full'), { code: 'ENOSPC' }),
+  );
+  onTestFinished(() => void vi.restoreAllMocks());
+  for (let index = 5; index <= 8; index++) await write(index);
+  expect(trees).not.toHaveBeenCalled();
+  await state.sync();
+  await state.close();
+  const { records, applied, setAside } = await contentsOf(directory);
+  expect([records.length, applied.index, setAside]).toEqual([8, 8, undefined]);
+});

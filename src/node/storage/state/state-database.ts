@@ -109,9 +109,7 @@ export class StateDatabase {
     tree: RecordTree,
     onLoaded: (loaded: number, all: number) => void = () => undefined,
   ): Promise<StateMark> {
-    const mark = await readMark(this.#level, this.#codec);
-    // Even if no block is left, number new blocks from the first block number of the newest age (storage generation).
-    this.#lastBlock = Math.max(this.#lastBlock, (mark.ages.at(-1) ?? 0) - 1);
+    const mark = await this.#readMark();
     tree.expect(mark.count, mark.ages.length);
     const tally: Tally = { count: 0, sum: 0 };
     const { large, unneeded } = await readState(this.#level, {
@@ -127,6 +125,27 @@ export class StateDatabase {
     await this.#large.restore(large);
     await this.#removeBlocks(unneeded);
     await this.#unmap();
+    return mark;
+  }
+
+  /**
+   * Like `read`, for a process that has the records in memory already, and may have no memory for a second copy. Verifies
+   * the checksum of each block, but not the `StateMark`, which takes all keys.
+   *
+   * @throws DamagedStateError, a LevelDB error, or what `onBlock` throws
+   */
+  async resume(onBlock: () => void): Promise<StateMark> {
+    const mark = await this.#readMark();
+    const { large } = await readState(this.#level, { ages: mark.ages, take: onBlock, isWhole: () => false });
+    await this.#large.restore(large);
+    await this.#unmap();
+    return mark;
+  }
+
+  async #readMark(): Promise<StateMark> {
+    const mark = await readMark(this.#level, this.#codec);
+    // Even if no block is left, number new blocks from the first block number of the newest age (storage generation).
+    this.#lastBlock = Math.max(this.#lastBlock, (mark.ages.at(-1) ?? 0) - 1);
     return mark;
   }
 
