@@ -58,13 +58,13 @@ export class GatewayClient {
   /**
    * Makes a configuration live. If it equals the live configuration, no new revision is created.
    *
-   * @throws StoreError VERSION_UNSUPPORTED if it has `forwardAuth`, and a running gateway is older than 0.13. That check
-   *   needs read permission for the registry.
+   * @throws StoreError VERSION_UNSUPPORTED if it has `forwardAuth`, and a running gateway is older than 0.13, or than 0.14 for
+   *   a wildcard in its `headers`. That check needs read permission for the registry.
    */
   async apply(settings: object, change: SettingsChange, options: CallOptions = {}): Promise<GatewayResult> {
     const command = { kind: 'apply', document: JSON.stringify(settings), ...withDefaults(change) } as const;
     const call = timeLeft(options);
-    if (usesForwardAuth(settings)) await this.#checkGateways(call());
+    await this.#checkGateways(settings, call());
     return (await this.#machine.command(command, call())).result;
   }
 
@@ -82,8 +82,7 @@ export class GatewayClient {
     const call = timeLeft(pickOptions(options, WRITE_OPTIONS, { call: 'rollback()', known: WRITE_OPTIONS }));
     // A rollback needs only write permission.
     const earlier = await ifAllowed(this.read({ ...pickOptions(options, CALL_OPTIONS), revision }));
-    if (earlier !== undefined && usesForwardAuth(JSON.parse(earlier.document)))
-      await this.#checkGateways(call());
+    if (earlier !== undefined) await this.#checkGateways(JSON.parse(earlier.document), call());
     return (await this.#machine.command(command, call())).result;
   }
 
@@ -96,23 +95,26 @@ export class GatewayClient {
     );
   }
 
-  /** An earlier gateway would reject `forwardAuth`, and keep serving the guarded paths by its previous configuration. */
-  async #checkGateways(options: CallOptions): Promise<void> {
+  /**
+   * An earlier gateway would reject `forwardAuth`, and keep serving the guarded paths by its previous configuration. Or it
+   * would take a wildcard literally, and pass on the client's own identity headers.
+   */
+  async #checkGateways(settings: unknown, options: CallOptions): Promise<void> {
+    const version = forwardAuthVersion(settings);
+    if (version === undefined) return;
     // Gateways register under the name of their state machine.
     const gateways = await new RegistryClient(this.#channel).lookup(
       GATEWAY_REQUESTS.name,
       pickOptions(options, CALL_OPTIONS),
     );
     const outdated = gateways
-      .filter(
-        (gateway) => followsStore(gateway) && Number(gateway.meta['configVersion'] ?? 0) < SINCE.forwardAuth,
-      )
+      .filter((gateway) => followsStore(gateway) && Number(gateway.meta['configVersion'] ?? 0) < version)
       .map(({ address, port }) => formatHostPort(address, port));
     if (outdated.length === 0) return;
     throw new StoreError(
       'VERSION_UNSUPPORTED',
       `nothing was changed, because these gateways would not enforce \`forwardAuth\`: ${outdated.join(', ')}`,
-      { advice: 'Upgrade them to 0.13.0 or stop them, and try again.' },
+      { advice: `Upgrade them to 0.${version}.0 or stop them, and try again.` },
     );
   }
 }
@@ -122,14 +124,14 @@ export function followsStore({ status, meta }: ServiceInstance): boolean {
   return status === 'passing' && meta['config'] !== 'file';
 }
 
-/** Whether a route or policy has `forwardAuth`. The configuration may be invalid. */
-function usesForwardAuth(settings: unknown): boolean {
-  return (
-    isObject(settings) &&
-    [settings['routes'], settings['policies']]
-      .flatMap((rules) => (isObject(rules) ? Object.values(rules) : []))
-      .some((rule) => isObject(rule) && rule['forwardAuth'] !== undefined)
-  );
+/** Returns the version that gateways need for `forwardAuth`; undefined without it. The configuration may be invalid. */
+function forwardAuthVersion(settings: unknown): number | undefined {
+  const all = (isObject(settings) ? [settings['routes'], settings['policies']] : [])
+    .flatMap((rules) => (isObject(rules) ? Object.values(rules) : []))
+    .flatMap((rule) => (isObject(rule) && rule['forwardAuth'] !== undefined ? [rule['forwardAuth']] : []));
+  if (all.length === 0) return undefined;
+  const names = all.flatMap((each) => (isObject(each) ? each['headers'] : []));
+  return names.some((name) => String(name).endsWith('*')) ? SINCE.headerWildcards : SINCE.forwardAuth;
 }
 
 function withDefaults({ base, author = '', message = '' }: SettingsChange): Required<SettingsChange> {

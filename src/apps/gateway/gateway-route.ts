@@ -30,6 +30,10 @@ export interface GatewayRoute {
   readonly rewrites?: readonly RewriteRule[];
   /** `Host` header of forwarded requests, which overrides the service's choice. */
   readonly hostHeader?: string;
+  /** Whether a `Location` without a host, and the paths of cookies, are mapped to the client's paths. */
+  readonly mapsPaths?: boolean;
+  /** Number of leading segments of a path that decide whether a request is admitted: 0 by default. */
+  readonly authorizedSegments?: number;
   readonly allowsEncodedSlashes: boolean;
   /** Whether consecutive slashes are forwarded unchanged. Otherwise they are merged. */
   readonly keepsSlashes?: boolean;
@@ -59,7 +63,7 @@ export interface RewriteRule {
 export interface ForwardAuthRules {
   readonly service: string;
   readonly path: string;
-  /** Canonical names of the headers that the service sets. */
+  /** Canonical names of the headers that the service sets; see `isListed`. */
   readonly headers: readonly string[];
   readonly timeoutMs: number;
 }
@@ -84,7 +88,7 @@ export interface RouteFilters {
 
 /** Rules that modify headers. */
 export interface HeaderRules {
-  /** Names of headers to remove, in lower case and with dashes. */
+  /** Names of headers to remove, in lower case and with dashes; see `isListed`. */
   readonly dropped: readonly string[];
   /** Headers to add, as alternating names and values. Each character is one byte. */
   readonly added: readonly string[];
@@ -153,7 +157,7 @@ export interface GatewayService {
   readonly hasOwnHost?: boolean;
   /** A fixed `Host` header. */
   readonly hostHeader?: string;
-  /** Canonical names of the headers that forward authentication sets for this service. No route takes them from clients. */
+  /** Canonical names of the headers that carry a verified identity to this service. No route takes them from clients. */
   readonly authHeaders?: readonly string[];
   /** Header rules for all routes to the service. */
   readonly requestHeaders?: HeaderRules;
@@ -197,6 +201,8 @@ export interface RouteTable {
    */
   readonly findBypassed?: (route: GatewayRoute, request: RoutedRequest) => GatewayRoute | undefined;
   readonly routes: readonly GatewayRoute[];
+  /** Describes the parts of the configuration that are valid, but cannot do what they say. */
+  readonly findWarnings?: () => readonly string[];
   /** Routes that differ from another route only in API version, so that the `api-version` header selects between them. */
   readonly versioned: ReadonlySet<GatewayRoute>;
   serviceOf(name: string): GatewayService;

@@ -51,7 +51,7 @@ export interface HeaderSettings {
   readonly set?: Readonly<Record<string, string>>;
   /** Headers that are added alongside those of the same name. */
   readonly add?: Readonly<Record<string, string>>;
-  /** Names of the headers to remove. */
+  /** Names of the headers to remove. A trailing `*` is a wildcard. */
   readonly remove?: string | readonly string[];
 }
 
@@ -61,7 +61,7 @@ export interface ForwardAuthSettings {
   readonly to: string;
   /** Path and query that the gateway requests with GET: `/` by default. */
   readonly path?: string;
-  /** Headers of a 2xx response that are added to the request, such as `Remote-User`. Clients cannot send them. */
+  /** Headers of a 2xx response that are added to the request, such as `Remote-User` or `Remote-*`. Clients cannot send them. */
   readonly headers?: string | readonly string[];
   /** Timeout for the whole response, at most that of the route: 5 s by default. */
   readonly timeout?: string;
@@ -144,6 +144,11 @@ export interface RouteSettings extends FilterSettings {
    * match applies; without a match, the path is unchanged.
    */
   readonly rewrite?: string | readonly RewriteSettings[];
+  /**
+   * Whether a `Location` without a host, and the `Path` of cookies, are mapped back to the client's paths: false by
+   * default, because applications that honour `X-Forwarded-Prefix` do that themselves.
+   */
+  readonly mapPaths?: boolean;
   /** `Host` header of forwarded requests: by default, the service's `host` decides. */
   readonly hostHeader?: string;
   /** Whether `%2F`, `%5C` and `\` are allowed in the path: false by default. */

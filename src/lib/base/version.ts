@@ -120,7 +120,9 @@ export const SINCE = {
   // Version 14 (0.14.0): operating workflows, more kinds of index, and verified backups.
   compressedBackups: 14,
   failedIndexReports: 14,
+  headerWildcards: 14,
   largeDocumentTransactions: 14,
+  ownRoles: 14,
   verifiedBackups: 14,
   workflowRuns: 14,
 } as const;

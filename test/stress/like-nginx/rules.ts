@@ -41,12 +41,9 @@ export const RULES: readonly Rule[] = [
   { says: 'Paths are normalized: `/a/../b` becomes `/b`, and repeated slashes are merged' },
 ];
 
-/** Normalizes a path as in RFC 3986, section 6.2.2, and also merges consecutive slashes. */
+/** Resolves dot segments, also escaped ones, and merges consecutive slashes. Other escapes keep their spelling. */
 function normalizePath(path: string): string {
-  const unescaped = path.replaceAll(/%([\da-f]{2})/gi, (escape: string, digits: string) => {
-    const character = String.fromCharCode(Number.parseInt(digits, 16));
-    return /[\w.~-]/.test(character) ? character : escape.toUpperCase();
-  });
+  const unescaped = path.replaceAll(/(?<=\/)(?:\.|%2e){1,2}(?=\/|$)/gi, decodeURIComponent);
   return posix.normalize(unescaped.replace(/\/\.\.?$/, '$&/'));
 }
 

@@ -53,7 +53,7 @@ export async function readDraftOffline(file: string): Promise<Draft> {
 
 /** Prints the changes on stdout, and warnings about them on stderr. */
 export function printPlan(plan: SettingsPlan): void {
-  const { shadowed, endless, open, ended, starredOrigins, variables, withoutInstances } = plan;
+  const { shadowed, endless, open, ended, starredOrigins, warnings, withoutInstances } = plan;
   printChanges(plan);
   for (const { route, by } of shadowed)
     note(`shadowed: ${route} loses requests to ${by}, which is more specific`);
@@ -64,10 +64,7 @@ export function printPlan(plan: SettingsPlan): void {
     note(
       `no page has the origin ${formatNameList(starredOrigins)}: a wildcard stands for subdomains, as in \`https://*.example.com\``,
     );
-  if (variables.length > 0)
-    note(
-      `sent literally: ${formatNameList(variables)}; headers have variables such as {{clientAddress}} and {{host}}, and redirects have none`,
-    );
+  for (const warning of warnings) note(warning);
   if (withoutInstances.length > 0) note(`no running instance of: ${formatNameList(withoutInstances)}`);
 }
 

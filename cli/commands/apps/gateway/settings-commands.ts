@@ -80,7 +80,8 @@ function addApplyCommand(parent: Command): void {
     .addOption(new Option('--if-revision <revision>').argParser(parseWhole).hideHelp());
   onCluster(command, async (work, file: string, flags: ApplyFlags) => {
     const { settings, plan, base: live } = await readDraft(work, file);
-    if (flags.json !== true) printPlan(plan);
+    if (flags.json === true) for (const warning of plan.warnings) note(warning);
+    else printPlan(plan);
     checkSamples(plan);
     if (!(await confirmChanges(plan, flags, 'Apply these changes to all gateways?'))) return;
     const base = flags.ifRev ?? flags.ifRevision ?? live;

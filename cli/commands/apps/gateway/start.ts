@@ -208,10 +208,14 @@ class GatewayEventReporter {
 
   /** @param file - the configuration file, if the configuration does not come from the store */
   follow(settings: SettingsSource, file: string | undefined): void {
+    const warn = (): void =>
+      settings.table.findWarnings?.().forEach((warning) => note(`gateway: ${warning}`));
+    warn();
     settings.onChange(() => {
       const { revision, routes } = settings.table;
       const source = file === undefined ? `revision ${revision}` : file;
       note(`gateway: now using ${source}, with ${routes.length} routes`);
+      warn();
     });
     this.#timer = setInterval(() => this.#poll(settings), POLL_INTERVAL_MS);
     this.#timer.unref();

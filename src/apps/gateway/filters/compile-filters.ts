@@ -3,7 +3,7 @@ import type { ErrorPages, ForwardAuthRules, RouteFilters, RouteTarget } from '..
 import type { FilterSettings, ForwardAuthSettings, GatewaySettings } from '../gateway-settings.ts';
 import { listOf, parseOrThrow, readTimeout } from '../routes/units.ts';
 import { AddressRules } from './address-rules.ts';
-import { canonicalName, compileHeaders } from './header-rules.ts';
+import { canonicalPattern, compileHeaders } from './header-rules.ts';
 
 /** Default timeout of forward authentication. */
 const AUTH_TIMEOUT = '5s';
@@ -43,7 +43,7 @@ function forwardAuthOf(
   routeTimeoutMs: number,
 ): ForwardAuthRules {
   const timeoutMs = Math.min(routeTimeoutMs, parseOrThrow(timeout, readTimeout, 'time'));
-  return { service: to, path, headers: listOf(headers).map(canonicalName), timeoutMs };
+  return { service: to, path, headers: listOf(headers).map(canonicalPattern), timeoutMs };
 }
 
 /** Merges the global error pages with a route's. The route's `5xx` also overrides a global page for 503. */

@@ -8,7 +8,7 @@ const RESERVED_HEADERS =
   /^(?:host|expect|content-length|x-request-id|x-request-deadline-ms|x-forwarded-(?:for|proto|host|prefix)|x-kvorum-.*)$/;
 
 // oxfmt-ignore
-const VARIABLE_NAMES = ['clientAddress', 'scheme', 'host', 'method', 'path', 'uri', 'requestId', 'route'] as const;
+export const VARIABLE_NAMES = ['clientAddress', 'scheme', 'host', 'method', 'path', 'uri', 'requestId', 'route'] as const;
 export type VariableName = (typeof VARIABLE_NAMES)[number];
 
 /** A variable in a header value. The groups are its name, and the name of the request header that it reads, if any. */
@@ -39,7 +39,7 @@ export function compileHeaders({
 }
 
 function rulesOf({ set = {}, add = {}, remove }: HeaderSettings = {}): HeaderRules | undefined {
-  const dropped = [...listOf(remove), ...Object.keys(set)].map(canonicalName);
+  const dropped = [...listOf(remove).map(canonicalPattern), ...Object.keys(set).map(canonicalName)];
   const added = [...Object.entries(set), ...Object.entries(add)].flatMap(([name, value]) => [
     name,
     // Each character of a header value represents one byte.
@@ -66,7 +66,7 @@ export function changeHeaders(
   const changed = [...added];
   for (let at = 0; at < headers.length; at += 2) {
     const [name = '', value = ''] = [headers[at], headers[at + 1]];
-    if (!dropped.includes(canonicalName(name))) changed.push(name, value);
+    if (!isListed(dropped, canonicalName(name))) changed.push(name, value);
   }
   return changed;
 }
@@ -84,6 +84,32 @@ export function describeHeaders({ dropped, added }: HeaderRules): string {
 /** Returns the name that all spellings of a header share. CGI servers map every character but letters and digits to `_`. */
 export function canonicalName(name: string): string {
   return /[^a-z\d-]/.test(name) ? name.toLowerCase().replaceAll(/[^a-z\d-]/g, '-') : name;
+}
+
+/** Like `canonicalName`, for an item of a list of names, in which a trailing `*` is a wildcard. */
+export function canonicalPattern(name: string): string {
+  return name.endsWith('*') ? `${canonicalName(name.slice(0, -1))}*` : canonicalName(name);
+}
+
+/** Whether a list has a canonical name. A wildcard matches neither credentials nor the gateway's own headers. */
+export function isListed(patterns: readonly string[], name: string): boolean {
+  return patterns.some((each) =>
+    each.endsWith('*')
+      ? name.startsWith(each.slice(0, -1)) && isChangeable(name) && !isCredential(name)
+      : each === name,
+  );
+}
+
+/** Returns each `{{header.NAME}}` of rules: the name as written, and that of the header whose value contains it. */
+export function headerVariablesIn(
+  rules: HeaderRules | undefined,
+): readonly (readonly [read: string, written: string])[] {
+  if (rules?.hasVariables !== true) return [];
+  return rules.added.flatMap((text, at) =>
+    [...text.matchAll(VARIABLE)].flatMap(([, , read]) =>
+      read === undefined ? [] : [[read, rules.added[at - 1] ?? ''] as const],
+    ),
+  );
 }
 
 /** Whether clients send their own credentials in a header, given its canonical name. */

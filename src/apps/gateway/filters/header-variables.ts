@@ -4,7 +4,7 @@ import { searchWithoutTokens } from '../guards/token-locations.ts';
 import type { ProxyContext } from '../proxy/proxy-context.ts';
 import { isReserved } from '../proxy/request-headers.ts';
 import { escapedSearch, readTarget } from '../proxy/request-target.ts';
-import { canonicalName, VARIABLE, type VariableName } from './header-rules.ts';
+import { canonicalName, isListed, VARIABLE, type VariableName } from './header-rules.ts';
 
 const VALUES: Readonly<Record<VariableName, (visit: ProxyContext, route: GatewayRoute) => string>> = {
   clientAddress: ({ facts }) => facts.address,
@@ -32,7 +32,7 @@ export function expandRules(
     const text = template.replaceAll(VARIABLE, (_, variable: VariableName, header: string | undefined) =>
       header === undefined
         ? VALUES[variable](visit, route)
-        : headerValue(header, visit, authHeadersOf(route, service)),
+        : headerValue(header, visit, headerSource(header, name, route, service)),
     );
     const value = trimmedValue(text, 0, text.length);
     if (template === '' || (value !== '' && isFieldValue(value))) added.push(name, value);
@@ -58,13 +58,28 @@ export function authHeadersOf(
   return own === undefined ? service?.authHeaders : [...own, ...(service?.authHeaders ?? [])];
 }
 
-/** Reads a request header. One that clients may not set is never taken from the client. */
-function headerValue(
+/**
+ * Returns where `{{header.NAME}}` gets its value. The client is never the source of a header that it may not set, neither
+ * of the one that is read nor of the one that is written.
+ */
+export function headerSource(
+  read: string,
   written: string,
+  { filters }: GatewayRoute,
+  { authHeaders = [] }: Pick<GatewayService, 'authHeaders'> = {},
+): 'auth' | 'client' | undefined {
+  const name = canonicalName(read);
+  if (isListed(filters?.forwardAuth?.headers ?? [], name)) return 'auth';
+  const isProtected = isListed(authHeaders, name) || isListed(authHeaders, canonicalName(written));
+  return isProtected || isReserved(name) ? undefined : 'client';
+}
+
+function headerValue(
+  name: string,
   { call, auth }: ProxyContext,
-  authHeaders: readonly string[] = [],
+  source: ReturnType<typeof headerSource>,
 ): string {
-  const [lower, name] = [written.toLowerCase(), canonicalName(written)];
-  if (authHeaders.includes(name)) return fieldValue(auth?.fields ?? [], lower) ?? '';
-  return isReserved(name) ? '' : (call.headers[lower] ?? '');
+  const lower = name.toLowerCase();
+  if (source === undefined) return '';
+  return (source === 'auth' ? fieldValue(auth?.fields ?? [], lower) : call.headers[lower]) ?? '';
 }

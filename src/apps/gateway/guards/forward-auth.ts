@@ -14,7 +14,7 @@ import type {
 } from '../../../http/forwarding/forwarder.ts';
 import type { BodySink, ServerCall } from '../../../http/forwarding/server-call.ts';
 import type { Fields, RequestHead, ResponseHead } from '../../../http/message.ts';
-import { canonicalName, changeHeaders, isCredential } from '../filters/header-rules.ts';
+import { canonicalName, changeHeaders, isCredential, isListed } from '../filters/header-rules.ts';
 import { clientUri, expandRules } from '../filters/header-variables.ts';
 import type { ForwardAuthRules, GatewayInstance, GatewayRoute } from '../gateway-route.ts';
 import type { Admitted } from '../guard.ts';
@@ -122,7 +122,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     );
     own.push('X-Forwarded-Method', method, 'X-Forwarded-Uri', clientUri(this.#visit, this.#route));
     own.push('X-Real-IP', facts.address);
-    const rules = expandRules(service.requestHeaders, this.#visit, this.#route);
+    const rules = expandRules(service.requestHeaders, this.#visit, this.#route, service);
     const fields = rules === undefined ? own : [...changeHeaders(own, rules)];
     return {
       authority: authorityFor(service, instance, authority),
@@ -167,7 +167,9 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
   /** The credentials that the service replaces, such as `Authorization`, are its input too. */
   #isWithheld(name: string): boolean {
     if (isReserved(name) || WITHHELD.test(name)) return true;
-    return this.#auth.headers.includes(name) && !isCredential(name);
+    // The authentication service may itself be the guarded service of a route.
+    if (isListed(this.upstream.service.authHeaders ?? [], name)) return true;
+    return isListed(this.#auth.headers, name) && !isCredential(name);
   }
 
   #decide(): void {
@@ -179,7 +181,7 @@ export class ForwardAuth implements Forwarder<GatewayInstance>, BodySink {
     if (status >= 300) return this.#deny(status, fields);
     const cookies = keepFields(fields, (name) => name === 'set-cookie');
     this.#visit.auth = {
-      fields: keepFields(fields, (name) => this.#auth.headers.includes(name)),
+      fields: keepFields(fields, (name) => isListed(this.#auth.headers, name)),
       // A shared cache must not store a renewed session together with a public response.
       responseFields: cookies.length === 0 ? cookies : [...cookies, 'Cache-Control', 'private'],
     };

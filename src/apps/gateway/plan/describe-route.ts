@@ -47,6 +47,7 @@ export function describeRoute(
     maxBody: bodyBytesMax === Infinity ? '' : `${bodyBytesMax} bytes`,
     strip: route.redirect === undefined ? strip : '',
     rewrite: rewrites.map(({ from, to, query }) => `${from} to ${to}${query && `?${query}`}`).join(', '),
+    mapPaths: route.mapsPaths === true ? 'yes' : '',
     hostHeader,
     allowEncodedSlashes: allowsEncodedSlashes ? 'yes' : '',
     keepSlashes: keepsSlashes ? 'yes' : '',

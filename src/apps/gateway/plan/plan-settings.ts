@@ -1,5 +1,4 @@
 import { describePage } from '../filters/describe-filters.ts';
-import { VARIABLE as OWN_VARIABLE } from '../filters/header-rules.ts';
 import type { GatewayRoute, RoutedRequest, RouteTable } from '../gateway-route.ts';
 import type { GatewaySettings, RouteSettings } from '../gateway-settings.ts';
 import { SUBDOMAINS } from '../guards/cors.ts';
@@ -7,6 +6,7 @@ import { servicesOf } from '../instances/upstreams.ts';
 import { allRoutes, compileSettings } from '../routes/compile-settings.ts';
 import { routeMatch } from '../routes/route-match.ts';
 import { listOf } from '../routes/units.ts';
+import { literalVariables } from '../settings/checking/settings-warnings.ts';
 import { describeRoute, destinationOf } from './describe-route.ts';
 import { isRefused } from './explain-request.ts';
 import { isRedirectLoop } from './is-redirect-loop.ts';
@@ -39,6 +39,8 @@ export interface SettingsPlan {
    * Placeholders such as `$host` in redirects and headers. Other proxies substitute them, but Kvorum sends them literally.
    */
   readonly variables: readonly string[];
+  /** Variables and wildcards that cannot do what they say, each with the right spelling. */
+  readonly warnings: readonly string[];
   /** Services without a healthy instance. */
   readonly withoutInstances: readonly string[];
   /** Entries of `samples` whose request would not reach the expected service. */
@@ -85,26 +87,13 @@ export function planSettings(
     starredOrigins: Object.values(draft.policies ?? {})
       .flatMap(({ cors }) => listOf(cors))
       .filter((origin) => origin !== '*' && origin.includes('*') && !SUBDOMAINS.test(origin)),
-    variables: variablesIn(draft),
+    variables: [...new Set(literalVariables(draft).map(({ variable }) => variable))],
+    warnings: table.findWarnings?.() ?? [],
     withoutInstances: [...services].filter(
       (name) => !passing.includes(name) && table.serviceOf(name).urls.length === 0,
     ),
     failedSamples: failedSamples(draft, table),
   };
-}
-
-/** Variables of nginx, Traefik and Caddy, such as `$host`, `${1}`, `{uri}` or `{{.Host}}`. */
-const VARIABLE = /\$(?:\w+|\{\w+\})|\{\{?[\w.]+\}?\}/g;
-
-function variablesIn({ routes = [], policies = {}, services = {} }: GatewaySettings): readonly string[] {
-  const changes = [...routes, ...Object.values(policies), ...Object.values(services)]
-    .flatMap(({ requestHeaders, responseHeaders }) => [requestHeaders, responseHeaders])
-    .flatMap((headers) => [headers?.set, headers?.add]);
-  const texts = [
-    ...routes.map(({ redirect = '' }) => redirect),
-    ...changes.flatMap((each) => Object.values(each ?? {})).map((text) => text.replaceAll(OWN_VARIABLE, '')),
-  ];
-  return [...new Set(texts.flatMap((text) => text.match(VARIABLE) ?? []))];
 }
 
 function changesOf(live: GatewaySettings, draft: GatewaySettings): readonly RouteChange[] {

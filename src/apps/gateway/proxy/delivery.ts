@@ -23,8 +23,9 @@ import type { ServiceTarget } from '../routes/path-rewrite.ts';
 import { type Destination, type DestinationDependencies, destinationOf } from './destination.ts';
 import { type GatewayRefusal, refuse } from './gateway-problem.ts';
 import type { ProxyContext } from './proxy-context.ts';
+import { mayHavePaths, withPublicPaths } from './public-paths.ts';
 import { serviceTrailers } from './request-headers.ts';
-import { clientHeaders, hostIn, rewriteLocation } from './response-headers.ts';
+import { clientHeaders } from './response-headers.ts';
 import { isLogin, requestFor, requestRulesOf } from './service-request.ts';
 import type { SlowClients } from './slow-clients.ts';
 
@@ -127,7 +128,7 @@ export class Delivery implements Forwarder<GatewayInstance> {
     const { isStopping, compressionBudget } = this.#dependencies;
     record.answeredMs = performance.now() - record.startMs;
     if (isStopping()) call.link.connection.finish();
-    const theirs = this.#withPublicLocation(head.fields, instance);
+    const theirs = this.#withPublicPaths(head.fields, instance);
     const fields = clientHeaders(
       this.#visit,
       length === undefined ? theirs : [...theirs, 'Content-Length', String(length)],
@@ -157,13 +158,10 @@ export class Delivery implements Forwarder<GatewayInstance> {
     return this.#dependencies.slowClients.begin(this.#visit.record.client, unreadBytes);
   }
 
-  /** Rewrites a `Location` that names a host which the gateway has chosen instead of the client. */
-  #withPublicLocation(fields: Fields, instance: GatewayInstance): Fields {
-    const { hasOwnHost = false, hostHeader } = this.upstream.service;
-    const host = this.#route.hostHeader ?? (hasOwnHost ? hostIn(instance) : hostHeader);
-    if (host === undefined) return fields;
-    const { outer, inner } = this.#target;
-    return rewriteLocation(fields, host, { outer, inner: `${instance.basePath ?? ''}${inner}` });
+  #withPublicPaths(fields: Fields, instance: GatewayInstance): Fields {
+    const [route, { service }] = [this.#route, this.upstream];
+    if (!mayHavePaths(fields, route)) return fields;
+    return withPublicPaths(fields, { visit: this.#visit, route, service, instance, target: this.#target });
   }
 
   #problemOf({ kind, result = 'broken', reason }: CallFailure): GatewayRefusal {

@@ -1,5 +1,5 @@
 import type { GatewayRoute } from '../gateway-route.ts';
-import { escapedSearch, type RequestTarget } from './request-target.ts';
+import { escapedSearch, type RequestTarget, segmentCount, withoutSegments } from './request-target.ts';
 
 const PARTS = /^([a-z]+:\/\/[^/?#]*)?([^?#]*)(\?[^#]*)?(#.*)?$/i;
 
@@ -17,11 +17,15 @@ export function addressWithHttps(
  */
 export function redirectAddress(
   { redirect = '', strip, keepsQuery = true }: GatewayRoute,
-  { path, search }: Pick<RequestTarget, 'path' | 'search'>,
+  {
+    path: normalized,
+    spelled: path = normalized,
+    search,
+  }: Pick<RequestTarget, 'path' | 'spelled' | 'search'>,
 ): string {
   const [, origin = '', place = '', query = '', fragment = ''] = PARTS.exec(redirect) ?? [];
   // Strip leading slashes: a location that starts with `//` would name another host (open redirect).
-  const rest = path.slice(strip.length).replace(/^\/+/, '');
+  const rest = withoutSegments(path, segmentCount(strip)).replace(/^\/+/, '');
   const targetPath = place === '' ? path : place.endsWith('/*') ? `${place.slice(0, -1)}${rest}` : place;
   const asked = query !== '' || !keepsQuery ? '' : escapedSearch(search);
   return `${origin}${targetPath}${query}${asked}${fragment}`;

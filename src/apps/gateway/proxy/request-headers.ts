@@ -3,7 +3,7 @@ import { DEADLINE_FIELDS } from '../../../http/forwarding/call-deadline.ts';
 import type { ServerCall } from '../../../http/forwarding/server-call.ts';
 import type { Fields } from '../../../http/message.ts';
 import { withStrongTags } from '../filters/compressed-head.ts';
-import { canonicalName } from '../filters/header-rules.ts';
+import { canonicalName, isListed } from '../filters/header-rules.ts';
 import type { RequestIds } from './request-ids.ts';
 import { plainAddress, type TrustedProxies } from './trusted-proxies.ts';
 
@@ -119,7 +119,7 @@ export function serviceHeaders(
 export function serviceTrailers(rawTrailers: Fields, dropped: readonly string[] = NOTHING): Fields {
   return rawTrailers.filter((_, at) => {
     const name = canonicalName(rawTrailers[at - (at % 2)] ?? '');
-    return !isReserved(name) && !dropped.some((each) => canonicalName(each) === name);
+    return !isReserved(name) && !isListed(dropped, name);
   });
 }
 

@@ -8,12 +8,14 @@ export interface BadTarget {
   readonly detail: string;
 }
 
-/** The normalized target of a request, which is used for routing and is sent to the service. */
+/** The normalized target of a request, which is used for routing, and the client's spelling of it, which services get. */
 export interface RequestTarget {
   readonly kind: 'good';
   /** Normalized path: dot segments are resolved, consecutive slashes are merged, and unreserved characters are unescaped. */
   readonly path: string;
-  /** The path before dot segments and consecutive slashes were resolved. Absent if it needed no normalization. */
+  /** Like `path`, with the percent-escapes as the client wrote them. Absent if it needed no normalization. */
+  readonly spelled?: string;
+  /** `spelled` before dot segments and consecutive slashes were resolved. Absent if it needed no normalization. */
   readonly unresolved?: string;
   /** Query string as the client sent it, including the question mark; empty if there is none. */
   readonly search: string;
@@ -25,6 +27,7 @@ export interface RequestTarget {
 
 const NEEDS_NORMALIZATION = /[%\\]|\/[./]|[^\u0021-\u007E]/;
 const ABSOLUTE = /^https?:\/\/([^/?]*)/i;
+const ESCAPE = /%[\dA-Fa-f]{2}/g;
 const UNRESERVED = /[\w.~-]/;
 const NOT_ASCII = /[^\u0021-\u007E]/g;
 const SLASHES = /\/|%2F|%5C/;
@@ -41,13 +44,14 @@ export function readTarget(url: string): RequestTarget | BadTarget {
   const place = { search, host: host?.[1] };
   if (!NEEDS_NORMALIZATION.test(path))
     return { kind: 'good', path, hasEncodedSlash: false, search, host: host?.[1] };
-  const plain = unescape(path);
-  if (plain === undefined) return bad('a % in the path is not followed by two hexadecimal digits');
-  if (plain.includes('%00')) return bad('the path contains a null byte');
-  const segments = resolve(plain);
-  if (segments === undefined) return bad('the path is ambiguous');
-  const hasEncodedSlash = /%2F|%5C/.test(segments);
-  return { kind: 'good', path: segments, unresolved: plain, hasEncodedSlash, ...place };
+  if (/%(?![\dA-Fa-f]{2})/.test(path))
+    return bad('a % in the path is not followed by two hexadecimal digits');
+  if (path.includes('%00')) return bad('the path contains a null byte');
+  const unresolved = path.replaceAll('\\', '%5C').replaceAll(NOT_ASCII, escape);
+  const spelled = resolve(unresolved);
+  if (spelled === undefined) return bad('the path is ambiguous');
+  const plain = unescape(spelled);
+  return { kind: 'good', path: plain, spelled, unresolved, hasEncodedSlash: /%2F|%5C/.test(plain), ...place };
 }
 
 /**
@@ -57,30 +61,55 @@ export function readTarget(url: string): RequestTarget | BadTarget {
  * @param strip - the prefix, with its slashes merged
  */
 export function pathWithSlashes(
-  { path, unresolved = path }: RequestTarget,
+  { path, spelled = path, unresolved = spelled }: RequestTarget,
   strip: string,
 ): string | undefined {
-  if (!unresolved.includes('//')) return path.slice(strip.length);
-  if (unresolved.replaceAll(/\/{2,}/g, '/') !== path) return undefined;
+  if (!unresolved.includes('//')) return withoutSegments(spelled, segmentCount(strip));
+  if (unresolved.replaceAll(/\/{2,}/g, '/') !== spelled) return undefined;
+  return withoutSegments(unresolved, segmentCount(strip));
+}
+
+/**
+ * Decodes the needlessly escaped letters, digits, dots, dashes and underscores in the first segments of a path. Routers
+ * such as Express do not decode them, and would pass `/%68ealth`, admitted as the public `/health`, to another handler.
+ */
+export function withPlainSegments(target: RequestTarget, count: number): RequestTarget {
+  const { spelled, unresolved = '' } = target;
+  if (spelled === undefined) return target;
+  const decoded = (path: string): string => {
+    const rest = withoutSegments(path, count);
+    const head = path.slice(0, path.length - rest.length);
+    return `${head.replaceAll(ESCAPE, (each) => (/^[\w.-]$/.test(unescape(each)) ? unescape(each) : each))}${rest}`;
+  };
+  return { ...target, spelled: decoded(spelled), unresolved: decoded(unresolved) };
+}
+
+/** Returns the number of segments of a prefix such as `/a/b`; 0 for the empty one. */
+export function segmentCount(prefix: string): number {
+  return prefix === '' ? 0 : prefix.split('/').length - 1;
+}
+
+/** Returns a path without its first segments. Consecutive slashes count as one. */
+export function withoutSegments(path: string, count: number): string {
   let start = 0;
-  for (let left = strip.length; left > 0; start++) if (!unresolved.startsWith('//', start)) left--;
-  return unresolved.slice(start);
+  for (let left = count; left > 0; left--) {
+    while (path[start] === '/') start++;
+    start = path.indexOf('/', start);
+    if (start < 0) return '';
+  }
+  return path.slice(start);
 }
 
 function bad(detail: string): BadTarget {
   return { kind: 'bad', detail };
 }
 
-/** Normalizes percent-encoding. Returns undefined if an escape is malformed. */
-function unescape(path: string): string | undefined {
-  if (/%(?![\dA-Fa-f]{2})/.test(path)) return undefined;
-  return path
-    .replaceAll(/%([\dA-Fa-f]{2})/g, (whole, digits: string) => {
-      const character = String.fromCharCode(Number.parseInt(digits, 16));
-      return UNRESERVED.test(character) ? character : whole.toUpperCase();
-    })
-    .replaceAll('\\', '%5C')
-    .replaceAll(NOT_ASCII, escape);
+/** Normalizes percent-encoding. */
+function unescape(path: string): string {
+  return path.replaceAll(ESCAPE, (whole) => {
+    const character = String.fromCharCode(Number.parseInt(whole.slice(1), 16));
+    return UNRESERVED.test(character) ? character : whole.toUpperCase();
+  });
 }
 
 /** Percent-encodes the non-ASCII bytes of a query, for URLs sent to clients. Services get the query unchanged. */
@@ -100,12 +129,13 @@ function escape(character: string): string {
 function resolve(path: string): string | undefined {
   const resolved: string[] = [];
   const segments = path.split('/').slice(1);
-  for (const [at, segment] of segments.entries()) {
+  for (const [at, spelled] of segments.entries()) {
+    const segment = unescape(spelled);
     const isLast = at === segments.length - 1;
     if (segment === '..') resolved.pop();
     else if (segment !== '.' && segment !== '') {
       if (segment.split(SLASHES).some((part) => /^\.\.?(?:;|%3B|$)/.test(part))) return undefined;
-      resolved.push(segment);
+      resolved.push(spelled);
       continue;
     }
     if (isLast) resolved.push('');

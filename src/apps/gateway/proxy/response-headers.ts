@@ -16,7 +16,8 @@ export function clientHeaders(visit: ProxyContext, headers: readonly string[]): 
   const { rules, hasCors, added } = visit;
   const changed = rules === undefined ? headers : changeHeaders(headers, rules);
   const all = hasCors ? addHeadersWithCors(changed, added) : addHeaders(changed, added);
-  if (visit.auth !== undefined) all.push(...visit.auth.responseFields);
+  // Browsers keep the last cookie of a name, so a renewed session must not undo the application's logout.
+  if (visit.auth !== undefined) all.unshift(...visit.auth.responseFields);
   if (fieldValue(all, 'date') === undefined) all.push('Date', new Date().toUTCString());
   return all;
 }
@@ -58,29 +59,4 @@ export function addHeadersWithCors(headers: readonly string[], ours: Headers): s
 /** Returns the host and port of an instance, as a `Host` header has them. */
 export function hostIn({ host, address, port }: GatewayInstance): string {
   return host ?? formatHostPort(address, port);
-}
-
-/**
- * Rewrites a `Location` header that points to the instance itself into a path at the gateway, because clients may be
- * unable to reach the instance's address.
- *
- * @param outer - the prefix of the client's paths that stands for the service's prefix `inner`
- */
-export function rewriteLocation(
-  headers: readonly string[],
-  host: string,
-  { outer, inner }: { readonly outer: string; readonly inner: string },
-): readonly string[] {
-  return headers.map((value, at) => {
-    if (at % 2 === 0 || headers[at - 1]?.toLowerCase() !== 'location') return value;
-    const [, named = '', rest = ''] = /^(?:https?:)?\/\/([^/?#]*)(.*)$/i.exec(value) ?? [];
-    const defaultPort = /^https/i.test(value) ? 443 : 80;
-    const isSameHost = [host, `${host}:${defaultPort}`].some(
-      (each) => each.toLowerCase() === named.toLowerCase(),
-    );
-    const below = rest.slice(inner.length);
-    if (!isSameHost || !rest.startsWith(inner) || /^[^/?#]/.test(below)) return value;
-    // A location that starts with `//` or `/\` would name another host (open redirect).
-    return `${outer}${below.startsWith('/') ? '' : '/'}${below}`.replace(/^[/\\\t]+/, '/');
-  });
 }

@@ -1,6 +1,6 @@
 import { fieldValue } from '../../../http/field-names.ts';
 import type { OutgoingRequest } from '../../../http/forwarding/forwarder.ts';
-import { canonicalName, joinRules } from '../filters/header-rules.ts';
+import { canonicalName, isListed, joinRules } from '../filters/header-rules.ts';
 import { authHeadersOf, expandRules } from '../filters/header-variables.ts';
 import type {
   GatewayInstance,
@@ -106,7 +106,7 @@ export function hideCredentials(
 ): HeaderChanges['revise'] {
   if (places.length + hidden.length === 0) return undefined;
   return (name, value) => {
-    if (hidden.includes(name) || hidden.includes(canonicalName(name))) return undefined;
+    if (isListed(hidden, canonicalName(name))) return undefined;
     if (name === 'cookie') return cookiesWithoutTokens(value, places) || undefined;
     if (name !== 'referer') return value;
     // Remove tokens from `Referer` too, because the referring page may have been opened with a token in its URL.

@@ -6,6 +6,7 @@ import { compileFilters } from '../filters/compile-filters.ts';
 import type { ApiVersion, GatewayRoute, GatewayService, RouteGuards, RouteTarget } from '../gateway-route.ts';
 import type { GatewaySettings, PolicySettings, RouteSettings } from '../gateway-settings.ts';
 import { parseTokenLocation } from '../guards/token-locations.ts';
+import { segmentCount } from '../proxy/request-target.ts';
 import { compileRewrite } from './path-rewrite.ts';
 import type { RouteMatch } from './route-match.ts';
 import { listOf, parseOrThrow, readRateLimit, readTimeout } from './units.ts';
@@ -41,6 +42,8 @@ export function compileRoute(
     strip: (route.strip === true && isPrefix) || route.redirect?.endsWith('/*') === true ? path : '',
     ...(route.rewrite === undefined ? {} : { rewrites: compileRewrite(route) }),
     ...(route.hostHeader === undefined ? {} : { hostHeader: route.hostHeader }),
+    ...(route.mapPaths === true ? { mapsPaths: true } : {}),
+    authorizedSegments: isPrefix && filters?.forwardAuth === undefined ? segmentCount(path) : Infinity,
     allowsEncodedSlashes: route.allowEncodedSlashes ?? false,
     ...(route.keepSlashes === true ? { keepsSlashes: true } : {}),
     ...(timeout === undefined && serviceTimes.length === 0 ? { grpcTimeoutMs: GRPC_TIMEOUT_MS } : {}),

@@ -1,9 +1,16 @@
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { durationWithin } from '../../../lib/text/duration.ts';
 import { AddressList } from '../filters/address-list.ts';
-import { compileHeaders, isCredential } from '../filters/header-rules.ts';
+import {
+  canonicalName,
+  compileHeaders,
+  headerVariablesIn,
+  isCredential,
+  isListed,
+} from '../filters/header-rules.ts';
 import type { GatewayRoute, GatewayService, HttpsRules, RouteTable } from '../gateway-route.ts';
 import type { GatewaySettings, HttpsSettings, RouteSettings, ServiceSettings } from '../gateway-settings.ts';
+import { settingsWarnings } from '../settings/checking/settings-warnings.ts';
 import { compileBypassCheck } from './bypass-check.ts';
 import { compileRoute, nameOf } from './compile-route.ts';
 import type { IndexedRoute } from './path-tree.ts';
@@ -68,7 +75,7 @@ export function* compileSteps(
     yield;
   }
   yield* index.settle();
-  for (const [name, headers] of authHeadersByService(routes.values()))
+  for (const [name, headers] of authHeadersByService(routes.values(), serviceOf))
     services.set(name, { ...serviceOf(name), authHeaders: [...headers].toSorted() });
   const findBypassed = yield* compileBypassCheck(routes.values());
   const table: RouteTable = {
@@ -76,6 +83,7 @@ export function* compileSteps(
     find: (request): GatewayRoute | undefined => index.find(request),
     ...(findBypassed !== undefined && { findBypassed }),
     routes: Array.from(routes.values(), ({ route }) => route),
+    findWarnings: () => settingsWarnings(settings, table),
     versioned: index.versioned,
     serviceOf,
     trustedProxies: settings.trustedProxies ?? [],
@@ -90,17 +98,25 @@ export function* compileSteps(
 }
 
 /**
- * Collects the headers that forward authentication sets for each service. A service trusts them on whichever route they
- * arrive, so its other routes must remove them too.
+ * Collects the headers that forward authentication sets for each service, and those that header rules derive from them.
+ * A service trusts them on whichever route they arrive, so its other routes must remove them too.
  */
-function authHeadersByService(routes: Iterable<IndexedRoute>): ReadonlyMap<string, ReadonlySet<string>> {
+function authHeadersByService(
+  routes: Iterable<IndexedRoute>,
+  serviceOf: (name: string) => GatewayService,
+): ReadonlyMap<string, ReadonlySet<string>> {
   const found = new Map<string, Set<string>>();
   for (const { route } of routes) {
-    const { forwardAuth, mirrors = [] } = route.filters ?? {};
+    const { forwardAuth, requestHeaders, mirrors = [] } = route.filters ?? {};
     if (forwardAuth === undefined) continue;
-    for (const name of [...forwardAuth.headers.filter((each) => !isCredential(each)), ...PATH_OVERRIDES])
-      for (const { service } of [...route.targets, ...mirrors])
-        found.set(service, (found.get(service) ?? new Set<string>()).add(name));
+    for (const { service } of [...route.targets, ...mirrors]) {
+      const derived = [requestHeaders, serviceOf(service).requestHeaders]
+        .flatMap(headerVariablesIn)
+        .filter(([read]) => isListed(forwardAuth.headers, canonicalName(read)))
+        .map(([, written]) => canonicalName(written));
+      for (const name of [...forwardAuth.headers, ...derived, ...PATH_OVERRIDES])
+        if (!isCredential(name)) found.set(service, (found.get(service) ?? new Set<string>()).add(name));
+    }
   }
   return found;
 }

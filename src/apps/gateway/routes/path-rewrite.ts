@@ -5,7 +5,14 @@
 
 import type { GatewayRoute, RewriteRule } from '../gateway-route.ts';
 import type { RouteSettings } from '../gateway-settings.ts';
-import { pathWithSlashes, readTarget, type RequestTarget } from '../proxy/request-target.ts';
+import {
+  pathWithSlashes,
+  readTarget,
+  type RequestTarget,
+  segmentCount,
+  withoutSegments,
+  withPlainSegments,
+} from '../proxy/request-target.ts';
 import { normalPath } from './route-match.ts';
 
 /** A placeholder such as `{id}`. */
@@ -24,6 +31,8 @@ export interface ServiceTarget {
 /** The parts of a path that a pattern has matched. */
 interface PathMatch {
   readonly captures: ReadonlyMap<string, string>;
+  /** The captures as the client spelled them. */
+  readonly spelled: ReadonlyMap<string, string>;
   /** The path up to the pattern's `/*`. */
   readonly prefix: string;
 }
@@ -42,10 +51,11 @@ export function compileRewrite({ path = '/*', rewrite = [] }: RouteSettings): re
 }
 
 /** Returns what a route's service gets for a request, or the reason why the request is ambiguous. */
-export function serviceTargetOf(route: GatewayRoute, target: RequestTarget): ServiceTarget | string {
+export function serviceTargetOf(route: GatewayRoute, asked: RequestTarget): ServiceTarget | string {
+  const target = withPlainSegments(asked, route.authorizedSegments ?? 0);
   if (route.rewrites !== undefined)
     for (const rule of route.rewrites) {
-      const match = matchPath(rule.from, target.path);
+      const match = matchPath(rule.from, target.path, target.spelled);
       if (match !== undefined) return rewrite(rule, match, route, target);
     }
   const rest = restOf(route, target, route.strip);
@@ -85,21 +95,25 @@ function rewrite(
   const read = readTarget(inner || '/');
   if (read.kind === 'bad' || read.path !== (inner || '/')) return 'the rewritten path would be ambiguous';
   const search = query === '' ? target.search : joinQueries(fillQuery(query, match), target.search);
-  if (!to.endsWith('/*')) return { url: `${inner}${search}`, outer: '', inner: '' };
+  const spelled = fill(to, { captures: match.spelled });
+  if (!to.endsWith('/*')) return { url: `${spelled}${search}`, outer: '', inner: '' };
   const rest = restOf(route, target, match.prefix);
-  return rest === undefined ? MIXED : { url: `${inner}${rest}${search}`, outer: match.prefix, inner };
+  return rest === undefined ? MIXED : { url: `${spelled}${rest}${search}`, outer: match.prefix, inner };
 }
 
 function restOf({ keepsSlashes }: GatewayRoute, target: RequestTarget, prefix: string): string | undefined {
-  return keepsSlashes === true ? pathWithSlashes(target, prefix) : target.path.slice(prefix.length);
+  if (keepsSlashes === true) return pathWithSlashes(target, prefix);
+  return target.spelled === undefined
+    ? target.path.slice(prefix.length)
+    : withoutSegments(target.spelled, segmentCount(prefix));
 }
 
-function matchPath(pattern: string, path: string): PathMatch | undefined {
+function matchPath(pattern: string, path: string, spelledPath: string = path): PathMatch | undefined {
   const isPrefix = pattern.endsWith('/*');
   const wanted = withoutWildcard(pattern).split('/');
   const segments = path.split('/', wanted.length + 1);
   if (segments.length < wanted.length || (!isPrefix && segments.length > wanted.length)) return undefined;
-  const captures = new Map<string, string>();
+  const [captures, spelled] = [new Map<string, string>(), new Map<string, string>()];
   for (const [at, each] of wanted.entries()) {
     const segment = segments[at] ?? '';
     const [before = '', name, after = ''] = each.split(PLACEHOLDER);
@@ -112,12 +126,19 @@ function matchPath(pattern: string, path: string): PathMatch | undefined {
     if (captured === '' || captured.slice(-2).includes('%')) return undefined;
     if (!segment.startsWith(before) || !segment.endsWith(after)) return undefined;
     captures.set(name, captured);
+    const bytes = bytesOf(spelledPath.split('/', at + 1)[at] ?? '');
+    spelled.set(name, bytes.slice(bytesOf(before).length, bytes.length - bytesOf(after).length).join(''));
   }
-  return { captures, prefix: segments.slice(0, wanted.length).join('/') };
+  return { captures, spelled, prefix: segments.slice(0, wanted.length).join('/') };
+}
+
+/** Splits a segment into its characters and percent-escapes, which correspond in all spellings of it. */
+function bytesOf(segment: string): readonly string[] {
+  return segment.match(/%..|./g) ?? [];
 }
 
 /** Returns a pattern without its `/*`, and with the captured text for its placeholders. */
-function fill(pattern: string, { captures }: PathMatch): string {
+function fill(pattern: string, { captures }: Pick<PathMatch, 'captures'>): string {
   return withoutWildcard(pattern).replaceAll(PLACEHOLDER, (_, name: string) => captures.get(name) ?? '');
 }
 

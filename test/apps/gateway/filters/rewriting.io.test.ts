@@ -134,3 +134,77 @@ test('header rules expand variables once, from values that clients cannot use to
   for (const text of [answer, await ask('/closed')])
     expect(text).toMatch(/x-id: (\S{36})\r\n.*x-request-id: \1\r\n/s);
 });
+
+/** Starts a gateway whose service returns its URL, and the request's `x-location` and `x-cookie` as response headers. */
+async function startMapping(): Promise<{ readonly url: string; readonly instance: string }> {
+  const instance = await startInstance(({ url, headers }, response) => {
+    const [location = '/', cookie = 'a=1'] = [headers['x-location'], headers['x-cookie']];
+    response.writeHead(200, { location: String(location), 'set-cookie': cookie, 'x-url': url }).end();
+  });
+  const url = await startBySettings({
+    routes: [
+      { path: '/docs/*', to: 'below', strip: true },
+      { path: '/manual/*', to: 'whole', rewrite: '/app/*', mapPaths: true },
+      { path: '/wiki/*', to: 'whole', strip: true, mapPaths: true },
+      { path: '/u/*', to: 'whole', rewrite: [{ from: '/u/{id}', to: '/users/{id}' }] },
+      { path: '/t/*', to: 'whole', rewrite: [{ from: '/t/{tenant}/*', to: '/*' }], mapPaths: true },
+      { path: '/health', to: 'whole' },
+      { path: '/files/*', to: 'whole' },
+      { path: '/guarded/*', to: 'whole', forwardAuth: { to: 'below', timeout: '1m' } },
+    ],
+    services: { below: { urls: [`${instance}/app`] }, whole: { urls: [instance] } },
+  });
+  return { url, instance };
+}
+
+async function responseHeader(
+  url: string,
+  path: string,
+  name: string,
+  sent = '',
+): Promise<string | undefined> {
+  const client = new PlainClient(url).send(`GET ${path} HTTP/1.0\r\nHost: a.example\r\n${sent}\r\n`);
+  return new RegExp(`^${name}: (.*)$`, 'im').exec(await client.untilClosed())?.[1];
+}
+
+test("a Location comes back under the public path, and with mapPaths so does a cookie's path", async () => {
+  const { url, instance } = await startMapping();
+  for (const [path, location, expected = location] of [
+    ['/docs/a', 'https://a.example/app/a/?b#c', 'https://a.example/docs/a/?b#c'],
+    ['/docs/a', `${instance}/app/a/`, '/docs/a/'],
+    ['/docs/a', 'http://a.example/login'],
+    ['/docs/a', 'http://b.example/app/a'],
+    ['/docs/a', '/app/a'],
+    ['/manual/a', '/app/a', '/manual/a'],
+    ['/manual/a', 'app/a'],
+    ['/wiki/a', 'http://a.example/b', 'http://a.example/wiki/b'],
+    ['/wiki/a', 'http://a.example/wiki/b'],
+    ['/wiki/a', `${instance}/wiki/b`, '/wiki/b'],
+    ['/u/1', 'http://a.example/users/2', 'http://a.example/u/2'],
+    ['/files/a', 'http://a.example'],
+  ] as const)
+    expect(await responseHeader(url, path, 'location', `x-location: ${location}\r\n`)).toBe(expected);
+  for (const [path, cookie, expected = cookie] of [
+    ['/docs/a', 'a=1; Path=/app'],
+    ['/manual/a', 'a=1; path=/app/b; Secure', 'a=1; path=/manual/b; Secure'],
+    ['/manual/a', 'a=1; Path=/'],
+    ['/wiki/a', 'a=1; Path=/', 'a=1; Path=/wiki'],
+    ['/wiki/a', '__Host-a=1; Path=/'],
+    ['/t/x;Domain=y/a', 'a=1; Path=/', 'a=1; Path=/t/x%3BDomain=y'],
+  ] as const)
+    expect(await responseHeader(url, path, 'set-cookie', `x-cookie: ${cookie}\r\n`)).toBe(expected);
+});
+
+test("percent-escapes keep the client's spelling, except letters in the segments that were authorized", async () => {
+  const { url } = await startMapping();
+  for (const [path, expected] of [
+    ['/files/%7e%c3%A4%41%2e', '/files/%7e%c3%A4%41%2e'],
+    ['/%64ocs//x/%2e%2E/%7Ea', '/app/%7Ea'],
+    ['/manual/%c3%a4', '/app/%c3%a4'],
+    ['/u/%7e%c3%a4', '/users/%7e%c3%a4'],
+    ['/%68ealth', '/health'],
+    ['/%66iles/%61', '/files/%61'],
+    ['/guarded/%61%7e%c3%a4', '/guarded/a%7e%c3%a4'],
+  ] as const)
+    expect(await responseHeader(url, path, 'x-url')).toBe(expected);
+});

@@ -68,10 +68,10 @@ test('a 2xx admits the request with the listed headers, which no client can forg
     `${FORGED}Connection: Remote-User, x-user\r\nAuthorization: forged\r\n`,
   );
   expect(answer.match(/^(?:set-cookie|cache-control): .*$/gim)).toEqual([
-    'set-cookie: app=1',
     'Set-Cookie: a=1',
     'Set-Cookie: b=2',
     'Cache-Control: private',
+    'set-cookie: app=1',
   ]);
   expect(answer).toMatch(/ 200 .*\r\n\r\nhi$/s);
   expect(served[0]?.headers).toMatchObject({ 'remote-user': '{{host}}', 'x-user': '{{host}}' });

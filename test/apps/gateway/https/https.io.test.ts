@@ -73,7 +73,7 @@ test('a gateway with a certificate serves HTTPS, and redirects plain HTTP reques
   const sent = await ask('/a//b/%41%C3%A4?c=1&d=%20');
   expect([sent.status, sent.headers.get('location')]).toEqual([
     308,
-    `https://127.0.0.1:${port}/a//b/A%C3%A4?c=1&d=%20`,
+    `https://127.0.0.1:${port}/a//b/%41%C3%A4?c=1&d=%20`,
   ]);
   expect(sent.headers.has('strict-transport-security')).toBe(false);
   expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).toMatch(

@@ -257,6 +257,7 @@ test('a route gets all defaults, and later policies override earlier ones', () =
     allowsEncodedSlashes: false,
     timeoutMs: 15_000,
     bodyBytesMax: Infinity,
+    authorizedSegments: 1,
     guards: { auth: [], roles: [], scopes: [], limits: [], origins: [] },
   };
   expect(routes).toEqual([

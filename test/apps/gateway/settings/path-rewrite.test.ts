@@ -34,7 +34,7 @@ test.each<readonly [RouteSettings, string, string]>([
   [V2, '/api//a/../b', '/v2/b'],
   [V2, '/api/%2e%2e/admin', 'unknown'],
   [V2, '/api/a%2Fb', 'refused'],
-  [{ ...V2, allowEncodedSlashes: true }, '/api/a%2fb', '/v2/a%2Fb'],
+  [{ ...V2, allowEncodedSlashes: true }, '/api/a%2fb', '/v2/a%2fb'],
   [{ ...V2, allowEncodedSlashes: true }, '/api/..%2Fadmin', 'refused'],
   [{ ...V2, keepSlashes: true }, '/api/a//b', '/v2/a//b'],
   [{ path: '/api/*', rewrite: '/*' }, '/api?x', '/?x'],
@@ -76,8 +76,10 @@ test('no request leaves the prefix to which it is rewritten', () => {
     fc.property(text, text, (name, rest) => {
       const path = rewritten(route, `/x${name}x/${rest}`) ?? '';
       if (!path.startsWith('/safe')) return;
-      expect(readTarget(path)).toMatchObject({ path });
-      expect(new URL(path.replaceAll(/%2F|%5C/g, '/'), 'http://a').pathname).toMatch(/^\/safe\//);
+      expect(readTarget(path)).toSatisfy(
+        (read: ReturnType<typeof readTarget>) => read.kind === 'good' && (read.spelled ?? read.path) === path,
+      );
+      expect(new URL(path.replaceAll(/%2F|%5C/gi, '/'), 'http://a').pathname).toMatch(/^\/safe\//);
     }),
   );
 });

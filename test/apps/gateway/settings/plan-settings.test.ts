@@ -52,6 +52,7 @@ test('a plan lists the changes, and warns about suspicious configuration', () =>
     ended: ['/e/*'],
     starredOrigins: ['https://shop-*.example.com'],
     variables: [],
+    warnings: [],
     withoutInstances: ['a-next', 'e', 'products'],
     failedSamples: [
       { request: 'GET /a/1', expected: 'b', reached: 'a 95 %, a-next 5 %' },
@@ -117,6 +118,36 @@ test('a plan reports variables in the syntax of other gateways, which are not su
     '${1}',
     '{{id}}',
     '$remote_addr',
+  ]);
+});
+
+test('a plan warns of what cannot do what it says, with the right spelling', () => {
+  const set = {
+    a: '{{clientIp}} $remote_addr $http_x_tenant {{ host }} {{nothing}}',
+    b: '{{header.X-Real-IP}}',
+    c: '{{header.Remote-User}}',
+    'x-*': '{{uri}} {{header.accept}}',
+  };
+  const draft: GatewaySettings = {
+    routes: [
+      { path: '/a', to: 'app', requestHeaders: { set, remove: ['x-*-id', 'y-*'] } },
+      { path: '/b', to: 'app', forwardAuth: { to: 'auth', path: '/?rd={{uri}}', headers: 'Remote-*' } },
+    ],
+    services: { app: { requestHeaders: { set: { 'x-user': '{{header.Remote-User}}' } } } },
+    errorPages: { 404: '<p>{{status}} {{requestID}}' },
+  };
+  expect(planSettings({}, draft, []).warnings).toEqual([
+    'sent literally: {{clientIp}}; write {{clientAddress}}',
+    'sent literally: $remote_addr; write {{clientAddress}}',
+    'sent literally: $http_x_tenant; write {{header.x-tenant}}',
+    'sent literally: {{ host }}; write {{host}}',
+    expect.stringContaining('{{nothing}}; headers have {{clientAddress}}, '),
+    expect.stringContaining('{{uri}}; `forwardAuth` has no variables'),
+    'sent literally: {{requestID}}; write {{requestId}}',
+    expect.stringMatching(/^always empty: ..header.X-Real-IP.*write ..clientAddress/),
+    expect.stringMatching(/^always empty: ..header.Remote-User.. in c of the route \/a/),
+    expect.stringContaining('not a wildcard: x-*-id'),
+    expect.stringContaining('not a wildcard: x-*;'),
   ]);
 });
 

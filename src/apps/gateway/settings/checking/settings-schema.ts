@@ -119,6 +119,7 @@ const route = {
   rewrite: Type.Union([form.pathTemplate, Type.Array(Type.Object(rewriteRule, STRICT), { minItems: 1 })], {
     description: 'a path such as `/v2/*`, or a list of rules with `from` and `to`',
   }),
+  mapPaths: flag,
   hostHeader: form.hostHeader,
   allowEncodedSlashes: flag,
   keepSlashes: flag,

@@ -1,0 +1,90 @@
+/** Maps the paths in a service's response back to those that clients use: the reverse of `strip`, `rewrite` and `urls`. */
+
+import { fieldValue } from '../../../http/field-names.ts';
+import type { Fields } from '../../../http/message.ts';
+import { formatHostPort } from '../../../lib/text/format-host-port.ts';
+import type { GatewayInstance, GatewayRoute, GatewayService } from '../gateway-route.ts';
+import { clientPathsOf, type ServiceTarget } from '../routes/path-rewrite.ts';
+import type { ProxyContext } from './proxy-context.ts';
+import { hostIn } from './response-headers.ts';
+
+/** How a request was forwarded. */
+export interface ForwardedPath {
+  readonly visit: ProxyContext;
+  readonly route: GatewayRoute;
+  readonly service: GatewayService;
+  readonly instance: GatewayInstance;
+  readonly target: ServiceTarget;
+}
+
+const LOCATION = /^((?:https?:)?\/\/([^/?#]*))?([^?#]*)(.*)$/is;
+const COOKIE_PATH = /(;\s*path\s*=\s*)(\/[^;\s]*)/gi;
+
+/** Whether a response may have anything for `withPublicPaths` to map. */
+export function mayHavePaths(fields: Fields, { mapsPaths }: GatewayRoute): boolean {
+  return mapsPaths === true || fieldValue(fields, 'location') !== undefined;
+}
+
+/** Returns a response's headers with the client's paths in `Location` and, if the route has `mapPaths`, in cookies. */
+export function withPublicPaths(fields: Fields, forwarded: ForwardedPath): Fields {
+  return fields.map((value, at) => {
+    const name = at % 2 === 0 ? '' : fields[at - 1]?.toLowerCase();
+    if (name === 'location') return publicLocation(value, forwarded);
+    return name === 'set-cookie' && forwarded.route.mapsPaths === true
+      ? publicCookie(value, forwarded)
+      : value;
+  });
+}
+
+function publicLocation(location: string, forwarded: ForwardedPath): string {
+  const { visit, route, service, instance } = forwarded;
+  const [, origin = '', host, path = '', rest = ''] = LOCATION.exec(location) ?? [];
+  const withoutPort = (text: string): string =>
+    text.toLowerCase().replace(/^https/i.test(origin) ? /:443$/ : /:80$/, '');
+  const namesAny = (...hosts: readonly (string | undefined)[]): boolean =>
+    hosts.some((each) => each !== undefined && host !== undefined && withoutPort(each) === withoutPort(host));
+  const isPublicHost = namesAny(visit.call.head.authority, visit.facts.forwardedHost);
+  const address = formatHostPort(instance.address, instance.port);
+  const isMapped =
+    host === undefined
+      ? route.mapsPaths === true && path.startsWith('/')
+      : isPublicHost || namesAny(route.hostHeader ?? service.hostHeader, hostIn(instance), address);
+  const mapped = isMapped ? publicPath(path || '/', forwarded) : undefined;
+  if (mapped === undefined) return location;
+  if (isPublicHost) return mapped === (path || '/') ? location : `${origin}${mapped}${rest}`;
+  // Clients may be unable to reach the instance. A path that starts with `//` or `/\` would name another host.
+  return `${mapped.replace(/^[/\\\t]+/, '/')}${rest}`;
+}
+
+function publicCookie(cookie: string, forwarded: ForwardedPath): string {
+  // Browsers accept such a cookie only with the path `/`.
+  if (/^__Host-/i.test(cookie)) return cookie;
+  return cookie.replaceAll(COOKIE_PATH, (_, attribute: string, path: string) => {
+    const mapped = publicPath(path, forwarded) ?? path;
+    // A cookie for `/docs/` would not be sent to `/docs`, which is the service's `/` too.
+    const trimmed = path === '/' ? mapped.replace(/(?<=.)\/$/, '') : mapped;
+    // A captured segment comes from the client, and must not add attributes.
+    return `${attribute}${trimmed.replaceAll(';', '%3B')}`;
+  });
+}
+
+/** Returns the client's path for a path of the service; undefined if it is neither below the base path nor public. */
+function publicPath(path: string, { visit, route, instance, target }: ForwardedPath): string | undefined {
+  const inner = `${instance.basePath ?? ''}${target.inner}`;
+  const outerPrefix = visit.facts.forwardedPrefix.replace(/\/$/, '');
+  const isInner = isBelow(path, inner);
+  // If a path is below both a public prefix and the service's, the longer one decides.
+  const isPublic = (prefix: string): boolean =>
+    prefix !== '' && isBelow(path, prefix) && (!isInner || prefix.length >= inner.length);
+  if (isPublic(`${outerPrefix}${target.outer}`) || isPublic(target.outer)) return path;
+  if (!isInner) return undefined;
+  const below = path.slice(inner.length);
+  const isPrefixReplaced = route.rewrites === undefined || target.outer !== '' || target.inner !== '';
+  const outer = isPrefixReplaced ? `${target.outer}${below}` : (clientPathsOf(route, below).at(-1) ?? below);
+  // What the gateway has not changed is for a proxy in front of it to map.
+  return outer === path ? path : `${outerPrefix}${outer}` || '/';
+}
+
+function isBelow(path: string, prefix: string): boolean {
+  return path === prefix || path.startsWith(`${prefix}/`);
+}
