@@ -189,6 +189,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions, true>> = {
   password: true,
   anonymous: true,
   onBehalfOf: true,
+  currentToken: true,
 };
 
 /**
@@ -199,7 +200,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions, true>> = {
 export function clientSettings(options: ClientOptions): ClientSettings {
   checkOptionNames(options, { call: 'connect()', known: KNOWN_OPTIONS });
   const { tls: _, token: _token, tokenFile: _file, user: _user, password: _password, ...settable } = options;
-  const { anonymous: _anonymous, onBehalfOf: _onBehalfOf, ...others } = settable;
+  const { anonymous: _anonymous, onBehalfOf: _onBehalfOf, currentToken: _currentToken, ...others } = settable;
   const endpoints = parseEndpoints(endpointsOf(options));
   const given = Object.fromEntries(Object.entries(others).filter(([, value]) => value !== undefined));
   const settings: ClientSettings = { ...DEFAULTS, ...given, endpoints, access: OPEN_ACCESS };

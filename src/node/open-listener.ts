@@ -72,6 +72,7 @@ function routesOf(node: ListenerDependencies): readonly HttpRoute[] {
     setCut: config.allowFaults ? (cut) => peers.setCut(cut) : undefined,
     logins: {
       records: () => view.records,
+      admit: (request) => auth.admit(request, callerOf(request, node)),
       catchUp,
       onFailed: (user, remoteAddress) => {
         metrics.failedLogins++;

@@ -27,6 +27,7 @@ import { EdgeRegistration } from './server/edges.ts';
 import { ETCD_LIMITS, type EtcdLimits } from './server/etcd-limits.ts';
 import { GrpcDispatcher } from './server/grpc-dispatcher.ts';
 import { JsonGateway } from './server/json-gateway.ts';
+import type { RenewLogin } from './server/login-renewals.ts';
 import { NodeView } from './server/node-view.ts';
 import { RunningCalls } from './server/running-calls.ts';
 import { statusPage } from './server/status-pages.ts';
@@ -39,6 +40,8 @@ export interface EtcdOptions extends ServeOptions {
   readonly readPage?: ServedNode['readPage'];
   /** Logs in a cluster user by password. If omitted, password logins are rejected and callers must present tokens. */
   readonly logIn?: ServedNode['logIn'];
+  /** Renews a token from `logIn`. If omitted, such tokens expire even while they are in use. */
+  readonly renewLogin?: RenewLogin;
   /** Address of the node that this server runs alongside. Defaults to the client's first endpoint. */
   readonly node?: string | undefined;
   /** `host` or `host:port` at which clients reach the server. By default, the server detects it. */
@@ -104,7 +107,8 @@ export async function serveEtcd(options: EtcdOptions): Promise<EtcdServer> {
     options.clientCa === undefined
       ? undefined
       : new CertificateRevocations(client, { usesCommonNames: true });
-  const callers = new Callers(options.connect, limits, revocations && certifiedUser(revocations, node));
+  const certified = revocations && certifiedUser(revocations, node);
+  const callers = new Callers(options.connect, limits, certified, options.renewLogin);
   const running = new RunningCalls(callers, node, limits, onBug);
   const parts: DispatchDependencies = { calls, running, counts: new CallCounts(calls) };
   const shut = async (): Promise<void> => {

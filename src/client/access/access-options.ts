@@ -18,6 +18,12 @@ export interface AccessOptions {
   readonly tls?: boolean | TlsOptions | undefined;
   /** Token that is presented to the nodes. Defaults to the environment variable `KVORUM_TOKEN` or `KVORUM_TOKEN_FILE`. */
   readonly token?: string | undefined;
+  /**
+   * Returns the token for each connection, in place of `token`.
+   *
+   * @internal
+   */
+  readonly currentToken?: (() => string) | undefined;
   /** Sends no token, even if the environment provides one. */
   readonly anonymous?: boolean | undefined;
   /** File that contains the token. It is read for each connection. */

@@ -31,7 +31,12 @@ export function fixedToken(token: string, name: string): Credentials {
 export function fileToken(file: string): Credentials {
   // The path is resolved now, because the process may change its working directory.
   const path = resolve(file);
-  const read = (): string => bearer(textOf(readBytes(path), path), path);
+  return changingToken(() => textOf(readBytes(path), path), path);
+}
+
+/** Asks for the token for each connection. */
+export function changingToken(current: () => string, name: string): Credentials {
+  const read = (): string => bearer(current(), name);
   read();
   return { authorization: read, refused: () => false };
 }

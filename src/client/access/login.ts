@@ -17,6 +17,14 @@ export interface LoginRequest {
   readonly password: string;
   /** TTL of the login, in ms. */
   readonly ttlMs?: number | undefined;
+  /** For an etcd API server: the address of its client. Such a login is renewable. */
+  readonly client?: string | undefined;
+}
+
+/** Asks for a new token in place of a renewable one that is still valid. */
+export interface RenewalRequest {
+  readonly renew: string;
+  readonly client?: undefined;
 }
 
 /** A login is renewed when this fraction of its lifetime remains. */
@@ -28,12 +36,19 @@ const LOGIN_TIMEOUT_MS = 10_000;
 /**
  * Logs in at a node.
  *
+ * @param authorization - credentials of the server that names a `client`
  * @throws StoreError DENIED if the name or password is wrong; TOO_BUSY after too many failed attempts
  */
-export async function logIn(endpoint: string, open: OpenSocket, request: LoginRequest): Promise<LoggedIn> {
+export async function logIn(
+  endpoint: string,
+  open: OpenSocket,
+  { client, ...request }: LoginRequest | RenewalRequest,
+  authorization?: string,
+): Promise<LoggedIn> {
   const signal = AbortSignal.timeout(LOGIN_TIMEOUT_MS);
   const body = JSON.stringify(request);
-  const answer = await requestNode(endpoint, open, { method: 'POST', path: '/login', body, signal });
+  const path = client === undefined ? '/login' : `/login?client=${encodeURIComponent(client)}`;
+  const answer = await requestNode(endpoint, open, { method: 'POST', path, body, signal, authorization });
   return JSON.parse(await text(await expectOk(answer))) as LoggedIn;
 }
 

@@ -3,7 +3,14 @@ import { cleanSecret, cleanEnvironmentValue, variableOf } from '../../lib/text/c
 import { nameOf } from '../../lib/tls/pem-file.ts';
 import { ReloadingTls } from '../../lib/tls/reloading-tls.ts';
 import type { AccessOptions, TlsOptions } from './access-options.ts';
-import { type Credentials, fileToken, fixedToken, NO_CREDENTIALS, onBehalfOf } from './credentials.ts';
+import {
+  changingToken,
+  type Credentials,
+  fileToken,
+  fixedToken,
+  NO_CREDENTIALS,
+  onBehalfOf,
+} from './credentials.ts';
 import { Login } from './login.ts';
 
 /** Certificates and credentials of a client. */
@@ -59,8 +66,16 @@ function tlsOfEnvironment(): TlsOptions | undefined {
   return ca === undefined && cert === undefined && key === undefined ? undefined : { ca, cert, key };
 }
 
-function credentialsOf({ token, tokenFile, user, password, anonymous }: AccessOptions): Credentials {
+function credentialsOf({
+  token,
+  currentToken,
+  tokenFile,
+  user,
+  password,
+  anonymous,
+}: AccessOptions): Credentials {
   if (anonymous === true) return NO_CREDENTIALS;
+  if (currentToken !== undefined) return changingToken(currentToken, 'token');
   const given = [token, tokenFile, user ?? password].filter((each) => each !== undefined);
   if (given.length > 1) throw invalid('specify only one of `token`, `tokenFile`, and `user` with `password`');
   if (token !== undefined) return fixedToken(token, 'token');

@@ -3,7 +3,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { EndpointAddresses } from '../connections/endpoint-addresses.ts';
 import { atEndpoint, isRefusal } from '../connections/refused-client.ts';
 import { type ClientOptions, type ClientSettings, socketSettings } from '../options.ts';
-import { type LoggedIn, logIn, type LoginRequest } from './login.ts';
+import { type LoggedIn, logIn, type LoginRequest, type RenewalRequest } from './login.ts';
 import { closeAccess } from './node-access.ts';
 import { requestNode, type NodeRequest, type OpenSocket } from './request-node.ts';
 
@@ -21,12 +21,15 @@ export class NodeHttp {
     return requestWithCredentials(this.#settings, endpoint, request);
   }
 
-  /** Logs a user in at the first endpoint that can verify passwords. */
-  async logIn(request: LoginRequest): Promise<LoggedIn> {
+  /** Logs a user in, or renews a login, at the first endpoint that can verify passwords. */
+  async logIn(request: LoginRequest | RenewalRequest): Promise<LoggedIn> {
     let failure: unknown;
     for (const endpoint of this.#settings.endpoints) {
       try {
-        return await logIn(endpoint, this.#open, request);
+        const { credentials } = this.#settings.access;
+        const own =
+          request.client === undefined ? undefined : await credentials.authorization(endpoint, this.#open);
+        return await logIn(endpoint, this.#open, request, own);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
         failure = atEndpoint(endpoint, error);

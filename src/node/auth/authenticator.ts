@@ -8,6 +8,7 @@ import { ANONYMOUS } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { Permissions } from '../../core/replica/shared/permissions.ts';
 import { binaryText } from '../../lib/base/binary-string.ts';
+import { LOGIN_TOKEN } from '../../lib/passwords/login-claims.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
 import { rewordStored } from '../../lib/text/reword-stored.ts';
 import type { Identity } from '../../lib/tls/identity.ts';
@@ -17,7 +18,6 @@ import type { Refusal } from '../http/http.ts';
 import {
   isEqualInConstantTime,
   isValidSearchToken,
-  LOGIN_TOKEN,
   OPERATOR_TOKEN,
   operatorToken,
   readLogin,
@@ -44,6 +44,8 @@ export interface Caller {
 export interface Credentials extends Caller {
   /** Value of the `authorization` header. */
   readonly authorization: string | undefined;
+  /** Whether the connection is already open. It then outlives the expiry of a renewable login. */
+  readonly isOpen?: true;
 }
 
 /** The authenticated user of a connection, for as long as the credentials are valid. */
@@ -130,7 +132,7 @@ export class Authenticator {
   }
 
   #revalidate(credentials: Credentials): string | undefined {
-    const found = this.#find(credentials);
+    const found = this.#find({ ...credentials, isOpen: true });
     // Keep the client connected: without records, this node cannot know whether the credentials have changed.
     if (this.#options.records() === undefined && !('isFinal' in found)) return undefined;
     return 'user' in found ? this.#refuseFound(found) : found.refusal;
@@ -155,14 +157,14 @@ export class Authenticator {
       : `the user ${user} ${NO_ROLE}`;
   }
 
-  #find({ authorization, certificate }: Credentials): UserLookup {
+  #find({ authorization, certificate, isOpen }: Credentials): UserLookup {
     if (certificate?.problem !== undefined)
       return { refusal: `the certificate ${certificate.problem}`, isFinal: true };
     if (authorization === undefined) return this.#findByCertificate(certificate);
     const [, token = ''] = /^bearer +(\S+)\s*$/i.exec(authorization) ?? [];
     if (token === '') return { refusal: 'the header `authorization` must be `Bearer TOKEN`', isFinal: true };
     const delegated = parseDelegatedToken(token);
-    if (delegated === undefined) return this.#findByToken(token);
+    if (delegated === undefined) return this.#findByToken(token, { isOpen });
     const { user, ownToken } = delegated;
     const server = ownToken === '' ? this.#findByCertificate(certificate) : this.#findByToken(ownToken);
     if (!('user' in server)) return server;
@@ -182,7 +184,7 @@ export class Authenticator {
     return { user: `*node-${identity.nodeId}` };
   }
 
-  #findByToken(token: string): UserLookup {
+  #findByToken(token: string, { isOpen }: { readonly isOpen?: true | undefined } = {}): UserLookup {
     const records = this.#options.records()?.space(AUTH);
     if (records === undefined) return { refusal: 'this node is starting, and knows no tokens yet' };
     const secret = getSecret(records);
@@ -203,7 +205,7 @@ export class Authenticator {
           refusal:
             'the login is for another cluster, or from before authentication was enabled: log in again',
         };
-      if (login.endsWallMs <= Date.now())
+      if (login.endsWallMs <= Date.now() && (isOpen !== true || login.renewalMs === undefined))
         return { refusal: 'the login has expired: log in again', isFinal: true };
       if (getUser(records, login.user)?.since !== login.since)
         return { refusal: `the password of ${login.user} has changed since the login: log in again` };

@@ -1,19 +1,23 @@
 import type { IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
 import { performance } from 'node:perf_hooks';
+import { EDGE_SERVICE, REGISTRY_REQUESTS } from '../../core/machine/features/registry/registry-requests.ts';
+import { missingPermission } from '../../core/machine/root/auth/authorize.ts';
 import { USER_NAME_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
 import { getSecret, getUser, type UserRecord } from '../../core/machine/store/auth/auth-records.ts';
-import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
+import { ANONYMOUS, AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
-import { backoffMs } from '../../lib/base/backoff-ms.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { parseJsonFields } from '../../lib/base/parse-json.ts';
-import { setWithEviction } from '../../lib/base/set-with-eviction.ts';
-import { verifyPassword } from '../../lib/passwords/password.ts';
+import type { LoginClaims } from '../../lib/passwords/login-claims.ts';
 import { type NodeHttpResponse, type HttpRoute, refusal } from '../http/http.ts';
 import { readBody } from '../http/read-body.ts';
-import { loginToken } from './login-tokens.ts';
+import { FailedLogins } from './failed-logins.ts';
+import { loginToken, readLogin } from './login-tokens.ts';
+import { PasswordChecks } from './password-checks.ts';
+import type { WhoamiSource } from './whoami-route.ts';
 
-export interface LoginSource {
+export interface LoginSource extends Pick<WhoamiSource, 'admit'> {
   readonly records: () => RecordTree | undefined;
   /** See `AuthenticatorOptions`. */
   readonly catchUp: () => Promise<boolean>;
@@ -31,40 +35,62 @@ interface LoginRequest {
   readonly ttlMs: number;
 }
 
-/** Number of failed logins that are allowed per user and address before the backoff starts. */
-const FREE_ATTEMPTS = 3;
-const BACKOFF_MIN_MS = 1_000;
-const BACKOFF_MAX_MS = 60_000;
-/** Maximum number of (user, address) pairs whose failed logins are tracked. The oldest pairs are evicted. */
-const TRACKED_MAX = 10_000;
-
-interface LoginFailures {
-  readonly count: number;
-  readonly untilMs: number;
+/** Who logs in. */
+interface LoginOrigin {
+  /** The address by which failures are counted. */
+  readonly address: string;
+  /** Whether the login is for a client of an etcd API server, which makes it renewable. */
+  readonly isRelayed: boolean;
+  /** Whether the address is that of a server, which all its clients share. */
+  readonly isShared: boolean;
 }
 
-/** Creates the route `POST /login`, which issues a token for a user name and password. */
+interface LoginState extends LoginSource {
+  readonly failed: FailedLogins;
+  readonly passwords: PasswordChecks;
+}
+
+const UNAVAILABLE = 'this node cannot look up users right now: try another one';
+
+/**
+ * Creates the route `POST /login`, which issues a token for a user name and password. An etcd API server adds the query
+ * `client=ADDRESS`, which earlier nodes ignore, and renews such a token with the body `{ "renew": TOKEN }`.
+ */
 export function loginRoute(source: LoginSource): HttpRoute {
-  const failed = new FailedLogins();
-  return { path: '/login', methods: ['POST'], answer: (request) => logIn(request, source, failed) };
+  const state = { ...source, failed: new FailedLogins(), passwords: new PasswordChecks() };
+  return { path: '/login', methods: ['POST'], answer: (request) => logIn(request, state) };
 }
 
-async function logIn(
-  request: IncomingMessage,
-  source: LoginSource,
-  failed: FailedLogins,
-): Promise<NodeHttpResponse> {
+async function logIn(request: IncomingMessage, state: LoginState): Promise<NodeHttpResponse> {
   if (request.headers.origin !== undefined) return refusal(403, 'DENIED', 'web pages cannot log in here');
-  const wanted = parseLoginRequest(await readBody(request));
+  const body = { ...parseJsonFields(await readBody(request)) };
+  const wanted = typeof body['renew'] === 'string' ? body['renew'] : parseLoginRequest(body);
+  if (!(await state.catchUp())) return refusal(503, 'NO_LEADER', UNAVAILABLE);
+  if (typeof wanted === 'string') return renew(wanted, state);
+  const origin = await originOf(request, state);
+  return state.failed.runSerially(wanted.user, origin.address, () => check(wanted, origin, state));
+}
+
+/** Believes the address of an etcd client only from a user who may register as an etcd API server. */
+async function originOf(request: IncomingMessage, { admit, records }: LoginSource): Promise<LoginOrigin> {
   const address = request.socket.remoteAddress ?? '';
-  return failed.runSerially(wanted.user, address, () => check(wanted, address, source, failed));
+  const client = new URLSearchParams(request.url?.split('?')[1]).get('client');
+  if (client === null) return { address, isRelayed: false, isShared: false };
+  const verdict = await admit(request);
+  const [user, tree] = ['principal' in verdict ? verdict.principal.user : ANONYMOUS, records()];
+  const body = { kind: 'deregister', service: EDGE_SERVICE };
+  const isServer =
+    user !== ANONYMOUS &&
+    tree !== undefined &&
+    missingPermission(tree, user, { kind: 'command', machine: REGISTRY_REQUESTS.name, body }) === undefined;
+  const isBelieved = isServer && isIP(client) !== 0;
+  return { address: isBelieved ? client : address, isRelayed: true, isShared: !isBelieved };
 }
 
 async function check(
   { user, password, ttlMs }: LoginRequest,
-  address: string,
-  { records, catchUp, onFailed }: LoginSource,
-  failed: FailedLogins,
+  { address, isRelayed, isShared }: LoginOrigin,
+  { records, onFailed, failed, passwords }: LoginState,
 ): Promise<NodeHttpResponse> {
   const pauseMs = failed.backoffMs(user, address, performance.now());
   if (pauseMs > 0) {
@@ -72,28 +98,43 @@ async function check(
     const answer = refusal(429, 'TOO_BUSY', `too many failed logins for ${user}: try again in ${seconds} s`);
     return { ...answer, headers: { 'retry-after': String(seconds) } };
   }
-  const isUpToDate = await catchUp();
   const space = records()?.space(AUTH);
-  if (!isUpToDate || space === undefined)
-    return refusal(503, 'NO_LEADER', 'this node cannot look up users right now: try another one');
+  if (space === undefined) return refusal(503, 'NO_LEADER', UNAVAILABLE);
   const found: UserRecord | undefined = getUser(space, user);
   const secret = getSecret(space);
   // The check takes equally long for an unknown user, so its timing does not reveal which users exist.
-  const isRight = await verifyPassword(password, found?.password);
+  const { isRight, digest } = await passwords.check(user, password, found?.password);
   if (!isRight || found?.active !== true || secret === undefined) {
-    failed.failed(user, address, performance.now());
+    // One client that repeats an outdated password must not lock out the others at its address.
+    failed.failed(user, address, performance.now(), isShared ? digest : undefined);
     onFailed(user.slice(0, USER_NAME_LENGTH_MAX), address);
     return refusal(401, 'DENIED', 'the name or the password is wrong');
   }
   failed.succeeded(user, address);
+  return issue(secret, { user, since: found.since, renewalMs: isRelayed ? ttlMs : undefined }, ttlMs);
+}
+
+function renew(token: string, { records }: LoginSource): NodeHttpResponse {
+  const space = records()?.space(AUTH);
+  if (space === undefined) return refusal(503, 'NO_LEADER', UNAVAILABLE);
+  const secret = getSecret(space);
+  const login = secret && readLogin(secret, token);
+  if (secret === undefined || login?.renewalMs === undefined)
+    return refusal(401, 'DENIED', 'only the login of an etcd client can be renewed');
+  const user = getUser(space, login.user);
+  if (login.endsWallMs <= Date.now() || user?.since !== login.since || !user.active)
+    return refusal(401, 'DENIED', 'the login has expired or was revoked: log in again');
+  return issue(secret, login, login.renewalMs);
+}
+
+function issue(secret: Uint8Array, claims: Omit<LoginClaims, 'endsWallMs'>, ttlMs: number): NodeHttpResponse {
   const endsWallMs = Date.now() + ttlMs;
-  const token = loginToken(secret, { user, endsWallMs, since: found.since });
-  return { status: 200, body: { user, token, endsAt: new Date(endsWallMs).toISOString() } };
+  const token = loginToken(secret, { ...claims, endsWallMs });
+  return { status: 200, body: { user: claims.user, token, endsAt: new Date(endsWallMs).toISOString() } };
 }
 
 /** @throws StoreError BAD_REQUEST */
-function parseLoginRequest(text: string): LoginRequest {
-  const body = { ...parseJsonFields(text) };
+function parseLoginRequest(body: Readonly<Record<string, unknown>>): LoginRequest {
   const { user, password, ttlMs = LOGIN_TTL_MS, ...rest } = body;
   const isTime = typeof ttlMs === 'number' && ttlMs >= LOGIN_MIN_MS && ttlMs <= LOGIN_MAX_MS;
   if (typeof user !== 'string' || typeof password !== 'string' || !isTime || Object.keys(rest).length > 0) {
@@ -102,48 +143,4 @@ function parseLoginRequest(text: string): LoginRequest {
     throw new StoreError('BAD_REQUEST', message);
   }
   return { user: user.normalize('NFC'), password, ttlMs };
-}
-
-/**
- * Login rate limiting: slows password guessing with exponential backoff. The backoff is per user and address, so that
- * failures from other addresses cannot lock a user out.
- */
-class FailedLogins {
-  readonly #failures = new Map<string, LoginFailures>();
-  /** The latest pending attempt of each user and address. */
-  readonly #pending = new Map<string, Promise<unknown>>();
-
-  /** Runs the login attempts of one user and address in sequence. Concurrent attempts would all bypass the backoff. */
-  runSerially<Result>(user: string, address: string, attempt: () => Promise<Result>): Promise<Result> {
-    const key = keyOf(user, address);
-    const result = (this.#pending.get(key) ?? Promise.resolve()).then(attempt);
-    const over = result.then(ignore, ignore).then(() => {
-      if (this.#pending.get(key) === over) this.#pending.delete(key);
-    });
-    this.#pending.set(key, over);
-    return result;
-  }
-
-  /** Returns the remaining backoff before the next attempt is accepted, in ms. */
-  backoffMs(user: string, address: string, nowMs: number): number {
-    return Math.max(0, (this.#failures.get(keyOf(user, address))?.untilMs ?? 0) - nowMs);
-  }
-
-  failed(user: string, address: string, nowMs: number): void {
-    const key = keyOf(user, address);
-    const count = (this.#failures.get(key)?.count ?? 0) + 1;
-    const pauseMs =
-      count <= FREE_ATTEMPTS ? 0 : backoffMs(count - FREE_ATTEMPTS - 1, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
-    setWithEviction(this.#failures, key, { count, untilMs: nowMs + pauseMs }, TRACKED_MAX);
-  }
-
-  succeeded(user: string, address: string): void {
-    this.#failures.delete(keyOf(user, address));
-  }
-}
-
-function ignore(): void {}
-
-function keyOf(user: string, address: string): string {
-  return `${address} ${user}`;
 }

@@ -1,36 +1,21 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { encodeClaims, LOGIN_TOKEN, type LoginClaims, readClaims } from '../../lib/passwords/login-claims.ts';
 
-/** The claims in a login token. */
-export interface Login {
-  readonly user: string;
-  /** Wall-clock time at which the login expires, in ms since the Unix epoch. */
-  readonly endsWallMs: number;
-  /** The `since` field of the user's record at login. When that field changes, all earlier logins become invalid. */
-  readonly since: number;
-}
-
-/** Prefix of a login token. Every node can verify the token, since all nodes share the secret. */
-export const LOGIN_TOKEN = 'kvl_';
 /** Prefix of the token that a node stores in its directory, for operators who can read its disk. */
 export const OPERATOR_TOKEN = 'kvo_';
 /** Name of the file with the operator token. */
 export const OPERATOR_FILE = 'operator-token';
 
-export function loginToken(secret: Uint8Array, { user, endsWallMs, since }: Login): string {
-  const said = Buffer.from(JSON.stringify([user, endsWallMs, since])).toString('base64url');
+export function loginToken(secret: Uint8Array, claims: LoginClaims): string {
+  const said = encodeClaims(claims);
   return `${LOGIN_TOKEN}${said}.${signatureOf(secret, said)}`;
 }
 
 /** Verifies and parses a login token; undefined if no node of this cluster has issued it. */
-export function readLogin(secret: Uint8Array, token: string): Login | undefined {
+export function readLogin(secret: Uint8Array, token: string): LoginClaims | undefined {
   const [said = '', signature = ''] = token.slice(LOGIN_TOKEN.length).split('.', 2);
   if (!isEqualInConstantTime(signature, signatureOf(secret, said))) return undefined;
-  const [user, endsWallMs, since] = JSON.parse(Buffer.from(said, 'base64url').toString()) as [
-    string,
-    number,
-    number,
-  ];
-  return { user, endsWallMs, since };
+  return readClaims(token);
 }
 
 export function operatorToken(secret: Uint8Array): string {

@@ -3,9 +3,9 @@ import { getUser, readAuth } from '../../core/machine/store/auth/auth-records.ts
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
+import { LOGIN_TOKEN } from '../../lib/passwords/login-claims.ts';
 import { type HttpRoute, refusal } from '../http/http.ts';
 import { refusalBy, type AuthenticationResult } from './authenticator.ts';
-import { LOGIN_TOKEN } from './login-tokens.ts';
 
 export interface WhoamiSource {
   readonly clusterId: string;

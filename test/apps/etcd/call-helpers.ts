@@ -23,7 +23,8 @@ export function contextOf(client: Client, timeoutMs = 30_000): CallContext {
   let last = 0;
   return {
     client,
-    caller: { token: '' },
+    address: '127.0.0.1',
+    credentials: { token: '' },
     hasToken: false,
     node: {
       client,

@@ -21,7 +21,7 @@ test('the JSON gateway accepts the paths of earlier versions, and explains inval
     cutStream: await answerOf('/v3/lease/keepalive', '{"ID": "5"'),
   }).toMatchInlineSnapshot(`
     {
-      "cutStream": "200 {"error":{"grpc_code":3,"http_code":400,"message":"unexpected EOF","http_status":"Bad Request"}}",
+      "cutStream": "400 {"error":{"grpc_code":3,"http_code":400,"message":"unexpected EOF","http_status":"Bad Request"}}",
       "earlier": "200 {"header":{"cluster_id":"3384639257958878","member_id":"1","revision":"7","raft_term":"1"},"kvs":[{}],"count":"1"}",
       "fromPage": "403 {"error":"etcdserver: requests from web pages are refused","message":"etcdserver: requests from web pages are refused","code":7}",
       "long": "400 {"error":"etcdserver: request is too large","message":"etcdserver: request is too large","code":3}",

@@ -50,18 +50,19 @@ test('an election has one leader at a time, which observers follow', async () =>
   expect((await etcd.json('/v3/election/leader', { name })).body.message).toBe('election: no leader');
   const seen: string[] = [];
   const leaving = new AbortController();
-  const watched = await fetch(new URL('/v3/election/observe', etcd.server.url), {
+  const watched = fetch(new URL('/v3/election/observe', etcd.server.url), {
     method: 'POST',
     body: JSON.stringify({ name }),
     signal: leaving.signal,
   });
   const reading = (async () => {
-    for await (const chunk of watched.body!)
+    for await (const chunk of (await watched).body!)
       for (const line of Buffer.from(chunk).toString().trim().split('\n'))
         seen.push(textOf(JSON.parse(line).result.kv.value));
   })().catch(() => undefined);
 
   const ann = await elect('ann');
+  await until('observers have the first value', () => seen.length === 1);
   const second = elect('bob');
   await etcd.json('/v3/election/proclaim', { leader: ann, value: base64('ann again') });
   await until('observers have both values', () => seen.length === 2);

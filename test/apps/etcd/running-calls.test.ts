@@ -76,3 +76,19 @@ test('calls that require a leader are rejected without one, and their streams ar
   expect(ended.slice(1)).toEqual(['two: etcdserver: server stopped', 'four: etcdserver: server stopped']);
   node.close();
 });
+
+test.each([
+  ['TIMEOUT', 1],
+  ['UNREACHABLE', undefined],
+] as const)('if the only node fails a poll with %s, the leader is %s', async (code, leader) => {
+  const statuses = [{ nodeId: 1, clusterId: 'one', leader: 1, term: 5, revision: 9 }];
+  const client = {
+    status: async () => statuses.pop() ?? Promise.reject(new StoreError(code, 'no response')),
+    statusAll: async () => [],
+  } as unknown as Client;
+  const node = new NodeView(client, 'kv1:7401', () => Promise.reject(new Error('no one logs in')));
+  await node.refresh();
+  await node.refresh();
+  expect(node.leader).toBe(leader);
+  node.close();
+});

@@ -50,6 +50,13 @@ export const AUTH_QUERIES: RequestGenerators<AuthQuery['kind']> = {
     const name = draw.pick([...draw.content.users.keys()]);
     return { body: { name }, need: name === draw.user ? () => true : inspect };
   },
+  'read-role': (draw) => {
+    const name = draw.role();
+    return {
+      body: { name },
+      need: draw.content.granted.get(draw.user)?.includes(name) === true ? () => true : inspect,
+    };
+  },
   certificates: fixedRequest(() => true, {
     certificates: [{ user: 'user-2', subjectHash: hash, madeMs: 1 }],
   }),

@@ -24,6 +24,8 @@ export interface Content {
   readonly users: ReadonlyMap<string, readonly Permission[]>;
   /** Users who have a password. */
   readonly withPassword: ReadonlySet<string>;
+  /** Names of each user's roles. */
+  readonly granted: ReadonlyMap<string, readonly string[]>;
 }
 
 export const VALUE: Uint8Array = new Uint8Array([1]);

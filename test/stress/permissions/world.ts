@@ -97,9 +97,11 @@ export function createWorld(random: SeededRandom): World {
   }
   const users = new Map<string, readonly Permission[]>();
   const withPassword = new Set<string>();
+  const granted = new Map<string, readonly string[]>();
   for (let at = 1; at <= USERS; at++) {
     const name = at === 1 ? 'anonymous' : `user-${at}`;
     const given = [`role-${at}`, ...(random.chance(0.3) ? [random.pick([...roles.keys()])] : [])];
+    granted.set(name, given);
     const isPerson = at > 1 && random.chance(0.5);
     if (isPerson) withPassword.add(name);
     store.run('kvorum-auth', {
@@ -113,7 +115,7 @@ export function createWorld(random: SeededRandom): World {
       given.flatMap((role) => roles.get(role) ?? []),
     );
   }
-  return { store, content: { leases, roles, users, withPassword } };
+  return { store, content: { leases, roles, users, granted, withPassword } };
 }
 
 /** Creates leases, and distributes the keys and locks among them. */

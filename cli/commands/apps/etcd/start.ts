@@ -71,9 +71,15 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
   const { expectOk } = await import('../../../../src/client/access/request-node.ts');
   const { url, closed } = await serveEtcd({
     client,
-    connect: (token, user) =>
-      connect(endpoints, { name: CALLER_CLIENT, timeoutMs, ...accessFor({ token, user }, flags) }),
+    connect: (token, user, currentToken) =>
+      connect(endpoints, {
+        name: CALLER_CLIENT,
+        timeoutMs,
+        ...accessFor({ token, user }, flags),
+        currentToken,
+      }),
     logIn: (request) => withNodeHttp(endpoints, ownAccess(flags), (http) => http.logIn(request)),
+    renewLogin: (renew) => withNodeHttp(endpoints, ownAccess(flags), (http) => http.logIn({ renew })),
     readPage: (endpoint, path, { timeoutMs: waitMs, as }) =>
       withNodeHttp(endpoints, as === undefined ? ownAccess(flags) : accessFor(as, flags), async (http) => {
         const signal = AbortSignal.timeout(Math.ceil(waitMs));

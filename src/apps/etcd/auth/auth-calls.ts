@@ -46,14 +46,14 @@ export const AUTH_CALLS: readonly EtcdCall[] = [
 /** Logs a user in, and returns the token for later calls. */
 async function authenticate(
   { name, password }: Message<'AuthenticateRequest'>,
-  { node, timeoutMs, header }: CallContext,
+  { node, address, timeoutMs, header }: CallContext,
 ): Promise<Draft<'AuthenticateResponse'>> {
   // etcd clients continue without a token when they get this exact text.
   if ((await node.client.auth.mode({ timeoutMs })) === 'off')
     throw new EtcdError('failed-precondition', 'authentication is not enabled');
   checkUserName(name);
   try {
-    const { token } = await node.logIn({ user: name, password });
+    const { token } = await node.logIn({ user: name, password, client: address });
     return { header: header(), token };
   } catch (error) {
     if (!(error instanceof StoreError && error.code === 'DENIED')) throw error;

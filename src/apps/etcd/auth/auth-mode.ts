@@ -4,13 +4,13 @@
  */
 
 import type { ConnectedClient, NodeStatus } from '../../../client/cluster/cluster-state.ts';
+import { EDGE_SERVICE } from '../../../core/machine/features/registry/registry-requests.ts';
 import { ADMIN, ANONYMOUS } from '../../../core/machine/store/auth/auth-requests.ts';
 import type { AuthUser } from '../../../core/machine/store/auth/auth-types.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { CallContext } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import { CALLER_CLIENT, SERVER_CLIENT } from '../client-names.ts';
-import { EDGE_SERVICE } from '../server/edges.ts';
 import { throwIfRefused } from './auth-refusals.ts';
 import { ensureRootRole, PUBLIC_ROLE, ROOT } from './special-roles.ts';
 
@@ -85,7 +85,7 @@ export async function disableAuth(context: CallContext): Promise<void> {
 
 /** Asks every running node for its clients. The clients of a node that is down have moved to the others. */
 async function inspectNodes(
-  { node, caller, timeoutMs }: CallContext,
+  { node, credentials, timeoutMs }: CallContext,
   verb: 'enable' | 'disable',
 ): Promise<readonly InspectedNode[]> {
   const reports = await node.client.statusAll({ timeoutMs: timeoutMs / 4 });
@@ -95,7 +95,7 @@ async function inspectNodes(
     throw refusal(`nodes of an earlier release do not list their clients: run \`npx kvorum auth ${verb}\``);
   return Promise.all(
     running.map(async ({ endpoint, status }) => {
-      const page = await node.readPage(endpoint, '/clients', { timeoutMs: timeoutMs / 2, as: caller });
+      const page = await node.readPage(endpoint, '/clients', { timeoutMs: timeoutMs / 2, as: credentials });
       const clients = (JSON.parse(page) as ConnectedClient[]).filter(
         ({ name }) => !UNAFFECTED.includes(name),
       );

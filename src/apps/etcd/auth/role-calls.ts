@@ -3,9 +3,10 @@ import { expectKind } from '../../../client/machine-client.ts';
 import { eachItem } from '../../../client/paged-items.ts';
 import type { Permission, Verb } from '../../../core/machine/framework/requests.ts';
 import { PAGE_MAX } from '../../../core/machine/store/auth/auth-limits.ts';
-import { ADMIN, AUTH_REQUESTS } from '../../../core/machine/store/auth/auth-requests.ts';
+import { ADMIN, AUTH_REQUESTS, BUILT_IN_ROLE_NAMES } from '../../../core/machine/store/auth/auth-requests.ts';
 import type { AuthRole } from '../../../core/machine/store/auth/auth-types.ts';
 import { byteOrder } from '../../../lib/base/binary-string.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
 import { type CallContext, type EtcdCall, unary } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import type { Draft, Message } from '../messages/messages.ts';
@@ -36,7 +37,9 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     request: 'AuthRoleNamed',
     answer: 'AuthRoleGetResponse',
     handle: async ({ role }, context) => {
-      const { rights: permissions } = await findRole(role, context);
+      const { rights: permissions } = await findRole(role, context).catch((error: unknown) =>
+        findOwnRole(role, error, context),
+      );
       return { header: context.header(), perm: toEtcdPermissions(permissions) };
     },
   }),
@@ -46,8 +49,15 @@ export const ROLE_CALLS: readonly EtcdCall[] = [
     request: 'EmptyRequest',
     answer: 'AuthRolesResponse',
     handle: async (_, { client, timeoutMs, header }) => {
-      const roles = await client.auth.roles({ timeoutMs });
-      return { header: header(), roles: roles.map(({ name }) => name) };
+      const [roles, users] = await Promise.all([
+        client.auth.roles({ timeoutMs }),
+        client.auth.users({ timeoutMs }),
+      ]);
+      // Tools that reconcile roles would try to delete the built-in ones, and fail.
+      const isListed = (name: string): boolean =>
+        ![...BUILT_IN_ROLE_NAMES, PUBLIC_ROLE].includes(name) ||
+        users.some((user) => user.roles.includes(name));
+      return { header: header(), roles: roles.map(({ name }) => name).filter(isListed) };
     },
   }),
   unary({
@@ -112,6 +122,24 @@ async function findRole(name: string, { client, timeoutMs }: CallContext): Promi
   });
   for await (const role of roles) if (role.name === name) return role;
   throw new EtcdError('failed-precondition', 'role name not found');
+}
+
+/** Reads a role of a caller who may not list all roles. Rethrows that denial for any other role, or on an earlier cluster. */
+async function findOwnRole(
+  name: string,
+  denial: unknown,
+  { client, timeoutMs }: CallContext,
+): Promise<AuthRole> {
+  if (!(denial instanceof StoreError && denial.code === 'DENIED')) throw denial;
+  const { result } = await client
+    .machine(AUTH_REQUESTS)
+    .query({ kind: 'read-role', name }, { timeoutMs })
+    .catch((error: unknown) =>
+      Promise.reject(error instanceof StoreError && error.retryable ? error : denial),
+    );
+  const [role] = expectKind(result, 'roles').roles;
+  if (role === undefined) throw denial;
+  return role;
 }
 
 async function putRole(role: AuthRole, context: CallContext): Promise<Draft<'EmptyResponse'>> {

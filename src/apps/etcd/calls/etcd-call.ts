@@ -63,7 +63,10 @@ export interface CallContext {
   /** Client with the caller's permissions. */
   readonly client: Client;
   readonly node: ServedNode;
-  readonly caller: CallerCredentials;
+  /** The caller's credentials, after the latest renewal of its token. */
+  readonly credentials: CallerCredentials;
+  /** The caller's IP address. */
+  readonly address: string;
   /** Whether the caller presented a token, or a certificate that names a user. */
   readonly hasToken: boolean;
   /** Remaining time in ms for a unary call. Requests to the cluster are retried until it runs out. */

@@ -1,6 +1,7 @@
 import type { ReadOptions } from '../../../client/options.ts';
 import type { RegistryClient } from '../../../client/registry-client.ts';
 import { DEREGISTER_AFTER_MAX_MS } from '../../../core/machine/features/registry/registry-limits.ts';
+import { EDGE_SERVICE } from '../../../core/machine/features/registry/registry-requests.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
@@ -9,8 +10,6 @@ import type { AdvertisedAddress } from '../../../service/registry/advertised-add
 import { type LocalInstanceDescription, Registrations } from '../../../service/registry/registrations.ts';
 import type { NodeView } from './node-view.ts';
 
-/** Service name under which etcd-compatible servers register. */
-export const EDGE_SERVICE = 'kvorum-etcd';
 /** Interval in ms between checks of the server's own address, and between registration attempts. */
 const REFRESH_INTERVAL_MS = 1_000;
 const TTL_MS = 10_000;

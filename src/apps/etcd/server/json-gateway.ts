@@ -56,7 +56,7 @@ export class JsonGateway {
     const owner: CallOwner = {
       refuse: (error) => {
         tally.countFailed(error.code, startMs);
-        refuse(response, error);
+        refuse(response, error, { isStream: call?.kind === 'stream' && running !== undefined });
       },
     };
     try {
@@ -98,8 +98,8 @@ export class JsonGateway {
     response: HttpResponse,
     running: RunningCall,
   ): Promise<void> {
+    // The headers wait for the first response, so that an error before it gets an HTTP error status.
     response.setHeader('content-type', 'application/json');
-    response.flushHeaders();
     const send = async (answer: object): Promise<void> => {
       if (response.writableEnded || response.destroyed) return;
       const line = `${JSON.stringify({ result: MESSAGES[call.answer].toJson(answer) })}\n`;
@@ -151,15 +151,21 @@ function metadataOf({ headers, socket }: IncomingMessage): CallMetadata {
   );
 }
 
-function refuse(response: HttpResponse, { code, message }: EtcdError): void {
+function refuse(
+  response: HttpResponse,
+  { code, message }: EtcdError,
+  { isStream }: { readonly isStream: boolean },
+): void {
   const number = GRPC_CODES[code];
   const status = STATUSES[code];
-  if (response.headersSent) {
+  if (!response.headersSent) {
+    response.statusCode = status;
+    response.setHeader('content-type', 'application/json');
+  }
+  if (isStream) {
     const error = { grpc_code: number, http_code: status, message, http_status: STATUS_CODES[status] };
     response.end(`${JSON.stringify({ error })}\n`);
     return;
   }
-  response.statusCode = status;
-  response.setHeader('content-type', 'application/json');
   response.end(JSON.stringify({ error: message, message, code: number }));
 }

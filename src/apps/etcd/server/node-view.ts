@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Client } from '../../../client/client.ts';
 import type { NodeStatus } from '../../../client/cluster/cluster-state.ts';
-import { errorMessage } from '../../../lib/base/errors.ts';
+import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { ServedNode } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
@@ -9,6 +9,8 @@ import type { Message } from '../messages/messages.ts';
 
 const POLL_INTERVAL_MS = 500;
 const RESPONSE_TIMEOUT_MS = 1_000;
+/** While the node is only slow to respond, and no other node responds, its last leader counts for this long. */
+const STALL_MS_MAX = 10_000;
 
 export type NodeViewOptions = Partial<Pick<ServedNode, 'readPage' | 'note' | 'hasClientCertAuth'>>;
 
@@ -38,6 +40,8 @@ export class NodeView implements ServedNode {
   #clusterId = 0n;
   #memberId = 0n;
   #leader: NodeId | undefined;
+  /** Time (`performance.now()`) at which a node last responded. */
+  #respondedMs = 0;
 
   /** @param endpoint - address of the node */
   constructor(client: Client, endpoint: string, logIn: ServedNode['logIn'], options: NodeViewOptions = {}) {
@@ -112,7 +116,11 @@ export class NodeView implements ServedNode {
 
   async #poll(): Promise<void> {
     const options = { timeoutMs: RESPONSE_TIMEOUT_MS };
-    const own = await this.client.status(this.endpoint, options).catch(() => undefined);
+    const failure = { isLate: false };
+    const own = await this.client.status(this.endpoint, options).catch((error: unknown) => {
+      failure.isLate = error instanceof StoreError && error.code === 'TIMEOUT';
+      return undefined;
+    });
     this.#isServing = own?.leader !== undefined;
     this.#id = own?.nodeId ?? this.#id ?? (await this.#findId());
     // If the server's own node knows no leader, it may be partitioned, so ask all nodes.
@@ -121,7 +129,10 @@ export class NodeView implements ServedNode {
         ? (await this.client.statusAll(options)).flatMap((each) => ('status' in each ? each.status : []))
         : [own];
     const best = all.find(({ leader }) => leader !== undefined) ?? own ?? all[0];
-    this.#leader = best?.leader;
+    if (best !== undefined) this.#respondedMs = performance.now();
+    const isStalled =
+      best === undefined && failure.isLate && performance.now() - this.#respondedMs < STALL_MS_MAX;
+    if (!isStalled) this.#leader = best?.leader;
     if (best?.leader !== undefined && best.term !== this.#lastLedTerm) {
       this.#lastLedTerm = best.term;
       this.leaderChanges++;

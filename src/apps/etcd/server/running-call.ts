@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Client } from '../../../client/client.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
-import type { CallContext } from '../calls/etcd-call.ts';
+import type { CallContext, CallerCredentials } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import { etcdErrorOf } from '../calls/store-errors.ts';
 import type { Caller } from './callers.ts';
@@ -56,6 +56,14 @@ export class RunningCall implements CallContext {
 
   get client(): Client {
     return this.caller.client;
+  }
+
+  get credentials(): CallerCredentials {
+    return { token: this.caller.login.token, user: this.caller.user };
+  }
+
+  get address(): string {
+    return this.metadata.socket?.remoteAddress ?? '';
   }
 
   get header(): CallContext['header'] {

@@ -149,6 +149,8 @@ export interface PermissionCheck {
   /** Returns the permissions of the given roles, including inherited permissions. */
   permissionsOf(roles: readonly string[]): readonly Permission[];
   hasPassword(user: string): boolean;
+  /** Whether the role is granted to the user. */
+  hasRole(role: string): boolean;
 }
 
 /** Returns a `needs` function that requires an area of cluster administration, regardless of the request's content. */

@@ -55,6 +55,9 @@ const LATER_NAME = {
   since: SINCE.unicodeNames,
 } as const;
 
+/** Service name under which etcd-compatible servers register. */
+export const EDGE_SERVICE = 'kvorum-etcd';
+
 const write = ({ service }: { readonly service: string }, asked: PermissionCheck): void =>
   asked.key(REGISTRY, 'write', service);
 

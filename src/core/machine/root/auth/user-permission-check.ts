@@ -80,6 +80,10 @@ export class UserPermissionCheck implements PermissionCheck {
     return getUser(this.#spaces.space(AUTH), user)?.password !== undefined;
   }
 
+  hasRole(role: string): boolean {
+    return getUser(this.#spaces.space(AUTH), this.user)?.roles.includes(role) === true;
+  }
+
   command(machine: string, body: unknown): void {
     this.#request(BUILT_IN_REQUESTS.get(machine)?.commands, 'write', machine, body);
   }

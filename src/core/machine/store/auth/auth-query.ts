@@ -14,6 +14,10 @@ export function queryAuth(records: ReadRecords, query: AuthQuery): AuthQueryResu
       const user = table.getUser(records, query.name);
       return user === undefined ? { kind: 'user' } : { kind: 'user', user: toUser(query.name, user) };
     }
+    case 'read-role': {
+      const role = table.getRole(records, query.name);
+      return { kind: 'roles', roles: role === undefined ? [] : [{ name: query.name, ...role }], more: false };
+    }
     case 'certificates': {
       const statuses = query.certificates.map((claims) => table.certificateStatus(records, claims));
       return { kind: 'certificates', statuses };

@@ -27,7 +27,7 @@ import { SECOND_MS } from '../../../../lib/base/time-units.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { Permission } from '../../framework/requests.ts';
-import { ADMIN } from './auth-requests.ts';
+import { ADMIN, type BUILT_IN_ROLE_NAMES } from './auth-requests.ts';
 import {
   type AuthMode,
   type AuthToken,
@@ -57,7 +57,10 @@ export interface TokenRecord extends Omit<AuthToken, 'used'> {
 }
 
 /** The built-in roles. They are not stored as records, so adding a permission requires a new cluster version. */
-export const BUILT_IN_ROLES: ReadonlyMap<string, RoleRecord> = new Map<string, RoleRecord>([
+export const BUILT_IN_ROLES: ReadonlyMap<string, RoleRecord> = new Map<
+  (typeof BUILT_IN_ROLE_NAMES)[number],
+  RoleRecord
+>([
   [ADMIN, { rights: [{ machine: EVERYTHING, may: 'own', from: '' }], roles: [] }],
   [
     'observer',

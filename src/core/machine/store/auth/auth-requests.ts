@@ -26,6 +26,8 @@ export { ANONYMOUS };
 export const AUTH = 'kvorum-auth';
 /** The role that has every permission. */
 export const ADMIN = 'admin';
+/** The roles that every cluster has, and that cannot be changed. */
+export const BUILT_IN_ROLE_NAMES = ['admin', 'observer', 'service', 'gateway', 'shop'] as const;
 /**
  * Suffix of the error message for an authenticated user without permissions. Callers match it to tell this case
  * from an invalid token.
@@ -175,6 +177,11 @@ export const AUTH_REQUESTS: Requests<AuthCommand, AuthResult, AuthQuery, AuthQue
     'read-user': {
       fields: { name: userName },
       needs: (query, asked) => (query.name === asked.user ? undefined : readAuthData(query, asked)),
+    },
+    'read-role': {
+      since: SINCE.ownRoles,
+      fields: { name: userName },
+      needs: (query, asked) => (asked.hasRole(query.name) ? undefined : readAuthData(query, asked)),
     },
     // Needs no permission, because every server that accepts client certificates must learn of revocations.
     certificates: {

@@ -120,6 +120,8 @@ export type AuthResult =
 export type AuthQuery =
   | { readonly kind: 'mode' }
   | { readonly kind: 'read-user'; readonly name: string }
+  /** Reads one role, as a list that is empty if there is no such role. */
+  | { readonly kind: 'read-role'; readonly name: string }
   | { readonly kind: 'certificates'; readonly certificates: readonly CertificateClaims[] }
   | { readonly kind: 'users' | 'roles'; readonly after: string; readonly limit: number }
   /** Lists the tokens of one user, or of all users. */
