@@ -55,6 +55,7 @@ export class MemoryChannel implements ClusterChannel {
     machines: readonly AnyMachine[],
     time: MemoryTime,
     machineTimeMs: number = REPLICA_LIMITS.machineTimeMs,
+    { checksDeterminism = true }: { readonly checksDeterminism?: boolean | undefined } = {},
   ) {
     let requests = 0;
     this.#time = time;
@@ -62,6 +63,7 @@ export class MemoryChannel implements ClusterChannel {
       machines,
       time,
       machineTimeMs,
+      checksDeterminism,
       onWatch: (output) => this.#onWatch(output),
     });
     this.clock = this.cluster.clock;

@@ -26,6 +26,7 @@ import { sha256Digest } from '../../lib/codec/sha256-digest.ts';
 import { VmWatchdog } from '../../lib/process/vm-watchdog.ts';
 import { interceptSources } from '../../lib/process/watch-sources.ts';
 import { builtInMachines } from '../../node/built-in-machines.ts';
+import { checkDeterminism } from './check-determinism.ts';
 import { MemoryClock, type MemoryTime } from './memory-clock.ts';
 import { MemoryMonitor } from './memory-monitor.ts';
 
@@ -33,6 +34,7 @@ export interface MemoryClusterOptions {
   readonly machines: readonly AnyMachine[];
   readonly time: MemoryTime;
   readonly machineTimeMs: number;
+  readonly checksDeterminism: boolean;
   readonly onWatch: (output: WatchOutput) => void;
 }
 
@@ -52,7 +54,7 @@ const START_TICKS = 20;
 const CONFIG: ReplicaConfig = {
   ...REPLICA_LIMITS,
   protocol: PROTOCOL_VERSION,
-  // A test's spy then sees each command once. An endless command is skipped in the log instead.
+  // An endless command is skipped in the log instead, and `checkDeterminism` repeats the others.
   machineDryRunsPerSecond: 0,
   raft: {
     ...RAFT_LIMITS,
@@ -73,6 +75,7 @@ export class MemoryCluster {
   #root: Root;
   #replica: Replica;
   readonly #machineTimeMs: number;
+  readonly #checksDeterminism: boolean;
   readonly #onWatch: (output: WatchOutput) => void;
   readonly #callers = new Map<CallerId, (reply: ReplicaReply) => void>();
   readonly #timer: NodeJS.Timeout | undefined;
@@ -87,7 +90,8 @@ export class MemoryCluster {
   #lost: StoreError | undefined;
   #skipped: Stall | undefined;
 
-  constructor({ machines, time, machineTimeMs, onWatch }: MemoryClusterOptions) {
+  constructor({ machines, time, machineTimeMs, checksDeterminism, onWatch }: MemoryClusterOptions) {
+    this.#checksDeterminism = checksDeterminism;
     this.#machineTimeMs = machineTimeMs;
     this.#root = this.#rootOf(machines);
     this.clock = new MemoryClock(time);
@@ -142,7 +146,10 @@ export class MemoryCluster {
   #rootOf(machines: readonly AnyMachine[]): Root {
     if (machines.length > 0) interceptSources();
     const createLimit = (): TimeLimit => new TimeLimit(this.#machineTimeMs, new VmWatchdog());
-    return createTimedRoot([...builtInMachines(), ...machines], createLimit, this.monitor);
+    const custom = this.#checksDeterminism
+      ? machines.map((each) => checkDeterminism(each, this.monitor))
+      : machines;
+    return createTimedRoot([...builtInMachines(), ...custom], createLimit, this.monitor);
   }
 
   /** After a restart, the clock stands still, so that nothing expires earlier than without the restart. */

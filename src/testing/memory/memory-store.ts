@@ -13,6 +13,11 @@ export interface MemoryStoreOptions {
   readonly time?: MemoryTime;
   /** Time limit in ms for one call of a custom state machine, as on a node. Raise it to step through one in a debugger. */
   readonly machineTimeMs?: number;
+  /**
+   * Whether each `apply` and `expire` of a custom state machine is called twice, to detect state outside its records: true
+   * by default. Turn it off if a test counts the calls.
+   */
+  readonly checkDeterminism?: boolean;
 }
 
 /** A client of a cluster in this process. */
@@ -65,10 +70,11 @@ export function memoryStore({
   machines = [],
   time = 'real',
   machineTimeMs,
+  checkDeterminism,
 }: MemoryStoreOptions = {}): MemoryStore {
   if (machineTimeMs !== undefined && (!Number.isSafeInteger(machineTimeMs) || machineTimeMs < 1))
     throw new StoreError('CONFIG_INVALID', 'machineTimeMs must be a positive integer');
-  const channel = new MemoryChannel(machines, time, machineTimeMs);
+  const channel = new MemoryChannel(machines, time, machineTimeMs, { checksDeterminism: checkDeterminism });
   const client = new Client({}, channel);
   return Object.assign(client, {
     advance: (ms: number) => channel.cluster.advance(ms),

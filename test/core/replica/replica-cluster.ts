@@ -140,6 +140,7 @@ export class TestNode {
   holdsSnapshot = false;
   #unconfirmed: Input[] | undefined;
 
+  readonly #id: NodeId;
   readonly #applyEntriesMin: number;
 
   /**
@@ -152,6 +153,7 @@ export class TestNode {
     protocol: number = PROTOCOL_VERSION,
     applyEntriesMin = 1,
   ) {
+    this.#id = id;
     this.protocol = protocol;
     this.#applyEntriesMin = applyEntriesMin;
     this.replica = this.#start(id, configuration);
@@ -159,7 +161,7 @@ export class TestNode {
 
   /** Restarts the node, as after a crash, with the contents of its disk. */
   restart(configuration: Configuration = FORMED): void {
-    this.replica = this.#start(this.replica.status().id, configuration);
+    this.replica = this.#start(this.#id, configuration);
   }
 
   #start(id: NodeId, configuration: Configuration): Replica {

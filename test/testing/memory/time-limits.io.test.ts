@@ -7,6 +7,7 @@ import { TimeLimit } from '../../../src/core/machine/root/time-limit/time-limit.
 import { createTimedRoot } from '../../../src/core/machine/root/time-limit/timed-root.ts';
 import type { Records } from '../../../src/core/records/records.ts';
 import { VmWatchdog } from '../../../src/lib/process/vm-watchdog.ts';
+import { unwatchedNowMs } from '../../../src/lib/process/watch-sources.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { walletV0, walletV1 } from '../simulation/faults/wallet-upgrade.ts';
 
@@ -83,6 +84,7 @@ beforeEach(() => {
   vi.spyOn(VmWatchdog.prototype, 'nowMs').mockImplementation(() =>
     clock.isRunning ? ++clock.nowMs : clock.nowMs,
   );
+  vi.spyOn(VmWatchdog.prototype, 'cpuMs').mockImplementation(() => unwatchedNowMs());
   vi.spyOn(VmWatchdog.prototype, 'run').mockImplementation((timeoutMs, work) =>
     run(clock.isRunning ? timeoutMs : 60_000, work),
   );

@@ -66,3 +66,9 @@ test('a custom state machine that violates its invariant is detected', () => {
   const found = [1, 2, 3].map((seed) => simulate({ ...options(bank(1)), seed }).failure?.property);
   expect(found).toContain('money is kept');
 });
+
+test('a custom state machine with a counter in a variable is detected', () => {
+  let lastId = 0;
+  const counting: AnyMachine = { ...bank(0), apply: () => ({ result: ++lastId, events: [] }) };
+  expect(simulate({ ...options(counting), seed: 1 }).failure).toBeDefined();
+});

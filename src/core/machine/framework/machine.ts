@@ -171,7 +171,10 @@ export interface Machine<Command, Result, Query, Answer> {
 
 /** Connects custom state machines to the time limit. */
 export interface Tracker {
+  /** Wraps the code itself. */
   machine(machine: AnyMachine): AnyMachine;
+  /** Wraps the result of `machine` once it is isolated. */
+  guarded(machine: AnyMachine): AnyMachine;
   /** Wraps records that the store uses in the middle of a machine's call. */
   records(records: Records): Records;
   /** Runs calls that change nothing under the limit. Returns a description of the overrun, if there is one. */

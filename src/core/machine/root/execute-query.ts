@@ -26,7 +26,7 @@ export type QueryOutcome =
     }
   | {
       readonly kind: 'refused';
-      readonly code: 'UNKNOWN_MACHINE' | 'MACHINE_FAILED' | 'VERSION_UNSUPPORTED';
+      readonly code: 'UNKNOWN_MACHINE' | 'MACHINE_FAILED' | 'TOO_BUSY' | 'VERSION_UNSUPPORTED';
       readonly message: string;
     };
 

@@ -113,6 +113,7 @@ type Machines = ReadonlyMap<string, AnyMachine>;
 
 const NO_TRACKER: Tracker = {
   machine: (machine) => machine,
+  guarded: (machine) => machine,
   records: (records) => records,
   inTime: (work) => {
     work();
@@ -132,7 +133,8 @@ export function createRoot(
   monitor: MachineMonitor = NO_MONITOR,
   tracker: Tracker = NO_TRACKER,
 ): Root {
-  const isolate = (machine: AnyMachine): AnyMachine => isolateMachine(tracker.machine(machine), monitor);
+  const isolate = (machine: AnyMachine): AnyMachine =>
+    tracker.guarded(isolateMachine(tracker.machine(machine), monitor));
   const isolated = machines.map((each) =>
     isBuiltIn(each.name) ? each : withVersions(each, isolate, tracker),
   );

@@ -17,6 +17,9 @@ interface ApplyThrottleDependencies extends AppliedStateDependencies {
 const SLICE_ENTRIES = 8;
 /** Work (see `AppliedAt.addWork`) after which a turn applies no further slice. */
 const TURN_WORK_MAX = 4_096;
+/** With custom state machines, slices double up to this size, and none starts once the turn has applied for this long. */
+const CUSTOM_SLICE_ENTRIES_MAX = 128;
+const CUSTOM_TURN_MS_MAX = 50;
 
 /**
  * Decides when a node applies committed entries. A follower or learner with no reads or watches waits for more entries,
@@ -24,6 +27,7 @@ const TURN_WORK_MAX = 4_096;
  *
  * The size of the entries usually bounds the time of a turn. But a small command can change a large document, so while
  * a state machine with `stepPauseMs` has records, entries are applied in slices, until the turn has done enough work.
+ * The cost of custom commands is unknown, so their time is measured. A long turn would cost the leader its leadership.
  */
 export class ApplyThrottle {
   readonly #parts: ApplyThrottleDependencies;
@@ -43,22 +47,26 @@ export class ApplyThrottle {
 
   /** Applies the committed entries that are due, and returns the rest of Raft's Ready. Call once per turn. */
   applyCommitted(now: Now, replies: ReplicaReply[]): Ready {
-    const { config, raft, state, stages, timed, proposals } = this.#parts;
+    const { config, raft, state, stages, timed, proposals, root } = this.#parts;
     const isWaiting = (): boolean => timed?.isWaiting === true;
     const sinceMs = stages.nowMs();
-    const entriesMax = this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
+    const limit = root.timed?.limit;
+    const isSlow = this.#slow.some(this.#hasRecords);
+    let entriesMax = isSlow || limit !== undefined ? SLICE_ENTRIES : Infinity;
     const ready = raft.ready({ holdsCommitted: isWaiting() || this.#canWait(), entriesMax });
     if (ready.committed.length === 0 && !isWaiting()) return ready;
     stages.ended('commit', sinceMs);
     const appliesMs = stages.nowMs();
     const workEnd = state.tree.work + TURN_WORK_MAX;
+    const endMs = (limit?.nowMs() ?? 0) + CUSTOM_TURN_MS_MAX;
     let bytesLeft = config.raft.committedBytesMax;
     for (let slice = ready.committed; ; slice = raft.takeCommitted(bytesLeft, entriesMax)) {
       proposals.committed(slice.at(-1)?.index ?? 0);
       (timed ?? state).applyAll(slice, now, replies);
       if (slice.length < entriesMax || isWaiting()) break;
       for (const { data } of slice) bytesLeft -= data.length;
-      if (bytesLeft <= 0 || state.tree.work >= workEnd) break;
+      if (bytesLeft <= 0 || state.tree.work >= workEnd || (limit?.nowMs() ?? 0) > endMs) break;
+      if (!isSlow) entriesMax = Math.min(2 * entriesMax, CUSTOM_SLICE_ENTRIES_MAX);
     }
     stages.ended('apply', appliesMs);
     return ready;

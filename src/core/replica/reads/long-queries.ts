@@ -213,7 +213,7 @@ function goOnInTime(query: RunningQuery, work: number, limit: TimeLimit): QueryO
 }
 
 function overran(limit: TimeLimit, overrun: Overrun): QueryOutcome {
-  return { kind: 'refused', code: 'MACHINE_FAILED', message: limit.refuse(overrun) };
+  return { kind: 'refused', ...limit.refuse(overrun) };
 }
 
 /** Returns the cost of sending a result, in the units of `queryWorkPerTurn`: 1 per KiB. */

@@ -173,7 +173,7 @@ export class Reads {
     if (failed === undefined) return;
     queries.slice(failed.at).forEach((due, nth) => {
       if (nth > 0) this.#long.postpone(due);
-      else reply(due, { kind: 'refused', code: 'MACHINE_FAILED', message: limit.refuse(failed.overrun) });
+      else reply(due, { kind: 'refused', ...limit.refuse(failed.overrun) });
     });
   }
 

@@ -3,6 +3,7 @@ import type { Command, LoggedCommand } from '../../machine/framework/command.ts'
 import { decodeLogged } from '../../machine/framework/logged-command.ts';
 import type { EntryPosition } from '../../machine/root/applied-entry.ts';
 import type { RequestRefusal } from '../../machine/root/batch/batch-requests.ts';
+import { isBuiltIn } from '../../machine/root/built-in-requests.ts';
 import { hasCustomCommand, type TimedMachines } from '../../machine/root/time-limit/timed-root.ts';
 import { sessionDraft } from '../../machine/store/sessions/session-draft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
@@ -11,6 +12,8 @@ import type { Proposal } from './pending-commands.ts';
 
 /** A larger batch counts as several dry runs. */
 const COMMANDS_PER_RUN = 4;
+/** Time after which the rest of a batch gets no dry run, so that the leader sends its heartbeats in time. */
+const BATCH_MS_MAX = 100;
 /** After an overrun, every batch gets a dry run for this long, because the client may well send the command again. */
 const VIGILANT_MS = 600_000;
 
@@ -71,20 +74,31 @@ export class DryRuns {
     if (custom.length === 0) return undefined;
     this.#tokens = Math.max(-this.#perSecond, this.#tokens - Math.max(1, custom.length / COMMANDS_PER_RUN));
     const { limit } = this.#timed;
+    const endMs = limit.nowMs() + BATCH_MS_MAX;
+    const late = new Set<Proposal>();
     const failed = limit.runEach(custom, {
-      run: ({ at, logged }) =>
-        this.#timed.dryRun(tree, logged, { index: first.index + at, term: first.term }),
+      run: ({ at, proposal, logged }) => {
+        if (proposal !== custom[0]?.proposal && limit.nowMs() > endMs) late.add(proposal);
+        else this.#timed.dryRun(tree, logged, { index: first.index + at, term: first.term });
+      },
       limitMs: ({ logged }) => limit.limitFor(logged.machine, logged.body),
+      hasBuiltInWork: ({ logged }) => isBuiltIn(logged.machine),
       undo: () => tree.rollback(),
     });
-    if (failed === undefined) return undefined;
-    this.overran();
-    const refusal = { code: 'MACHINE_FAILED', message: limit.refuse(failed.overrun) } as const;
     // Their clients resend the unchecked commands, and the node serves others in between.
     const unchecked = { code: 'TOO_BUSY', message: 'another command exceeded the time limit' } as const;
-    return new Map(
-      custom.slice(failed.at).map(({ proposal }, nth) => [proposal, nth === 0 ? refusal : unchecked]),
-    );
+    const refused = new Map<Proposal, RequestRefusal>();
+    if (this.#vigilantMs > 0) for (const proposal of late) refused.set(proposal, unchecked);
+    if (failed === undefined) {
+      // A burst of slow commands would otherwise double the leader's work.
+      if (late.size > COMMANDS_PER_RUN) this.#tokens = -this.#perSecond;
+      return refused.size === 0 ? undefined : refused;
+    }
+    const refusal = limit.refuse(failed.overrun);
+    if (refusal.code === 'MACHINE_FAILED') this.overran();
+    for (const [nth, { proposal }] of custom.slice(failed.at).entries())
+      refused.set(proposal, nth === 0 ? refusal : unchecked);
+    return refused;
   }
 }
 

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { command, defineMachine } from '../../../../src/core/machine/framework/define-machine.ts';
 import type { AnyMachine } from '../../../../src/core/machine/framework/machine.ts';
-import { TimeLimit } from '../../../../src/core/machine/root/time-limit/time-limit.ts';
+import { StateInterruptedError, TimeLimit } from '../../../../src/core/machine/root/time-limit/time-limit.ts';
+import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../../../src/core/replica/shared/output.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
@@ -18,6 +19,12 @@ class Parcels {
   readonly hanging = new Set<NodeId>();
   /** Number of hangs after which a node finishes the code, as if its host had stalled until then. */
   readonly pauses = new Map<NodeId, number>();
+  /** Whether any node runs code under its watchdog. */
+  isWatched = false;
+  /** Time that each `split` takes on the watchdog's clock. */
+  splitMs = 0;
+  #nowMs = 0;
+  #timeoutMs = 0;
   readonly #others: readonly AnyMachine[];
   readonly #session: number;
   #sequence = 0;
@@ -35,8 +42,14 @@ class Parcels {
     node.machines = [this.#machine(id), ...this.#others];
     node.timeLimit = () =>
       new TimeLimit(2, {
-        run: (_, work) => vm.run(this.hanging.has(id) ? 200 : 600_000, work),
-        nowMs: () => 0,
+        run: (timeoutMs, work) => {
+          this.#timeoutMs = timeoutMs;
+          this.isWatched = true;
+          const isDone = vm.run(this.hanging.has(id) ? 200 : 600_000, work);
+          this.isWatched = false;
+          return isDone;
+        },
+        nowMs: () => this.#nowMs,
         cpuMs: () => (this.pauses.has(id) ? 0 : performance.now()),
       });
     this.restart(id);
@@ -62,10 +75,25 @@ class Parcels {
           fields: {},
           apply: (records, _, at) => ({ result: records.put('due', at.timeMs + 50) ?? null }),
         }),
+        // The store's code reads the getter, so this is an access to a record that takes a second.
+        store: command({
+          fields: {},
+          apply: (records) => {
+            const isSlow = records.get('armed') === true && this.#timeoutMs < 1_000;
+            records.put('large', {
+              get part() {
+                if (isSlow) hang();
+                return 1;
+              },
+            });
+            return { result: null };
+          },
+        }),
         split: command({
           fields: {},
           apply: (records) => {
             records.put('splits', (records.get<number>('splits') ?? 0) + 1);
+            this.#nowMs += this.splitMs;
             if (records.get('armed') === true) hang();
             return { result: null };
           },
@@ -317,5 +345,99 @@ test('an interrupted entry resumes after the deadlines that it has processed, an
   expect(parcels.skip(index)).toMatchObject({ result: { what: 'expire' } });
   expect(cluster.leader.replica.status().revision).toBe(revision);
   cluster.tick(20);
+  parcels.expectHealthy(undefined);
+});
+
+test('a command that overruns in the dry run of a starved leader may be retried', () => {
+  const parcels = new Parcels();
+  const leader = idOf(parcels.cluster.leader);
+  parcels.send('parcels', { kind: 'arm' });
+  parcels.hanging.add(leader);
+  parcels.pauses.set(leader, 2);
+  expect(parcels.send('parcels', { kind: 'split' })).toMatchObject({ code: 'TOO_BUSY' });
+  expect(parcels.send('parcels', { kind: 'split' })).toMatchObject({ kind: 'result' });
+  parcels.expectHealthy(1);
+});
+
+const DELETE = { kind: 'delete', key: 'a' };
+const withSplit = (parcels: Parcels): Input =>
+  parcels.input(-4, 'kvorum-txn', {
+    kind: 'txn',
+    compare: [],
+    success: [
+      { kind: 'command', machine: 'kv', body: DELETE },
+      { kind: 'command', machine: 'parcels', body: { kind: 'split' } },
+    ],
+    failure: [],
+  });
+
+test('built-in commands never run under the watchdog, neither after custom ones nor in their transaction', () => {
+  const parcels = new Parcels();
+  const { cluster } = parcels;
+  const watched: boolean[] = [];
+  const space = Reflect.get<RecordTree, 'space'>(RecordTree.prototype, 'space');
+  vi.spyOn(RecordTree.prototype, 'space').mockImplementation(function (this: RecordTree, name) {
+    if (name === 'kv') watched.push(parcels.isWatched);
+    return space.call(this, name);
+  });
+  onTestFinished(() => void vi.restoreAllMocks());
+  const splits = [-1, -2].map((caller) => parcels.input(caller, 'parcels', { kind: 'split' }));
+  cluster.give(cluster.leader, ...splits, parcels.input(-3, 'kv', DELETE), withSplit(parcels));
+  parcels.expectHealthy(3);
+  expect(new Set(watched)).toEqual(new Set([false]));
+});
+
+test('a transaction whose custom command overruns is undone, and finishes later', () => {
+  const parcels = new Parcels();
+  const { cluster } = parcels;
+  parcels.send('kv', put('a'));
+  for (const id of members) parcels.hanging.add(id);
+  cluster.give(cluster.leader, parcels.input(-1, 'parcels', { kind: 'arm' }), withSplit(parcels));
+  cluster.tick(4);
+  expect(parcels.stalls).not.toContain(undefined);
+  parcels.hanging.clear();
+  cluster.tick(210);
+  parcels.expectHealthy(1);
+});
+
+test('a burst of slow commands is checked and applied in several turns', () => {
+  const parcels = new Parcels();
+  const { cluster } = parcels;
+  const { replica } = cluster.leader;
+  const splitsOf = (): number => Number(replica.records.get('parcels/splits') ?? 0);
+  const applied: number[] = [];
+  const turn = replica.turn.bind(replica);
+  vi.spyOn(replica, 'turn').mockImplementation((...given) => {
+    const before = splitsOf();
+    const output = turn(...given);
+    applied.push(splitsOf() - before);
+    return output;
+  });
+  parcels.splitMs = 10;
+  cluster.give(
+    cluster.leader,
+    ...Array.from({ length: 100 }, (_, at) => parcels.input(-1 - at, 'parcels', { kind: 'split' })),
+  );
+  parcels.expectHealthy(100);
+  expect(Math.max(...applied)).toBe(8);
+});
+
+test('an entry whose access to a record outlasts the limit is applied after a few reloads', () => {
+  const parcels = new Parcels();
+  const { cluster } = parcels;
+  const slow = members.find((id) => id !== idOf(cluster.leader))!;
+  const inputs = ['arm', 'store'].map((kind, at) => parcels.input(-1 - at, 'parcels', { kind }));
+  parcels.hanging.add(slow);
+  let reloads = 0;
+  for (let ticks = 0; ticks < 600; ticks++) {
+    try {
+      if (ticks === 0) cluster.give(cluster.leader, ...inputs);
+      else cluster.tick(1);
+    } catch (error) {
+      if (!(error instanceof StateInterruptedError) || ++reloads > 2) throw error;
+      parcels.restart(slow);
+    }
+  }
+  expect(reloads).toBe(2);
   parcels.expectHealthy(undefined);
 });

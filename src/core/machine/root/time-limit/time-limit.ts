@@ -6,10 +6,13 @@
  * record waits for the watchdog, which fires a little later. Only a process that was paused can still be terminated
  * inside the store's code. Its state in memory is then discarded (see `StateInterruptedError`).
  *
+ * The store's own work has no limit. So where it can be long, only each custom call runs under the watchdog (`runCalls`).
+ * Consecutive custom requests share one run (`run`), because a run costs far more than a simple request.
+ *
  * Time differs between nodes, so an overrun never decides the result of a log entry: see `core/replica/apply/overruns`.
  */
 
-import { assert } from '../../../../lib/base/assert.ts';
+import { assert, InvariantError } from '../../../../lib/base/assert.ts';
 
 /** Interrupts synchronous code. Injected because the core has no clock. */
 export interface Watchdog {
@@ -50,11 +53,31 @@ export class StateInterruptedError extends Error {
   }
 }
 
+/** Unwinds the store's code after a call was interrupted. That code passes on an `InvariantError`, and catches all others. */
+class CallInterruptedError extends InvariantError {
+  readonly overrun: Overrun;
+  readonly isInStore: boolean;
+
+  constructor(overrun: Overrun, { isInStore }: { readonly isInStore: boolean }) {
+    super('a call finishes within its time limit');
+    this.overrun = overrun;
+    this.isInStore = isInStore;
+  }
+}
+
+/** The error for a request that has overrun. It is retryable if the host is to blame. */
+export interface OverrunRefusal {
+  readonly code: 'MACHINE_FAILED' | 'TOO_BUSY';
+  readonly message: string;
+}
+
 /** Work that `TimeLimit.runEach` does for each item. */
 export interface LimitedWork<Item> {
   run(item: Item): void;
   /** Returns the item's limit; by default `limitMs`. */
   limitMs?(item: Item): number;
+  /** Whether the item also has work of built-in state machines, which must not count. */
+  hasBuiltInWork?(item: Item): boolean;
   /** Undoes the effects of an interrupted `run`. */
   undo?(): void;
 }
@@ -76,8 +99,10 @@ export class TimeLimit {
   readonly limitMs: number;
   readonly #watchdog: Watchdog;
   readonly #onRefused: (overrun: Overrun) => void;
-  /** End of the probation, by machine name and kind. */
-  readonly #probations = new Map<string, number>();
+  /** End and cause of the probation, by machine name and kind. */
+  readonly #probations = new Map<string, { readonly endMs: number; readonly wasStarved: boolean }>();
+  /** The limit of each call; undefined outside `runCalls`. */
+  #perCall: { readonly limitMs: number; readonly graceFactor: number } | undefined;
   #sinceMs = 0;
   /** When the store closes to the current call; Infinity while the watchdog is not running. */
   #deadlineMs = Infinity;
@@ -107,22 +132,62 @@ export class TimeLimit {
    * @throws StateInterruptedError
    */
   run(limitMs: number, work: () => void): Overrun | undefined {
-    assert(this.#deadlineMs === Infinity, 'one run of the watchdog at a time');
-    const sinceCpuMs = this.#watchdog.cpuMs();
     this.#call = undefined;
     this.#isInCustomCode = false;
+    const end = this.#watch(limitMs, 1, work);
+    return end && this.#interrupted(limitMs, end);
+  }
+
+  /**
+   * Runs `work` without a limit, and each `guarded` call in it under the watchdog. An interrupted call aborts `work`.
+   *
+   * @param graceFactor - extends the time in which a call that is over its limit may finish an access to the records
+   * @throws StateInterruptedError
+   */
+  runCalls(limitMs: number, work: () => void, graceFactor = 1): Overrun | undefined {
+    this.#perCall = { limitMs, graceFactor };
+    try {
+      work();
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof CallInterruptedError)) throw error;
+      if (error.isInStore) throw new StateInterruptedError(error.overrun);
+      return error.overrun;
+    } finally {
+      this.#perCall = undefined;
+    }
+  }
+
+  /** Like `call`. Inside `runCalls`, the call gets a run of the watchdog. */
+  guarded<Result>(machine: string, what: MachineCall['what'], body: unknown, custom: () => Result): Result {
+    if (this.#perCall === undefined || this.#deadlineMs < Infinity)
+      return this.call(machine, what, body, custom);
+    const { limitMs, graceFactor } = this.#perCall;
+    const call = { machine, what, kind: kindOf(body) };
+    let result: Result | undefined;
+    this.#isInCustomCode = true;
+    this.#accesses = 0;
+    const end = this.#watch(limitMs, graceFactor, () => (result = custom()));
+    if (end === undefined) return result as Result;
+    throw new CallInterruptedError({ ...call, limitMs, ...end }, { isInStore: !this.#isInCustomCode });
+  }
+
+  /** Runs `work` under the watchdog. Returns undefined unless it was terminated. */
+  #watch(limitMs: number, graceFactor: number, work: () => void): Pick<Overrun, 'wasStarved'> | undefined {
+    assert(this.#deadlineMs === Infinity, 'one run of the watchdog at a time');
+    const sinceCpuMs = this.#watchdog.cpuMs();
     this.#sinceMs = this.#watchdog.nowMs();
     this.#deadlineMs = this.#sinceMs + SHARED_MS + limitMs;
     try {
-      const graceMs = Math.max(GRACE_MS_MIN, GRACE_SHARE * limitMs);
+      const graceMs = graceFactor * Math.max(GRACE_MS_MIN, GRACE_SHARE * limitMs);
       if (this.#watchdog.run(SHARED_MS + limitMs + graceMs, work)) return undefined;
     } finally {
       this.#deadlineMs = Infinity;
     }
-    return this.#interrupted(limitMs, this.#watchdog.cpuMs() - sinceCpuMs < limitMs / 2);
+    return { wasStarved: this.#watchdog.cpuMs() - sinceCpuMs < limitMs / 2 };
   }
 
-  #interrupted(limitMs: number, wasStarved: boolean): Overrun {
+  #interrupted(limitMs: number, { wasStarved }: Pick<Overrun, 'wasStarved'>): Overrun {
     const overrun = this.#call && { ...this.#call, limitMs, wasStarved };
     if (overrun === undefined || !this.#isInCustomCode) throw new StateInterruptedError(overrun);
     return overrun;
@@ -139,13 +204,25 @@ export class TimeLimit {
     work: LimitedWork<Item>,
   ): { readonly at: number; readonly overrun: Overrun } | undefined {
     const limitOf = (at: number): number => work.limitMs?.(items[at] as Item) ?? this.limitMs;
+    const isAlone = (at: number): boolean => work.hasBuiltInWork?.(items[at] as Item) === true;
     const next = { at: 0 };
+    const runNext = (): void => {
+      work.run(items[next.at] as Item);
+      next.at++;
+    };
     for (let repeated = -1; next.at < items.length;) {
       const limitMs = limitOf(next.at);
-      const overrun = this.run(limitMs, () => {
-        do work.run(items[next.at] as Item);
-        while (++next.at < items.length && !this.isLate && limitOf(next.at) === limitMs);
-      });
+      const overrun = isAlone(next.at)
+        ? this.runCalls(limitMs, runNext)
+        : this.run(limitMs, () => {
+            do runNext();
+            while (
+              next.at < items.length &&
+              !this.isLate &&
+              limitOf(next.at) === limitMs &&
+              !isAlone(next.at)
+            );
+          });
       if (overrun === undefined) continue;
       work.undo?.();
       if (!overrun.wasStarved || repeated === next.at) return { at: next.at, overrun };
@@ -158,32 +235,38 @@ export class TimeLimit {
   limitFor(machine: string, body: unknown): number {
     if (this.#probations.size === 0) return this.limitMs;
     const name = `${machine} ${kindOf(body)}`;
-    if (this.nowMs() < (this.#probations.get(name) ?? 0)) return Math.ceil(PROBATION_SHARE * this.limitMs);
+    if (this.nowMs() < (this.#probations.get(name)?.endMs ?? 0))
+      return Math.ceil(PROBATION_SHARE * this.limitMs);
     this.#probations.delete(name);
     return this.limitMs;
   }
 
-  /** Reports that a request fails because of an overrun. Returns the message for its caller. */
-  refuse(overrun: Overrun): string {
-    const nowMs = this.nowMs();
-    for (const [name, endMs] of this.#probations) if (endMs <= nowMs) this.#probations.delete(name);
+  /** Reports that a request fails because of an overrun. Returns the error for its caller. */
+  refuse(overrun: Overrun): OverrunRefusal {
+    const [name, nowMs] = [`${overrun.machine} ${overrun.kind}`, this.nowMs()];
+    const isShortened = overrun.limitMs < this.limitMs;
+    const wasStarved = isShortened ? (this.#probations.get(name) ?? overrun).wasStarved : overrun.wasStarved;
+    for (const [each, { endMs }] of this.#probations) if (endMs <= nowMs) this.#probations.delete(each);
     // A shortened limit does not extend the probation, or a slow but correct request would never get its time again.
     if (overrun.limitMs === this.limitMs)
-      this.#probations.set(`${overrun.machine} ${overrun.kind}`, nowMs + PROBATION_MS);
+      this.#probations.set(name, { endMs: nowMs + PROBATION_MS, wasStarved });
     this.#onRefused(overrun);
-    const isShortened = overrun.limitMs < this.limitMs;
-    return `${describeOverrun(overrun)}${isShortened ? ', which is shortened after an earlier overrun' : ''}`;
+    const message = `${describeOverrun(overrun)}${isShortened ? ', which is shortened after an earlier overrun' : ''}`;
+    return wasStarved
+      ? { code: 'TOO_BUSY', message: `${message}, while the node got little CPU time` }
+      : { code: 'MACHINE_FAILED', message };
   }
 
   /** Calls a function of a custom state machine. Outside `run`, the call has no limit. */
   call<Result>(machine: string, what: MachineCall['what'], body: unknown, custom: () => Result): Result {
+    const wasInCustomCode = this.#isInCustomCode;
     this.#call = { machine, what, kind: kindOf(body) };
     this.#isInCustomCode = true;
     this.#accesses = 0;
     try {
       return custom();
     } finally {
-      this.#isInCustomCode = false;
+      this.#isInCustomCode = wasInCustomCode;
     }
   }
 

@@ -24,6 +24,8 @@ export interface TimedMachines {
   readonly limit: TimeLimit;
   /** Returns whether applying an entry may call a custom function. It calls none itself. */
   mayCall(tree: RecordTree, logged: LoggedCommand): boolean;
+  /** Returns whether an entry is one custom command, before which nothing expires. */
+  isOnlyCustom(tree: RecordTree, logged: LoggedCommand): boolean;
   /** Parses the requests that need the watchdog in one run of it. The next `parseCommand` and `parseQuery` calls use that. */
   parseAhead(requests: readonly UnparsedRequest[]): void;
   /** Runs a command on the current records, and rolls it back. Only its duration matters. */
@@ -78,7 +80,7 @@ export function createTimedRoot(
         return root.nextDeadlineMs(tree, wallMs);
       // After an overrun a clock command is due, and applying that entry names the function.
       let deadlineMs: number | undefined = readRootState(tree).timeMs;
-      limit.run(limit.limitMs, () => (deadlineMs = root.nextDeadlineMs(tree, wallMs)));
+      limit.runCalls(limit.limitMs, () => (deadlineMs = root.nextDeadlineMs(tree, wallMs)));
       return deadlineMs;
     },
     timed: {
@@ -87,6 +89,8 @@ export function createTimedRoot(
         logged.machine === CLOCK ||
         hasCustomCommand(logged) ||
         expiring.some((machine) => mayExpire(activeMachine(machine, tree), tree, logged)),
+      isOnlyCustom: (tree, { machine, timeMs }) =>
+        machine !== CLOCK && !isBuiltIn(machine) && timeMs === readRootState(tree).timeMs,
       parseAhead: (requests) => {
         ahead = parseTogether(root, limit, requests);
       },
@@ -174,7 +178,7 @@ function parseTogether(
 }
 
 function overran(limit: TimeLimit, overrun: Overrun): ParseResult {
-  return { kind: 'malformed', code: 'MACHINE_FAILED', message: limit.refuse(overrun) };
+  return { kind: 'malformed', ...limit.refuse(overrun) };
 }
 
 function parseInTime(limit: TimeLimit, name: string, body: unknown, read: Root['parseCommand']): ParseResult {

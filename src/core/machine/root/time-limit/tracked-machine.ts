@@ -6,6 +6,7 @@ import { type AdmissionCheck, describeOverrun, type TimeLimit } from './time-lim
 export function trackerOf(limit: TimeLimit): Tracker {
   return {
     machine: (machine) => trackedMachine(machine, limit),
+    guarded: (machine) => guardedMachine(machine, limit),
     records: (records) => new TrackedRecords(records, limit),
     inTime: (work) => {
       const failed = limit.runEach([work], { run: (each) => each() });
@@ -14,7 +15,24 @@ export function trackerOf(limit: TimeLimit): Tracker {
   };
 }
 
-/** Returns the machine with each of its functions, and each of their accesses to records, reported to the time limit. */
+/** Limits the functions that a log entry can call. It wraps the isolation, whose copies run the getters of a result. */
+function guardedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
+  const { name, expire, nextDeadlineMs } = machine;
+  return {
+    ...machine,
+    apply: (records, command, at) =>
+      limit.guarded(name, 'command', command, () => machine.apply(records, command, at)),
+    query: (records, query) => limit.guarded(name, 'query', query, () => machine.query(records, query)),
+    ...(expire && {
+      expire: (records, at) => limit.guarded(name, 'expire', null, () => expire(records, at)),
+    }),
+    ...(nextDeadlineMs && {
+      nextDeadlineMs: (records) => limit.guarded(name, 'nextDeadlineMs', null, () => nextDeadlineMs(records)),
+    }),
+  };
+}
+
+/** Returns the machine with its other functions, and each access to records, reported to the time limit. */
 function trackedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
   const { name } = machine;
   const tracked = (records: ReadRecords): Records => new TrackedRecords(records as Records, limit);
@@ -27,7 +45,7 @@ function trackedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
       limitMs: () => limit.limitFor(name, command),
     });
     // `isolateMachine` reports the error, and uses the default.
-    if (failed !== undefined) throw new Error(limit.refuse(failed.overrun));
+    if (failed !== undefined) throw new Error(limit.refuse(failed.overrun).message);
     return result as Result;
   };
   // The prototype provides the other members, also those of a machine that is an instance of a class.
@@ -43,23 +61,19 @@ function trackedMachine(machine: AnyMachine, limit: TimeLimit): AnyMachine {
       name,
       parseCommand: (value) => limit.call(name, 'parse', value, () => machine.parseCommand(value)),
       parseQuery: (value) => limit.call(name, 'parse', value, () => machine.parseQuery(value)),
-      apply: (records, command, at) =>
-        limit.call(name, 'command', command, () => machine.apply(tracked(records), command, at)),
+      apply: (records, command, at) => machine.apply(tracked(records), command, at),
       query: (records, query) => {
-        const answer = limit.call(name, 'query', query, () => machine.query(tracked(records), query));
+        const answer = machine.query(tracked(records), query);
         return isSteps(answer)
           ? { next: () => limit.call(name, 'query', query, () => answer.next()) }
           : answer;
       },
       ...(machine.expire !== undefined && {
-        expire: (records, at) =>
-          limit.call(name, 'expire', null, () => machine.expire?.(tracked(records), at) as never),
+        expire: (records, at) => machine.expire?.(tracked(records), at) as never,
       }),
       ...(machine.nextDeadlineMs !== undefined && {
         // Without `expire` no entry calls this, so an overrun could never be skipped. The deadline has no effect anyway.
-        nextDeadlineMs: (records) =>
-          machine.expire &&
-          limit.call(name, 'nextDeadlineMs', null, () => machine.nextDeadlineMs?.(tracked(records))),
+        nextDeadlineMs: (records) => machine.expire && machine.nextDeadlineMs?.(tracked(records)),
       }),
     } satisfies AnyMachine),
   ) as AnyMachine;

@@ -33,6 +33,8 @@ export interface OverrunNote {
   /** The first step of the entry that this node has certainly never completed; undefined if it is not certain of any. */
   readonly step: string | undefined;
   readonly overrun: Overrun | undefined;
+  /** How often the entry has made the node reload its state; absent if never. */
+  readonly reloads?: number;
 }
 
 /** Keeps one `OverrunNote` on stable storage. Injected because the core does no I/O. */
@@ -61,6 +63,9 @@ const RETRY_MS_MAX = 60_000;
 const RETRY_FACTOR = 2;
 /** Once a member has applied the entry, the limit doubles with each retry, up to this multiple. */
 const PROVEN_FACTOR_MAX = 64;
+/** Each reload multiplies the time that an entry's last access to the records may take, so that reloads come to an end. */
+const RELOAD_FACTOR = 4;
+const RELOAD_FACTOR_MAX = 64;
 
 export class TimedApply {
   readonly #options: TimedApplyOptions;
@@ -202,14 +207,19 @@ export class TimedApply {
     this.#progress = undefined;
   }
 
-  /** Applies entries during one run of the watchdog. A special entry gets a run of its own. */
+  /** Applies one entry with a limit for each of its custom calls, or several custom commands in one run of the watchdog. */
   #applyInTime(now: Now, replies: ReplicaReply[]): void {
     const { timed, state, skips } = this.#options;
     const { limit } = timed;
     const [first, isAlone, isRepeated] = [this.#index, this.#isSpecial, this.#progress !== undefined];
     (this.#progress ??= new EntryProgress()).skipped = skips.skippedSteps(first);
+    const isOnlyCustom = (logged: LoggedCommand | undefined): boolean =>
+      logged !== undefined && timed.isOnlyCustom(state.tree, logged);
+    const applyNext = (): void => this.#applyNext((this.#progress ??= new EntryProgress()), now, replies);
+    // Decoding the next entries is the store's work too.
     const hasNext = (): boolean =>
-      !isAlone &&
+      this.#decoded.length > 0 &&
+      isOnlyCustom(this.#next()) &&
       this.isWaiting &&
       state.mayApply &&
       !this.#isSpecial &&
@@ -217,12 +227,16 @@ export class TimedApply {
       state.hasCodeFor(this.#next());
     let overrun: Overrun | undefined;
     try {
-      overrun = limit.run(this.#factor * limit.limitMs, () => {
-        do this.#applyNext((this.#progress ??= new EntryProgress()), now, replies);
-        while (hasNext());
-      });
+      const limitMs = this.#factor * limit.limitMs;
+      overrun =
+        isAlone || !isOnlyCustom(this.#next())
+          ? limit.runCalls(limitMs, applyNext, Math.min(RELOAD_FACTOR ** this.#reloads, RELOAD_FACTOR_MAX))
+          : limit.run(limitMs, () => {
+              do applyNext();
+              while (hasNext());
+            });
     } catch (error) {
-      if (error instanceof StateInterruptedError) this.#saveNote(error.overrun);
+      if (error instanceof StateInterruptedError) this.#saveNote(error.overrun, this.#reloads + 1);
       throw error;
     }
     if (isAlone && overrun === undefined) {
@@ -234,15 +248,19 @@ export class TimedApply {
     present(this.#progress, 'an entry was being applied').interrupted(state.tree);
     // The interrupted call may have changed its command.
     this.#decoded = [];
-    this.#saveNote(overrun);
+    this.#saveNote(overrun, this.#reloads);
     if (!overrun.wasStarved || (isRepeated && this.#index === first)) this.#beginBackoff(overrun);
   }
 
-  #saveNote(overrun: Overrun | undefined): void {
+  get #reloads(): number {
+    return this.#note?.index === this.#index ? (this.#note.reloads ?? 0) : 0;
+  }
+
+  #saveNote(overrun: Overrun | undefined, reloads: number): void {
     const [index, step] = [this.#index, this.step];
     const noted = this.#note?.index === index ? this.#note.step : undefined;
     const certain = this.hasNeverCompleted(index, step) ? step : noted;
-    this.#save({ index, step: certain, overrun });
+    this.#save({ index, step: certain, overrun, ...(reloads > 0 && { reloads }) });
   }
 
   #save(note: OverrunNote | undefined): void {
