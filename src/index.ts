@@ -93,13 +93,18 @@ export type { ListedLock } from './client/lock/locks-client.ts';
 export { Mutex } from './client/lock/mutex.ts';
 export { ReadWriteLock } from './client/lock/read-write-lock.ts';
 export { Semaphore } from './client/lock/semaphore.ts';
-export { defineCollection } from './client/collection/define-collection.ts';
+export { defineCollection, each } from './client/collection/define-collection.ts';
 export type {
   CollectionOptions,
   CollectionSchema,
   CollectionTypes,
   DefinedCollection,
   DocumentOf,
+  Each,
+  FieldAtPath,
+  IndexConditions,
+  ItemOf,
+  ListPath,
   IndexOptions,
   IndexPath,
   IndexValue,
@@ -114,14 +119,18 @@ export { Collection } from './client/collection/collection.ts';
 export type { CollectionOperations } from './client/collection/collection.ts';
 export { CollectionsClient } from './client/collection/collections-client.ts';
 export type { UntypedCollection } from './client/collection/collections-client.ts';
+export type { DocumentIncrementOptions, NumberPath } from './client/collection/increment.ts';
+export { anyOf } from './client/collection/index-range.ts';
+export type { AnyIndexRange, AnyOf, IndexRange, ValueBounds } from './client/collection/index-range.ts';
+export type { LiveBatch, LiveChange } from './client/collection/live-change.ts';
+export type { BatchedLiveQuery, LiveQuery, LiveQueryOptions } from './client/collection/live-query.ts';
+export type { UniqueValues } from './client/collection/lookups.ts';
 export type {
-  AnyIndexRange,
   DocumentPage,
-  IndexRange,
+  FilteredPageOptions,
+  FilterOptions,
   PageOptions as DocumentPageOptions,
-  ValueBounds,
-} from './client/collection/index-range.ts';
-export type { LiveChange, LiveQuery, LiveQueryOptions } from './client/collection/live-query.ts';
+} from './client/collection/pager.ts';
 export { TransactionCollection } from './client/collection/transaction-collection.ts';
 export type {
   DocumentOptions,
@@ -136,6 +145,7 @@ export type {
   CollectionQuota,
   CollectionStatus,
   DocumentKey,
+  IndexCondition,
   IndexDefinition,
   IndexStatus,
   IndexViolation,

@@ -1,5 +1,5 @@
 import { type Requests, versionNeeded, withoutNewerFields } from '../core/machine/framework/requests.ts';
-import { BUILT_IN_REQUESTS, isBatch } from '../core/machine/root/built-in-requests.ts';
+import { BUILT_IN_REQUESTS, COMPARING, isBatch } from '../core/machine/root/built-in-requests.ts';
 import { TXN } from '../core/machine/root/txn/txn-requests.ts';
 import { isObject } from '../lib/base/is-object.ts';
 import { FIRST_VERSION, SINCE } from '../lib/base/version.ts';
@@ -30,8 +30,13 @@ function sinceOf(machine: unknown): number {
 /** Returns the version from which nodes run the state machines that an unvalidated transaction uses. */
 function partsSince(part: unknown): number {
   if (!isObject(part)) return FIRST_VERSION;
-  if (part['target'] === 'documents') return SINCE.collections;
-  if (part['kind'] === 'command') return sinceOf(part['machine']);
+  const isCommand = part['kind'] === 'command';
+  const requests = isCommand
+    ? BUILT_IN_REQUESTS.get(String(part['machine']))
+    : COMPARING.get(String(part['target']));
+  const request = isCommand ? part['body'] : part;
+  if (requests?.nestedSince !== undefined && isObject(request)) return versionNeeded(requests, request);
+  if (isCommand) return sinceOf(part['machine']);
   const parts = [part['compare'], part['success'], part['failure']].flat();
   return parts.reduce<number>((since, each) => Math.max(since, partsSince(each)), FIRST_VERSION);
 }

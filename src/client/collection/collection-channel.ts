@@ -22,7 +22,7 @@ import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { accepted, isCollectionRefusal, KEY_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection } from './define-collection.ts';
 import { ttlOf } from './document-shape.ts';
-import type { PageSpan } from './index-range.ts';
+import type { PageSpan } from './pager.ts';
 import { type Fieldset, own, unsetPaths } from './plain-objects.ts';
 
 /** The result of a query of this kind, and the revision that it reflects. */

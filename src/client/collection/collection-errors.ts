@@ -2,6 +2,9 @@ import {
   COLLECTIONS_MAX,
   DOCUMENT_BYTES_MAX,
   DOCUMENT_KEY_BYTES_MAX,
+  GET_MANY_BYTES_MAX,
+  INDEX_LIST_BYTES_MAX,
+  INDEX_LIST_ENTRIES_MAX,
   INDEX_VALUES_BYTES_MAX,
   INDEXES_MAX,
   TXN_COLLECTION_WORK_MAX,
@@ -36,6 +39,13 @@ export function collectionError(refused: CollectionRefused): StoreError {
   const error = (code: StoreError['code'], message: string, advice?: string, index?: string): StoreError =>
     new StoreError(code, message, { cause: refused, advice, indexName: index });
   switch (refused.reason) {
+    case 'not-a-number':
+    case 'not-stored':
+    case 'out-of-range':
+    case 'result-too-large':
+    case 'index-values-too-large':
+    case 'document-too-large':
+      return valueError(refused);
     case 'duplicate': {
       const { index, on } = refused;
       const by = index === undefined ? 'the key' : `the unique index ${index}`;
@@ -47,14 +57,6 @@ export function collectionError(refused: CollectionRefused): StoreError {
     case 'not-indexable': {
       const message = `the index ${refused.index} of ${name} cannot hold the value of ${refused.field}`;
       return error('BAD_REQUEST', message, INDEXABLE_ADVICE, refused.index);
-    }
-    case 'index-values-too-large': {
-      const message = `${refused.field} is too long for the index ${refused.index} of ${name}, which holds ${INDEX_VALUES_BYTES_MAX} bytes per document`;
-      return error('VALUE_TOO_LARGE', message, 'Index a prefix or a hash of the value.', refused.index);
-    }
-    case 'document-too-large': {
-      const message = `the document of ${name} would have ${refused.bytes} bytes of at most ${DOCUMENT_BYTES_MAX}`;
-      return error('VALUE_TOO_LARGE', message, 'Split the document, or store large values elsewhere.');
     }
     case 'key-conflict': {
       const message = `the key of ${name} is the field ${refused.stored}, and cannot change`;
@@ -95,6 +97,56 @@ export function collectionError(refused: CollectionRefused): StoreError {
   }
 }
 
+type ValueReason = 'not-a-number' | 'not-stored' | 'out-of-range' | `${string}-too-large`;
+
+/** Returns the error for a value that is too large, or that cannot be incremented. */
+function valueError(refused: Extract<CollectionRefused, { readonly reason: ValueReason }>): StoreError {
+  const name = JSON.stringify(refused.collection);
+  const indexName = 'index' in refused ? refused.index : undefined;
+  const error = (code: StoreError['code'], message: string, advice: string): StoreError =>
+    new StoreError(code, message, { cause: refused, advice, indexName });
+  switch (refused.reason) {
+    case 'index-values-too-large': {
+      const { field, index, isList = false } = refused;
+      const list = `${INDEX_LIST_ENTRIES_MAX} distinct items and ${INDEX_LIST_BYTES_MAX} bytes`;
+      const message = `${field} is too long for the index ${index} of ${name}, which holds ${isList ? list : `${INDEX_VALUES_BYTES_MAX} bytes`} per document`;
+      return error(
+        'VALUE_TOO_LARGE',
+        message,
+        isList ? 'Index fewer items.' : 'Index a prefix or a hash of the value.',
+      );
+    }
+    case 'document-too-large': {
+      const message = `the document of ${name} would have ${refused.bytes} bytes of at most ${DOCUMENT_BYTES_MAX}`;
+      return error('VALUE_TOO_LARGE', message, 'Split the document, or store large values elsewhere.');
+    }
+    case 'result-too-large':
+      return error(
+        'VALUE_TOO_LARGE',
+        `these documents of ${name} have more than ${GET_MANY_BYTES_MAX} bytes`,
+        'Read fewer keys at a time.',
+      );
+    case 'not-a-number':
+      return error(
+        'BAD_REQUEST',
+        `${refused.field} of this document of ${name} is its key, or no number`,
+        'Use `update`.',
+      );
+    case 'not-stored':
+      return error(
+        'BAD_REQUEST',
+        `this document of ${name} does not store ${refused.field}`,
+        'Pass `initial`, or store the field and its parent with `update`.',
+      );
+    case 'out-of-range': {
+      const message = `${refused.field} of this document of ${name} is ${refused.value}, and would leave its bounds`;
+      return error('BAD_REQUEST', message, 'Nothing was changed. `error.cause.reason` is `out-of-range`.');
+    }
+    default:
+      return unreachable(refused);
+  }
+}
+
 /** Returns the error for an index that is building or has failed. Its `cause` is the status. */
 export function notReadyError(collection: string, status: IndexStatus): StoreError {
   const { name, state, backfilled = 0, violations, violationCount } = status;
@@ -119,8 +171,16 @@ export function notReadyError(collection: string, status: IndexStatus): StoreErr
 }
 
 /** Describes an index, such as `unique on email`. */
-export function describeIndex({ on, unique, collation }: IndexDefinition): string {
-  return `${unique ? 'unique ' : ''}on ${on.join(', ')}${collation === 'binary' ? ' (binary)' : ''}`;
+export function describeIndex(index: IndexDefinition): string {
+  const { unique, collation } = index;
+  return `${unique ? 'unique ' : ''}on ${describeFields(index)}${collation === 'alphabetical' ? '' : ` (${collation})`}`;
+}
+
+/** Describes what an index holds, such as `teamId, each(tags) where deleted = false`. */
+export function describeFields({ on, each, missing, where = [] }: IndexDefinition): string {
+  const fields = on.map((field) => (field === each ? `each(${field})` : field)).join(', ');
+  const conditions = where.map(({ field, equals }) => `${field} = ${equals}`).join(' and ');
+  return `${fields}${missing === undefined ? '' : `, missing ${missing}`}${conditions === '' ? '' : ` where ${conditions}`}`;
 }
 
 export function describeViolation(violation: IndexViolation): string {
@@ -132,4 +192,4 @@ export function describeViolation(violation: IndexViolation): string {
 
 export const KEY_ADVICE: string = `A key is a finite number, or text of 1 to ${DOCUMENT_KEY_BYTES_MAX} bytes.`;
 export const INDEXABLE_ADVICE =
-  'An index holds text, numbers, dates, booleans, bytes and null, but not NaN, an invalid date, an object or a list.';
+  'An index holds text, numbers, dates, booleans, bytes and null, but not NaN, an invalid date, an object or a list. Index the items of a list with each(field).';

@@ -21,6 +21,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import type { Operation } from '../txn/operations.ts';
 import { transact, TRANSACT_TIMEOUT_MS, type Transaction } from '../txn/transact.ts';
+import { type BulkWrite, writeMany } from './bulk-writes.ts';
 import {
   CollectionChannel,
   type DefineOptions,
@@ -31,18 +32,34 @@ import {
 import { notReadyError } from './collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from './define-collection.ts';
 import {
-  type DocumentPage,
+  type DocumentIncrementOptions,
+  INCREMENT_OPTIONS,
+  incrementCommand,
+  type NumberPath,
+  sendIncrement,
+  valueOf,
+} from './increment.ts';
+import {
+  type AnyIndexRange,
+  countedSpan,
   type IndexRange,
-  PAGE_OPTIONS,
-  type PageOptions,
-  Pager,
-  type QueryOptions,
   RANGE_OPTIONS,
-  scanPages,
   spanOf,
   untyped,
+  writtenSpan,
 } from './index-range.ts';
-import { type LiveQuery, liveQuery, type LiveQueryOptions } from './live-query.ts';
+import { type BatchedLiveQuery, LIVE_OPTIONS, liveQuery, type LiveQueryOptions } from './live-query.ts';
+import { getManyQuery, uniqueQuery, type UniqueValues } from './lookups.ts';
+import {
+  type DocumentPage,
+  type FilteredPageOptions,
+  type FilterOptions,
+  PAGE_OPTIONS,
+  Pager,
+  positioned,
+  type QueryOptions,
+  scanPages,
+} from './pager.ts';
 import { copyOf } from './plain-objects.ts';
 import type {
   DocumentOptions,
@@ -61,6 +78,13 @@ export interface CollectionOperations<Types extends CollectionTypes> {
    * With `derive` in the definition, it needs `replace`.
    */
   upsert(document: Types['input'], options?: UpsertOptions): Operation<{ readonly created: boolean }>;
+  /** Adds to a number without reading it, so it conflicts with nothing. The result is the new value; undefined without the document. */
+  increment(
+    key: Types['key'],
+    field: NumberPath<Types['document']>,
+    by?: number,
+    options?: DocumentIncrementOptions,
+  ): Operation<number | undefined>;
   /** Deletes a document. The result is whether it existed. */
   delete(key: Types['key']): Operation<boolean>;
 }
@@ -90,6 +114,10 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
           ? this.#channel.prepare('replace', document, options.ttlMs)
           : this.#channel.prepareChecked('merge', shape.mergedBlindly(document), options.ttlMs ?? ttlMs);
       return this.#operation(write, (result) => ({ created: result.kind === 'written' && result.created }));
+    },
+    increment: (key, field, by = 1, options = {}) => {
+      refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
+      return this.#operation(incrementCommand(this.#channel, [key, field, by], options), valueOf);
     },
     delete: (key) =>
       this.#operation(
@@ -144,6 +172,28 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   async get(key: Types['key'], options: ReadOptions = {}): Promise<Types['document'] | undefined> {
     const { document } = await this.#channel.read({ kind: 'get', ...this.#channel.address(key) }, options);
     return document === undefined ? undefined : this.#channel.defined.shape.read(JSON.parse(document));
+  }
+
+  /** Reads documents in one round trip, at one revision. The result has the order of the keys, with undefined for a missing one. */
+  async getMany(
+    keys: Iterable<Types['key']>,
+    options: ReadOptions = {},
+  ): Promise<(Types['document'] | undefined)[]> {
+    const { documents } = await this.#channel.read(getManyQuery(this.#channel, keys), options);
+    return documents.map((text) =>
+      text === null ? undefined : this.#channel.defined.shape.read(JSON.parse(text)),
+    );
+  }
+
+  /** Reads the document that has these values in a unique index; undefined if there is none. */
+  async getBy<Index extends keyof Types['indexes'] & string>(
+    index: Index,
+    values: UniqueValues<Types['indexes'][Index]>,
+    options: ReadOptions = {},
+  ): Promise<Types['document'] | undefined> {
+    refuseUnknownOptions(options, { call: 'getBy()', known: READ_OPTIONS });
+    return (await this.#query(index, { ...options, ...uniqueQuery(this.#channel.defined, index, values) }))
+      .documents[0];
   }
 
   /**
@@ -218,13 +268,62 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   }
 
   /**
+   * Adds to a number in the cluster, so that concurrent increments do not conflict. It runs neither the schema nor `derive`.
+   * Returns the new value; undefined if the document does not exist.
+   */
+  async increment(
+    key: Types['key'],
+    field: NumberPath<Types['document']>,
+    by: number = 1,
+    options: DocumentIncrementOptions & WriteOptions = {},
+  ): Promise<number | undefined> {
+    refuseUnknownOptions(options, { call: 'increment()', known: { ...WRITE_OPTIONS, ...INCREMENT_OPTIONS } });
+    const command = incrementCommand(this.#channel, [key, field, by], options);
+    // Without `initial`, it may need a second command, which a later write must not overtake.
+    return this.#inOrder(key, { reads: command.initial === undefined }, options, (call) =>
+      sendIncrement(this.#channel, command, call),
+    );
+  }
+
+  /**
+   * Deletes all documents of a query, in small transactions. Returns their number. After a failure, `error.count` has the
+   * number so far. `timeoutMs` covers the whole call; without it, each step has the timeout of `Client.transact`.
+   */
+  async deleteMany<Index extends keyof Types['indexes'] & string>(
+    index: Index,
+    range?: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']> & WriteOptions,
+    options: WriteOptions = {},
+  ): Promise<number> {
+    refuseUnknownOptions(options, { call: 'deleteMany()', known: WRITE_OPTIONS });
+    return this.#writeMany(index, untyped(range), options, {
+      mayMove: false,
+      write: (each, key) => each.delete(key),
+    });
+  }
+
+  /** Changes all documents of a query as `update` does, each once, in small transactions. See `deleteMany`. */
+  async updateMany<Index extends keyof Types['indexes'] & string>(
+    index: Index,
+    range: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']> & WriteOptions,
+    change: DocumentUpdate<Types>,
+    options: DocumentOptions & WriteOptions = {},
+  ): Promise<number> {
+    refuseUnknownOptions(options, { call: 'updateMany()', known: WRITE });
+    const [given, { ttlMs }] = [copyOf(change), options];
+    return this.#writeMany(index, untyped(range), options, {
+      mayMove: true,
+      write: (each, key) => each.update(key, given, { ttlMs }),
+    });
+  }
+
+  /**
    * Reads one page of an index, or of all documents in key order if `index` is the name of the key field.
    *
    * @throws StoreError INDEX_UNKNOWN, INDEX_NOT_READY, INDEX_FAILED, BAD_REQUEST for a cursor of another query
    */
   query<Index extends keyof Types['indexes'] & string>(
     index: Index,
-    options?: IndexRange<Types['indexes'][Index]> & PageOptions & ReadOptions,
+    options?: IndexRange<Types['indexes'][Index]> & FilteredPageOptions<Types['document']> & ReadOptions,
   ): Promise<DocumentPage<Types['document']>> {
     return this.#query(index, untyped(options));
   }
@@ -232,9 +331,9 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   /** Yields every document of a query. Each page is a separate read, and `limit` is the page size. */
   scan<Index extends keyof Types['indexes'] & string>(
     index?: Index,
-    options?: IndexRange<Types['indexes'][Index]> & PageOptions & ReadOptions,
+    options?: IndexRange<Types['indexes'][Index]> & FilteredPageOptions<Types['document']> & ReadOptions,
   ): AsyncGenerator<Types['document'], void, undefined> {
-    return scanPages(untyped(options), (page) => this.#query(index, page));
+    return scanPages(untyped<QueryOptions>(options), (page) => this.#query(index, page));
   }
 
   /** Counts the documents of a query, or all documents. The time does not depend on their number. */
@@ -242,20 +341,19 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     index?: Index,
     range?: IndexRange<Types['indexes'][Index]> & ReadOptions,
   ): Promise<number> {
-    const options = untyped(range);
+    const options = untyped<ReadOptions>(range);
+    const span = countedSpan(this.#channel.defined, index, options);
     refuseUnknownOptions<object>(options, { call: 'count()', known: { ...RANGE_OPTIONS, ...READ_OPTIONS } });
-    const span = spanOf(this.#channel.defined, index, options);
     return (await this.#channel.read({ kind: 'count', ...span }, pickOptions(options, READ_OPTIONS))).count;
   }
 
   /** Starts a live query: the current result, a `ready` marker, and then each document that enters, changes or leaves. */
   watch<Index extends keyof Types['indexes'] & string>(
     index?: Index,
-    options?: IndexRange<Types['indexes'][Index]> & LiveQueryOptions,
-  ): LiveQuery<Types['document'], Types['key']> {
-    const known = { ...RANGE_OPTIONS, reverse: true, signal: true };
-    const given = untyped(options);
-    refuseUnknownOptions<object>(given, { call: 'watch()', known });
+    options?: IndexRange<Types['indexes'][Index]> & LiveQueryOptions<Types['document']>,
+  ): BatchedLiveQuery<Types['document'], Types['key']> {
+    const given = untyped<LiveQueryOptions>(options);
+    refuseUnknownOptions<object>(given, { call: 'watch()', known: { ...RANGE_OPTIONS, ...LIVE_OPTIONS } });
     return liveQuery(this.#channel, spanOf(this.#channel.defined, index, given), given);
   }
 
@@ -291,10 +389,39 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     );
   }
 
-  async #query(index: string | undefined, options: QueryOptions): Promise<DocumentPage<unknown>> {
+  #writeMany(
+    index: string,
+    range: AnyIndexRange & FilterOptions<never> & WriteOptions,
+    options: WriteOptions,
+    how: Pick<BulkWrite, 'write' | 'mayMove'>,
+  ): Promise<number> {
+    refuseUnknownOptions<object>(range, {
+      call: 'the query of a write',
+      known: { ...RANGE_OPTIONS, filter: true, ...WRITE_OPTIONS },
+    });
+    const call = timeLeft(pickOptions({ ...range, ...options }, WRITE_OPTIONS));
+    return writeMany(this.#channel, {
+      span: writtenSpan(this.#channel.defined, index, range),
+      filter: range.filter,
+      call,
+      ...how,
+    });
+  }
+
+  async #query(
+    index: string | undefined,
+    options: QueryOptions & ReadOptions,
+  ): Promise<DocumentPage<unknown>> {
     refuseUnknownOptions(options, { call: 'query()', known: QUERY });
     const { defined } = this.#channel;
-    const pager = new Pager(spanOf(defined, index, options), options);
+    const pager = new Pager(defined, index, options);
+    if (options.filter !== undefined) {
+      const call = timeLeft(pickOptions(options, READ_OPTIONS));
+      return pager.fill(async (page) => {
+        const read = await this.#channel.page(page, call());
+        return { ...read, documents: positioned(defined, page, read.documents) };
+      });
+    }
     const { documents, last, revision } = await this.#channel.page(
       pager.page,
       pickOptions(options, READ_OPTIONS),

@@ -4,6 +4,7 @@ import type {
   CollectionStatus,
   DocumentKey,
 } from '../../core/machine/features/collection/collection-types.ts';
+import { definitionOf } from '../../core/machine/features/collection/index-keys.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
@@ -54,12 +55,7 @@ export class CollectionsClient {
     const status = await this.describe(name, options);
     if (status === undefined)
       throw collectionError({ kind: 'refused', collection: name, reason: 'undefined' });
-    const indexes = status.indexes.map(({ name: index, on, unique, collation }) => ({
-      name: index,
-      on,
-      unique,
-      collation,
-    }));
+    const indexes = status.indexes.map(definitionOf);
     const shape = new DocumentShape(name, 'any');
     return new Collection<UntypedCollection>(this.#channel, {
       name,

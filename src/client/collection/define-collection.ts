@@ -7,11 +7,15 @@ import type {
   Collation,
   CollectionDefinition,
   DocumentKey,
+  IndexDefinition,
 } from '../../core/machine/features/collection/collection-types.ts';
+import { definitionOf } from '../../core/machine/features/collection/index-keys.ts';
 import type { BodyOf, FieldMap } from '../../core/machine/framework/field.ts';
+import { byteOrder } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import type { StandardSchema } from '../../lib/codec/standard-schema.ts';
+import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import { shapeOf } from '../jobs/job-shape.ts';
 import { DocumentShape, ttlOf } from './document-shape.ts';
@@ -49,30 +53,71 @@ export type IndexPath<Document, Depth extends unknown[] = []> = Depth['length'] 
           | `${Name}.${IndexPath<Document[Name], [...Depth, unknown]>}`;
       }[keyof Document & string];
 
+/** A list field in the `on` of an index. Create it with `each`. */
+export interface Each<Path = string> {
+  readonly each: Path;
+}
+
+/** The items of a list or a set. */
+export type ItemOf<List> = List extends readonly (infer Item)[] | ReadonlySet<infer Item> ? Item : never;
+
+/** The paths of a document's lists and sets whose items an index can hold. */
+export type ListPath<Document, Depth extends unknown[] = []> = Depth['length'] extends 4
+  ? never
+  : Document extends IndexValue | readonly unknown[] | ReadonlySet<unknown> | undefined
+    ? never
+    : {
+        [Name in keyof Document & string]:
+          | (unknown extends Document[Name]
+              ? Name | `${Name}.${string}`
+              : [Extract<ItemOf<Document[Name]>, NonNullable<IndexValue>>] extends [never]
+                ? never
+                : Name)
+          | `${Name}.${ListPath<Document[Name], [...Depth, unknown]>}`;
+      }[keyof Document & string];
+
 /**
  * The paths that the indexes of a definition with the `Given` options can be on. The compiler checks them once before it
  * knows what `derive` returns, and must then accept any path.
  */
 export type IndexablePath<Schema, Derived, Given> = ['derive', unknown] extends [Given, Derived]
-  ? string
-  : IndexPath<WithDerived<Schema, Derived>>;
+  ? string | Each
+  : IndexPath<WithDerived<Schema, Derived>> | Each<ListPath<WithDerived<Schema, Derived>>>;
 
-/** The type of the indexed values at a path. */
-export type ValueAtPath<Document, Path> = unknown extends Document
-  ? IndexValue
+/** The conditions that the partial indexes of a definition can have. See `IndexablePath`. */
+export type IndexConditions<Schema, Derived, Given> = ['derive', unknown] extends [Given, Derived]
+  ? Readonly<Record<string, IndexValue>>
+  : {
+      readonly [Path in IndexPath<WithDerived<Schema, Derived>>]?: ValueAtPath<
+        WithDerived<Schema, Derived>,
+        Path
+      > | null;
+    };
+
+/** The type of a document's field at a path. */
+export type FieldAtPath<Document, Path> = unknown extends Document
+  ? unknown
   : Document extends unknown
     ? Path extends keyof Document
-      ? unknown extends Document[Path]
-        ? IndexValue
-        : Extract<Document[Path], IndexValue>
+      ? Document[Path]
       : Path extends `${infer Name extends keyof Document & string}.${infer Rest}`
-        ? ValueAtPath<Document[Name], Rest>
+        ? FieldAtPath<Document[Name], Rest>
         : never
     : never;
 
+/** The type of the indexed values at a path, or of the items of `each` path. */
+export type ValueAtPath<Document, Path> =
+  Path extends Each<infer List>
+    ? unknown extends FieldAtPath<Document, List>
+      ? IndexValue
+      : Extract<ItemOf<FieldAtPath<Document, List>>, IndexValue>
+    : unknown extends FieldAtPath<Document, Path>
+      ? IndexValue
+      : Extract<FieldAtPath<Document, Path>, IndexValue>;
+
 /** The types of the indexed values at these paths. */
-export type ValuesAtPaths<Document, Paths> = {
-  readonly [At in keyof Paths]: ValueAtPath<Document, Paths[At]>;
+export type ValuesAtPaths<Document, Paths, Missing = never> = {
+  readonly [At in keyof Paths]: ValueAtPath<Document, Paths[At]> | Missing;
 };
 
 /** The names of the fields that can be a document's primary key. */
@@ -80,13 +125,25 @@ export type KeyField<Document> = string &
   keyof { [Name in keyof Document as Document[Name] extends DocumentKey ? Name : never]: Name };
 
 /** The definition of an index. */
-export interface IndexOptions<Path = string> {
-  /** The fields by which the index sorts. A document that lacks one of them is not in the index. */
+export interface IndexOptions<Path = string, Conditions = Readonly<Record<string, IndexValue | undefined>>> {
+  /** The fields by which the index sorts. One of them may be a list, as `each('tags')`. */
   readonly on: readonly [Path, ...Path[]];
   /** Whether no two documents may have the same values, unless one of them is null. */
   readonly unique?: boolean;
-  /** How text sorts: `alphabetical` (the default) as in a dictionary, or `binary` by code point. */
+  /**
+   * How the text of all its fields sorts: `alphabetical` (the default) as in a dictionary, or `binary` by code point.
+   * `caseless` sorts alphabetically, and ignores case in `equal` and in uniqueness too.
+   */
   readonly collation?: Collation;
+  /** Counts a missing field as null, and sorts null first or last. By default, a document that lacks a field is left out. */
+  readonly missing?: 'first' | 'last';
+  /** Makes the index partial: it has only the documents with these values. Null also matches a missing field. */
+  readonly where?: Conditions;
+}
+
+/** Indexes each item of a list or a set: `on: ['teamId', each('tags')]`. A query names one item, or several with `anyOf`. */
+export function each<const Path extends string>(path: Path): Each<Path> {
+  return { each: path };
 }
 
 /** The definition of a collection, which all services that use it share. */
@@ -149,7 +206,12 @@ export type DocumentOf<Defined> = Defined extends DefinedCollection<infer Types>
 export function defineCollection<
   const Schema extends CollectionSchema,
   const Key extends KeyField<SchemaValue<Schema, 'output'>>,
-  const Indexes extends Readonly<Record<string, IndexOptions<IndexablePath<Schema, Derived, Given>>>> =
+  const Indexes extends Readonly<
+    Record<
+      string,
+      IndexOptions<IndexablePath<Schema, Derived, Given>, IndexConditions<Schema, Derived, Given>>
+    >
+  > =
     // oxlint-disable-next-line typescript/no-generated-empty-object-type -- a collection without indexes has no index names
     Record<never, never>,
   Derived = unknown,
@@ -161,7 +223,13 @@ export function defineCollection<
   document: WithDerived<Schema, Derived>;
   input: SchemaValue<Schema, 'input'>;
   key: ValueAtPath<SchemaValue<Schema, 'output'>, Key> & DocumentKey;
-  indexes: { [Name in keyof Indexes]: ValuesAtPaths<WithDerived<Schema, Derived>, Indexes[Name]['on']> } & {
+  indexes: {
+    [Name in keyof Indexes]: ValuesAtPaths<
+      WithDerived<Schema, Derived>,
+      Indexes[Name]['on'],
+      Indexes[Name] extends { readonly missing: string } ? null : never
+    >;
+  } & {
     [Name in Key]: readonly [ValueAtPath<SchemaValue<Schema, 'output'>, Key>];
   };
 }> {
@@ -176,22 +244,63 @@ export function defineCollection<
   const { schema, key, derive, ttlMs } = options;
   if (derive !== undefined && typeof derive !== 'function')
     throw new StoreError('BAD_REQUEST', `derive of ${what} must be a function of the document`);
-  const indexes = Object.entries<IndexOptions>(options.indexes ?? {}).map(([index, given]) => {
-    const call = `the index ${index} of ${JSON.stringify(name)}`;
-    if (!isRecord(given))
-      throw new StoreError('BAD_REQUEST', `${call} needs options such as { on: ['email'] }`);
-    refuseUnknownOptions(given, { call, known: { on: true, unique: true, collation: true } });
-    const { on, unique = false, collation = 'alphabetical' } = given;
-    shapeOf(call, INDEX_FIELDS).write({ name: index, on, unique, collation });
-    return { name: index, on, unique, collation };
-  });
+  const indexes = Object.entries<object>(options.indexes ?? {}).map(([index, given]) =>
+    indexOf(name, index, given),
+  );
   shapeOf(what, NAME_AND_DEFINITION).write({ name, definition: { key, indexes } });
   ttlOf(ttlMs);
   const shape = new DocumentShape(name, schema, derive);
-  const unknown = [key, ...indexes.flatMap(({ on }) => on)].find((path) => !shape.mayHave(path));
+  const unknown = [
+    key,
+    ...indexes.flatMap(({ on, where = [] }) => [...on, ...where.map(({ field }) => field)]),
+  ].find((path) => !shape.mayHave(path));
   if (unknown !== undefined)
     throw new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(unknown)}`);
   return { name, key, indexes, ttlMs, shape };
+}
+
+/** @throws StoreError BAD_REQUEST */
+function indexOf(collection: string, name: string, given: unknown): IndexDefinition {
+  const call = `the index ${name} of ${JSON.stringify(collection)}`;
+  if (!isRecord(given) || !isRecord(given['where'] ?? {}))
+    throw new StoreError(
+      'BAD_REQUEST',
+      `${call} needs options such as { on: ['email'], where: { deleted: false } }`,
+    );
+  refuseUnknownOptions<object>(given, {
+    call,
+    known: { on: true, unique: true, collation: true, missing: true, where: true },
+  });
+  const {
+    on: fields,
+    unique = false,
+    collation = 'alphabetical',
+    missing,
+    where = {},
+  } = given as Partial<IndexOptions<string | Each>>;
+  const lists = Array.isArray(fields) ? (fields.filter((field) => isRecord(field)) as Each[]) : [];
+  if (lists.length > 1) {
+    const advice = 'Give each list an index of its own.';
+    throw new StoreError('BAD_REQUEST', `${call} can be on only one list`, { advice });
+  }
+  const [list] = lists;
+  const on = (
+    list === undefined ? fields : fields?.map((field) => (field === list ? list.each : field))
+  ) as readonly string[];
+  const conditions = Object.entries(where)
+    .map(([field, value]) => ({ field, equals: toTypedJson(value) }))
+    .sort((one, other) => byteOrder(one.field, other.field));
+  const index = definitionOf({
+    name,
+    on,
+    unique,
+    collation,
+    each: list?.each,
+    missing,
+    where: conditions.length > 0 ? conditions : undefined,
+  });
+  shapeOf(call, INDEX_FIELDS).write({ ...index, ...(missing !== undefined && { missing }) });
+  return index;
 }
 
 const NAME_AND_DEFINITION = { name: collectionName, definition: collectionDefinition };

@@ -66,6 +66,32 @@ export class DocumentShape {
       });
   }
 
+  /**
+   * Checks that the cluster can add to a field without this schema.
+   *
+   * @throws StoreError BAD_REQUEST
+   */
+  checkIncrement(path: string, by: number): void {
+    const advice = 'Use `update` with a function.';
+    if (this.#derive !== undefined)
+      throw new StoreError('BAD_REQUEST', `an increment does not read ${this.#what}, which derive() needs`, {
+        advice,
+      });
+    if (!this.mayHave(path))
+      throw new StoreError('BAD_REQUEST', `${this.#what} has no field ${JSON.stringify(path)}`);
+    const schema = this.#schema;
+    if (Number.isInteger(by) || !Number.isFinite(by)) return;
+    if (
+      schema === undefined
+        ? this.#fields !== undefined
+        : rejectsAt(schema, path, 1.5) && !rejectsAt(schema, path, 2)
+    )
+      throw new StoreError(
+        'BAD_REQUEST',
+        `${path} of ${this.#what} is a whole number, so ${by} cannot be added`,
+      );
+  }
+
   /** Whether documents can have a field at this path. The fields of a Standard Schema and of `derive` cannot be listed. */
   mayHave(path: string): boolean {
     return (
@@ -178,8 +204,8 @@ export class DocumentShape {
    * Returns the type that the schema has at a path, if a query's value is such a date or number in another form, as from
    * a URL. The query would silently find nothing.
    */
-  expectedType(path: string, value: unknown): 'Date' | 'number' | undefined {
-    const schema = this.#schema;
+  expectedType(field: string, value: unknown, { isItem = false } = {}): 'Date' | 'number' | undefined {
+    const [schema, path] = [this.#schema, isItem ? field + FIRST_ITEM : field];
     const isSuspect = typeof value === 'number' || (typeof value === 'string' && /^-?\d/.test(value));
     if (schema === undefined || !isSuspect || this.#accepted.has(typeof value + path)) return undefined;
     if (!rejectsAt(schema, path, value)) return void this.#accepted.add(typeof value + path);
@@ -244,6 +270,9 @@ export class DocumentShape {
   };
 }
 
+/** Ends the path of a list's first item. */
+const FIRST_ITEM = '.0';
+
 const STORED_MISFIT_ADVICE =
   "The stored document does not fit the schema either. Correct it in the update, or use a schema that accepts its own output and other deployments' documents.";
 
@@ -264,7 +293,12 @@ export function ttlOf(ttlMs: number | undefined): number | undefined {
 
 /** Whether a schema reports an issue at a path, for a document that has only this value there. */
 function rejectsAt(schema: StandardSchema, path: string, value: unknown): boolean {
-  const issues = attempt(schema, nested(path.split('.'), value))?.issues ?? [];
+  const isItem = path.endsWith(FIRST_ITEM);
+  const document = nested(
+    (isItem ? path.slice(0, -FIRST_ITEM.length) : path).split('.'),
+    isItem ? [value] : value,
+  );
+  const issues = attempt(schema, document)?.issues ?? [];
   return [...issues].some(
     (issue) =>
       Array.from(issue.path ?? [], (part) => String(typeof part === 'object' ? part.key : part)).join('.') ===

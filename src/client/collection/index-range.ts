@@ -1,8 +1,8 @@
-/** Translates the ranges and cursors of queries to positions in an index. */
+/** Translates the ranges of queries to positions in an index. */
 
 import {
   INDEX_VALUES_BYTES_MAX,
-  PAGE_DOCUMENTS_MAX,
+  QUERY_RANGES_MAX,
 } from '../../core/machine/features/collection/collection-limits.ts';
 import type {
   DocumentKey,
@@ -11,23 +11,23 @@ import type {
 } from '../../core/machine/features/collection/collection-types.ts';
 import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
 import {
+  encodeIndexed,
   encodeKey,
   encodeTextPrefix,
-  encodeValue,
+  endOfIndex,
+  heldEntries,
   INDEX_END,
-  indexValues,
+  indexEntries,
   primaryIndex,
+  rangesOf,
 } from '../../core/machine/features/collection/index-keys.ts';
 import { prefixEnd } from '../../core/records/records.ts';
-import { orderedKey } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { hashOf } from '../../lib/base/hash.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
-import type { ReadOptions } from '../options.ts';
-import { PagedItems } from '../paged-items.ts';
 import { INDEXABLE_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection, IndexValue } from './define-collection.ts';
+import { own } from './plain-objects.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
@@ -39,6 +39,16 @@ export interface ValueBounds<Value> {
   readonly startsWith?: ([Extract<Value, string>] extends [never] ? never : string) | undefined;
 }
 
+/** Alternatives for one value of `equal`. Create it with `anyOf`. */
+export interface AnyOf<Value> {
+  readonly anyOf: readonly Value[];
+}
+
+/** Selects the documents that have any of these values, merged in the order of the index's following fields. */
+export function anyOf<const Values extends readonly IndexValue[]>(...values: Values): AnyOf<Values[number]> {
+  return { anyOf: values };
+}
+
 /** A part of an index: `equal` has the values of its first fields, and the bounds apply to the next field. */
 export type IndexRange<Values, Equal extends readonly unknown[] = readonly []> = Values extends readonly [
   infer Next,
@@ -46,33 +56,14 @@ export type IndexRange<Values, Equal extends readonly unknown[] = readonly []> =
 ]
   ? | ((Equal extends readonly [] ? { readonly equal?: Equal } : { readonly equal: Equal }) &
         ValueBounds<Next>)
-    | IndexRange<Rest, readonly [...Equal, Next]>
+    | IndexRange<Rest, readonly [...Equal, Next | AnyOf<Next>]>
   : Values extends readonly []
     ? { readonly equal: Equal } & ValueBounds<never>
     : AnyIndexRange;
 
 /** A part of an index whose types are unknown. */
 export interface AnyIndexRange extends ValueBounds<IndexValue> {
-  readonly equal?: readonly IndexValue[] | undefined;
-}
-
-/** Selects one page of a query. */
-export interface PageOptions {
-  /** Maximum number of documents, up to 1,000; 100 by default. A page also ends after about 1 MiB. */
-  readonly limit?: number | undefined;
-  /** Whether to read in descending order. */
-  readonly reverse?: boolean | undefined;
-  /** The `cursor` of the previous page of the same query. */
-  readonly cursor?: string | undefined;
-}
-
-/** A page of documents. */
-export interface DocumentPage<Document> {
-  readonly documents: readonly Document[];
-  /** Continues the query with the next page; undefined on the last page. It is safe in URLs. */
-  readonly cursor: string | undefined;
-  /** Revision of the store that the page reflects. */
-  readonly revision: number;
+  readonly equal?: readonly (IndexValue | AnyOf<IndexValue>)[] | undefined;
 }
 
 export const RANGE_OPTIONS = {
@@ -83,34 +74,15 @@ export const RANGE_OPTIONS = {
   lte: true,
   startsWith: true,
 } as const;
-export const PAGE_OPTIONS = { limit: true, reverse: true, cursor: true } as const;
-
-/** The options of any query, without the types of its index. */
-export type QueryOptions = AnyIndexRange & PageOptions & ReadOptions;
 
 /** Drops the types that the caller's compiler has checked. */
-export function untyped(options: unknown): QueryOptions {
-  if (options === undefined || options === null) return {};
-  if (isRecord(options)) return options;
+export function untyped<Options = object>(options: unknown): AnyIndexRange & Options {
+  if (options === undefined || options === null) return {} as AnyIndexRange & Options;
+  if (isRecord(options)) return options as AnyIndexRange & Options;
   throw new StoreError('BAD_REQUEST', 'the options of a query must be an object, such as { equal: [value] }');
 }
 
-/** Yields the documents of all pages of a query. */
-export function scanPages<Document>(
-  options: QueryOptions,
-  query: (page: QueryOptions) => Promise<DocumentPage<Document>>,
-): AsyncGenerator<Document, void, undefined> {
-  let next: QueryOptions | undefined = { ...options, limit: options.limit ?? PAGE_DOCUMENTS_MAX };
-  return new PagedItems(async () => {
-    if (next === undefined) return undefined;
-    const { documents, cursor } = await query(next);
-    next = cursor === undefined ? undefined : { ...next, cursor };
-    return documents;
-  });
-}
-
-const LIMIT_DEFAULT = 100;
-const FINGERPRINT_LENGTH = 7;
+const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const TYPE_ADVICE =
   'Convert the value. If the schema stores it in this form, let the schema accept its own output.';
 
@@ -122,110 +94,167 @@ const TYPE_ADVICE =
 export function spanOf(
   collection: DefinedCollection,
   indexName: string | undefined,
-  { equal = [], gt, gte, lt, lte, startsWith }: AnyIndexRange,
+  range: AnyIndexRange,
 ): IndexSpan {
-  const name = indexName ?? collection.key;
-  const index = indexOf(collection, name);
-  const invalid = (problem: string, advice?: string): StoreError =>
-    new StoreError('BAD_REQUEST', `the query of ${name} ${problem}`, { advice, indexName: name });
-  if (!Array.isArray(equal)) throw invalid(`needs a list for equal, with values of ${index.on.join(', ')}`);
+  const { equal = [], gt, gte, lt, lte, startsWith } = range;
+  const values = new QueryValues(collection, indexName ?? collection.key);
+  const { index } = values;
+  if (!Array.isArray(equal))
+    throw values.invalid(`needs a list for equal, with values of ${index.on.join(', ')}`);
   const hasBounds = [gt, gte, lt, lte, startsWith].some((bound) => bound !== undefined);
   if (equal.length + Number(hasBounds) > index.on.length)
-    throw invalid(`has more values than the index has fields (${index.on.join(', ')})`);
-  const encode = (value: IndexValue | undefined, at: number): string => {
-    const field = index.on[at] ?? '';
-    const encoded = encodeValue(JSON.parse(toTypedJson(value) || '{}'), index.collation);
-    if (encoded === undefined) throw invalid(`has an invalid value of ${field}`, INDEXABLE_ADVICE);
-    if (encoded.length > INDEX_VALUES_BYTES_MAX)
-      throw invalid(`has a value of ${field} of more than ${INDEX_VALUES_BYTES_MAX} bytes`);
-    const expected = collection.shape.expectedType(field, value);
-    if (expected !== undefined)
-      throw invalid(`needs a ${expected} for ${field}, not a ${typeof value}`, TYPE_ADVICE);
-    return encoded;
-  };
-  const start = Array.from(equal, encode).join('');
-  let [from, to] = ['', INDEX_END];
-  const narrow = (low: string, high: string): void => {
-    if (low > from) from = low;
-    if (high < to) to = high;
-  };
-  if (startsWith !== undefined) {
-    if (typeof startsWith !== 'string') throw invalid('needs text for startsWith');
-    const prefix = encodeTextPrefix(startsWith, index.collation);
-    narrow(prefix, endOf(prefix));
-  }
-  for (const [bound, value] of Object.entries({ gt, gte, lt, lte })) {
-    if (value === undefined) continue;
-    if (value === null)
-      throw invalid(`has null for ${bound}`, 'Select null with `equal`. Any bound excludes it.');
-    const encoded = encode(value, equal.length);
-    const edge = bound === 'gt' || bound === 'lte' ? encoded + INDEX_END : encoded;
-    const type = encoded.charAt(0);
-    if (bound.startsWith('g')) narrow(edge, endOf(type));
-    else narrow(type, edge);
-  }
-  return { collection: collection.name, index, from: start + from, to: start + (to < from ? from : to) };
+    throw values.invalid(`has more values than the index has fields (${index.on.join(', ')})`);
+  if (index.each !== undefined && equal.length <= index.on.indexOf(index.each))
+    throw values.invalid(`needs a value in equal for the list ${index.each}`, LIST_ADVICE);
+  const prefixes = values.prefixes(equal);
+  const { from, to } = values.bounds(range, equal.length);
+  const [start = ''] = prefixes;
+  if (prefixes.length === 1)
+    return { collection: collection.name, index, from: start + from, to: start + to };
+  return { collection: collection.name, index, from, to, prefixes };
 }
 
-/** One page of a span, as a query asks for it. */
-export interface PageSpan extends IndexSpan {
-  readonly limit: number;
-  readonly reverse: boolean;
+/**
+ * Like `spanOf`, for a count.
+ *
+ * @throws StoreError BAD_REQUEST if the range could only be counted by reading it
+ */
+export function countedSpan(
+  collection: DefinedCollection,
+  indexName: string | undefined,
+  range: AnyIndexRange,
+): IndexSpan {
+  const advice = 'Count the documents of `scan` instead.';
+  if (own(range, 'filter') !== undefined)
+    throw new StoreError('BAD_REQUEST', 'count() reads no documents, so it cannot run a filter', { advice });
+  const span = spanOf(collection, indexName, range);
+  const { name, on, each } = span.index;
+  const items = each === undefined ? [] : alternativesOf(range.equal?.[on.indexOf(each)]);
+  if (items.length < 2 || span.prefixes === undefined) return span;
+  const message = `count() of ${name} would count a document once for each of its ${each} in anyOf`;
+  throw new StoreError('BAD_REQUEST', message, { advice, indexName: name });
 }
 
-/** A query's span, which creates and reads its cursors. A cursor is a position, so writes do not move it. */
-export class Pager {
-  readonly #span: IndexSpan;
-  readonly #reverse: boolean;
-  /** The page that the options select. */
-  readonly page: PageSpan;
+/**
+ * Like `spanOf`, for `deleteMany` and `updateMany`.
+ *
+ * @throws StoreError BAD_REQUEST if the range may select more than its caller means
+ */
+export function writtenSpan(
+  collection: DefinedCollection,
+  indexName: string,
+  range: AnyIndexRange,
+): IndexSpan {
+  const span = spanOf(collection, indexName, range);
+  const invalid = (problem: string, advice: string): StoreError =>
+    new StoreError('BAD_REQUEST', `a write of many documents ${problem}`, { advice, indexName });
+  if (typeof indexName !== 'string')
+    throw invalid('needs the name of an index', `For all documents, name the key field ${collection.key}.`);
+  const unset = [...Object.keys(RANGE_OPTIONS), 'filter'].find(
+    (name) => name in range && Reflect.get(range, name) === undefined,
+  );
+  if (unset !== undefined)
+    throw invalid(`has undefined for ${unset}`, 'Omit the option if the range is to be that wide.');
+  if (range.startsWith !== undefined && span.index.collation !== 'binary')
+    throw invalid(
+      `cannot use startsWith on ${indexName}, which ignores case and accents, so that acme/ also matches ACME/`,
+      "Use `equal`, a filter, or an index with `collation: 'binary'`.",
+    );
+  return span;
+}
 
-  /** @throws StoreError BAD_REQUEST */
-  constructor(span: IndexSpan, { limit = LIMIT_DEFAULT, reverse = false, cursor }: PageOptions) {
-    if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_DOCUMENTS_MAX) {
-      const message = `limit must be a whole number from 1 to ${PAGE_DOCUMENTS_MAX}, not ${typeof limit === 'string' ? JSON.stringify(limit) : limit}`;
-      throw new StoreError('BAD_REQUEST', message, { advice: 'Use the cursor, or `scan`, to read more.' });
-    }
-    this.#span = span;
-    this.#reverse = reverse;
-    const first = { limit, reverse, ...span };
-    // A missing URL parameter is null or empty.
-    this.page = cursor ? pageAfter(first, this.#positionOf(cursor)) : first;
+/** Returns a document's position in a span once for each range that has it; so none if it is outside. */
+export function positionsIn(span: IndexSpan, key: DocumentKey, json: JsonObject): readonly string[] {
+  const [encoded, ranges] = [encodeKey(key), rangesOf(span)];
+  const entries = span.index.name === '' ? [{ values: '' }] : heldEntries(indexEntries(span.index, json));
+  return entries.flatMap(({ values }) => {
+    const entry = values + encoded;
+    const range = ranges.find(({ from, to }) => entry >= from && entry < to);
+    return range === undefined ? [] : entry.slice(range.skipped);
+  });
+}
+
+/** Encodes and checks the values of one query. */
+class QueryValues {
+  readonly index: IndexDefinition;
+  readonly #collection: DefinedCollection;
+  readonly #name: string;
+
+  constructor(collection: DefinedCollection, name: string) {
+    this.index = indexOf(collection, name);
+    this.#collection = collection;
+    this.#name = name;
   }
 
-  /** Returns the cursor that continues after a position. */
-  cursorAt(position: string | undefined): string | undefined {
-    return position && Buffer.from(this.#fingerprint(position) + position, 'latin1').toString('base64url');
-  }
-
-  #positionOf(cursor: unknown): string {
-    const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url').toString('latin1');
-    const position = bytes.slice(FINGERPRINT_LENGTH);
-    const { from, to, index, collection } = this.#span;
-    if (bytes.startsWith(this.#fingerprint(position)) && position >= from && position < to) return position;
-    const message = `the cursor is not from this query of ${index.name || index.on[0]} in ${JSON.stringify(collection)}`;
-    throw new StoreError('BAD_REQUEST', message, {
-      advice: 'Pass a cursor unchanged, with the index, range and direction of the query that returned it.',
+  invalid(problem: string, advice?: string): StoreError {
+    return new StoreError('BAD_REQUEST', `the query of ${this.#name} ${problem}`, {
+      advice,
+      indexName: this.#name,
     });
   }
 
-  #fingerprint(position: string): string {
-    const { collection, index, from, to } = this.#span;
-    const query = JSON.stringify([collection, index.name, index.on, from, to, this.#reverse, position]);
-    return orderedKey(hashOf(query) >>> 0);
+  /** Returns the distinct encodings of `equal`, sorted. */
+  prefixes(equal: readonly unknown[]): readonly string[] {
+    let prefixes = [''];
+    for (const [at, given] of equal.entries()) {
+      const encoded = [...new Set(alternativesOf(given).map((value) => this.#encode(value, at)))].sort();
+      if (prefixes.length * encoded.length > QUERY_RANGES_MAX) {
+        const advice = 'Split the query, use a filter, or read keys with getMany().';
+        throw this.invalid(`selects more than ${QUERY_RANGES_MAX} combinations of values with anyOf`, advice);
+      }
+      prefixes = prefixes.flatMap((start) => encoded.map((value) => start + value));
+    }
+    return prefixes;
+  }
+
+  /** Returns the positions that the bounds select, from the field at this place on. */
+  bounds(
+    { gt, gte, lt, lte, startsWith }: AnyIndexRange,
+    at: number,
+  ): { readonly from: string; readonly to: string } {
+    const end = endOfIndex(this.index);
+    let [from, to] = ['', end];
+    const narrow = (low: string, high: string): void => {
+      if (low > from) from = low;
+      if (high < to) to = high;
+    };
+    if (startsWith !== undefined) {
+      if (typeof startsWith !== 'string') throw this.invalid('needs text for startsWith');
+      const prefix = encodeTextPrefix(startsWith, this.index.collation);
+      narrow(prefix, endOf(prefix));
+    }
+    for (const [bound, value] of Object.entries({ gt, gte, lt, lte })) {
+      if (value === undefined) continue;
+      if (value === null)
+        throw this.invalid(`has null for ${bound}`, 'Select null with `equal`. Any bound excludes it.');
+      const encoded = this.#encode(value, at);
+      const edge = bound === 'gt' || bound === 'lte' ? encoded + end : encoded;
+      const type = encoded.charAt(0);
+      if (bound.startsWith('g')) narrow(edge, endOf(type));
+      else narrow(type, edge);
+    }
+    return { from, to: to < from ? from : to };
+  }
+
+  #encode(value: unknown, at: number): string {
+    const field = this.index.on[at] ?? '';
+    const encoded = encodeIndexed(JSON.parse(toTypedJson(value) || '{}'), this.index);
+    if (encoded === undefined) {
+      const advice = Array.isArray(value) ? 'Select several values with anyOf(...values).' : INDEXABLE_ADVICE;
+      throw this.invalid(`has an invalid value of ${field}`, advice);
+    }
+    if (encoded.length > INDEX_VALUES_BYTES_MAX)
+      throw this.invalid(`has a value of ${field} of more than ${INDEX_VALUES_BYTES_MAX} bytes`);
+    const expected = this.#collection.shape.expectedType(field, value, { isItem: field === this.index.each });
+    if (expected !== undefined)
+      throw this.invalid(`needs a ${expected} for ${field}, not a ${typeof value}`, TYPE_ADVICE);
+    return encoded;
   }
 }
 
-/** Returns the page that follows a position. */
-export function pageAfter(page: PageSpan, position: string): PageSpan {
-  return page.reverse ? { ...page, to: position } : { ...page, from: `${position}\0` };
-}
-
-/** Returns a document's position in an index; undefined if it is not in the index. */
-export function positionOf(index: IndexDefinition, key: DocumentKey, json: JsonObject): string | undefined {
-  if (index.name === '') return encodeKey(key);
-  const entry = indexValues(index, json);
-  return entry.kind === 'indexed' ? entry.values + encodeKey(key) : undefined;
+function alternativesOf(value: unknown): readonly unknown[] {
+  const values = own(value, 'anyOf');
+  return Array.isArray(values) ? values : [value];
 }
 
 function indexOf(collection: DefinedCollection, name: string): IndexDefinition {

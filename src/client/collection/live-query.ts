@@ -1,48 +1,31 @@
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
-import type {
-  DocumentChange,
-  DocumentKey,
-  IndexSpan,
-} from '../../core/machine/features/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
-import { LiveQueryFilter } from '../../core/machine/features/collection/live-query-filter.ts';
-import type { StoreEvent } from '../../core/machine/framework/command.ts';
-import { present } from '../../lib/base/assert.ts';
-import { byteOrder } from '../../lib/base/binary-string.ts';
+import type { DocumentKey, IndexSpan } from '../../core/machine/features/collection/collection-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import type { WatchTarget } from '../../lib/base/key-selection.ts';
 import { eitherSignal } from '../../lib/process/either-signal.ts';
-import type { Watch } from '../watch.ts';
 import type { CollectionChannel } from './collection-channel.ts';
-import { pageAfter, type PageSpan, positionOf } from './index-range.ts';
-
-/** One step of a live query. All changes of one transaction have the same revision. */
-export type LiveChange<Document, Key = DocumentKey> =
-  /** The document is in the initial result or has entered it (`enter`), or was written and stays in it (`change`). */
-  | {
-      readonly kind: 'enter' | 'change';
-      readonly key: Key;
-      readonly document: Document;
-      readonly revision: number;
-    }
-  /** The document was deleted, has expired, or no longer matches. */
-  | { readonly kind: 'leave'; readonly key: Key; readonly document?: undefined; readonly revision: number }
-  /** The initial result is complete. */
-  | {
-      readonly kind: 'ready';
-      readonly key?: undefined;
-      readonly document?: undefined;
-      readonly revision: number;
-    };
+import type { LiveBatch, LiveChange } from './live-change.ts';
+import { LiveSource } from './live-source.ts';
+import { windowBatches } from './live-window.ts';
+import { checkLimit, type FilterOptions } from './pager.ts';
 
 /** Options of a live query. */
-export interface LiveQueryOptions {
-  /** Whether the initial result is in descending order. */
+export interface LiveQueryOptions<Document = never> extends FilterOptions<Document> {
+  /** Whether the result is in descending order. */
   readonly reverse?: boolean | undefined;
+  /** Keeps only the first documents in the result, up to 1,000. If one leaves, the next one enters. */
+  readonly limit?: number | undefined;
+  /** Omits the initial result, and starts with the changes after this revision. It excludes `limit` and `filter`. */
+  readonly afterRevision?: number | undefined;
   /** Signal that ends the live query with ABORTED. */
   readonly signal?: AbortSignal | undefined;
 }
+
+export const LIVE_OPTIONS = {
+  reverse: true,
+  limit: true,
+  filter: true,
+  afterRevision: true,
+  signal: true,
+} as const;
 
 /**
  * The current result of a query, and then each change of it, exactly once and in order, across failovers. It fails as a
@@ -51,145 +34,101 @@ export interface LiveQueryOptions {
 export interface LiveQuery<Document, Key = DocumentKey>
   extends AsyncIterableIterator<LiveChange<Document, Key>>, AsyncDisposable {}
 
-/** Starts a live query. It reads nothing until its first change is requested. */
+/** A live query whose changes can also be read grouped by transaction. */
+export interface BatchedLiveQuery<Document, Key = DocumentKey> extends LiveQuery<Document, Key> {
+  /** Yields the changes in batches, none of which has half of a transaction. Use it instead of iterating over the live query. */
+  batches(): AsyncIterableIterator<LiveBatch<Document, Key>> & AsyncDisposable;
+}
+
+/**
+ * Starts a live query. It reads nothing until its first change is requested.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
 export function liveQuery(
   channel: CollectionChannel,
   span: IndexSpan,
-  { reverse = false, signal }: LiveQueryOptions,
-): LiveQuery<unknown> {
+  options: LiveQueryOptions,
+): BatchedLiveQuery<unknown> {
+  const { reverse = false, limit, filter, afterRevision, signal } = options;
+  checkOptions(options);
   const stop = new AbortController();
-  const reader = new LiveReader(
+  const source = new LiveSource(
     channel,
-    { ...span, reverse, limit: PAGE_DOCUMENTS_MAX },
-    stop.signal,
-    signal,
+    { ...span, reverse },
+    filter,
+    signal === undefined ? stop.signal : eitherSignal([stop.signal, signal]),
   );
-  const changes = reader.changes();
-  const close = (): Promise<IteratorResult<LiveChange<unknown>>> => {
+  async function* read(): AsyncGenerator<LiveBatch<unknown>, void, undefined> {
+    try {
+      yield* limit === undefined ? allBatches(source, afterRevision) : windowBatches(source, limit);
+    } catch (error) {
+      const isClosed = error instanceof StoreError && error.code === 'CLOSED';
+      if (!isClosed && !stop.signal.aborted) throw error;
+    }
+  }
+  const batches = read();
+  async function* changes(): AsyncGenerator<LiveChange<unknown>, void, undefined> {
+    for await (const batch of batches) yield* batch.changes;
+  }
+  return Object.assign(closable(changes(), stop), { batches: () => closable(batches, stop) });
+}
+
+function checkOptions({ limit, filter, afterRevision }: LiveQueryOptions): void {
+  if (limit !== undefined) checkLimit(limit);
+  if (afterRevision === undefined) return;
+  if (!Number.isSafeInteger(afterRevision) || afterRevision < 0)
+    throw new StoreError(
+      'BAD_REQUEST',
+      `afterRevision must be a revision, not ${JSON.stringify(afterRevision)}`,
+    );
+  if (limit === undefined && filter === undefined) return;
+  const message =
+    'a live query with a limit or a filter cannot resume, since it must know which documents were in its result';
+  throw new StoreError('BAD_REQUEST', message, {
+    advice: 'Start it again without afterRevision, or filter its changes yourself.',
+  });
+}
+
+async function* allBatches(
+  source: LiveSource,
+  afterRevision: number | undefined,
+): AsyncGenerator<LiveBatch<unknown>, void, undefined> {
+  const { rows, revision: start } = await (afterRevision === undefined
+    ? source.snapshot(Infinity)
+    : source.resume(afterRevision));
+  // Only for a filter do the events not tell whether a document was in the result.
+  const shown = source.hasFilter ? new Set(rows.map(({ key }) => key)) : undefined;
+  const initial = rows
+    .splice(0)
+    .map(({ key, document }) => ({ kind: 'enter', key, document, revision: start }) as const);
+  yield { revision: start, changes: [...initial.splice(0), { kind: 'ready', revision: start }] };
+  for await (const { revision, writes } of source.revisionsAfter(start)) {
+    const changes = writes.flatMap(({ key, wasInSpan, row }): readonly LiveChange<unknown>[] => {
+      const wasShown = shown === undefined ? wasInSpan : shown.delete(key);
+      if (row === undefined) return wasShown ? [{ kind: 'leave', key, revision }] : [];
+      shown?.add(key);
+      return [{ kind: wasShown ? 'change' : 'enter', key, document: row.document, revision }];
+    });
+    if (changes.length > 0) yield { revision, changes };
+  }
+}
+
+function closable<Item>(
+  items: AsyncGenerator<Item, void, undefined>,
+  stop: AbortController,
+): AsyncIterableIterator<Item> & AsyncDisposable {
+  const close = (): Promise<IteratorResult<Item>> => {
     // A generator would only return after its pending `next`, which may never complete.
     stop.abort();
-    return changes.return();
+    return items.return();
   };
   return {
-    next: () => changes.next(),
+    next: () => items.next(),
     return: close,
     [Symbol.asyncIterator]() {
       return this;
     },
     [Symbol.asyncDispose]: async () => void (await close()),
   };
-}
-
-class LiveReader {
-  readonly #channel: CollectionChannel;
-  readonly #first: PageSpan;
-  readonly #target: WatchTarget;
-  readonly #filter: LiveQueryFilter;
-  readonly #stopped: AbortSignal;
-  readonly #signal: AbortSignal;
-
-  constructor(
-    channel: CollectionChannel,
-    first: PageSpan,
-    stopped: AbortSignal,
-    signal: AbortSignal | undefined,
-  ) {
-    const start = `${first.collection}#${first.index.name}#`;
-    this.#channel = channel;
-    this.#first = first;
-    this.#target = { machine: COLLECTIONS, key: start + first.from, to: start + first.to, prefix: false };
-    this.#filter = present(LiveQueryFilter.of(this.#target), 'the target is a live query');
-    this.#stopped = stopped;
-    this.#signal = signal === undefined ? stopped : eitherSignal([stopped, signal]);
-  }
-
-  async *changes(): AsyncGenerator<LiveChange<unknown>, void, undefined> {
-    try {
-      const revision = yield* this.#initial();
-      yield { kind: 'ready', revision };
-      for await (const event of this.#watch(this.#target, revision)) yield this.#changeOf(event);
-    } catch (error) {
-      const isClosed = error instanceof StoreError && error.code === 'CLOSED';
-      if (!isClosed && !this.#stopped.aborted) throw error;
-    }
-  }
-
-  /** Yields the result as it was at one revision, and returns that revision. */
-  async *#initial(): AsyncGenerator<LiveChange<unknown>, number, undefined> {
-    const { defined } = this.#channel;
-    const options = { timeoutMs: Infinity, signal: this.#signal };
-    let page = await this.#channel.page(this.#first, options);
-    const firstRevision = page.revision;
-    const found = new Map<DocumentKey, JsonObject>();
-    for (;;) {
-      for (const json of page.documents) found.set(json[defined.key] as DocumentKey, json);
-      if (page.last === undefined) break;
-      page = await this.#channel.page(pageAfter(this.#first, page.last), options);
-    }
-    const isCurrent = page.revision === firstRevision;
-    const revision = isCurrent ? firstRevision : await this.#catchUp(found, firstRevision, page.revision);
-    for (const [key, json] of isCurrent ? found : this.#sorted(found))
-      yield { kind: 'enter', key, document: defined.shape.read(json), revision };
-    return revision;
-  }
-
-  /**
-   * Applies the changes that happened while the pages were read. A document without such a change was read exactly
-   * once, and for any other the last change counts. Returns the revision reached.
-   */
-  async #catchUp(found: Map<DocumentKey, JsonObject>, after: number, until: number): Promise<number> {
-    const watch = this.#watch({ ...this.#target, progress: true }, after);
-    try {
-      for (;;) {
-        const taken = await watch.take();
-        if (taken === undefined) throw new StoreError('CLOSED', 'the client was closed');
-        for (const event of taken.events) {
-          const { key, document } = this.#inResult(event);
-          if (document === undefined) found.delete(key);
-          else found.set(key, document);
-        }
-        if (taken.revision >= until) return taken.revision;
-      }
-    } finally {
-      await watch.return();
-    }
-  }
-
-  #sorted(found: ReadonlyMap<DocumentKey, JsonObject>): readonly (readonly [DocumentKey, JsonObject])[] {
-    const { index, reverse } = this.#first;
-    return Array.from(found, (entry) => ({ entry, position: positionOf(index, ...entry) ?? '' }))
-      .sort((one, other) => (reverse ? -1 : 1) * byteOrder(one.position, other.position))
-      .map(({ entry }) => entry);
-  }
-
-  #watch(target: WatchTarget, after: number): Watch<StoreEvent> {
-    return this.#channel.cluster.watch(target, { fromRevision: after + 1, signal: this.#signal }, sameEvent);
-  }
-
-  #changeOf(event: StoreEvent): LiveChange<unknown> {
-    const { key, document } = this.#inResult(event);
-    const { revision } = event;
-    if (document === undefined) return { kind: 'leave', key, revision };
-    const kind = this.#filter.contains((event.value as DocumentChange).before) ? 'change' : 'enter';
-    return { kind, key, document: this.#channel.defined.shape.read(document), revision };
-  }
-
-  /** Returns the key of an event, and its document if that is in the result afterwards. */
-  #inResult({ kind, value }: StoreEvent): { readonly key: DocumentKey; readonly document?: JsonObject } {
-    const { collection, index } = this.#first;
-    if (kind === 'drop')
-      throw new StoreError('COLLECTION_UNKNOWN', `${JSON.stringify(collection)} was dropped`);
-    if (kind === 'drop-index')
-      throw new StoreError(
-        'INDEX_UNKNOWN',
-        `the index ${index.name} of ${JSON.stringify(collection)} was dropped`,
-      );
-    const { key, document, after } = value as DocumentChange;
-    if (document === undefined || !this.#filter.contains(after)) return { key };
-    return { key, document: JSON.parse(document) as JsonObject };
-  }
-}
-
-function sameEvent(event: StoreEvent): StoreEvent {
-  return event;
 }

@@ -1,4 +1,7 @@
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import {
+  PAGE_DOCUMENTS_MAX,
+  TXN_COLLECTION_WORK_MAX,
+} from '../../core/machine/features/collection/collection-limits.ts';
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionCommand,
@@ -7,32 +10,40 @@ import type {
   DocumentsComparison,
   IndexSpan,
 } from '../../core/machine/features/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { incremented, type JsonObject } from '../../core/machine/features/collection/document-json.ts';
 import { encodeKey, primaryIndex } from '../../core/machine/features/collection/index-keys.ts';
-import { byteOrder } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { CallOptions } from '../options.ts';
 import { mayHaveBytes } from '../stored-values.ts';
-import type { CollectionChannel, PreparedWrite, StoredPage } from './collection-channel.ts';
+import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
+import { collectionError } from './collection-errors.ts';
 import type { CollectionTypes } from './define-collection.ts';
+import { type DocumentIncrementOptions, INCREMENT_OPTIONS, type NumberPath } from './increment.ts';
+import {
+  countedSpan,
+  type IndexRange,
+  positionsIn,
+  RANGE_OPTIONS,
+  untyped,
+  writtenSpan,
+} from './index-range.ts';
+import { getManyQuery, uniqueQuery, type UniqueValues } from './lookups.ts';
 import {
   type DocumentPage,
-  type IndexRange,
+  type FilteredPageOptions,
+  type FilterOptions,
   PAGE_OPTIONS,
-  pageAfter,
-  type PageOptions,
   Pager,
   type PageSpan,
-  positionOf,
-  RANGE_OPTIONS,
+  positioned,
+  type QueryOptions,
+  type ReadPage,
   scanPages,
-  spanOf,
-  untyped,
-} from './index-range.ts';
-import { copyOf, type Fieldset, patched } from './plain-objects.ts';
+} from './pager.ts';
+import { copyOf, type Fieldset, nested, own, patched } from './plain-objects.ts';
 
 /** Options of a write. */
 export interface DocumentOptions {
@@ -72,12 +83,6 @@ export interface TransactionHost {
   include<Result>(write: Promise<Result>): Promise<Result>;
 }
 
-/** A stored document, and its position in an index. */
-interface Positioned {
-  readonly json: JsonObject;
-  readonly position: string;
-}
-
 /** A collection within `Client.transact`. Its methods are those of `Collection`, and its reads see its writes. */
 export class TransactionCollection<Types extends CollectionTypes = CollectionTypes> {
   readonly #channel: CollectionChannel;
@@ -102,6 +107,26 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return text === undefined ? undefined : this.#channel.defined.shape.read(JSON.parse(text));
   }
 
+  async getMany(keys: Iterable<Types['key']>): Promise<(Types['document'] | undefined)[]> {
+    const query = getManyQuery(this.#channel, keys);
+    const unknown = [...new Set(query.keys)].filter((key) => !this.#written.has(key) && !this.#read.has(key));
+    if (unknown.length > 0) {
+      const { documents, revision } = await this.#channel.read(
+        { ...query, keys: unknown },
+        this.#host.options(),
+      );
+      for (const [at, key] of unknown.entries()) this.noteRead(key, documents[at] ?? undefined, revision);
+    }
+    return Promise.all(query.keys.map((key) => this.get(key)));
+  }
+
+  async getBy<Index extends keyof Types['indexes'] & string>(
+    index: Index,
+    values: UniqueValues<Types['indexes'][Index]>,
+  ): Promise<Types['document'] | undefined> {
+    return (await this.#query(index, uniqueQuery(this.#channel.defined, index, values))).documents[0];
+  }
+
   /** Adds a document. If it is a duplicate, `transact` fails with DUPLICATE. */
   insert(document: Types['input'], options: DocumentOptions = {}): Promise<Types['document']> {
     return this.#host.include(this.#insert(document, options));
@@ -123,10 +148,41 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return this.#host.include(this.#delete(key));
   }
 
+  /** Adds to a number by an update, which reads the document. `tx.do(collection.op.increment(…))` does not, and so never conflicts. */
+  increment(
+    key: Types['key'],
+    field: NumberPath<Types['document']>,
+    by: number = 1,
+    options: DocumentIncrementOptions = {},
+  ): Promise<number | undefined> {
+    return this.#host.include(this.#increment(key, field, by, options));
+  }
+
+  /** Deletes all documents of a query, atomically with the transaction. Returns their number. */
+  deleteMany<Index extends keyof Types['indexes'] & string>(
+    index: Index,
+    range?: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']>,
+  ): Promise<number> {
+    return this.#host.include(this.#writeMany(index, untyped(range), {}, (key) => this.#delete(key)));
+  }
+
+  /** Changes all documents of a query, each once, atomically with the transaction. Returns their number. */
+  updateMany<Index extends keyof Types['indexes'] & string>(
+    index: Index,
+    range: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']>,
+    change: DocumentUpdate<Types>,
+    options: DocumentOptions = {},
+  ): Promise<number> {
+    const given = copyOf(change);
+    return this.#host.include(
+      this.#writeMany(index, untyped(range), options, (key) => this.#update(key, given, options)),
+    );
+  }
+
   /** Reads a page. The transaction is retried if that page changes, but not for changes after it. */
   query<Index extends keyof Types['indexes'] & string>(
     index: Index,
-    range?: IndexRange<Types['indexes'][Index]> & PageOptions,
+    range?: IndexRange<Types['indexes'][Index]> & FilteredPageOptions<Types['document']>,
   ): Promise<DocumentPage<Types['document']>> {
     return this.#query(index, range);
   }
@@ -134,9 +190,9 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   /** Yields every document of a query. `limit` is the page size. The transaction is retried if a page that it has read changes. */
   scan<Index extends keyof Types['indexes'] & string>(
     index?: Index,
-    range?: IndexRange<Types['indexes'][Index]> & PageOptions,
+    range?: IndexRange<Types['indexes'][Index]> & FilteredPageOptions<Types['document']>,
   ): AsyncGenerator<Types['document'], void, undefined> {
-    return scanPages(untyped(range), (page) => this.#query(index, page));
+    return scanPages(untyped<QueryOptions>(range), (page) => this.#query(index, page));
   }
 
   /** Counts documents. The transaction is retried if that number changes. */
@@ -144,61 +200,78 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     index?: Index,
     range?: IndexRange<Types['indexes'][Index]>,
   ): Promise<number> {
+    const span = countedSpan(this.#channel.defined, index, untyped(range));
     refuseUnknownOptions<object>(untyped(range), { call: 'count()', known: RANGE_OPTIONS });
-    const span = spanOf(this.#channel.defined, index, untyped(range));
     const written = new Map(this.#written);
     const { count } = await this.#channel.read({ kind: 'count', ...span }, this.#host.options());
     this.#host.compare({ target: 'documents', ...span, count });
     // An inserted document that was not read does not exist yet, or the transaction fails.
     const replaced = parsed(Array.from(written.keys(), (key) => this.#read.get(key)));
-    return count - this.#within(span, replaced).length + this.#within(span, parsed(written.values())).length;
+    return count - this.#entriesIn(span, replaced) + this.#entriesIn(span, parsed(written.values()));
   }
 
-  async #query(index: string | undefined, range: unknown): Promise<DocumentPage<unknown>> {
-    const options = untyped(range);
+  /**
+   * Adds a document to what the transaction has read, unless it knows the document.
+   *
+   * @param text - undefined if it does not exist
+   * @internal
+   */
+  noteRead(key: DocumentKey, text: string | undefined, revision: number): void {
+    if (this.#read.has(key)) return;
+    this.#read.set(key, text);
+    const { name: collection, key: keyField } = this.#channel.defined;
+    const from = encodeKey(key);
+    const span = { collection, index: primaryIndex(keyField), from, to: `${from}\0` };
+    this.#host.compare({ target: 'documents', ...span, count: Number(text !== undefined), revision });
+  }
+
+  async #query(index: string | undefined, range: unknown): Promise<DocumentPage<Fieldset>> {
+    const options = untyped<QueryOptions>(range);
     refuseUnknownOptions<object>(options, { call: 'query()', known: { ...RANGE_OPTIONS, ...PAGE_OPTIONS } });
-    const { defined } = this.#channel;
-    const pager = new Pager(spanOf(defined, index, options), options);
-    const { limit, reverse } = pager.page;
-    const found: Positioned[] = [];
-    for (let rest = pager.page; ;) {
-      // Each written document may take the place of one that is read.
-      const wanted = Math.min(PAGE_DOCUMENTS_MAX, limit - found.length + this.#written.size);
-      const { documents, last, revision } = await this.#readPage({ ...rest, limit: wanted });
-      found.push(...documents);
-      if (last !== undefined && found.length < limit) {
-        rest = pageAfter(rest, last);
-        continue;
-      }
-      found.sort((one, other) => (reverse ? -1 : 1) * byteOrder(one.position, other.position));
-      const cursor = pager.cursorAt(found.length > limit ? found[limit - 1]?.position : last);
-      return {
-        documents: found.slice(0, limit).map(({ json }) => defined.shape.read(json)),
-        cursor,
-        revision,
-      };
-    }
+    return new Pager(this.#channel.defined, index, options).fill((page) => this.#readPage(page));
   }
 
   /** Reads a stored page, and returns the documents that this transaction sees in the span that the page covers. */
-  async #readPage(
-    page: PageSpan,
-  ): Promise<Omit<StoredPage, 'documents'> & { readonly documents: Positioned[] }> {
-    const { limit: _, reverse, ...span } = page;
+  async #readPage({ limit, reverse, ...span }: PageSpan): Promise<ReadPage> {
+    const { defined } = this.#channel;
+    // Each written document may take the place of one that is read.
+    const page = { ...span, reverse, limit: Math.min(PAGE_DOCUMENTS_MAX, limit + this.#written.size) };
     const { documents, last, revision } = await this.#channel.page(page, this.#host.options());
     const covered =
       last === undefined ? span : reverse ? { ...span, from: last } : { ...span, to: `${last}\0` };
-    this.#compare({ ...covered, count: documents.length }, revision);
-    const keyOf = (json: JsonObject): DocumentKey => json[this.#channel.defined.key] as DocumentKey;
+    const count = span.prefixes === undefined ? documents.length : this.#entriesIn(covered, documents);
+    this.#compare({ ...covered, count }, revision);
+    const keyOf = (json: JsonObject): DocumentKey => json[defined.key] as DocumentKey;
     const unwritten = documents.filter((json) => !this.#written.has(keyOf(json)));
     // The comparison covers these documents, so a write of one needs no further read.
     for (const json of unwritten)
       if (!this.#read.has(keyOf(json))) this.#read.set(keyOf(json), JSON.stringify(json));
-    return {
-      documents: this.#within(covered, [...unwritten, ...parsed(this.#written.values())]),
-      last,
-      revision,
-    };
+    const seen = [...unwritten, ...parsed(this.#written.values())];
+    return { documents: positioned(defined, { ...covered, reverse }, seen), last, revision };
+  }
+
+  /** Reads all documents before it writes one, so that none is found again at its new position. */
+  async #writeMany(
+    index: string,
+    range: QueryOptions,
+    options: DocumentOptions,
+    write: (key: DocumentKey) => Promise<unknown>,
+  ): Promise<number> {
+    const { defined } = this.#channel;
+    refuseUnknownOptions<object>(range, {
+      call: 'the query of a write',
+      known: { ...RANGE_OPTIONS, filter: true },
+    });
+    refuseUnknownOptions(options, { call: 'updateMany()', known: { ttlMs: true } });
+    writtenSpan(defined, index, range);
+    const keys = new Set<DocumentKey>();
+    for await (const document of scanPages(range, (page) => this.#query(index, page))) {
+      keys.add(document[defined.key] as DocumentKey);
+      if (keys.size > TXN_COLLECTION_WORK_MAX)
+        throw collectionError({ kind: 'refused', collection: defined.name, reason: 'too-much-work' });
+    }
+    for (const key of keys) await write(key);
+    return keys.size;
   }
 
   /** Adds the comparison for a page, unless an earlier read of the same page implies it. */
@@ -251,6 +324,28 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return this.#replace(key, shape.updated(stored, changed, patch), options.ttlMs);
   }
 
+  async #increment(
+    key: Types['key'],
+    field: string,
+    by: number,
+    options: DocumentIncrementOptions,
+  ): Promise<number | undefined> {
+    refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
+    const path = field.split('.');
+    const change = (document: unknown): unknown => {
+      const stored = path.reduce<unknown>(own, document);
+      const value = incremented(stored === undefined ? (options.initial ?? 0) : stored, {
+        ...options,
+        field,
+        by,
+      });
+      if (typeof value === 'number') return patched(document, nested(path, value));
+      throw collectionError({ kind: 'refused', collection: this.#channel.defined.name, ...value });
+    };
+    const updated = await this.#update(key, change, {});
+    return path.reduce<unknown>(own, updated) as number | undefined;
+  }
+
   async #delete(key: Types['key']): Promise<boolean> {
     await this.#load(key);
     if (this.#textOf(key) === undefined) return false;
@@ -267,16 +362,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
       { kind: 'get', ...address },
       this.#host.options(),
     );
-    if (this.#read.has(key)) return;
-    this.#read.set(key, document);
-    const from = encodeKey(key);
-    const span = {
-      collection: address.collection,
-      index: primaryIndex(address.keyField),
-      from,
-      to: `${from}\0`,
-    };
-    this.#host.compare({ target: 'documents', ...span, count: Number(document !== undefined), revision });
+    this.noteRead(key, document, revision);
   }
 
   #textOf(key: DocumentKey): string | undefined {
@@ -310,12 +396,13 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     this.#host.add({ kind: 'command', machine: COLLECTIONS, body }, onResult);
   }
 
-  /** Returns the documents that are in a span, with their positions. */
-  #within(span: IndexSpan, documents: readonly JsonObject[]): Positioned[] {
-    return documents.flatMap((json) => {
-      const position = positionOf(span.index, json[this.#channel.defined.key] as DocumentKey, json);
-      return position !== undefined && position >= span.from && position < span.to ? { json, position } : [];
-    });
+  /** Counts the entries that these documents have in a span. */
+  #entriesIn(span: IndexSpan, documents: readonly JsonObject[]): number {
+    const keyField = this.#channel.defined.key;
+    return documents.reduce(
+      (count, json) => count + positionsIn(span, json[keyField] as DocumentKey, json).length,
+      0,
+    );
   }
 }
 

@@ -237,6 +237,8 @@ export class StoreError extends Error {
   declare readonly indexName?: string;
   /** With BAD_REQUEST: all issues for which a schema has rejected a value. */
   declare readonly issues?: readonly SchemaIssue[];
+  /** From `deleteMany` and `updateMany`: the number of documents that are known to be written before the failure. */
+  declare readonly count?: number;
 
   constructor(code: ErrorCode, message: string, options: StoreErrorOptions = {}) {
     super(message, options.cause === undefined ? {} : { cause: options.cause });

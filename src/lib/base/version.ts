@@ -118,6 +118,7 @@ export const SINCE = {
   workflows: 13,
 
   // Version 14 (0.14.0): operating workflows, more kinds of index, and verified backups.
+  collectionQueries: 14,
   compressedBackups: 14,
   failedIndexReports: 14,
   headerWildcards: 14,

@@ -1,7 +1,6 @@
 /** Reads keys and documents from a replayed state. The results are copies, so that the state can be released. */
 
 import {
-  definitionOf,
   documentPrefix,
   type DocumentRecord,
   readCollection,
@@ -11,7 +10,7 @@ import type {
   CollectionDefinition,
   DocumentKey,
 } from '../../core/machine/features/collection/collection-types.ts';
-import { encodeKey } from '../../core/machine/features/collection/index-keys.ts';
+import { definitionOf, encodeKey } from '../../core/machine/features/collection/index-keys.ts';
 import { getKv } from '../../core/machine/store/keys/kv-records.ts';
 import { KV } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';

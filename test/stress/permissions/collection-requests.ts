@@ -23,6 +23,15 @@ export const COLLECTION_COMMANDS: RequestGenerators<CollectionCommand['kind']> =
   write: request('write', { mode: 'merge', document: '{"id":1}', definition: DEFINITION }),
   define: request('write', { definition: DEFINITION }),
   delete: request('write', { keyField: 'id', key: 2 }),
+  increment: (draw) => {
+    const collection = draw.pick(NAMES);
+    const body = { collection, keyField: 'id', key: 1, field: 'n', by: 1, initial: 0 };
+    return {
+      body,
+      need: (may) =>
+        may('read', COLLECTIONS, only(collection)) && may('write', COLLECTIONS, only(collection)),
+    };
+  },
   drop: request('own'),
   'drop-index': request('own', { index: index.name }),
   limit: (draw) => ({
@@ -33,6 +42,7 @@ export const COLLECTION_COMMANDS: RequestGenerators<CollectionCommand['kind']> =
 
 export const COLLECTION_QUERIES: RequestGenerators<CollectionQuery['kind']> = {
   get: request('read', { keyField: 'id', key: 1 }),
+  'get-many': request('read', { keyField: 'id', keys: [1, 2] }),
   page: request('read', { ...SPAN, limit: 9 }),
   count: request('read', SPAN),
   describe: request('read'),

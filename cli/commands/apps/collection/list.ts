@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { describeViolation } from '../../../../src/client/collection/collection-errors.ts';
+import { describeFields, describeViolation } from '../../../../src/client/collection/collection-errors.ts';
 import { indexStateText } from '../../../../src/client/collection/collection-text.ts';
 import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
@@ -51,7 +51,7 @@ function printStatus({ name, key, documents, bytes, quota, indexes }: Collection
     ['INDEX', 'ON', 'UNIQUE', 'COLLATION', 'STATE'],
     indexes.map((index) => [
       index.name,
-      index.on.join(', '),
+      describeFields(index),
       index.unique ? 'yes' : 'no',
       index.collation,
       indexStateText(index, documents),

@@ -6,6 +6,7 @@
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
+import type { AnyIndexRange, AnyOf } from '../../../../src/client/collection/index-range.ts';
 import type { ReadOptions } from '../../../../src/client/options.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { parseDate } from '../../../../src/lib/text/timestamp.ts';
@@ -19,7 +20,7 @@ export interface IndexField {
   readonly collection: Collection<UntypedCollection>;
   /** Undefined for the primary key. */
   readonly index: string | undefined;
-  readonly equal: readonly IndexValue[];
+  readonly equal: readonly (IndexValue | AnyOf<IndexValue>)[];
   readonly read: ReadOptions;
 }
 
@@ -35,6 +36,8 @@ const WORDS = new Map<string, IndexValue>([
 export async function typedValue(text: string, field: IndexField): Promise<IndexValue> {
   const { collection, index, equal, read } = field;
   const readings = readingsOf(text);
+  const occurs = async (range: AnyIndexRange): Promise<boolean> =>
+    (await collection.scan(index, { ...read, ...range, limit: 1 }).next()).done !== true;
   for (const value of readings) {
     // A bound selects only the values of its own type.
     const ranges =
@@ -44,16 +47,15 @@ export async function typedValue(text: string, field: IndexField): Promise<Index
             { equal, gte: value },
             { equal, lt: value },
           ];
-    const counts = await Promise.all(ranges.map((range) => collection.count(index, { ...read, ...range })));
-    if (counts.some((count) => count > 0)) return value;
+    if ((await Promise.all(ranges.map(occurs))).includes(true)) return value;
   }
-  if (text !== 'null' && (await collection.count(index, { ...read, equal })) > 0)
+  if (text !== 'null' && (await occurs({ equal })))
     note(`${printable(text)} has another type than the stored values; --help shows how to write it`);
   return readings[0] ?? null;
 }
 
 /** Returns the values that a text can stand for, with plain text last. */
-function readingsOf(text: string): readonly IndexValue[] {
+export function readingsOf(text: string): readonly IndexValue[] {
   if (/^(?:".*"|\{\s*"\$.*\})$/s.test(text)) return [fromJson(text)];
   const word = WORDS.get(text);
   if (word !== undefined) return [word, text];

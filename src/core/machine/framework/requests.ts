@@ -93,6 +93,8 @@ export interface Requests<
   /** For each field that was added to an existing kind of request, the cluster version that the field requires. */
   readonly later?: { readonly [Name in FieldOf<Command | Query>]?: number };
   readonly laterTexts?: readonly VersionedTextFormat[];
+  /** Returns the cluster version that the nested fields of a request or a comparison need. It may not be validated yet. */
+  nestedSince?(request: object): number;
   /**
    * Newer fields that clients omit when sending to older nodes. A field mapped to `any` is always omitted; any other
    * field is omitted only if it has the value given here.
@@ -183,6 +185,7 @@ export function versionNeeded(requests: Requests, request: object): number {
   const { since = FIRST_VERSION, later = {}, laterTexts = [] } = requests;
   const named = request as Readonly<Record<string, unknown>>;
   let needed = findDeclaration(requests, request)?.since ?? since;
+  needed = Math.max(needed, requests.nestedSince?.(request) ?? needed);
   for (const name in named) if (named[name] !== undefined) needed = Math.max(needed, versionOf(later, name));
   for (const { kind, field, pattern, since: sinceText } of laterTexts)
     if ((kind ?? named['kind']) === named['kind'] && pattern.test(String(named[field])))

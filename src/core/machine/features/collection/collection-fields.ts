@@ -11,11 +11,14 @@ import {
   DOCUMENT_DEPTH_MAX,
   DOCUMENT_KEY_BYTES_MAX,
   FIELD_PATH_LENGTH_MAX,
+  INDEX_CONDITIONS_MAX,
   INDEX_FIELDS_MAX,
   INDEX_VALUES_BYTES_MAX,
   INDEXES_MAX,
+  QUERY_RANGES_MAX,
 } from './collection-limits.ts';
 import type { CollectionDefinition, DocumentKey, IndexDefinition, IndexSpan } from './collection-types.ts';
+import { encodeValue } from './index-keys.ts';
 
 const NAME = { max: COLLECTION_NAME_LENGTH_MAX, pattern: /^[\w.:-]*$/, rule: 'letters, digits and _ . : -' };
 
@@ -26,14 +29,18 @@ export const collectionName: Field<string> = field.text({ ...NAME, min: 1 });
 export const namePart: Field<string> = field.text(NAME);
 export const fieldPath: Field<string> = field.text({ min: 1, max: FIELD_PATH_LENGTH_MAX });
 
+const condition = field.object({ field: fieldPath, equals: field.text({ max: INDEX_VALUES_BYTES_MAX }) });
 const index = {
   on: field.list(fieldPath, { max: INDEX_FIELDS_MAX }),
   unique: withDefault(field.boolean(), false),
-  collation: withDefault(field.oneOf('alphabetical', 'binary'), 'alphabetical'),
+  collation: withDefault(field.oneOf('alphabetical', 'caseless', 'binary'), 'alphabetical'),
+  each: field.optional(fieldPath),
+  missing: field.optional(field.oneOf('first', 'last')),
+  where: field.optional(field.list(condition, { max: INDEX_CONDITIONS_MAX })),
 };
 
 /** The fields of an `IndexDefinition`. */
-export const INDEX_FIELDS: { readonly [Name in keyof IndexDefinition]: Field<IndexDefinition[Name]> } = {
+export const INDEX_FIELDS: { readonly [Name in keyof IndexDefinition]-?: Field<IndexDefinition[Name]> } = {
   name: collectionName,
   ...index,
 };
@@ -49,6 +56,11 @@ export const collectionDefinition: Field<CollectionDefinition> = {
       if (names.has(each.name))
         malformed(`the index ${each.name} is named like another index, or like the key`);
       names.add(each.name);
+      if (each.each !== undefined && each.on.filter((path) => path === each.each).length !== 1)
+        malformed(`the index ${each.name} must be on its list field exactly once`);
+      for (const { field: path, equals } of each.where ?? [])
+        if (encodeValue(parseJsonOr<unknown>(equals, undefined), 'binary') === undefined)
+          malformed(`the index ${each.name} has a condition on ${path} with a value that no index can hold`);
     }
     return definition;
   },
@@ -81,11 +93,21 @@ export const documentKey: Field<DocumentKey> = {
 const bound = field.key({ min: 0, max: 2 * (INDEX_VALUES_BYTES_MAX + 2 * DOCUMENT_KEY_BYTES_MAX) });
 
 /** The fields of an `IndexSpan`. */
-export const indexSpan: { readonly [Name in keyof IndexSpan]: Field<IndexSpan[Name]> } = {
+export const indexSpan: { readonly [Name in keyof IndexSpan]-?: Field<IndexSpan[Name]> } = {
   collection: collectionName,
   index: field.object({ name: namePart, ...index }),
   from: bound,
   to: bound,
+  prefixes: field.optional(field.list(bound, { max: QUERY_RANGES_MAX })),
+};
+
+export const finiteNumber: Field<number> = {
+  read(fields, name) {
+    const value = fields.any(name);
+    return typeof value === 'number' && Number.isFinite(value)
+      ? value + 0
+      : malformed(`${name} must be a finite number`);
+  },
 };
 
 /** Whether a value can be a primary key: a finite number, or text that is well-formed, not empty and not too long. */

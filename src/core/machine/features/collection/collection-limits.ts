@@ -18,6 +18,20 @@ export const DOCUMENT_DEPTH_MAX = 60;
 export const DOCUMENT_KEY_BYTES_MAX = 1_024;
 /** Maximum size in bytes of the values that one index holds for a document. Text with upper case or accents counts twice. */
 export const INDEX_VALUES_BYTES_MAX = 4_096;
+/** Maximum number of distinct items of a list that one index holds for a document. */
+export const INDEX_LIST_ENTRIES_MAX = 1_000;
+/** Maximum size in bytes of all those entries together, each of which repeats the index's other fields. */
+export const INDEX_LIST_BYTES_MAX: number = 256 * 1024;
+/** Maximum number of conditions of a partial index. */
+export const INDEX_CONDITIONS_MAX = 8;
+/** Maximum number of ranges that the `anyOf` values of one query select together. */
+export const QUERY_RANGES_MAX = 32;
+/** Number of documents that a query with a filter reads for one page, unless it sets `scanLimit`. */
+export const QUERY_SCAN_DOCUMENTS = 10_000;
+/** Maximum number of keys of `getMany`. */
+export const GET_MANY_KEYS_MAX = 10_000;
+/** Maximum size in bytes of the documents that `getMany` returns. */
+export const GET_MANY_BYTES_MAX: number = 4 * 1024 * 1024;
 /** Maximum number of documents in one page. */
 export const PAGE_DOCUMENTS_MAX = 1_000;
 /** Approximate maximum size of a page in bytes. The first document is returned even if it is larger. */

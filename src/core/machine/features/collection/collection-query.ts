@@ -1,14 +1,14 @@
 /** Queries of collections. All of them are short, since a page is limited and a count reads no documents. */
 
 import { present, unreachable } from '../../../../lib/base/assert.ts';
+import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
 import { type CountedRecords, prefixEnd } from '../../../records/records.ts';
 import { sizeOf } from '../../../records/size-of.ts';
-import { PAGE_DOCUMENT_BYTES_MAX } from './collection-limits.ts';
+import { GET_MANY_BYTES_MAX, PAGE_DOCUMENT_BYTES_MAX } from './collection-limits.ts';
 import {
   COLLECTION_PREFIX,
   type CollectionRecord,
-  definitionOf,
   documentPrefix,
   type DocumentRecord,
   indexPrefix,
@@ -28,7 +28,7 @@ import type {
   IndexSpan,
   IndexStatus,
 } from './collection-types.ts';
-import { encodeKey } from './index-keys.ts';
+import { definitionOf, encodeKey, rangesOf } from './index-keys.ts';
 import { backfilledCount, findIndex } from './indexes.ts';
 import { PageText } from './page-text.ts';
 
@@ -40,6 +40,8 @@ export function queryCollection(records: CountedRecords, query: CollectionQuery)
         collection && records.get<DocumentRecord>(documentPrefix(collection) + encodeKey(query.key));
       return found === undefined ? { kind: 'get' } : { kind: 'get', document: found[1] };
     }
+    case 'get-many':
+      return getMany(records, query);
     case 'page':
       return readPage(records, query);
     case 'count':
@@ -75,10 +77,10 @@ export function areDocumentsUnchanged(
   visit: (keys: number) => void,
 ): boolean {
   try {
-    const range = locate(records, comparison);
-    if (countOf(records, range) !== comparison.count) return false;
+    const ranges = locate(records, comparison);
+    if (countOf(records, ranges) !== comparison.count) return false;
     if (comparison.revision === undefined) return true;
-    for (const [, [revision, text]] of documentsOf(records, range, false)) {
+    for (const [, [revision, text]] of documentsOf(records, ranges, false)) {
       visit(2 + (text.length >>> 10));
       if (revision > comparison.revision) return false;
     }
@@ -100,25 +102,46 @@ export function keyedCollection(
   throw new Refusal({ reason: 'key-conflict', stored: collection.key });
 }
 
-/** The records of a span. `prefix` is that of the index, or that of the documents for the primary key. */
+function getMany(
+  records: CountedRecords,
+  query: CollectionQuery & { kind: 'get-many' },
+): CollectionQueryResult {
+  const collection = keyedCollection(records, query.collection, query.keyField);
+  let bytes = 0;
+  const documents = query.keys.map((key) => {
+    const text = collection && records.get<DocumentRecord>(documentPrefix(collection) + encodeKey(key))?.[1];
+    bytes += utf8Bytes(text ?? '');
+    if (bytes > GET_MANY_BYTES_MAX) throw new Refusal({ reason: 'result-too-large' });
+    return text ?? null;
+  });
+  return { kind: 'get-many', documents };
+}
+
+/** The records of one range of a span. A position is a record key without its first `skipped` bytes. */
 interface RecordRange {
-  readonly prefix: string;
+  /** The prefix of the collection's documents. */
   readonly documents: string;
   readonly from: string;
   readonly to: string;
+  readonly skipped: number;
 }
 
-/** Returns the records of a span; undefined for the primary key of a collection that does not exist. */
-function locate(records: CountedRecords, span: IndexSpan): RecordRange | undefined {
+/** Returns the records of a span. The primary key of a collection that does not exist has none. */
+function locate(records: CountedRecords, span: IndexSpan): readonly RecordRange[] {
   const { collection: name, index } = span;
   const isPrimary = index.name === '';
   const collection = isPrimary ? keyedCollection(records, name, index.on[0]) : readCollection(records, name);
-  if (collection === undefined && isPrimary) return undefined;
+  if (collection === undefined && isPrimary) return [];
   // Not an empty result: a live query would miss the writes of a client that creates the collection without the index.
   if (collection === undefined) throw new Refusal({ reason: 'index-unknown', index: index.name });
   const documents = documentPrefix(collection);
   const prefix = isPrimary ? documents : indexPrefix(readyIndex(records, collection, span));
-  return { prefix, documents, from: prefix + span.from, to: prefix + span.to };
+  return rangesOf(span).map(({ from, to, skipped }) => ({
+    documents,
+    from: prefix + from,
+    to: prefix + to,
+    skipped: prefix.length + skipped,
+  }));
 }
 
 function readyIndex(records: CountedRecords, collection: CollectionRecord, span: IndexSpan): IndexRecord {
@@ -128,62 +151,91 @@ function readyIndex(records: CountedRecords, collection: CollectionRecord, span:
   throw new Refusal({ reason: 'index-not-ready', status: indexStatusOf(records, collection, index) });
 }
 
-function countOf(records: CountedRecords, range: RecordRange | undefined): number {
-  return range === undefined ? 0 : records.count(range.from, range.to);
+function countOf(records: CountedRecords, ranges: readonly RecordRange[]): number {
+  return ranges.reduce((count, { from, to }) => count + records.count(from, to), 0);
 }
 
-/** Yields the documents of a range, each with its record key in the index. */
+/** Yields the documents of some ranges with their positions, merged in order. One that is in several comes once. */
 function* documentsOf(
   records: CountedRecords,
-  range: RecordRange | undefined,
+  ranges: readonly RecordRange[],
   reverse: boolean,
-): Generator<readonly [key: string, document: DocumentRecord]> {
-  if (range === undefined) return;
+): Generator<readonly [position: string, document: DocumentRecord]> {
+  const cursors = ranges.map((range) => entriesOf(records, range, reverse));
+  const heads = cursors.map((cursor) => cursor.next().value);
+  for (;;) {
+    let first: RangeEntry | undefined;
+    for (const head of heads)
+      if (head !== undefined && (first === undefined || head.position < first.position !== reverse))
+        first = head;
+    if (first === undefined) return;
+    const { position, document } = first;
+    yield [
+      position,
+      present(
+        typeof document === 'string' ? records.get<DocumentRecord>(document) : document,
+        'an index entry has its document',
+      ),
+    ];
+    for (const [at, head] of heads.entries())
+      if (head?.position === position) heads[at] = cursors[at]?.next().value;
+  }
+}
+
+interface RangeEntry {
+  readonly position: string;
+  /** The document, or its record key. */
+  readonly document: DocumentRecord | string;
+}
+
+function* entriesOf(
+  records: CountedRecords,
+  range: RecordRange,
+  reverse: boolean,
+): Generator<RangeEntry, undefined> {
   for (const [key, value] of records.range<DocumentRecord | number>(range.from, range.to, { reverse })) {
-    const document =
-      typeof value === 'number' ? records.get<DocumentRecord>(range.documents + key.slice(-value)) : value;
-    yield [key, present(document, 'an index entry has its document')];
+    const document = typeof value === 'number' ? range.documents + key.slice(-value) : value;
+    yield { position: key.slice(range.skipped), document };
   }
 }
 
 function readPage(records: CountedRecords, query: CollectionQuery & { kind: 'page' }): CollectionQueryResult {
-  const range = locate(records, query);
+  const ranges = locate(records, query);
   const page = new PageText(query.limit);
-  const isIndexScan = range !== undefined && query.index.name !== '' && records instanceof RecordSpace;
-  const last = isIndexScan ? fillByScan(page, records, range, query) : fill(page, records, range, query);
+  const only = ranges.length === 1 ? ranges[0] : undefined;
+  const isIndexScan = only !== undefined && query.index.name !== '' && records instanceof RecordSpace;
+  const last = isIndexScan ? fillByScan(page, records, only, query) : fill(page, records, ranges, query);
   const documents = page.finish();
-  return last === undefined
-    ? { kind: 'page', documents }
-    : { kind: 'page', documents, last: last.slice(range?.prefix.length) };
+  return last === undefined ? { kind: 'page', documents } : { kind: 'page', documents, last };
 }
 
-/** Adds the first documents of a range to a page. Returns the record key of the last one in the index, if more follow. */
+/** Adds the first documents of some ranges to a page. Returns the position of the last one, if more follow. */
 function fill(
   page: PageText,
   records: CountedRecords,
-  range: RecordRange | undefined,
+  ranges: readonly RecordRange[],
   { reverse }: { readonly reverse: boolean },
 ): string | undefined {
   let last: string | undefined;
-  for (const [key, [, text]] of documentsOf(records, range, reverse)) {
+  for (const [position, [, text]] of documentsOf(records, ranges, reverse)) {
     if (!page.add(text)) return last;
-    last = key;
+    last = position;
   }
   return undefined;
 }
 
-/** The fast path of `fill`, for a secondary index in the current records. */
+/** The fast path of `fill`, for one range of a secondary index in the current records. */
 function fillByScan(
   page: PageText,
   records: RecordSpace,
-  { documents: prefix, from, to }: RecordRange,
+  { documents: prefix, from, to, skipped }: RecordRange,
   { limit, reverse }: { readonly limit: number; readonly reverse: boolean },
 ): string | undefined {
   const found = records.scanIndex<DocumentRecord>({ from, to, prefix, limit: limit + 1, reverse });
   for (let at = 0; at < found.length; at++) {
     const packed = found.packedAt(at);
     const isAdded = packed === undefined ? page.add(found.valueAt(at)[1]) : page.addPacked(packed);
-    if (!isAdded) return found.keyAt(at - 1);
+    if (!isAdded) return found.keyAt(at - 1).slice(skipped);
   }
   return undefined;
 }

@@ -14,12 +14,7 @@
 
 import { fromOrderedKey, orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
-import type {
-  CollectionLimits,
-  CollectionRefusal,
-  IndexDefinition,
-  IndexStatus,
-} from './collection-types.ts';
+import type { CollectionLimits, CollectionRefusal, IndexStatus } from './collection-types.ts';
 
 export interface CollectionRecord {
   readonly name: string;
@@ -78,10 +73,6 @@ export function withIndex(collection: CollectionRecord, index: IndexRecord): Col
     ...collection,
     indexes: collection.indexes.map((each) => (each.name === index.name ? index : each)),
   };
-}
-
-export function definitionOf({ name, on, unique, collation }: IndexDefinition): IndexDefinition {
-  return { name, on, unique, collation };
 }
 
 export function nextId(records: Records): number {

@@ -1,3 +1,4 @@
+import { isObject } from '../../../../lib/base/is-object.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { field, withDefault } from '../../framework/field.ts';
 import { BATCH_FIELD_BYTES_MAX } from '../../framework/limits.ts';
@@ -9,10 +10,16 @@ import {
   documentKey as key,
   documentText as document,
   fieldPath as path,
+  finiteNumber,
   indexSpan,
   namePart,
 } from './collection-fields.ts';
-import { DOCUMENT_BYTES_MAX, DOCUMENT_DEPTH_MAX, PAGE_DOCUMENTS_MAX } from './collection-limits.ts';
+import {
+  DOCUMENT_BYTES_MAX,
+  DOCUMENT_DEPTH_MAX,
+  GET_MANY_KEYS_MAX,
+  PAGE_DOCUMENTS_MAX,
+} from './collection-limits.ts';
 import type {
   CollectionCommand,
   CollectionQuery,
@@ -25,6 +32,8 @@ export const COLLECTIONS = 'kvorum-collection';
 
 const collection = collectionName;
 const count = field.optional(field.integer({ min: 0 }));
+
+const number = field.optional(finiteNumber);
 
 const needs =
   (may: 'read' | 'write' | 'own') =>
@@ -39,6 +48,8 @@ export const COLLECTION_REQUESTS: Requests<
 > = {
   name: COLLECTIONS,
   since: SINCE.collections,
+  later: { prefixes: SINCE.collectionQueries },
+  nestedSince: indexesSince,
   commands: {
     write: {
       fields: {
@@ -55,6 +66,24 @@ export const COLLECTION_REQUESTS: Requests<
         id: count,
       },
       needs: needs('write'),
+    },
+    increment: {
+      since: SINCE.collectionQueries,
+      fields: {
+        collection,
+        keyField: path,
+        key,
+        field: path,
+        by: finiteNumber,
+        initial: number,
+        min: number,
+        max: number,
+      },
+      // Its result reveals the stored value.
+      needs(request, asked) {
+        needs('read')(request, asked);
+        needs('write')(request, asked);
+      },
     },
     define: {
       fields: {
@@ -76,6 +105,11 @@ export const COLLECTION_REQUESTS: Requests<
   },
   queries: {
     get: { fields: { collection, keyField: path, key }, needs: needs('read') },
+    'get-many': {
+      since: SINCE.collectionQueries,
+      fields: { collection, keyField: path, keys: field.list(key, { max: GET_MANY_KEYS_MAX }) },
+      needs: needs('read'),
+    },
     page: {
       fields: {
         ...indexSpan,
@@ -120,6 +154,26 @@ export function watchedCollection(selection: {
   if (name === undefined) return undefined;
   const end = name + (separator === '/' ? '0' : '$');
   return to === undefined || (to !== '' && to <= end) ? name : undefined;
+}
+
+/** Returns the version that the index of a query, or the indexes of a definition, need. */
+function indexesSince({
+  index,
+  definition,
+}: {
+  readonly index?: unknown;
+  readonly definition?: unknown;
+}): number {
+  const defined = isObject(definition) ? definition['indexes'] : undefined;
+  const isLater = isLaterIndex(index) || (Array.isArray(defined) && defined.some(isLaterIndex));
+  return isLater ? SINCE.collectionQueries : SINCE.collections;
+}
+
+function isLaterIndex(index: unknown): boolean {
+  if (!isObject(index)) return false;
+  return (
+    index['collation'] === 'caseless' || (index['each'] ?? index['missing'] ?? index['where']) !== undefined
+  );
 }
 
 /** Any other command may have to parse a large stored document, and a node cannot pause within a batch. */

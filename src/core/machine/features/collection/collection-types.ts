@@ -6,8 +6,8 @@
 /** The primary key of a document. */
 export type DocumentKey = string | number;
 
-/** How an index orders text: as a dictionary does, or by code point. */
-export type Collation = 'alphabetical' | 'binary';
+/** How an index orders text: as a dictionary does, the same without distinguishing case, or by code point. */
+export type Collation = 'alphabetical' | 'caseless' | 'binary';
 
 /** An index as the cluster knows it. */
 export interface IndexDefinition {
@@ -16,6 +16,19 @@ export interface IndexDefinition {
   readonly on: readonly string[];
   readonly unique: boolean;
   readonly collation: Collation;
+  /** The path among `on` that holds a list. A document has one entry for each distinct item. */
+  readonly each?: string | undefined;
+  /** Where null sorts, as which a missing field then counts. Without it, a document that lacks a field is not in the index. */
+  readonly missing?: 'first' | 'last' | undefined;
+  /** Only the documents that meet all of these conditions are in the index. They are sorted by field. */
+  readonly where?: readonly IndexCondition[] | undefined;
+}
+
+/** A condition of a partial index. A missing field counts as null. */
+export interface IndexCondition {
+  readonly field: string;
+  /** The value, as typed JSON. */
+  readonly equals: string;
 }
 
 /** The part of a collection's definition that the cluster knows. Schemas stay in the clients. */
@@ -82,6 +95,21 @@ export interface WriteDocument {
   readonly id?: number | undefined;
 }
 
+/** Adds to a number in a stored document. */
+export interface IncrementField {
+  readonly kind: 'increment';
+  readonly collection: string;
+  readonly keyField: string;
+  readonly key: DocumentKey;
+  readonly field: string;
+  readonly by: number;
+  /** The value of a field that is not stored. Without it, such a field is refused. */
+  readonly initial?: number | undefined;
+  /** Inclusive bounds of the result. */
+  readonly min?: number | undefined;
+  readonly max?: number | undefined;
+}
+
 export interface DefineCollection {
   /** Creates the collection and the indexes that it lacks, and starts their backfill. It removes nothing. */
   readonly kind: 'define';
@@ -98,6 +126,7 @@ export interface DefineCollection {
 
 export type CollectionCommand =
   | WriteDocument
+  | IncrementField
   | DefineCollection
   | {
       readonly kind: 'delete';
@@ -115,7 +144,16 @@ export type CollectionRefusal =
   | { readonly reason: 'duplicate'; readonly index?: string; readonly on: readonly string[] }
   | { readonly reason: 'key-invalid'; readonly field: string }
   | { readonly reason: 'not-indexable'; readonly index: string; readonly field: string }
-  | { readonly reason: 'index-values-too-large'; readonly index: string; readonly field: string }
+  /** `isList`: the field's list has too many items, or too large ones. */
+  | {
+      readonly reason: 'index-values-too-large';
+      readonly index: string;
+      readonly field: string;
+      readonly isList?: true;
+    }
+  | { readonly reason: 'not-a-number' | 'not-stored'; readonly field: string }
+  | { readonly reason: 'out-of-range'; readonly field: string; readonly value: number }
+  | { readonly reason: 'result-too-large' }
   | { readonly reason: 'document-too-large'; readonly bytes: number }
   | { readonly reason: 'key-conflict'; readonly stored: string }
   | { readonly reason: 'index-conflict'; readonly stored: IndexDefinition }
@@ -135,6 +173,8 @@ export type CollectionResult =
       /** Names of the collection's failed indexes, if it has any. */
       readonly failedIndexes?: readonly string[];
     }
+  /** `value` is absent if the document does not exist. */
+  | { readonly kind: 'incremented'; readonly value?: number }
   | { readonly kind: 'defined'; readonly id: number }
   /** The result of `delete`, `drop`, `drop-index` and `limit`: whether there was a document, collection, index or quota. */
   | { readonly kind: 'done'; readonly existed: boolean }
@@ -147,9 +187,20 @@ export interface IndexSpan {
   readonly index: IndexDefinition;
   readonly from: string;
   readonly to: string;
+  /**
+   * Makes the span a union of ranges, each of which begins with one of these encoded values. `from`, `to` and all
+   * positions then omit the prefix, unless the index is the primary key. See `rangesOf`.
+   */
+  readonly prefixes?: readonly string[] | undefined;
 }
 
 export type CollectionQuery =
+  | {
+      readonly kind: 'get-many';
+      readonly collection: string;
+      readonly keyField: string;
+      readonly keys: readonly DocumentKey[];
+    }
   | {
       readonly kind: 'get';
       readonly collection: string;
@@ -164,6 +215,8 @@ export type CollectionQuery =
   | { readonly kind: 'quotas' };
 
 export type CollectionQueryResult =
+  /** For each key, its document or null. */
+  | { readonly kind: 'get-many'; readonly documents: readonly (string | null)[] }
   | { readonly kind: 'get'; readonly document?: string }
   /** `documents` is a JSON array. `last` is the position of its last document, if more follow. */
   | { readonly kind: 'page'; readonly documents: string; readonly last?: string }
@@ -173,7 +226,7 @@ export type CollectionQueryResult =
   | { readonly kind: 'quotas'; readonly quotas: readonly CollectionQuota[] }
   | CollectionRefused;
 
-/** A comparison of a transaction: the span has `count` documents, and none was written after `revision`, if given. */
+/** A comparison of a transaction: the span has `count` entries, and none of their documents was written after `revision`, if given. */
 export interface DocumentsComparison extends IndexSpan {
   readonly target: 'documents';
   readonly count: number;

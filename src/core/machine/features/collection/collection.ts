@@ -33,7 +33,7 @@ import type {
   CollectionResult,
   WriteDocument,
 } from './collection-types.ts';
-import { removeDocument, writeDocument } from './documents.ts';
+import { incrementField, removeDocument, writeDocument } from './documents.ts';
 import {
   backfilledCount,
   backfillStep,
@@ -66,7 +66,7 @@ export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInM
   },
   expire: runDueTasks,
   nextDeadlineMs: (records) => firstTask(records)?.dueMs,
-  mayGrow: ({ kind }) => kind === 'write' || kind === 'define',
+  mayGrow: ({ kind }) => kind === 'write' || kind === 'increment' || kind === 'define',
   compare: areDocumentsUnchanged,
   stepPauseMs: STEP_PAUSE_MS,
   internalCommands: { stopBackfills },
@@ -82,6 +82,12 @@ function applyCommand(records: Space, command: CollectionCommand, at: At): Appli
   switch (command.kind) {
     case 'write':
       return write(records, command, at);
+    case 'increment': {
+      const collection = keyedCollection(records, name, command.keyField);
+      const changed = collection && incrementField(records, collection, command, at);
+      if (changed === undefined) return { result: { kind: 'incremented' }, events: [] };
+      return { result: { kind: 'incremented', value: changed.value }, events: [changed.event] };
+    }
     case 'define': {
       const { collection, events } = define(records, command, at);
       const result = { kind: 'defined', id: collection.id } as const;

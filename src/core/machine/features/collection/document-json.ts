@@ -1,6 +1,7 @@
 /** Functions on documents as `JSON.parse` returns them, with dates and bytes still as tagged objects (see `typed-json.ts`). */
 
 import { isRecord } from '../../../../lib/base/is-object.ts';
+import type { CollectionRefusal, IncrementField } from './collection-types.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -52,4 +53,17 @@ export function mergeDocuments(
     return path.length > 0 && looksTagged(merged) ? { $object: [...fields] } : merged;
   };
   return merge(stored, given, []);
+}
+
+/** Returns the result of an increment, or why it is refused. A value that is outside its bounds may move towards them. */
+export function incremented(
+  old: unknown,
+  { field, by, min = -Infinity, max = Infinity }: Pick<IncrementField, 'field' | 'by' | 'min' | 'max'>,
+): number | CollectionRefusal {
+  if (typeof old !== 'number') return { reason: 'not-a-number', field };
+  // Adding 0 turns -0 into 0, as the codec does.
+  const value = old + by + 0;
+  const isWithin =
+    Math.abs(value) <= Number.MAX_SAFE_INTEGER && (value >= min || by >= 0) && (value <= max || by <= 0);
+  return isWithin ? value : { reason: 'out-of-range', field, value: old + 0 };
 }

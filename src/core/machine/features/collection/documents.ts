@@ -1,6 +1,7 @@
 /** Writes and removes documents, together with their index entries. */
 
 import { textKey } from '../../../../lib/base/binary-string.ts';
+import { isRecord } from '../../../../lib/base/is-object.ts';
 import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
 import type { Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
@@ -21,10 +22,10 @@ import {
   withIndex,
   writeCollection,
 } from './collection-records.ts';
-import type { DocumentChange, DocumentKey, WriteDocument } from './collection-types.ts';
-import { type JsonObject, mergeDocuments } from './document-json.ts';
-import { encodeKey, indexValues } from './index-keys.ts';
-import { addEntry, forgetKey, withViolations } from './indexes.ts';
+import type { DocumentChange, DocumentKey, IncrementField, WriteDocument } from './collection-types.ts';
+import { incremented, type JsonObject, mergeDocuments, valueAt } from './document-json.ts';
+import { encodeKey, heldEntries, type IndexEntry, indexEntries } from './index-keys.ts';
+import { addEntries, forgetKey, withViolations } from './indexes.ts';
 
 /** One version of a document. */
 interface Version {
@@ -53,6 +54,38 @@ export function writeDocument(
   const expiresMs = ttlMs === undefined ? before?.expiresMs : ttlMs === 0 ? undefined : at.timeMs + ttlMs;
   const change = changeDocument(records, collection, { key, encoded }, before, { text, json, expiresMs }, at);
   return { event: eventOf('put', collection, change), created: before === undefined };
+}
+
+/** Adds to a field of a document. Returns the event and the new value; undefined if the document does not exist. */
+export function incrementField(
+  records: Records,
+  collection: CollectionRecord,
+  command: IncrementField,
+  at: At,
+): { readonly event: MachineEvent; readonly value: number } | undefined {
+  const { key, field, initial } = command;
+  const encoded = encodeKey(key);
+  const before = readVersion(records, documentPrefix(collection) + encoded);
+  if (before === undefined) return undefined;
+  const path = field.split('.');
+  const stored = valueAt(before.json, field);
+  const hasParent = path.length === 1 || isRecord(valueAt(before.json, path.slice(0, -1).join('.')));
+  if (stored === undefined && (initial === undefined || !hasParent))
+    throw new Refusal({ reason: 'not-stored', field });
+  if (field === collection.key) throw new Refusal({ reason: 'not-a-number', field });
+  const value = incremented(stored === undefined ? initial : stored, command);
+  if (typeof value !== 'number') throw new Refusal(value);
+  const patch = path.reduceRight<unknown>((inner, name) => ({ [name]: inner }), value) as JsonObject;
+  const json = mergeDocuments(before.json, patch, []);
+  const after = { text: JSON.stringify(json), json, expiresMs: before.expiresMs };
+  return {
+    event: eventOf(
+      'put',
+      collection,
+      changeDocument(records, collection, { key, encoded }, before, after, at),
+    ),
+    value,
+  };
 }
 
 /** Removes a document, and returns its event; undefined if it does not exist. */
@@ -95,7 +128,7 @@ function changeDocument(
     const task: Task = { kind: 'expire', collection: collection.name };
     records.put(taskKey(after.expiresMs, recordKey), task);
   }
-  const entries = updateIndexes(records, collection, encoded, before?.json, after?.json);
+  const entries = updateIndexes(records, collection, encoded, before?.json, after?.json, at);
   const length = (before?.text.length ?? 0) + (after?.text.length ?? 0);
   // An index entry is at most about as long as the document.
   const entryWork = 1 + (Math.min(length, INDEX_VALUES_BYTES_MAX) >>> 10);
@@ -117,6 +150,7 @@ function updateIndexes(
   encoded: string,
   old: JsonObject | undefined,
   json: JsonObject | undefined,
+  at: At,
 ): Pick<DocumentChange, 'before' | 'after'> {
   const before = old === undefined ? [] : [`#${encoded}`];
   const after = json === undefined ? [] : [`#${encoded}`];
@@ -124,22 +158,34 @@ function updateIndexes(
   for (const index of collection.indexes) {
     const isReady = index.state === 'ready';
     if (!isReady && encoded >= index.next) continue;
-    const was = old && indexValues(index, old);
-    const is = json && indexValues(index, json);
-    if (isReady && was?.kind === 'indexed') before.push(`${index.name}#${was.values}`);
-    if (isReady && is?.kind === 'indexed') after.push(`${index.name}#${is.values}`);
-    if (was?.kind === 'indexed') {
-      if (is?.kind === 'indexed' && is.values === was.values) continue;
-      records.delete(indexPrefix(index) + was.values + encoded);
+    const entries = json && indexEntries(index, json);
+    const [was, is] = [heldEntries(old && indexEntries(index, old)), heldEntries(entries)];
+    if (isReady) {
+      for (const { values } of was) before.push(`${index.name}#${values}`);
+      for (const { values } of is) after.push(`${index.name}#${values}`);
     }
-    const violation = is && addEntry(records, index, is, encoded);
-    if (is === undefined || violation === undefined) continue;
+    if (index.each !== undefined) AppliedAt.addWork(at, Math.max(was.length, is.length));
+    for (const { values } of without(was, is)) records.delete(indexPrefix(index) + values + encoded);
+    const unindexable = entries !== undefined && 'reason' in entries ? entries : undefined;
+    const violation = addEntries(records, index, unindexable ?? without(is, was), encoded);
+    if (violation === undefined) continue;
     if (!isReady) noted = withIndex(noted, withViolations(index, [violation]));
-    else if ('field' in is) throw new Refusal({ reason: is.kind, index: index.name, field: is.field });
-    else throw new Refusal({ reason: 'duplicate', index: index.name, on: index.on });
+    else if (unindexable === undefined)
+      throw new Refusal({ reason: 'duplicate', index: index.name, on: index.on });
+    else {
+      const { reason, ...details } = unindexable;
+      throw new Refusal({ reason, index: index.name, ...details });
+    }
   }
   if (noted !== collection) writeCollection(records, noted);
   return { before, after };
+}
+
+function without(entries: readonly IndexEntry[], others: readonly IndexEntry[]): readonly IndexEntry[] {
+  if (others.length === 0) return entries;
+  if (others.length === 1) return entries.filter(({ values }) => values !== others[0]?.values);
+  const known = new Set(others.map(({ values }) => values));
+  return entries.filter(({ values }) => !known.has(values));
 }
 
 /** Updates the collection's usage, or refuses growth beyond its quota. */

@@ -9,8 +9,14 @@
 import { binaryText, displayText, textKey } from '../../../../lib/base/binary-string.ts';
 import { digitsAt } from '../../../../lib/base/digits-at.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
-import { INDEX_VALUES_BYTES_MAX } from './collection-limits.ts';
-import type { Collation, DocumentKey, IndexDefinition } from './collection-types.ts';
+import { INDEX_LIST_BYTES_MAX, INDEX_LIST_ENTRIES_MAX, INDEX_VALUES_BYTES_MAX } from './collection-limits.ts';
+import type {
+  Collation,
+  DocumentKey,
+  IndexCondition,
+  IndexDefinition,
+  IndexSpan,
+} from './collection-types.ts';
 import { type JsonObject, valueAt } from './document-json.ts';
 
 const NULL = '\x01';
@@ -21,37 +27,137 @@ const DATE = '\x05';
 const TEXT = '\x06';
 const BYTES = '\x07';
 
-/** A bound after every position of an index. */
+/** Null in an index with `missing: 'last'`. */
+const LAST_NULL = '\x08';
+
+/** A bound after every encoded key, and after every position of an index in which null sorts first. */
 export const INDEX_END = '\x08';
 
-/** A document's encoded values in an index, or why it has none. */
-export type IndexValues =
-  /** As in SQL, a unique index allows duplicates that contain null. */
-  | { readonly kind: 'indexed'; readonly values: string; readonly hasNull: boolean }
-  /** A field is missing, so the document is not in the index. */
-  | { readonly kind: 'sparse' }
-  | { readonly kind: 'not-indexable' | 'index-values-too-large'; readonly field: string };
+/** One entry of a document in an index. As in SQL, a unique index allows duplicates that contain null. */
+export interface IndexEntry {
+  readonly values: string;
+  readonly hasNull: boolean;
+}
+
+/** Why an index cannot hold a document. */
+export interface Unindexable {
+  readonly reason: 'not-indexable' | 'index-values-too-large';
+  readonly field: string;
+  readonly isList?: true;
+}
+
+/** A document's distinct entries in an index, or why it cannot have any. It has none if it does not belong there. */
+export type IndexEntries = readonly IndexEntry[] | Unindexable;
+
+/** One range of a span. Its positions omit the first `skipped` bytes. */
+export interface IndexKeyRange {
+  readonly from: string;
+  readonly to: string;
+  readonly skipped: number;
+}
+
+const NO_ENTRIES: readonly IndexEntry[] = [];
+
+/** Returns a bound after every position of an index. */
+export function endOfIndex({ missing }: IndexDefinition): string {
+  return missing === 'last' ? '\x09' : INDEX_END;
+}
 
 /** Encodes the fields of a document that an index is on. */
-export function indexValues({ on, collation }: IndexDefinition, document: JsonObject): IndexValues {
+export function indexEntries(index: IndexDefinition, document: JsonObject): IndexEntries {
+  const { each, where } = index;
+  if (where?.every((condition) => meets(document, condition)) === false) return NO_ENTRIES;
+  if (each === undefined) return entryOf(index, document, undefined);
+  const entries = new Map<string, IndexEntry>();
+  let bytes = 0;
+  for (const item of itemsOf(valueAt(document, each))) {
+    const found = entryOf(index, document, item);
+    if ('reason' in found) return found;
+    const [entry] = found;
+    if (entry === undefined) return NO_ENTRIES;
+    if (!entries.has(entry.values)) bytes += entry.values.length;
+    entries.set(entry.values, entry);
+    if (entries.size > INDEX_LIST_ENTRIES_MAX || bytes > INDEX_LIST_BYTES_MAX)
+      return { reason: 'index-values-too-large', field: each, isList: true };
+  }
+  return [...entries.values()];
+}
+
+/** Returns the entries that an index holds, which are none for a document that it cannot hold. */
+export function heldEntries(entries: IndexEntries | undefined): readonly IndexEntry[] {
+  return entries === undefined || 'reason' in entries ? NO_ENTRIES : entries;
+}
+
+/** Like `encodeValue`, as this index sorts. */
+export function encodeIndexed(value: unknown, { collation, missing }: IndexDefinition): string | undefined {
+  return value === null && missing === 'last' ? LAST_NULL : encodeValue(value, collation);
+}
+
+/** Returns the ranges of a span, as positions in its index. */
+export function rangesOf({ index, from, to, prefixes }: IndexSpan): readonly IndexKeyRange[] {
+  if (prefixes === undefined) return [{ from, to, skipped: 0 }];
+  if (index.name !== '')
+    return prefixes.map((start) => ({ from: start + from, to: start + to, skipped: start.length }));
+  return prefixes.flatMap((key) =>
+    key >= from && key < to ? { from: key, to: `${key}\0`, skipped: 0 } : [],
+  );
+}
+
+/** @param item - takes the place of the index's list */
+function entryOf(index: IndexDefinition, document: JsonObject, item: unknown): IndexEntries {
   let values = '';
   let hasNull = false;
-  for (const field of on) {
-    const value = valueAt(document, field);
-    if (value === undefined) return { kind: 'sparse' };
+  for (const field of index.on) {
+    const found = field === index.each ? item : valueAt(document, field);
+    if (found === undefined && index.missing === undefined) return NO_ENTRIES;
+    const value = found ?? null;
     const isLong = typeof value === 'string' && value.length > INDEX_VALUES_BYTES_MAX;
-    const encoded = isLong ? value : encodeValue(value, collation);
-    if (encoded === undefined) return { kind: 'not-indexable', field };
+    const encoded = isLong ? value : encodeIndexed(value, index);
+    if (encoded === undefined) return { reason: 'not-indexable', field };
     values += encoded;
-    if (values.length > INDEX_VALUES_BYTES_MAX) return { kind: 'index-values-too-large', field };
+    if (values.length > INDEX_VALUES_BYTES_MAX) return { reason: 'index-values-too-large', field };
     hasNull ||= value === null;
   }
-  return { kind: 'indexed', values, hasNull };
+  return [{ values, hasNull }];
+}
+
+/** Returns the items of a list or a set. Null has none, and any other value is its own only item. */
+function itemsOf(value: unknown): readonly unknown[] {
+  if (value === undefined || value === null) return [];
+  const items = isRecord(value) && Object.keys(value).length === 1 ? (value['$set'] ?? value) : value;
+  return Array.isArray(items) ? items : [value];
+}
+
+function meets(document: JsonObject, { field, equals }: IndexCondition): boolean {
+  return (
+    encodeValue(valueAt(document, field) ?? null, 'binary') === encodeValue(JSON.parse(equals), 'binary')
+  );
 }
 
 /** Returns the definition of the index that the documents themselves form, by their primary key. */
 export function primaryIndex(keyField: string): IndexDefinition {
   return { name: '', on: [keyField], unique: true, collation: 'binary' };
+}
+
+/** Returns only the definition of an index, without its status and without undefined fields. */
+export function definitionOf({
+  name,
+  on,
+  unique,
+  collation,
+  each,
+  missing,
+  where,
+}: IndexDefinition): IndexDefinition {
+  return {
+    name,
+    on,
+    unique,
+    collation,
+    ...(each !== undefined && { each }),
+    ...(missing && { missing }),
+    ...(where && { where }),
+  };
 }
 
 export function encodeKey(key: DocumentKey): string {
@@ -71,6 +177,7 @@ export function decodeKey(encoded: string): DocumentKey {
 /** Encodes a JSON value. Returns undefined for one that has no order: NaN, an invalid date, an object or a list. */
 export function encodeValue(value: unknown, collation: Collation): string | undefined {
   if (typeof value === 'string') {
+    if (collation === 'caseless') return encodeValue(foldCase(value), 'alphabetical');
     const exact = escaped(utf8(value));
     if (collation === 'binary') return `${TEXT}${exact}\0`;
     const folded = foldText(value);
@@ -185,6 +292,17 @@ const SPELLINGS: Readonly<Record<string, string>> = {
   ς: 'σ',
   й: 'й',
 };
+
+/** Removes case, also that of `ß` and `SS`. A folded letter and its accent become equal to their composed form. */
+function foldCase(text: string): string {
+  if (!NOT_ASCII.test(text)) return text.toLowerCase();
+  return text.replaceAll(FOLDED, (letter) => {
+    const lower = letter.toLowerCase();
+    return lower === 'ß' || lower === 'ς' || lower === 'й'
+      ? (SPELLINGS[lower] ?? lower)
+      : lower.normalize('NFD');
+  });
+}
 
 /** Removes case and accents. */
 function foldText(text: string): string {

@@ -13,7 +13,6 @@ import {
 import {
   COLLECTION_PREFIX,
   type CollectionRecord,
-  definitionOf,
   documentPrefix,
   type DocumentRecord,
   indexPrefix,
@@ -34,7 +33,15 @@ import type {
   IndexViolation,
 } from './collection-types.ts';
 import type { JsonObject } from './document-json.ts';
-import { decodeKey, encodeKey, INDEX_END, type IndexValues, indexValues } from './index-keys.ts';
+import {
+  decodeKey,
+  definitionOf,
+  encodeKey,
+  heldEntries,
+  INDEX_END,
+  type IndexEntries,
+  indexEntries,
+} from './index-keys.ts';
 
 /** A collection after a change of its indexes, and the events of that change. */
 export interface Defined {
@@ -73,9 +80,14 @@ export function define(
 export function findIndex(collection: CollectionRecord, wanted: IndexDefinition): IndexRecord | undefined {
   const index = collection.indexes.find(({ name }) => name === wanted.name);
   if (index === undefined) return undefined;
-  const { on, unique, collation } = index;
+  const { on, unique, collation, each, missing, where } = index;
   const hasSameFields = on.length === wanted.on.length && on.every((field, at) => field === wanted.on[at]);
-  if (hasSameFields && unique === wanted.unique && collation === wanted.collation) return index;
+  const hasSameOptions =
+    unique === wanted.unique && collation === wanted.collation && missing === wanted.missing;
+  const hasSameDocuments =
+    each === wanted.each &&
+    (where === wanted.where || JSON.stringify(where) === JSON.stringify(wanted.where));
+  if (hasSameFields && hasSameOptions && hasSameDocuments) return index;
   throw new Refusal({ reason: 'index-conflict', stored: definitionOf(index) });
 }
 
@@ -128,19 +140,22 @@ export function scheduleRemoval(records: Records, prefix: string, at: Pick<At, '
   records.put(taskKey(at.timeMs + STEP_PAUSE_MS, `-${prefix}`), { kind: 'remove' } satisfies Task);
 }
 
-/** Adds a document's entry to an index. Returns how the document violates the index, if it does. */
-export function addEntry(
+/** Adds a document's entries to an index. Returns how the document violates the index, if it does. */
+export function addEntries(
   records: Records,
   index: IndexRecord,
-  entry: IndexValues,
+  entries: IndexEntries,
   encodedKey: string,
 ): IndexViolation | undefined {
-  if (entry.kind === 'sparse') return undefined;
-  if (entry.kind !== 'indexed') return { key: decodeKey(encodedKey), field: entry.field };
-  const start = indexPrefix(index) + entry.values;
-  const [other] = index.unique && !entry.hasNull ? records.range(start, start + INDEX_END, { limit: 1 }) : [];
-  records.put(start + encodedKey, encodedKey.length);
-  return other && { key: decodeKey(encodedKey), other: decodeKey(other[0].slice(start.length)) };
+  if ('reason' in entries) return { key: decodeKey(encodedKey), field: entries.field };
+  let violation: IndexViolation | undefined;
+  for (const { values, hasNull } of entries) {
+    const start = indexPrefix(index) + values;
+    const [other] = index.unique && !hasNull ? records.range(start, start + INDEX_END, { limit: 1 }) : [];
+    records.put(start + encodedKey, encodedKey.length);
+    violation ??= other && { key: decodeKey(encodedKey), other: decodeKey(other[0].slice(start.length)) };
+  }
+  return violation;
 }
 
 export function withViolations(index: IndexRecord, found: readonly IndexViolation[]): IndexRecord {
@@ -183,7 +198,7 @@ function backfill(
 ): IndexRecord {
   const prefix = documentPrefix(collection);
   // Collected first, since the records must not change during the iteration.
-  const found: [key: string, text: string][] = [];
+  const found: [key: string, entries: IndexEntries][] = [];
   let next: string | undefined;
   let left = work;
   for (const [key, [, text]] of records.range<DocumentRecord>(prefix + index.next, prefix + INDEX_END)) {
@@ -191,13 +206,12 @@ function backfill(
       next = key.slice(prefix.length);
       break;
     }
-    found.push([key.slice(prefix.length), text]);
-    left -= 1 + (text.length >>> 10);
+    const entries = indexEntries(index, JSON.parse(text) as JsonObject);
+    found.push([key.slice(prefix.length), entries]);
+    left -= Math.max(1, heldEntries(entries).length) + (text.length >>> 10);
   }
   AppliedAt.addWork(at, 1 + work - left);
-  const violations = found.flatMap(
-    ([key, text]) => addEntry(records, index, indexValues(index, JSON.parse(text) as JsonObject), key) ?? [],
-  );
+  const violations = found.flatMap(([key, entries]) => addEntries(records, index, entries, key) ?? []);
   const noted = withViolations(index, violations);
   if (next !== undefined) return { ...noted, next };
   return { ...noted, next: '', state: noted.violationCount === 0 ? 'ready' : 'failed' };

@@ -43,8 +43,7 @@ export class LiveQueryEvents {
       if (machine !== COLLECTIONS || !key.startsWith(prefix)) return;
       if (key === prefix) return void general.push(position);
       const { before, after } = value as DocumentChange;
-      for (const entry of before) if (!after.includes(entry)) entries.push([entry, position]);
-      for (const entry of after) entries.push([entry, position]);
+      for (const entry of new Set([...before, ...after])) entries.push([entry, position]);
     });
     entries.sort(([one], [other]) => byteOrder(one, other));
     this.#sorted.set(prefix, { entries, general });

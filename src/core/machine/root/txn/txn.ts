@@ -3,6 +3,7 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import type { Command } from '../../framework/command.ts';
 import type { AnyMachine, Machine, Parsed } from '../../framework/machine.ts';
 import { parse, malformed } from '../../framework/parse.ts';
+import { versionNeeded } from '../../framework/requests.ts';
 import { MVCC_SPACES } from '../../store/history/mvcc-history-reader.ts';
 import { LOCKS } from '../../store/lock/lock-requests.ts';
 import { COMPARING } from '../built-in-requests.ts';
@@ -83,7 +84,10 @@ function partsOf({ compare, success, failure, puts }: Txn): number {
 function versionToCompare({ compare, success, failure }: Txn): number {
   const nested = (needed: number, operation: TxnOperation): number =>
     operation.kind === 'txn' ? Math.max(needed, versionToCompare(operation)) : needed;
-  const own = compare.reduce((needed, { target }) => Math.max(needed, COMPARING.get(target)?.since ?? 1), 1);
+  const own = compare.reduce((needed, comparison) => {
+    const requests = COMPARING.get(comparison.target);
+    return requests === undefined ? needed : Math.max(needed, versionNeeded(requests, comparison));
+  }, 1);
   return failure.reduce(nested, success.reduce(nested, own));
 }
 

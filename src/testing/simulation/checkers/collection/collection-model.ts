@@ -4,10 +4,12 @@ import { STEP_RECORDS_MAX } from '../../../../core/machine/features/collection/c
 import type {
   CollectionCommand,
   CollectionDefinition,
+  IncrementField,
   IndexDefinition,
   IndexStatus,
   WriteDocument,
 } from '../../../../core/machine/features/collection/collection-types.ts';
+import { present } from '../../../../lib/base/assert.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
 import type { Ticket, View } from '../../workloads/collection/tickets.ts';
 
@@ -66,6 +68,8 @@ export class CollectionModel {
     switch (command.kind) {
       case 'write':
         return this.#write(command, at);
+      case 'increment':
+        return this.#increment(command, at);
       case 'define':
         this.#define(command.collection, command.definition);
         return { kind: 'defined' };
@@ -84,13 +88,14 @@ export class CollectionModel {
   }
 
   /** Returns the documents of a view in the order of its index, or why it cannot be read. */
-  select({ span, contains }: View): readonly ModelDocument[] | 'index-unknown' | 'index-not-ready' {
+  select(view: View): readonly ModelDocument[] | 'index-unknown' | 'index-not-ready' {
+    const { span, contains } = view;
     const collection = this.collections.get(span.collection);
     const state = span.index.name === '' ? 'ready' : collection?.indexes.get(span.index.name)?.state;
     if (state !== 'ready') return state === undefined ? 'index-unknown' : 'index-not-ready';
     return [...(collection?.documents.values() ?? [])]
       .filter(({ ticket }) => isIndexed(span.index, ticket) && contains(ticket))
-      .sort((one, other) => compareIn(span.index, one.ticket, other.ticket));
+      .sort((one, other) => compareIn(view, one.ticket, other.ticket));
   }
 
   #define(name: string, { indexes }: CollectionDefinition): void {
@@ -102,12 +107,25 @@ export class CollectionModel {
     this.collections.set(name, collection);
     const added = indexes.filter((index) => !collection.indexes.has(index.name));
     // The first step runs at once, and the write that brought the definition already depends on its outcome.
-    const isOneStep = collection.documents.size <= Math.ceil(STEP_RECORDS_MAX / added.length);
     for (const definition of added) {
+      const isOneStep = workBeforeLast(definition, collection) < STEP_RECORDS_MAX / added.length;
       const violators = violatorsOf(definition, collection);
       const state = isOneStep ? (violators.length === 0 ? 'ready' : 'failed') : 'building';
       collection.indexes.set(definition.name, { definition, id: undefined, state, violators });
     }
+  }
+
+  #increment({ collection, key, field, by, initial, max = Infinity }: IncrementField, at: Moment): object {
+    const ticket = this.collections.get(collection)?.documents.get(Number(key))?.ticket;
+    if (ticket === undefined) return { kind: 'incremented' };
+    const { [field]: old = initial } = ticket;
+    if (typeof old !== 'number') throw new ModelRefusal('not-a-number');
+    if (old + by > max) throw new ModelRefusal('out-of-range');
+    this.#write(
+      { kind: 'write', collection, mode: 'merge', document: JSON.stringify({ id: key, [field]: old + by }) },
+      at,
+    );
+    return { kind: 'incremented', value: old + by };
   }
 
   #write(write: WriteDocument, { revision, timeMs }: Moment): object {
@@ -147,31 +165,71 @@ export function violatorsOf(index: IndexDefinition, collection: ModelCollection)
   return [...collection.documents.values()].flatMap(({ ticket }) => conflictOf(index, ticket, collection));
 }
 
-/** Whether a document belongs in an index: it has all fields, and none of them is a list. */
-export function isIndexed({ on }: IndexDefinition, ticket: Ticket): boolean {
-  return on.every((path) => {
-    const value = fieldOf(ticket, path);
-    return value !== undefined && !Array.isArray(value);
+/** A document in an index, with its values of the indexed fields. */
+export interface ModelEntry {
+  readonly ticket: Ticket;
+  readonly values: readonly unknown[];
+}
+
+/** Returns a document's entries in an index: none if it lacks a field or has a list there, and one for each item of `each`. */
+export function entriesOf(
+  { on, each, missing, where = [], collation }: IndexDefinition,
+  ticket: Ticket,
+): readonly ModelEntry[] {
+  if (where.some(({ field, equals }) => JSON.stringify(fieldOf(ticket, field) ?? null) !== equals)) return [];
+  const items = each === undefined ? [undefined] : [...new Set((ticket[each] ?? []) as readonly unknown[])];
+  return items.flatMap((item) => {
+    const values = on.map((path) => {
+      const value = path === each ? item : fieldOf(ticket, path);
+      if (typeof value === 'string' && collation === 'caseless') return value.toLowerCase();
+      return missing === undefined ? value : (value ?? null);
+    });
+    return values.every((value) => value !== undefined && !Array.isArray(value)) ? { ticket, values } : [];
   });
 }
 
-/** Orders two documents of an index: by each field, with null first, and then by key. */
-export function compareIn({ on }: IndexDefinition, one: Ticket, other: Ticket): number {
-  for (const path of on) {
-    const [left, right] = [fieldOf(one, path), fieldOf(other, path)];
-    if (left === right) continue;
-    return left === null || (right !== null && (left as number) < (right as number)) ? -1 : 1;
-  }
-  return one.id - other.id;
+export function isIndexed(index: IndexDefinition, ticket: Ticket): boolean {
+  return entriesOf(index, ticket).length > 0;
 }
 
-/** Whether a unique index forbids these two documents together. */
-export function areDuplicates({ on, unique }: IndexDefinition, one: Ticket, other: Ticket): boolean {
-  const isShared = (path: string): boolean => {
-    const value = fieldOf(one, path);
-    return value !== undefined && value !== null && value === fieldOf(other, path);
-  };
-  return unique && one.id !== other.id && on.every(isShared);
+/** Orders two entries of an index: by each field from `first` on, and then by key. */
+export function compareEntries(
+  { missing }: IndexDefinition,
+  one: ModelEntry,
+  other: ModelEntry,
+  first = 0,
+): number {
+  for (let at = first; at < one.values.length; at++) {
+    const [left, right] = [one.values[at], other.values[at]];
+    if (left === right) continue;
+    if (left === null || right === null) return (left === null) === (missing === 'last') ? 1 : -1;
+    return (left as number) < (right as number) ? -1 : 1;
+  }
+  return one.ticket.id - other.ticket.id;
+}
+
+/** Orders two documents of a view. */
+export function compareIn({ span: { index }, fixedFields }: View, one: Ticket, other: Ticket): number {
+  const entryOf = (ticket: Ticket): ModelEntry =>
+    present(entriesOf(index, ticket)[0], 'a view has indexed documents');
+  return compareEntries(index, entryOf(one), entryOf(other), fixedFields);
+}
+
+/** Whether a unique index, which is on no list here, forbids these two documents together. */
+export function areDuplicates(index: IndexDefinition, one: Ticket, other: Ticket): boolean {
+  if (!index.unique || one.id === other.id) return false;
+  const [[left], [right]] = [entriesOf(index, one), entriesOf(index, other)];
+  return left?.values.every((value, at) => value !== null && value === right?.values[at]) ?? false;
+}
+
+/** Returns the work of a backfill up to the last document, which the first step reaches if any work is left. */
+function workBeforeLast(index: IndexDefinition, { documents }: ModelCollection): number {
+  const tickets = Array.from(documents.values(), ({ ticket }) => ticket).sort(
+    (one, other) => one.id - other.id,
+  );
+  return tickets
+    .slice(0, -1)
+    .reduce((work, ticket) => work + Math.max(1, entriesOf(index, ticket).length), 0);
 }
 
 /** Returns the key of a document that the index cannot hold, followed by those of its duplicates. Empty if it fits. */
@@ -180,7 +238,8 @@ function conflictOf(
   ticket: Ticket,
   { documents }: ModelCollection,
 ): readonly number[] {
-  if (index.on.some((path) => Array.isArray(fieldOf(ticket, path)))) return [ticket.id];
+  if (index.on.some((path) => path !== index.each && Array.isArray(fieldOf(ticket, path))))
+    return [ticket.id];
   if (!index.unique) return [];
   const others = [...documents.values()].filter((other) => areDuplicates(index, ticket, other.ticket));
   return others.length === 0 ? [] : [ticket.id, ...others.map((other) => other.ticket.id)];

@@ -59,9 +59,7 @@ function expectedPage(model: CollectionModel, { view, limit, reverse, after }: V
   if (typeof selected === 'string') return selected;
   const tickets = (reverse ? selected.toReversed() : selected)
     .map(({ ticket }) => ticket)
-    .filter(
-      (ticket) => after === undefined || (reverse ? -1 : 1) * compareIn(view.span.index, ticket, after) > 0,
-    );
+    .filter((ticket) => after === undefined || (reverse ? -1 : 1) * compareIn(view, ticket, after) > 0);
   return { tickets: tickets.slice(0, limit), hasMore: tickets.length > limit };
 }
 

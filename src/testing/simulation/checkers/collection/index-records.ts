@@ -12,7 +12,7 @@ import {
 import { prefixEnd, type ReadRecords, type RecordEntry } from '../../../../core/records/records.ts';
 import { claim } from '../../violation.ts';
 import type { Ticket } from '../../workloads/collection/tickets.ts';
-import { areDuplicates, compareIn, isIndexed, type ModelDocument } from './collection-model.ts';
+import { areDuplicates, compareEntries, entriesOf, type ModelDocument } from './collection-model.ts';
 
 const NAME = 'indexes equal the documents';
 
@@ -23,7 +23,7 @@ export interface StoredCollection extends CollectionRecord {
 
 /**
  * Checks the records of the collections' state machine, without encoding any value:
- * - A ready index has one entry for each document that belongs in it, in the right order, and no other entry.
+ * - A ready index has the entries of each document that belongs in it, in the right order, and no other entry.
  * - An index that is building has those of the documents behind its cursor, and a task that continues it.
  * - A ready unique index has no duplicates.
  * - Usage counters and expiry tasks agree with the documents.
@@ -84,10 +84,10 @@ function readDocuments(records: ReadRecords, collection: CollectionRecord): Stor
 
 function checkIndex(records: ReadRecords, { name, documents }: StoredCollection, index: IndexRecord): void {
   const isReady = index.state === 'ready';
-  const due: Ticket[] = [];
-  for (const [key, { ticket }] of documents)
-    if ((isReady || key < index.next) && isIndexed(index, ticket)) due.push(ticket);
-  due.sort((one, other) => compareIn(index, one, other));
+  const due = [...documents]
+    .flatMap(([key, { ticket }]) => (isReady || key < index.next ? entriesOf(index, ticket) : []))
+    .sort((one, other) => compareEntries(index, one, other))
+    .map(({ ticket }) => ticket);
   const found = within<number>(records, indexPrefix(index)).map(
     ([key, keyLength]) => documents.get(key.slice(-keyLength))?.ticket,
   );

@@ -100,7 +100,7 @@ export class CollectionWorkload implements Workload {
   #import(random: Random, submit: Submit): void {
     const writes = Array.from({ length: TICKETS_MAX }, (_, at): CollectionCommand => {
       const id = at + 1;
-      const write = writeOf('replace', { ...drawTicket(random, id), email: `u${id}` });
+      const write = writeOf('replace', { ...drawTicket(random, id), email: `u${id}`, nick: `n${id}` });
       return at === 0 ? { ...write, definition: OLD_DEFINITION } : write;
     });
     this.#administer(submit, txn(writes), () => {
@@ -126,7 +126,7 @@ export class CollectionWorkload implements Workload {
   /** Drops one of the new indexes, all of them, or the collection. */
   #drop(random: Random, submit: Submit): void {
     const choice = random.integer(1, 10);
-    const dropped = choice <= 2 ? [random.pick(ADDED_INDEXES.slice(0, 2))] : ADDED_INDEXES;
+    const dropped = choice <= 2 ? [random.pick(ADDED_INDEXES.slice(0, 5))] : ADDED_INDEXES;
     const drops = dropped.map(
       ({ name }) => ({ kind: 'drop-index', collection: TICKETS, index: name }) as const,
     );
@@ -236,7 +236,7 @@ export class CollectionWorkload implements Workload {
       const named = indexes.flatMap(({ violations }) => violations);
       const ids = named.flatMap((each) => ('other' in each ? [each.key, each.other] : [each.key]));
       const writes = ids.map((id) =>
-        writeOf('merge', { id: Number(id), email: `u${id}`, owner: { name: 'bob' } }),
+        writeOf('merge', { id: Number(id), email: `u${id}`, nick: `n${id}`, owner: { name: 'bob' } }),
       );
       if (writes.length === 0) retry();
       else submit(txn(writes), retry);
@@ -250,6 +250,17 @@ function drawId(random: Random): number {
 
 function drawChange(random: Random, id: number, modes: readonly WriteDocument['mode'][]): CollectionCommand {
   if (random.chance(0.15)) return { kind: 'delete', collection: TICKETS, keyField: 'id', key: id };
+  if (random.chance(0.1))
+    return {
+      kind: 'increment',
+      collection: TICKETS,
+      keyField: 'id',
+      key: id,
+      field: 'due',
+      by: 1,
+      initial: 0,
+      max: 4,
+    };
   return drawWrite(random, id, random.pick(modes));
 }
 
@@ -257,13 +268,16 @@ function drawWrite(random: Random, id: number, mode: WriteDocument['mode'] = 're
   const ticket = {
     ...drawTicket(random, id),
     email: random.chance(0.1) ? null : `u${random.chance(0.08) ? drawId(random) : id}`,
-    // No index can hold a list.
+    nick: `${random.pick(['n', 'N'])}${random.chance(0.04) ? drawId(random) : id}`,
+    // An index without `each` cannot hold a list.
     ...(random.chance(0.02) && { owner: { name: [] } }),
   };
   const ttl = random.chance(0.15) && { ttlMs: random.pick([0, 20, random.integer(1, TTL_MAX_MS)]) };
   if (mode !== 'merge') return { ...writeOf(mode, ticket), ...ttl };
   const patch = Object.fromEntries(Object.entries(ticket).filter(() => random.chance(0.5)));
-  const unset = random.chance(0.15) && { unset: [[random.pick(['email', 'rank', 'owner'])]] };
+  const unset = random.chance(0.15) && {
+    unset: [[random.pick(['email', 'rank', 'owner', 'tags', 'due', 'hidden'])]],
+  };
   return { ...writeOf(mode, { ...patch, id }), ...unset, ...ttl };
 }
 
@@ -273,6 +287,9 @@ function drawTicket(random: Random, id: number): Ticket {
     status: random.pick(['open', 'done', 'new']),
     rank: random.chance(0.05) ? null : random.integer(-10, 10) / 2,
     ...(random.chance(0.4) && { owner: random.pick([{ name: 'ann' }, { name: 'anna' }, { team: 1 }]) }),
+    ...(random.chance(0.3) && { tags: random.pick([[], ['a'], ['b', 'a'], ['a', 'c', 'a']]) }),
+    ...(random.chance(0.5) && { due: random.pick([null, 1, 2, 3]) }),
+    ...(random.chance(0.2) && { hidden: random.pick([true, null]) }),
   };
 }
 

@@ -8,11 +8,12 @@ import type {
 } from '../../../../core/machine/features/collection/collection-types.ts';
 import {
   encodeValue,
+  endOfIndex,
   INDEX_END,
   primaryIndex,
 } from '../../../../core/machine/features/collection/index-keys.ts';
 
-/** A document of the workload. Its text is lower-case ASCII, so `<` orders it as an index does. */
+/** A document of the workload. Its text is ASCII, and in lower case except in `nick`, so `<` orders it as an index does. */
 export interface Ticket {
   readonly id: number;
   readonly [field: string]: unknown;
@@ -27,6 +28,13 @@ export const TICKET_KEYS = 'document/';
 const BY_STATUS = index('byStatus', ['status', 'rank']);
 const BY_EMAIL = { ...index('byEmail', ['email']), unique: true };
 const BY_OWNER = index('byOwner', ['owner.name']);
+const BY_TAG = { ...index('byTag', ['tags', 'rank']), each: 'tags' };
+const BY_DUE: IndexDefinition = {
+  ...index('byDue', ['status', 'due']),
+  missing: 'last',
+  where: [{ field: 'hidden', equals: 'null' }],
+};
+const BY_NICK: IndexDefinition = { ...index('byNick', ['nick']), unique: true, collation: 'caseless' };
 
 /**
  * The indexes that the new deployment adds. Most are on a field that no document has. They store nothing, but share
@@ -35,7 +43,10 @@ const BY_OWNER = index('byOwner', ['owner.name']);
 export const ADDED_INDEXES: readonly IndexDefinition[] = [
   BY_EMAIL,
   BY_OWNER,
-  ...Array.from({ length: INDEXES_MAX - 3 }, (_, at) => index(`s${at}`, ['none'])),
+  BY_TAG,
+  BY_DUE,
+  BY_NICK,
+  ...Array.from({ length: INDEXES_MAX - 6 }, (_, at) => index(`s${at}`, ['none'])),
 ];
 
 export const OLD_DEFINITION: CollectionDefinition = { key: 'id', indexes: [BY_STATUS] };
@@ -46,6 +57,8 @@ export const ACCOUNTS_DEFINITION: CollectionDefinition = { key: 'id', indexes: [
 export interface View {
   readonly span: IndexSpan;
   readonly contains: (ticket: Ticket) => boolean;
+  /** Number of the index's first fields that do not order the view, because they select its ranges or a list's item. */
+  readonly fixedFields?: number;
 }
 
 /** The view of the live query. Its index is ready whenever the collection exists. */
@@ -67,6 +80,27 @@ export const VIEWS: readonly View[] = [
   view(BY_OWNER, encode('ann'), encode('ann') + INDEX_END, ({ owner }) => {
     return (owner as { readonly name?: unknown } | undefined)?.name === 'ann';
   }),
+  {
+    ...view(
+      BY_TAG,
+      encode('a'),
+      encode('a') + INDEX_END,
+      ({ tags }) => Array.isArray(tags) && tags.includes('a'),
+    ),
+    fixedFields: 1,
+  },
+  {
+    span: {
+      collection: TICKETS,
+      index: BY_DUE,
+      from: '',
+      to: endOfIndex(BY_DUE),
+      prefixes: [encode('new'), encode('open')],
+    },
+    contains: ({ status }) => status === 'new' || status === 'open',
+    fixedFields: 1,
+  },
+  view(BY_NICK, '', INDEX_END, () => true),
   view(primaryIndex('id'), encode(30), encode(40), ({ id }) => id >= 30 && id < 40),
 ];
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { COLLECTIONS } from '../../../../../src/core/machine/features/collection/collection-requests.ts';
+import { createRoot } from '../../../../../src/core/machine/root/root.ts';
 import { type Txn, TXN_PARTS_MAX } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import { createTxn } from '../../../../../src/core/machine/root/txn/txn.ts';
 import { PROTOCOL_13, SINCE } from '../../../../../src/lib/base/version.ts';
@@ -30,4 +31,30 @@ test('a transaction with more parts than version 13 parses needs version 14', ()
     PROTOCOL_13,
     SINCE.largeDocumentTransactions,
   ]);
+});
+
+test.each([
+  { each: 'a' },
+  { missing: 'last' },
+  { where: [{ field: 'b', equals: '1' }] },
+  { collation: 'caseless' },
+])('an index with %j needs version 14, also in a transaction', (option) => {
+  const root = createRoot(builtInMachines());
+  const versionOf = (machine: string, body: object): number =>
+    root.versionNeeded({
+      machine,
+      session: undefined,
+      body: (root.parseCommand(machine, body) as { value: unknown }).value,
+    });
+  const versionsFor = (index: object): readonly number[] => {
+    const body = { kind: 'define', collection: 'c', definition: { key: 'id', indexes: [index] } };
+    const compare = [{ target: 'documents', collection: 'c', index, from: '', to: '', count: 0 }];
+    const txns = [{ success: [{ kind: 'command', machine: COLLECTIONS, body }] }, { compare }];
+    return [
+      versionOf(COLLECTIONS, body),
+      ...txns.map((txn) => versionOf('kvorum-txn', { kind: 'txn', ...txn })),
+    ];
+  };
+  expect(versionsFor({ name: 'i', on: ['a'] })).toEqual([13, 13, 13]);
+  expect(versionsFor({ name: 'i', on: ['a'], ...option })).toEqual([14, 14, 14]);
 });

@@ -1,0 +1,196 @@
+import { type Command, Option } from 'commander';
+import { documentCells } from '../../../../src/client/collection/collection-text.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
+import { errorMessage } from '../../../../src/lib/base/errors.ts';
+import { isRecord } from '../../../../src/lib/base/is-object.ts';
+import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import { context } from '../../../context.ts';
+import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
+import { type LimitFlag, parseWhole, wholeParser } from '../../../input/parsers.ts';
+import { badUsage } from '../../../output/failure.ts';
+import {
+  formatTable,
+  note,
+  print,
+  printDone,
+  printResult,
+  printTable,
+  shorten,
+} from '../../../output/output.ts';
+import { printable } from '../../../output/printable.ts';
+import { widthOf } from '../../../output/text-width.ts';
+import { onCollection } from './on-collection.ts';
+import { addQueryFlags, type QueryFlags, type SelectedDocuments, selectDocuments } from './query-flags.ts';
+import { toTypedValue } from './read-documents.ts';
+
+interface ReadFlags extends DataFlags, QueryFlags, LimitFlag {
+  readonly reverse?: boolean;
+  readonly cursor?: string;
+  readonly count?: boolean;
+  readonly afterRevision?: number;
+}
+
+type WriteFlags = DataFlags & QueryFlags & ConfirmFlags;
+
+/** Minimum number of characters that a terminal shows of a document's other fields. */
+const REST_LENGTH_MIN = 20;
+
+const parseLimit = wholeParser(1, PAGE_DOCUMENTS_MAX);
+
+/** Adds `kvorum collection query`, `watch`, `update-many` and `delete-many`. */
+export function addQueryCommands(parent: Command): void {
+  const listing = dataCommand(parent, 'query <collection> [index]', 'List or count documents by an index', [
+    'npx kvorum collection query tickets byStatus --equal open --or pending --reverse --limit 50',
+    'npx kvorum collection query tickets byStatus --equal open --gte 2026-01-31 --count',
+    'npx kvorum collection query tickets --starts-with t1 --where priority=3 --json',
+  ]);
+  addQueryFlags(listing)
+    .option('--reverse', 'list in descending order')
+    .option('--limit <count>', 'list at most this many (default: 100)', parseLimit)
+    .option('--cursor <cursor>', 'continue the same query with its next page')
+    .addOption(new Option('--count', 'print only the number of documents').conflicts(['limit', 'cursor']));
+  onCollection(listing, query);
+
+  const live = dataCommand(
+    parent,
+    'watch <collection> [index]',
+    'Print the result of a query, and then each change of it',
+    ['npx kvorum collection watch tickets byStatus --equal open --reverse --limit 10'],
+  );
+  addQueryFlags(live)
+    .option('--reverse', 'use descending order')
+    .option('--limit <count>', 'keep only the first documents in the result', parseLimit)
+    .option('--after-revision <revision>', 'print only the changes after this revision', parseWhole);
+  onCollection(live, watch);
+
+  const updating = dataCommand(
+    parent,
+    'update-many <collection> <index>',
+    'Set fields in all documents of a query',
+    [`npx kvorum collection update-many tickets byStatus --equal pending --set '{"status":"open"}'`],
+  ).requiredOption(
+    '--set <json>',
+    'the fields to merge into each document, as typed JSON; no schema checks them',
+  );
+  onCollection(
+    addConfirmFlags(addQueryFlags(updating)),
+    (work, name: string, index: string, flags: WriteFlags & { readonly set: string }) =>
+      writeMany(work, name, index, flags, parsePatch(flags.set)),
+  );
+
+  const deleting = dataCommand(
+    parent,
+    'delete-many <collection> <index>',
+    'Delete all documents of a query',
+    ['npx kvorum collection delete-many tickets byStatus --equal done --lt 2026-01-01'],
+  );
+  onCollection(
+    addConfirmFlags(addQueryFlags(deleting)),
+    (work, name: string, index: string, flags: WriteFlags) => writeMany(work, name, index, flags, undefined),
+  );
+}
+
+async function query(
+  work: CliContext,
+  name: string,
+  given: string | undefined,
+  flags: ReadFlags,
+): Promise<void> {
+  const selected = await selectDocuments(work, name, given, flags);
+  if (flags.count === true) {
+    const count = await countOf(work, selected, flags);
+    return printResult(flags, { count }, String(count));
+  }
+  const { collection, index, range, paths } = selected;
+  const page = { reverse: flags.reverse, limit: flags.limit, cursor: flags.cursor };
+  const { documents, cursor, revision } = await collection.query(index, { ...work.call, ...range, ...page });
+  if (flags.json === true) return print(printable(toTypedJson({ documents, cursor, revision })));
+  if (documents.length > 0) printDocuments(documents, paths);
+  else note(cursor === undefined ? 'No document matches.' : 'No document matches so far.');
+  if (cursor !== undefined) note(`more documents follow; continue with --cursor ${cursor}`);
+}
+
+async function watch(
+  work: CliContext,
+  name: string,
+  given: string | undefined,
+  flags: ReadFlags,
+): Promise<void> {
+  const { collection, index, range } = await selectDocuments(work, name, given, flags);
+  const { reverse, limit, afterRevision, json = false } = flags;
+  for await (const change of collection.watch(index, {
+    ...range,
+    reverse,
+    limit,
+    afterRevision,
+    signal: work.signal,
+  })) {
+    const { revision, kind, key, document } = change;
+    const line = `${revision}  ${kind.padEnd(6)}  ${toTypedJson(document ?? key)}`.trimEnd();
+    print(printable(json ? toTypedJson(change) : line));
+  }
+}
+
+/** @param patch - undefined deletes */
+async function writeMany(
+  work: CliContext,
+  name: string,
+  given: string,
+  flags: WriteFlags,
+  patch: Readonly<Record<string, unknown>> | undefined,
+): Promise<void> {
+  const selected = await selectDocuments(work, name, given, flags);
+  const { collection, index, range } = selected;
+  const verb = patch === undefined ? 'Delete' : 'Update';
+  const look = async () => ({
+    question: `${verb} them?`,
+    gone: [`${plural(await countOf(work, selected, flags), 'document')} of ${name}`],
+  });
+  if (!(await isExplicitlyConfirmed(flags, look))) return;
+  // Without a timeout for the whole call, each step has its own.
+  const options = { signal: work.signal };
+  const count = await (patch === undefined
+    ? collection.deleteMany(index, range, options)
+    : collection.updateMany(index, range, patch, options));
+  printDone(flags, { collection: name, count }, `${verb.toLowerCase()}d ${plural(count, 'document')}`);
+}
+
+/** Counts by the index if that is exact, and otherwise reads the documents. */
+async function countOf(
+  { call }: CliContext,
+  { collection, index, range }: SelectedDocuments,
+  { equal = [] }: QueryFlags,
+): Promise<number> {
+  if (range.filter === undefined && equal.every(({ length }) => length === 1))
+    return collection.count(index, { ...call, ...range });
+  let count = 0;
+  for await (const _ of collection.scan(index, { ...call, ...range })) count++;
+  return count;
+}
+
+function parsePatch(text: string): Readonly<Record<string, unknown>> {
+  try {
+    const patch = toTypedValue(JSON.parse(text));
+    if (isRecord(patch)) return patch;
+  } catch (error) {
+    throw badUsage(printable(`--set is not typed JSON: ${errorMessage(error)}`));
+  }
+  throw badUsage('--set needs an object, such as \'{"status":"open"}\'');
+}
+
+/** Prints a column for each path, and the other fields, which a terminal truncates to its width. */
+function printDocuments(documents: readonly object[], paths: readonly string[]): void {
+  const rows = documents.map((document) => documentCells(document, paths));
+  const lines = formatTable(
+    paths,
+    rows.map(({ cells }) => cells),
+  );
+  const { isTTY, columns } = context().stdout;
+  const left = isTTY && columns ? columns - Math.max(...lines.map(widthOf)) - 2 : Infinity;
+  printTable(
+    [...paths, 'OTHER FIELDS'],
+    rows.map(({ cells, rest }) => [...cells, shorten(rest, Math.max(REST_LENGTH_MIN, left))]),
+  );
+}

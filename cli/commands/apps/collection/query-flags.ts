@@ -1,0 +1,144 @@
+/** The flags that select documents by an index. */
+
+import { type Command, InvalidArgumentError } from 'commander';
+import type { Collection } from '../../../../src/client/collection/collection.ts';
+import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
+import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
+import { type AnyIndexRange, anyOf } from '../../../../src/client/collection/index-range.ts';
+import { type Fieldset, own } from '../../../../src/client/collection/plain-objects.ts';
+import type { IndexDefinition } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
+import { collect } from '../../../input/parsers.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { printable } from '../../../output/printable.ts';
+import { noIndex, statusOf } from './on-collection.ts';
+import { type IndexField, readingsOf, typedValue } from './typed-value.ts';
+
+const BOUNDS = ['gt', 'gte', 'lt', 'lte'] as const;
+
+export interface QueryFlags extends Partial<Readonly<Record<(typeof BOUNDS)[number], string>>> {
+  /** For each field, its value and the alternatives from `--or`. */
+  readonly equal?: readonly (readonly string[])[];
+  readonly startsWith?: string;
+  readonly where?: readonly string[];
+}
+
+/** The documents that the flags select. */
+export interface SelectedDocuments {
+  readonly collection: Collection<UntypedCollection>;
+  readonly index: string;
+  /** The key field, and then the other fields of the index. */
+  readonly paths: readonly string[];
+  readonly range: AnyIndexRange & { readonly filter?: (document: Fieldset) => boolean };
+}
+
+const QUERY_HELP = `
+Without an index, the documents are in key order. Give --equal once for each of the first fields of the index, and
+--or after it for other values of that field. The bounds apply to the next field. --where filters what the index selects.
+
+A value is text, unless it looks like one of these and the field holds values of that type:
+  42, -1.5                        a number, or a bigint
+  2026-01-31, 2026-01-31T12:00Z   a date; by default midnight, and UTC
+  true, false, null
+Typed JSON always has its own type:
+  '"42"', '{"$bytes":"AP8="}'`;
+
+export function addQueryFlags(command: Command): Command {
+  const equal = (): NonNullable<QueryFlags['equal']> => command.opts<QueryFlags>().equal ?? [];
+  const addAlternative = (text: string): undefined => {
+    const last = equal().at(-1);
+    if (last === undefined) throw new InvalidArgumentError('It must follow an --equal.');
+    command.setOptionValue('equal', equal().with(-1, [...last, text]));
+  };
+  return command
+    .option('--equal <value>', 'the next field has this value', (text) => [...equal(), [text]])
+    .option('--or <value>', 'the field of the last --equal may also have this value', addAlternative)
+    .option('--gt <value>', 'the next field is greater than this')
+    .option('--gte <value>', 'the next field is at least this')
+    .option('--lt <value>', 'the next field is less than this')
+    .option('--lte <value>', 'the next field is at most this')
+    .option('--starts-with <text>', 'the next field is text with this prefix')
+    .option('--where <field=value>', 'any other field has this value; repeatable', collect)
+    .addHelpText('after', QUERY_HELP);
+}
+
+/** @param given - the name of the index; undefined for the primary key */
+export async function selectDocuments(
+  work: CliContext,
+  name: string,
+  given: string | undefined,
+  flags: QueryFlags,
+): Promise<SelectedDocuments> {
+  const { client, call } = work;
+  const { key, indexes } = await statusOf(work, name);
+  const index = given ?? key;
+  const definition = index === key ? { on: [key] } : indexes.find((each) => each.name === index);
+  if (definition === undefined) throw noIndex(name, index, [key, ...indexes.map((each) => each.name)]);
+  const collection = await client.collections.open(name, call);
+  const range = await rangeOf(flags, definition, { collection, index, read: call });
+  const filter = flags.where && { filter: filterOf(flags.where) };
+  return { collection, index, paths: [...new Set([key, ...definition.on])], range: { ...range, ...filter } };
+}
+
+async function rangeOf(
+  flags: QueryFlags,
+  { on, each }: Pick<IndexDefinition, 'on' | 'each'>,
+  field: Omit<IndexField, 'equal'>,
+): Promise<AnyIndexRange> {
+  const { equal: texts = [], startsWith } = flags;
+  const hasBounds = startsWith !== undefined || BOUNDS.some((bound) => flags[bound] !== undefined);
+  if (texts.length + Number(hasBounds) > on.length)
+    throw badUsage(printable(`there are more conditions than the index has fields (${on.join(', ')})`));
+  const fixed = each === undefined ? 0 : on.indexOf(each) + 1;
+  if (texts.length < fixed)
+    throw badUsage(
+      printable(
+        `this index is on a list, so it needs an --equal for each of ${on.slice(0, fixed).join(', ')}`,
+      ),
+    );
+  const equal = await typedUpToList(texts.slice(0, fixed), field);
+  for (const alternatives of texts.slice(fixed))
+    equal.push(
+      anyOf(...(await Promise.all(alternatives.map((text) => typedValue(text, { ...field, equal }))))),
+    );
+  const bounds: Partial<Record<(typeof BOUNDS)[number], NonNullable<IndexValue>>> = {};
+  for (const bound of BOUNDS) {
+    const text = flags[bound];
+    if (text === undefined) continue;
+    const value = await typedValue(text, { ...field, equal });
+    if (value === null) throw badUsage(`null has no order, so it works with --equal but not with --${bound}`);
+    bounds[bound] = value;
+  }
+  return { equal, ...bounds, ...(startsWith !== undefined && { startsWith }) };
+}
+
+/** Gives types to the values up to an index's list field. Those fields allow no bounds, so it tries each reading. */
+async function typedUpToList(
+  texts: NonNullable<QueryFlags['equal']>,
+  { collection, index = '', read }: Omit<IndexField, 'equal'>,
+): Promise<IndexField['equal'][number][]> {
+  const equal = texts.map((alternatives) => anyOf(...alternatives.flatMap(readingsOf)));
+  const occurs = async (at: number, value: IndexValue): Promise<boolean> =>
+    (await collection.query(index, { ...read, equal: equal.with(at, anyOf(value)), limit: 1 })).documents
+      .length > 0;
+  for (const [at, alternatives] of texts.entries()) {
+    const values = alternatives.map(async (text) => {
+      for (const value of readingsOf(text)) if (await occurs(at, value)) return value;
+      return text;
+    });
+    equal[at] = anyOf(...(await Promise.all(values)));
+  }
+  return equal;
+}
+
+function filterOf(conditions: readonly string[]): (document: Fieldset) => boolean {
+  const tests = conditions.map((condition) => {
+    const [, path, text = ''] = /^([^=]+)=(.*)$/s.exec(condition) ?? [];
+    if (path === undefined) throw badUsage(printable(`--where ${condition}: write FIELD=VALUE`));
+    const wanted = new Set(readingsOf(text).map(toTypedJson));
+    return (document: Fieldset) =>
+      wanted.has(toTypedJson(path.split('.').reduce<unknown>(own, document) ?? null));
+  });
+  return (document) => tests.every((test) => test(document));
+}

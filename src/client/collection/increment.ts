@@ -1,0 +1,73 @@
+import type {
+  CollectionResult,
+  DocumentKey,
+  IncrementField,
+} from '../../core/machine/features/collection/collection-types.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
+import type { WriteOptions } from '../options.ts';
+import { type CollectionChannel, sendCommand } from './collection-channel.ts';
+import { isCollectionRefusal } from './collection-errors.ts';
+import type { FieldAtPath, IndexPath } from './define-collection.ts';
+import { own } from './plain-objects.ts';
+
+/** The paths of a document's numbers. */
+export type NumberPath<Document> = unknown extends Document
+  ? string
+  : {
+      [Path in IndexPath<Document>]: number extends FieldAtPath<Document, Path> ? Path : never;
+    }[IndexPath<Document>];
+
+/** Options of an increment. It runs no schema, so repeat the schema's bounds here. */
+export interface DocumentIncrementOptions {
+  /** Refuses a decrease below this value. */
+  readonly min?: number | undefined;
+  /** Refuses an increase above this value. */
+  readonly max?: number | undefined;
+  /** The value of a field that is not stored. By default it is the schema's default, or 0; an operation of a `txn` then fails. */
+  readonly initial?: number | undefined;
+}
+
+export const INCREMENT_OPTIONS = { min: true, max: true, initial: true } as const;
+
+/** @throws StoreError BAD_REQUEST, KEY_INVALID */
+export function incrementCommand(
+  channel: CollectionChannel,
+  [key, field, by]: readonly [key: DocumentKey, field: string, by: number],
+  { min, max, initial }: DocumentIncrementOptions,
+): IncrementField {
+  if (typeof field !== 'string' || !Number.isFinite(by))
+    throw new StoreError('BAD_REQUEST', 'increment() needs a key, the name of a field, and a finite number');
+  channel.defined.shape.checkIncrement(field, by);
+  const bounds = { min: min === -Infinity ? undefined : min, max: max === Infinity ? undefined : max };
+  return { kind: 'increment', ...channel.address(key), field, by, initial, ...bounds };
+}
+
+/** Sends an increment. If the field is not stored, it starts from the value that a read returns. */
+export async function sendIncrement(
+  channel: CollectionChannel,
+  command: IncrementField,
+  call: () => WriteOptions,
+): Promise<number | undefined> {
+  try {
+    return valueOf(await sendCommand<'incremented'>(channel.cluster, command, call()));
+  } catch (error) {
+    const isMissing =
+      error instanceof StoreError && isCollectionRefusal(error.cause) && error.cause.reason === 'not-stored';
+    if (!isMissing || command.initial !== undefined) throw error;
+    const { document } = await channel.read(
+      { kind: 'get', ...channel.address(command.key) },
+      pickOptions(call(), CALL_OPTIONS),
+    );
+    if (document === undefined) return undefined;
+    const read = command.field
+      .split('.')
+      .reduce<unknown>(own, channel.defined.shape.read(JSON.parse(document)));
+    return sendIncrement(channel, { ...command, initial: typeof read === 'number' ? read : 0 }, call);
+  }
+}
+
+/** Returns the new value; undefined if the document does not exist. */
+export function valueOf(result: CollectionResult): number | undefined {
+  return result.kind === 'incremented' ? result.value : undefined;
+}

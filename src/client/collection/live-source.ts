@@ -1,0 +1,175 @@
+import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
+import type { DocumentChange, DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { type IndexKeyRange, rangesOf } from '../../core/machine/features/collection/index-keys.ts';
+import type { StoreEvent } from '../../core/machine/framework/command.ts';
+import { byteOrder } from '../../lib/base/binary-string.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import type { CallOptions } from '../options.ts';
+import type { CollectionChannel } from './collection-channel.ts';
+import { positionsIn } from './index-range.ts';
+import { type FilterOptions, pageAfter, type PageSpan, selector } from './pager.ts';
+import type { Fieldset } from './plain-objects.ts';
+
+/** A document in the result of a live query. */
+export interface LiveRow {
+  readonly key: DocumentKey;
+  readonly position: string;
+  readonly document: Fieldset;
+}
+
+/** The start of a result at one revision: all its documents up to the position `last`, or all if that is undefined. */
+export interface LiveSnapshot {
+  /** In the order of the query. */
+  readonly rows: LiveRow[];
+  readonly last: string | undefined;
+  readonly revision: number;
+}
+
+/** What one revision did to the documents that were or are in the span. */
+export interface LiveRevision {
+  readonly revision: number;
+  /** `row` is undefined if the document is not in the result afterwards. */
+  readonly writes: readonly {
+    readonly key: DocumentKey;
+    readonly wasInSpan: boolean;
+    readonly row: LiveRow | undefined;
+  }[];
+}
+
+/** Reads the result of a live query at one revision, and the writes after it. */
+export class LiveSource {
+  readonly hasFilter: boolean;
+  readonly #channel: CollectionChannel;
+  readonly #span: Omit<PageSpan, 'limit'>;
+  readonly #ranges: readonly IndexKeyRange[];
+  readonly #select: ReturnType<typeof selector>;
+  readonly #call: CallOptions & { readonly signal: AbortSignal };
+
+  constructor(
+    channel: CollectionChannel,
+    span: Omit<PageSpan, 'limit'>,
+    filter: FilterOptions<never>['filter'],
+    signal: AbortSignal,
+  ) {
+    this.hasFilter = filter !== undefined;
+    this.#channel = channel;
+    this.#span = span;
+    this.#ranges = rangesOf(span);
+    this.#select = selector(channel.defined, filter);
+    this.#call = { timeoutMs: Infinity, signal };
+  }
+
+  /** Orders two positions as the query does. */
+  compare(one: string, other: string): number {
+    return this.#span.reverse ? byteOrder(other, one) : byteOrder(one, other);
+  }
+
+  /** Reads pages until they have this many documents. Concurrent deletions may leave fewer. */
+  async snapshot(wanted: number): Promise<LiveSnapshot> {
+    const found = new Map<DocumentKey, LiveRow>();
+    let firstRevision: number | undefined;
+    for (let page = { ...this.#span, limit: Math.min(wanted, PAGE_DOCUMENTS_MAX) }; ;) {
+      const { documents, last, revision: readRevision } = await this.#channel.page(page, this.#call);
+      firstRevision ??= readRevision;
+      for (const row of documents.map((json) => this.#rowOf(json)))
+        if (row !== undefined) found.set(row.key, row);
+      if (last !== undefined && found.size < wanted) {
+        page = { ...pageAfter(page, last), limit: Math.min(2 * page.limit, PAGE_DOCUMENTS_MAX) };
+        continue;
+      }
+      const revision =
+        readRevision === firstRevision
+          ? readRevision
+          : await this.#catchUp(found, firstRevision, readRevision);
+      const rows = [...found.values()].filter(
+        ({ position }) => last === undefined || this.compare(position, last) <= 0,
+      );
+      return { rows: rows.sort((one, other) => this.compare(one.position, other.position)), last, revision };
+    }
+  }
+
+  /** Returns an empty snapshot, once it is known that the index is ready. The events of any other index are incomplete. */
+  async resume(revision: number): Promise<LiveSnapshot> {
+    const { reverse: _, ...span } = this.#span;
+    await this.#channel.read({ kind: 'count', ...span }, this.#call);
+    return { rows: [], last: undefined, revision };
+  }
+
+  /** Yields the revisions after this one that concern the span. With `progress`, also some that do not. */
+  async *revisionsAfter(
+    after: number,
+    { progress = false } = {},
+  ): AsyncGenerator<LiveRevision, void, undefined> {
+    const { collection, index } = this.#span;
+    const start = `${collection}#${index.name}#`;
+    // One watch covers all ranges of `anyOf`, and what lies between them.
+    const [key, to] = [start + (this.#ranges[0]?.from ?? ''), start + (this.#ranges.at(-1)?.to ?? '')];
+    const target = { machine: COLLECTIONS, key, to, prefix: false, ...(progress && { progress }) };
+    await using watch = this.#channel.cluster.watch(
+      target,
+      { fromRevision: after + 1, signal: this.#call.signal },
+      sameEvent,
+    );
+    for (;;) {
+      const taken = await watch.take();
+      if (taken === undefined) throw new StoreError('CLOSED', 'the client was closed');
+      const { events } = taken;
+      for (let [first, end] = [0, 0]; first < events.length; first = end) {
+        const revision = events[first]?.revision ?? 0;
+        while (events[end]?.revision === revision) end++;
+        yield { revision, writes: events.slice(first, end).map((event) => this.#writeOf(event)) };
+      }
+      if (progress) yield { revision: taken.revision, writes: [] };
+    }
+  }
+
+  /**
+   * Applies the changes that happened while the pages were read. A document without such a change was read exactly
+   * once, and for any other the last change counts. Returns the revision reached.
+   */
+  async #catchUp(found: Map<DocumentKey, LiveRow>, after: number, until: number): Promise<number> {
+    for await (const { revision, writes } of this.revisionsAfter(after, { progress: true })) {
+      for (const { key, row } of writes) {
+        if (row === undefined) found.delete(key);
+        else found.set(key, row);
+      }
+      if (revision >= until) return revision;
+    }
+    return until;
+  }
+
+  #writeOf({ kind, value }: StoreEvent): LiveRevision['writes'][number] {
+    const { collection, index } = this.#span;
+    if (kind === 'drop')
+      throw new StoreError('COLLECTION_UNKNOWN', `${JSON.stringify(collection)} was dropped`);
+    if (kind === 'drop-index')
+      throw new StoreError(
+        'INDEX_UNKNOWN',
+        `the index ${index.name} of ${JSON.stringify(collection)} was dropped`,
+      );
+    const { key, document, before } = value as DocumentChange;
+    const start = `${index.name}#`;
+    const wasInSpan = before.some((entry) =>
+      this.#ranges.some(({ from, to }) => entry >= start + from && entry < start + to),
+    );
+    return {
+      key,
+      wasInSpan,
+      row: document === undefined ? undefined : this.#rowOf(JSON.parse(document) as JsonObject),
+    };
+  }
+
+  /** Returns undefined if the document is not in the result. */
+  #rowOf(json: JsonObject): LiveRow | undefined {
+    const key = json[this.#channel.defined.key] as DocumentKey;
+    const [position] = positionsIn(this.#span, key, json);
+    const document = position === undefined ? undefined : this.#select(json);
+    return position === undefined || document === undefined ? undefined : { key, position, document };
+  }
+}
+
+function sameEvent(event: StoreEvent): StoreEvent {
+  return event;
+}

@@ -1,0 +1,248 @@
+/** Reads the pages of queries, and creates and checks their cursors. */
+
+import {
+  PAGE_DOCUMENTS_MAX,
+  QUERY_SCAN_DOCUMENTS,
+} from '../../core/machine/features/collection/collection-limits.ts';
+import type { DocumentKey, IndexSpan } from '../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { byteOrder, orderedKey } from '../../lib/base/binary-string.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { hashOf } from '../../lib/base/hash.ts';
+import { PagedItems } from '../paged-items.ts';
+import type { DefinedCollection } from './define-collection.ts';
+import { type AnyIndexRange, positionsIn, spanOf } from './index-range.ts';
+import type { Fieldset } from './plain-objects.ts';
+
+/** Selects one page of a query. */
+export interface PageOptions {
+  /** Maximum number of documents, up to 1,000; 100 by default. A page also ends after about 1 MiB. */
+  readonly limit?: number | undefined;
+  /** Whether to read in descending order. */
+  readonly reverse?: boolean | undefined;
+  /** The `cursor` of the previous page of the same query. */
+  readonly cursor?: string | undefined;
+}
+
+/** Narrows a query in the client. */
+export interface FilterOptions<Document> {
+  /** Selects among the documents of the index's range. It must be synchronous, and have no side effects. */
+  readonly filter?: ((document: Document) => unknown) | undefined;
+}
+
+/** Selects one page of a query that may have a filter. */
+export interface FilteredPageOptions<Document> extends PageOptions, FilterOptions<Document> {
+  /** Number of documents after which a filter stops reading, and returns a shorter page with a cursor; 10,000 by default. */
+  readonly scanLimit?: number | undefined;
+}
+
+/** A page of documents. */
+export interface DocumentPage<Document> {
+  readonly documents: readonly Document[];
+  /** Continues the query with the next page; undefined on the last page. It is safe in URLs. */
+  readonly cursor: string | undefined;
+  /** Revision of the store that the page reflects. A filter may need several reads, and this is that of the last. */
+  readonly revision: number;
+}
+
+/** The options of any query, without the types of its index. */
+export type QueryOptions = AnyIndexRange & FilteredPageOptions<never>;
+
+export const PAGE_OPTIONS = {
+  limit: true,
+  reverse: true,
+  cursor: true,
+  filter: true,
+  scanLimit: true,
+} as const;
+
+/** One page of a span, as a query asks for it. */
+export interface PageSpan extends IndexSpan {
+  readonly limit: number;
+  readonly reverse: boolean;
+}
+
+/** A document with its key, and its position in a span. */
+export interface Positioned {
+  readonly key: DocumentKey;
+  readonly position: string;
+  readonly json: JsonObject;
+}
+
+/** The documents from the start of a page up to the position `last`, or up to its end if that is undefined. */
+export interface ReadPage {
+  readonly documents: readonly Positioned[];
+  readonly last: string | undefined;
+  readonly revision: number;
+}
+
+const LIMIT_DEFAULT = 100;
+const FINGERPRINT_LENGTH = 7;
+
+/** One page of a query. A cursor is a position, so writes do not move it. */
+export class Pager {
+  readonly #defined: DefinedCollection;
+  readonly #index: string | undefined;
+  readonly #options: QueryOptions;
+  readonly #span: IndexSpan;
+  /** The page that the options select. */
+  readonly page: PageSpan;
+
+  /** @throws StoreError BAD_REQUEST, INDEX_UNKNOWN */
+  constructor(defined: DefinedCollection, index: string | undefined, options: QueryOptions) {
+    const { limit = LIMIT_DEFAULT, reverse = false, cursor, scanLimit = QUERY_SCAN_DOCUMENTS } = options;
+    this.#span = spanOf(defined, index, options);
+    checkLimit(limit);
+    if (!(scanLimit >= 1))
+      throw new StoreError('BAD_REQUEST', `scanLimit must be at least 1, not ${scanLimit}`);
+    this.#defined = defined;
+    this.#index = index;
+    // A copy, since the caller may change `equal` before the cursor is made.
+    this.#options = { ...options, reverse, equal: options.equal?.slice() };
+    const first = { limit, reverse, ...this.#span };
+    // A missing URL parameter is null or empty.
+    this.page = cursor ? pageAfter(first, this.#positionOf(cursor)) : first;
+  }
+
+  /** Returns the cursor that continues after a position. */
+  cursorAt(position: string | undefined): string | undefined {
+    return (
+      position &&
+      Buffer.from(this.#fingerprint(this.#unbounded, position) + position, 'latin1').toString('base64url')
+    );
+  }
+
+  /** Reads on until the page is full, the span ends, or the filter has seen `scanLimit` documents. */
+  async fill(read: (page: PageSpan) => Promise<ReadPage>): Promise<DocumentPage<Fieldset>> {
+    const { filter, scanLimit = QUERY_SCAN_DOCUMENTS } = this.#options;
+    const { limit } = this.page;
+    const select = selector(this.#defined, filter);
+    const found = new Map<DocumentKey, Fieldset>();
+    let scanned = 0;
+    for (let rest = this.page; ;) {
+      // Each further read of a filter is larger, so that a rare match needs few round trips.
+      const wanted =
+        filter === undefined
+          ? limit - found.size
+          : Math.min(Math.max(limit, 2 * scanned), Math.ceil(scanLimit - scanned));
+      const { documents, last, revision } = await read({
+        ...rest,
+        limit: Math.min(wanted, PAGE_DOCUMENTS_MAX),
+      });
+      const pageUpTo = (position: string | undefined): DocumentPage<Fieldset> => ({
+        documents: [...found.values()],
+        cursor: this.cursorAt(position),
+        revision,
+      });
+      for (const [at, { key, position, json }] of documents.entries()) {
+        const document = select(json);
+        if (document !== undefined) found.set(key, document);
+        if (found.size === limit) return pageUpTo(at === documents.length - 1 ? last : position);
+      }
+      scanned += documents.length;
+      if (last === undefined || (filter !== undefined && scanned >= scanLimit)) return pageUpTo(last);
+      rest = pageAfter(rest, last);
+    }
+  }
+
+  /** The span without `gt`, `gte`, `lt` and `lte`, which may move from page to page. */
+  get #unbounded(): IndexSpan {
+    const { equal, startsWith, gt, gte, lt, lte } = this.#options;
+    return (gt ?? gte ?? lt ?? lte) === undefined
+      ? this.#span
+      : spanOf(this.#defined, this.#index, { equal, startsWith });
+  }
+
+  #positionOf(cursor: unknown): string {
+    const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url').toString('latin1');
+    const position = bytes.slice(FINGERPRINT_LENGTH);
+    // The cursors of release 0.13 include the bounds.
+    for (const span of [this.#unbounded, this.#span])
+      if (bytes.startsWith(this.#fingerprint(span, position)) && position >= span.from && position < span.to)
+        return position;
+    const { index, collection } = this.#span;
+    const message = `the cursor is not from this query of ${index.name || index.on[0]} in ${JSON.stringify(collection)}`;
+    throw new StoreError('BAD_REQUEST', message, {
+      advice:
+        'Pass a cursor unchanged, with the index, `equal`, `startsWith` and direction of the query that returned it.',
+    });
+  }
+
+  #fingerprint({ collection, index, from, to, prefixes = [] }: IndexSpan, position: string): string {
+    const query = JSON.stringify([
+      collection,
+      index.name,
+      index.on,
+      from,
+      to,
+      this.#options.reverse,
+      position,
+      ...prefixes,
+    ]);
+    return orderedKey(hashOf(query) >>> 0);
+  }
+}
+
+/** @throws StoreError BAD_REQUEST */
+export function checkLimit(limit: number): void {
+  if (Number.isInteger(limit) && limit >= 1 && limit <= PAGE_DOCUMENTS_MAX) return;
+  const message = `limit must be a whole number from 1 to ${PAGE_DOCUMENTS_MAX}, not ${typeof limit === 'string' ? JSON.stringify(limit) : limit}`;
+  throw new StoreError('BAD_REQUEST', message, { advice: 'Use the cursor, or `scan`, to read more.' });
+}
+
+/** Returns the part of a page's span that follows a position. */
+export function pageAfter(page: PageSpan, position: string): PageSpan {
+  const { from, to, reverse } = page;
+  const edge = reverse ? position : `${position}\0`;
+  const inside = edge < from ? from : edge > to ? to : edge;
+  return reverse ? { ...page, to: inside } : { ...page, from: inside };
+}
+
+/** Returns the stored documents that are in a page's span, in its order. */
+export function positioned(
+  { key: keyField }: DefinedCollection,
+  page: IndexSpan & Pick<PageSpan, 'reverse'>,
+  documents: readonly JsonObject[],
+): Positioned[] {
+  const found = documents.flatMap((json) => {
+    const key = json[keyField] as DocumentKey;
+    const [position] = positionsIn(page, key, json);
+    return position === undefined ? [] : { key, position, json };
+  });
+  return found.sort((one, other) => (page.reverse ? -1 : 1) * byteOrder(one.position, other.position));
+}
+
+/**
+ * Returns a function that converts a stored document in place, and returns it if the filter selects it.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function selector(
+  { shape }: DefinedCollection,
+  filter: FilterOptions<never>['filter'],
+): (json: JsonObject) => Fieldset | undefined {
+  if (filter === undefined) return (json) => shape.read(json);
+  const invalid = (): StoreError =>
+    new StoreError('BAD_REQUEST', 'filter must be a synchronous function of the document');
+  if (typeof filter !== 'function') throw invalid();
+  return (json) => {
+    const document = shape.read(json);
+    const verdict = filter(document as never);
+    if (verdict instanceof Promise) throw invalid();
+    return verdict ? document : undefined;
+  };
+}
+
+/** Yields the documents of all pages of a query. */
+export function scanPages<Options extends QueryOptions, Document>(
+  options: Options,
+  query: (page: Options) => Promise<DocumentPage<Document>>,
+): AsyncGenerator<Document, void, undefined> {
+  let next: Options | undefined = { ...options, limit: options.limit ?? PAGE_DOCUMENTS_MAX };
+  return new PagedItems(async () => {
+    if (next === undefined) return undefined;
+    const { documents, cursor } = await query(next);
+    next = cursor === undefined ? undefined : { ...next, cursor };
+    return documents;
+  });
+}
