@@ -204,7 +204,11 @@ export class DocumentShape {
    * Returns the type that the schema has at a path, if a query's value is such a date or number in another form, as from
    * a URL. The query would silently find nothing.
    */
-  expectedType(field: string, value: unknown, { isItem = false } = {}): 'Date' | 'number' | undefined {
+  expectedType(
+    field: string,
+    value: unknown,
+    { isItem = false }: { readonly isItem?: boolean } = {},
+  ): 'Date' | 'number' | undefined {
     const [schema, path] = [this.#schema, isItem ? field + FIRST_ITEM : field];
     const isSuspect = typeof value === 'number' || (typeof value === 'string' && /^-?\d/.test(value));
     if (schema === undefined || !isSuspect || this.#accepted.has(typeof value + path)) return undefined;
@@ -293,17 +297,17 @@ export function ttlOf(ttlMs: number | undefined): number | undefined {
 
 /** Whether a schema reports an issue at a path, for a document that has only this value there. */
 function rejectsAt(schema: StandardSchema, path: string, value: unknown): boolean {
-  const isItem = path.endsWith(FIRST_ITEM);
-  const document = nested(
-    (isItem ? path.slice(0, -FIRST_ITEM.length) : path).split('.'),
-    isItem ? [value] : value,
-  );
-  const issues = attempt(schema, document)?.issues ?? [];
-  return [...issues].some(
-    (issue) =>
-      Array.from(issue.path ?? [], (part) => String(typeof part === 'object' ? part.key : part)).join('.') ===
-      path,
-  );
+  const hasIssue = (field: string, held: unknown, at = field): boolean =>
+    [...(attempt(schema, nested(field.split('.'), held))?.issues ?? [])].some(
+      (issue) =>
+        Array.from(issue.path ?? [], (part) => String(typeof part === 'object' ? part.key : part)).join(
+          '.',
+        ) === at,
+    );
+  if (!path.endsWith(FIRST_ITEM)) return hasIssue(path, value);
+  const list = path.slice(0, -FIRST_ITEM.length);
+  // The issues of a set do not name the item.
+  return hasIssue(list, [value], path) || (hasIssue(list, new Set([value])) && !hasIssue(list, new Set()));
 }
 
 /** Unlike other libraries, arktype passes unknown fields through by default. */

@@ -100,7 +100,7 @@ export class LiveSource {
   /** Yields the revisions after this one that concern the span. With `progress`, also some that do not. */
   async *revisionsAfter(
     after: number,
-    { progress = false } = {},
+    { progress = false }: { readonly progress?: boolean } = {},
   ): AsyncGenerator<LiveRevision, void, undefined> {
     const { collection, index } = this.#span;
     const start = `${collection}#${index.name}#`;

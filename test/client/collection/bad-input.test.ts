@@ -111,7 +111,7 @@ test.each(CASES)('%s gets an error that says so, and changes nothing', async (_,
   expect(await state()).toEqual(before);
 });
 
-test('a cursor fits only the collection, index, range and direction of its query', async () => {
+test('a cursor fits only the collection, index, values and direction of its query', async () => {
   const store = open();
   const t = store.collection(tickets);
   await fill(t, 3);
@@ -122,7 +122,7 @@ test('a cursor fits only the collection, index, range and direction of its query
     copy.query('byStatus', { ...query, cursor }),
     t.query('byStatus', { cursor }),
     t.query('byStatus', { ...query, cursor, reverse: true }),
-    t.query('byStatus', { ...query, cursor, gte: new Date(0) }),
+    t.query('byStatus', { ...query, cursor, equal: ['done'] }),
     t.query('byStatus', { ...query, cursor: cursor.slice(0, -2) }),
     t.query('id', { cursor }),
   ];
