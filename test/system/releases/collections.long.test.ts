@@ -1,10 +1,13 @@
 /** Collections on real nodes: during an upgrade from the last release without them, across a failover, and in an erasure. */
 
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { type Client, connect, op } from '../../../src/client/client.ts';
+import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
+import { anyOf } from '../../../src/client/collection/index-range.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
-import { PROTOCOL_12, PROTOCOL_13 } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_12, PROTOCOL_13, SINCE } from '../../../src/lib/base/version.ts';
 import { run } from '../../cli/run-cli.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';
 import { filesHolding, markOf } from '../../support/files-holding.ts';
@@ -88,6 +91,75 @@ test('collections are refused until the last node is upgraded, whichever node le
     await cluster.statusWhere(id, 'is upgraded', ({ clusterVersion }) => clusterVersion >= PROTOCOL_13);
   expect(await client.collections.list()).toEqual([]);
   expect(await otherThan('done', client)).toEqual([]);
+});
+
+test('new kinds of index wait for the last node of 0.13, and its clients then maintain them', async () => {
+  const { program, library } = await builtCommit('159d9b45');
+  const released = (await import(library)) as typeof import('../../../src/index.ts');
+  await using cluster = await ProcessCluster.create(3);
+  const { local, endpoints } = cluster;
+  local.program = program;
+  await local.start();
+  await cluster.statusWhere(
+    await cluster.leader(),
+    'runs',
+    ({ clusterVersion }) => clusterVersion === PROTOCOL_13,
+  );
+  await using client = connect(endpoints, { timeoutMs: 60_000 });
+  await using oldClient = released.connect(endpoints, { timeoutMs: 60_000 });
+  const schema = z.object({
+    id: z.number(),
+    name: z.string(),
+    tags: z.array(z.string()),
+    n: z.number().optional(),
+  });
+  const byName = { on: ['name'] } as const;
+  const old = oldClient.collection(
+    released.defineCollection('posts', { schema, key: 'id', indexes: { byName } }),
+  );
+  const plain = client.collection(defineCollection('posts', { schema, key: 'id', indexes: { byName } }));
+  const posts = client.collection(
+    defineCollection('posts', {
+      schema,
+      key: 'id',
+      indexes: {
+        byTag: { on: [each('tags'), 'n'], missing: 'last' },
+        unique: { on: ['name'], unique: true, collation: 'caseless', where: { n: null } },
+      },
+    }),
+  );
+  await old.insert({ id: 1, name: 'Ann', tags: ['a'] });
+  local.program = undefined;
+  for (const upgraded of [1, 2, 3]) {
+    for (const call of [
+      () => posts.ready(),
+      () => posts.insert({ id: 9, name: 'Zoe', tags: [] }),
+      () => client.transact((tx) => tx.do(plain.op.increment(1, 'n', 1, { initial: 0 }))),
+      () => plain.getMany([1]),
+      () => plain.query('byName', { equal: [anyOf('Ann', 'Bob')] }),
+    ])
+      await expect(call(), String(call)).rejects.toMatchObject({ code: 'VERSION_UNSUPPORTED' });
+    await using live = plain.watch('byName', { limit: 1 });
+    expect((await live.next()).value).toMatchObject({ kind: 'enter', key: 1 });
+    expect(await plain.updateMany('byName', { filter: ({ id }) => id === 1 }, { tags: ['a', 'b'] })).toBe(1);
+    await local.restart(upgraded);
+  }
+  for (const id of local.ids)
+    await cluster.statusWhere(
+      id,
+      'is upgraded',
+      ({ clusterVersion }) => clusterVersion >= SINCE.collectionQueries,
+    );
+  await posts.ready();
+  await old.insert({ id: 2, name: 'Bob', tags: ['b'], n: 5 });
+  await old.upsert({ id: 3, name: 'ANN', tags: ['c'], n: 1 });
+  await old.update(3, { tags: ['b'] });
+  await expect(old.insert({ id: 4, name: 'ann', tags: [] })).rejects.toMatchObject({ code: 'DUPLICATE' });
+  const { documents } = await posts.query('byTag', { equal: [anyOf('a', 'b', 'c')] });
+  expect(documents.map(({ id }) => id)).toEqual([3, 2, 1]);
+  expect(await (await oldClient.collections.open('posts')).count()).toBe(3);
+  const { cursor } = await old.query('byName', { gte: 'A', limit: 1 });
+  expect((await plain.query('byName', { gte: 'A', cursor })).documents).toHaveLength(2);
 });
 
 test('live queries continue across a killed leader, and an erasure leaves no deleted document in any file', async () => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import type { Client } from '../../../../../src/client/client.ts';
-import { defineCollection } from '../../../../../src/client/collection/define-collection.ts';
+import { defineCollection, each } from '../../../../../src/client/collection/define-collection.ts';
 import { toTypedJson } from '../../../../../src/lib/codec/typed-json.ts';
 import { fill, plainTickets, ticket, tickets } from '../../../../client/collection/fixture.ts';
 import { clientOf } from '../../../../client/fixture.ts';
@@ -71,6 +71,59 @@ test('`query` selects by typed values, counts, and continues with a cursor', asy
     stdout: expect.stringMatching(/^id .*\nt2 .*\n$/),
     stderr: expect.not.stringContaining('--cursor'),
   });
+});
+
+test('commands select by list items, alternatives and other fields, and write many documents', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const { client, kvorum, atTerminal } = shellOf(cluster);
+  const posts = client.collection(
+    defineCollection('posts', {
+      schema: z.object({ id: z.number(), slug: z.string(), tags: z.array(z.number()), views: z.number() }),
+      key: 'id',
+      indexes: {
+        byTag: { on: [each('tags'), 'views'] },
+        bySlug: { on: ['slug'], unique: true, collation: 'caseless' },
+      },
+    }),
+  );
+  for (const id of [1, 2, 3])
+    await posts.insert({ id, slug: `Post${id}`, tags: [id, id + 1], views: 9 - id });
+  const idsOf = async (line: string): Promise<readonly number[]> =>
+    [...(await kvorum(`collection ${line} --json`)).stdout.matchAll(/"id":(\d)/g)].map(([, id]) =>
+      Number(id),
+    );
+  expect(await idsOf('query posts byTag --equal 2 --or 3')).toEqual([3, 2, 1]);
+  expect(await idsOf('query posts byTag --equal 2 --or 3 --gt 6 --where slug=Post1')).toEqual([1]);
+  expect(await idsOf('get posts 3 1')).toEqual([3, 1]);
+  expect(await idsOf('get posts POST2 --by bySlug')).toEqual([2]);
+  expect((await kvorum('collection query posts byTag --equal 2 --or 3 --count')).stdout).toBe('3\n');
+  expect((await kvorum('collection increment posts 1 views --by=-3')).stdout).toBe('5\n');
+  expect(
+    await Promise.all([
+      kvorum('collection get posts 1 7'),
+      kvorum('collection query posts byTag'),
+      kvorum('collection query posts byTag --or 2'),
+      kvorum('collection increment posts 1 slug'),
+      kvorum('collection delete-many posts id'),
+      kvorum('collection delete-many posts bySlug --starts-with post --yes'),
+      kvorum('collection update-many posts id --set [] --yes'),
+    ]),
+  ).toMatchObject([
+    endedWith(1, 'no document with the key 7'),
+    endedWith(2, 'needs an --equal for each of tags'),
+    endedWith(2, 'must follow an --equal'),
+    endedWith(2, 'slug'),
+    endedWith(2, '--yes'),
+    endedWith(2, 'ignores case'),
+    endedWith(2, 'needs an object'),
+  ]);
+  expect(await atTerminal('collection delete-many posts byTag --equal 2', 'n\n')).toMatchObject({
+    stderr: expect.stringContaining('2 documents of posts'),
+  });
+  const updated = await kvorum('collection update-many posts byTag --equal 3 --set {"views":0} --yes --json');
+  expect(JSON.parse(updated.stdout)).toMatchObject({ count: 2 });
+  await kvorum('collection delete-many posts id --where views=0 --yes');
+  expect(await idsOf('query posts')).toEqual([1]);
 });
 
 test('`show` and `list` report a failed index, and `drop` and `delete` ask first', async () => {
