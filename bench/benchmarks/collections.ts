@@ -19,8 +19,9 @@ const INSERTS_IN_FLIGHT = 256;
 const PAGES_IN_FLIGHT = 64;
 /** Each ticket from this one on has a full page of older tickets with its status. */
 const FIRST_PAGED = 4 * PAGE_TICKETS;
-/** Rate of the puts of another client during a backfill. */
+/** Rate of the puts of another client during a backfill or a deletion. */
 const OTHERS_PER_SECOND = 200;
+const OTHERS_BAR = { figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' } as const;
 
 export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
   besidePostgres('collections', 100_000),
@@ -28,13 +29,29 @@ export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
   {
     name: 'backfill',
     asks: 'a new index over 1,000,000 documents, and the puts of another client meanwhile',
-    bars: [{ figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' }],
+    bars: [OTHERS_BAR],
     rounds: 1,
     begin: async (bench) => {
       const store = await startKvorum(bench);
       await load(store, bench.isQuick ? TICKETS_QUICK : MILLION, bench);
       let round = 0;
-      return [{ name: 'kvorum', measure: () => measureBackfill(store, `byDate${++round}`) }];
+      return [
+        {
+          name: 'kvorum',
+          measure: () => besideOthers(store, 'backfill', () => store.addIndex(`byDate${++round}`)),
+        },
+      ];
+    },
+  },
+  {
+    name: 'delete-many',
+    asks: 'deleting 500,000 documents, and the puts of another client meanwhile',
+    bars: [OTHERS_BAR],
+    rounds: 1,
+    begin: async (bench) => {
+      const store = await startKvorum(bench);
+      const count = bench.isQuick ? TICKETS_QUICK : MILLION / 2;
+      return [{ name: 'kvorum', measure: () => measureDeletion(store, count, bench) }];
     },
   },
 ];
@@ -123,13 +140,30 @@ function named(
   };
 }
 
-async function measureBackfill(store: KvorumTickets, index: string): Promise<Measurements> {
-  let backfillSeconds = 0;
-  const backfill = async (): Promise<void> => {
+async function measureDeletion(store: KvorumTickets, count: number, bench: Bench): Promise<Measurements> {
+  await load(store, count, bench);
+  return besideOthers(store, 'deletion', async () => {
+    const deleted = await store.deleteAll();
+    if (deleted !== count) throw new Error(`${deleted} of ${count} documents were deleted`);
+  });
+}
+
+/** Measures how long `act` takes, and the latency of another client meanwhile. */
+async function besideOthers(
+  store: KvorumTickets,
+  name: string,
+  act: () => Promise<void>,
+): Promise<Measurements> {
+  let seconds = 0;
+  const others = await besidePacedPuts(store.servers.cluster.endpoints, OTHERS_PER_SECOND, async () => {
     const startMs = performance.now();
-    await store.addIndex(index);
-    backfillSeconds = (performance.now() - startMs) / 1000;
+    await act();
+    seconds = (performance.now() - startMs) / 1000;
+  });
+  return {
+    [`${name}Seconds`]: seconds,
+    othersP50Ms: others.p50Ms,
+    othersP99Ms: others.p99Ms,
+    othersMaxMs: others.maxMs,
   };
-  const others = await besidePacedPuts(store.servers.cluster.endpoints, OTHERS_PER_SECOND, backfill);
-  return { backfillSeconds, othersP50Ms: others.p50Ms, othersP99Ms: others.p99Ms, othersMaxMs: others.maxMs };
 }

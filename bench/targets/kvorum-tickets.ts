@@ -65,6 +65,11 @@ export class KvorumTickets implements TicketStore {
       .ready();
   }
 
+  /** Deletes all tickets by an index, and returns their number. */
+  deleteAll(): Promise<number> {
+    return this.#tickets.deleteMany('byStatus');
+  }
+
   #inTxns(from: number, to: number, operationOn: (ticket: Ticket) => Operation<unknown>): Promise<void> {
     const commit = async (txn: number): Promise<void> => {
       const first = from + txn * TICKETS_PER_TXN;

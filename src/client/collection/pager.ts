@@ -78,6 +78,7 @@ export interface ReadPage {
 
 const LIMIT_DEFAULT = 100;
 const FINGERPRINT_LENGTH = 7;
+const INVALID_FILTER = 'filter must be a synchronous function of the document';
 
 /** One page of a query. A cursor is a position, so writes do not move it. */
 export class Pager {
@@ -218,17 +219,16 @@ export function positioned(
  * @throws StoreError BAD_REQUEST
  */
 export function selector(
-  { shape }: DefinedCollection,
+  defined: DefinedCollection,
   filter: FilterOptions<never>['filter'],
 ): (json: JsonObject) => Fieldset | undefined {
+  const { shape } = defined;
   if (filter === undefined) return (json) => shape.read(json);
-  const invalid = (): StoreError =>
-    new StoreError('BAD_REQUEST', 'filter must be a synchronous function of the document');
-  if (typeof filter !== 'function') throw invalid();
+  if (typeof filter !== 'function') throw new StoreError('BAD_REQUEST', INVALID_FILTER);
   return (json) => {
     const document = shape.read(json);
     const verdict = filter(document as never);
-    if (verdict instanceof Promise) throw invalid();
+    if (verdict instanceof Promise) throw new StoreError('BAD_REQUEST', INVALID_FILTER);
     return verdict ? document : undefined;
   };
 }

@@ -6,6 +6,7 @@ import { builtCommit } from '../../../bench/targets/built-commit.ts';
 import { type Client, connect, op } from '../../../src/client/client.ts';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
 import { anyOf } from '../../../src/client/collection/index-range.ts';
+import type * as Library from '../../../src/index.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import { PROTOCOL_12, PROTOCOL_13, SINCE } from '../../../src/lib/base/version.ts';
 import { run } from '../../cli/run-cli.ts';
@@ -95,7 +96,7 @@ test('collections are refused until the last node is upgraded, whichever node le
 
 test('new kinds of index wait for the last node of 0.13, and its clients then maintain them', async () => {
   const { program, library } = await builtCommit('159d9b45');
-  const released = (await import(library)) as typeof import('../../../src/index.ts');
+  const released = (await import(library)) as typeof Library;
   await using cluster = await ProcessCluster.create(3);
   const { local, endpoints } = cluster;
   local.program = program;
@@ -134,11 +135,15 @@ test('new kinds of index wait for the last node of 0.13, and its clients then ma
     for (const call of [
       () => posts.ready(),
       () => posts.insert({ id: 9, name: 'Zoe', tags: [] }),
-      () => client.transact((tx) => tx.do(plain.op.increment(1, 'n', 1, { initial: 0 }))),
+      () =>
+        client
+          .txn()
+          .do(plain.op.increment(1, 'n', 1, { initial: 0 }))
+          .commit(),
       () => plain.getMany([1]),
       () => plain.query('byName', { equal: [anyOf('Ann', 'Bob')] }),
     ])
-      await expect(call(), String(call)).rejects.toMatchObject({ code: 'VERSION_UNSUPPORTED' });
+      await expect(call()).rejects.toMatchObject({ code: 'VERSION_UNSUPPORTED' });
     await using live = plain.watch('byName', { limit: 1 });
     expect((await live.next()).value).toMatchObject({ kind: 'enter', key: 1 });
     expect(await plain.updateMany('byName', { filter: ({ id }) => id === 1 }, { tags: ['a', 'b'] })).toBe(1);

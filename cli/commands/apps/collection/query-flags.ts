@@ -49,7 +49,7 @@ export function addQueryFlags(command: Command): Command {
   const addAlternative = (text: string): undefined => {
     const last = equal().at(-1);
     if (last === undefined) throw new InvalidArgumentError('It must follow an --equal.');
-    command.setOptionValue('equal', equal().with(-1, [...last, text]));
+    command.setOptionValue('equal', [...equal().slice(0, -1), [...last, text]]);
   };
   return command
     .option('--equal <value>', 'the next field has this value', (text) => [...equal(), [text]])

@@ -79,15 +79,16 @@ const program = fc.array(index, { minLength: 1, maxLength: 3 }).chain((indexes) 
 );
 type Program = typeof program extends fc.Arbitrary<infer Value> ? Value : never;
 
+const options = ({ on, isPartial, ...rest }: Index): object => ({
+  on: on.map((field) => (field === 'tags' ? each(field) : field)),
+  ...(isPartial && { where: { hidden: false } }),
+  ...rest,
+});
+
 function define(
   { indexes, unique }: Program,
   { hasIndexes }: { readonly hasIndexes: boolean },
 ): DefinedCollection<UntypedCollection> {
-  const options = ({ on, isPartial, ...rest }: Index): object => ({
-    on: on.map((field) => (field === 'tags' ? each(field) : field)),
-    ...(isPartial && { where: { hidden: false } }),
-    ...rest,
-  });
   const byEmail = { ...options({ on: ['email'], ...unique }), unique: true };
   const others = Object.fromEntries(indexes.map((each, at) => [`i${at}`, options(each)]));
   const schema = z.looseObject({ id: z.number() });
@@ -97,6 +98,12 @@ function define(
     indexes: { byEmail, ...(hasIndexes && others) } as never,
   });
 }
+
+const outcome = (write: Promise<unknown>) =>
+  write.then(
+    () => 'ok',
+    ({ code }: StoreError) => code.replace('23505', 'DUPLICATE'),
+  );
 
 /** Runs each step on both, and compares the results. */
 class Pair {
@@ -123,11 +130,6 @@ class Pair {
         step.document.id,
         step.document,
       ]);
-      const outcome = (write: Promise<unknown>) =>
-        write.then(
-          () => 'ok',
-          ({ code }: StoreError) => code.replace('23505', 'DUPLICATE'),
-        );
       const [ours, theirs] = await Promise.all([
         outcome(documents.upsert(step.document, { replace: true })),
         outcome(stored),

@@ -102,10 +102,12 @@ export function optionsOf({
 
 const OPERATORS: Readonly<Record<string, string>> = { gt: '>', gte: '>=', lt: '<', lte: '<=' };
 
+const column = (field: Field): string =>
+  TEXTS.includes(field) ? `(doc->>'${field}')` : `(doc->>'${field}')::int`;
+
 export function selectSql(indexes: readonly Index[], query: Query): string {
   const { on, collation, missing, isPartial } = indexes[query.index] ?? PRIMARY;
-  const column = (field: Field): string =>
-    TEXTS.includes(field) ? `(doc->>'${field}')` : `(doc->>'${field}')::int`;
+
   const keysOf = (field: Field, value: string): readonly string[] => {
     if (!TEXTS.includes(field)) return [value];
     const [exact, lower] = [`${value} COLLATE "C"`, `lower(${value}) COLLATE "C"`];
