@@ -70,8 +70,19 @@ export async function* decryptStream(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { start, whole } = await peek(stored, ARMOR_MAGIC.length);
-  if (!needsDecryption(start, identities, name)) return yield* whole;
+  const { start, whole, close } = await peek(stored, ARMOR_MAGIC.length);
+  try {
+    yield* needsDecryption(start, identities, name) ? decrypted(whole, identities, name) : whole;
+  } finally {
+    close();
+  }
+}
+
+async function* decrypted(
+  whole: AsyncIterable<Uint8Array>,
+  identities: Identities,
+  name: string,
+): AsyncGenerator<Uint8Array, void, undefined> {
   let sourceError: unknown;
   async function* observed(): AsyncGenerator<Uint8Array> {
     try {
@@ -107,11 +118,18 @@ export function lacksIdentity(error: unknown): boolean {
   return error instanceof OperationError && error.code.startsWith('IDENTITY_');
 }
 
-/** Reads at least this many bytes of a stream, unless it is shorter. `whole` yields the stream from its beginning. */
+/**
+ * Reads at least this many bytes of a stream, unless it is shorter. `whole` yields the stream from its beginning.
+ * `close` releases the stream if it is not read to its end, without waiting for a pending read.
+ */
 export async function peek(
   bytes: AsyncIterable<Uint8Array>,
   length: number,
-): Promise<{ readonly start: Uint8Array; readonly whole: AsyncIterable<Uint8Array> }> {
+): Promise<{
+  readonly start: Uint8Array;
+  readonly whole: AsyncIterable<Uint8Array>;
+  readonly close: () => void;
+}> {
   const source = bytes[Symbol.asyncIterator]();
   let start = Buffer.alloc(0);
   while (start.length < length) {
@@ -123,7 +141,7 @@ export async function peek(
     yield start;
     yield* { [Symbol.asyncIterator]: () => source };
   }
-  return { start, whole: whole() };
+  return { start, whole: whole(), close: () => void source.return?.().catch(() => undefined) };
 }
 
 function needsDecryption(start: Uint8Array, identities: Identities, name: string): boolean {

@@ -40,11 +40,13 @@ export async function* decodeStream(
   identities: Identities,
   name: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { start, whole } = await peek(decryptStream(stored, identities, name), GZIP_MAGIC.length);
+  const { start, whole, close } = await peek(decryptStream(stored, identities, name), GZIP_MAGIC.length);
   try {
     yield* isGzip(start) ? through(whole, createGunzip) : whole;
   } catch (error) {
     throw gzipError(error, name);
+  } finally {
+    close();
   }
 }
 

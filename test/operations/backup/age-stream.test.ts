@@ -36,6 +36,15 @@ test.each([0, 1, CHUNK, CHUNK + 1])('each recipient and the writer can decrypt %
   await expect(decrypt(await encrypt(plain), identities)).rejects.toMatchObject({ code: 'BACKUP_CORRUPT' });
 });
 
+test.each([
+  ['IDENTITY_MISSING', []],
+  ['IDENTITY_MISMATCH', [OTHER_KEY]],
+])('%s closes the source, whose connection would keep the process alive', async (code, identities) => {
+  const source = inPieces(await encrypt(randomBytes(4 * CHUNK)));
+  await expect(buffer(decryptStream(source, identities, 'the file'))).rejects.toMatchObject({ code });
+  expect((await source.next()).done).toBe(true);
+});
+
 test('encrypted and unencrypted streams are recognized, even if they arrive byte by byte', async () => {
   for (const text of ['', 'age', 'a text that is longer than the start of any format']) {
     expect(String(await decrypt(Buffer.from(text), [KEY], 1))).toBe(text);
