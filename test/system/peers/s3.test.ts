@@ -172,6 +172,7 @@ test('a profile is used, and a wrong address or key gets an error with the next 
       backup('run', '--to', 's3://'),
       backup('run', '--to', 'gs://backups'),
       backup('restore', `${TO}/none.backup`, 'data'),
+      list({ ...options.env, AWS_ENDPOINT_URL: options.env.AWS_ENDPOINT_URL.replace('http://', '') }),
     ]),
   ).toMatchObject([
     failure(0, 'There is no backup'),
@@ -181,5 +182,6 @@ test('a profile is used, and a wrong address or key gets an error with the next 
     failure(2, 'names no bucket'),
     failure(2, 'gs:// is not supported'),
     failure(2, 'there is no file'),
+    failure(2, 'AWS_ENDPOINT_URL must start with https://'),
   ]);
 });

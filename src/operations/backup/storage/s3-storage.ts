@@ -233,6 +233,8 @@ function s3Error(doing: string, error: unknown): OperationError {
       'CONFIG_INVALID',
       'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give this host a role.',
     );
+  if (error instanceof TypeError && 'code' in error && error.code === 'ERR_INVALID_URL')
+    return failure('CONFIG_INVALID', 'AWS_ENDPOINT_URL must start with https:// or http://.');
   if (name === 'NoSuchBucket')
     return failure('CONFIG_INVALID', 'Check the name of the bucket, or create it.');
   const status = error instanceof S3ServiceException ? (error.$metadata.httpStatusCode ?? 500) : 500;
