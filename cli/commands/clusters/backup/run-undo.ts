@@ -61,7 +61,7 @@ const SHIPPING_WAIT = { timeoutMs: 10_000, intervalMs: 200 } as const;
  * @throws CommandFailure NOT_CONFIRMED; RESTORE_CONFLICT if the cluster has refused an item
  */
 export async function runUndo(work: CliContext, given: string | undefined, flags: UndoFlags): Promise<void> {
-  const { json = false, dryRun = false } = flags;
+  const { json = false, dryRun = false, onlyDeletions = false, machine: modules = [] } = flags;
   const [subject, window] = [subjectOf(work, flags), windowOf(flags)];
   const identities = await identitiesOf(flags);
   await work.client.ready(work.call);
@@ -71,9 +71,7 @@ export async function runUndo(work: CliContext, given: string | undefined, flags
   if (source === undefined)
     throw badUsage('the cluster has no continuous backup in a directory or in S3: name its destination');
   const reading = await readingOf(source, flags, identities);
-  const whole = await planUndo({ source, reading, modules: flags.machine ?? [], cluster, subject, window });
-  const isWanted = ({ current }: UndoItem): boolean => flags.onlyDeletions !== true || current === undefined;
-  const plan = { ...whole, items: whole.items.filter(isWanted) };
+  const plan = await planUndo({ source, reading, modules, cluster, subject, window, onlyDeletions });
   await checkErasure(work, plan, flags);
   if (plan.shipped.revision < cluster.revision) warnOfUnshipped(plan);
   const writes = plan.items.filter(({ action }) => WRITING_ACTIONS.includes(action)).length;
@@ -100,7 +98,7 @@ export async function runUndo(work: CliContext, given: string | undefined, flags
   throw new CommandFailure(
     'RESTORE_CONFLICT',
     EXIT.conflict,
-    `the cluster refused ${plural(refused, 'document')}`,
+    `the cluster refused ${plural(refused, 'item')}`,
     advice,
   );
 }

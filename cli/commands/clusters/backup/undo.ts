@@ -10,7 +10,7 @@ const HELP = `
 It reads the continuous backup, and puts back what the window changed, in the running cluster. Whatever was changed after
 the window stays as it is, so you can run it again. It shows a preview and asks; a script needs --yes.
 \`npx kvorum audit --summary\` and --dry-run show when a mass change began and ended.
-The exit status is 6 if the cluster refused a document, for example as a duplicate.`;
+The exit status is 6 if the cluster refused a key or a document, for example as a duplicate.`;
 
 /** Adds `kvorum backup undo`, which reverts the changes of a time or revision window. */
 export function addUndoCommand(parent: Command): void {

@@ -1,6 +1,7 @@
 import type { KvClient } from '../../../client/kv/kv-client.ts';
 import type { CallOptions } from '../../../client/options.ts';
 import { displayText, textKey } from '../../../lib/base/binary-string.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
 import { readKeyVersion } from '../../../node/backup/replayed-items.ts';
 import { reservedWithin } from '../exact-restore.ts';
 import type { UndoSubject } from './undo-subject.ts';
@@ -17,10 +18,20 @@ export function keySubject(kv: KvClient, call: CallOptions, prefix: string): Und
     nameOf: displayText,
     async reverse({ id, current, earlier }, ttlMs) {
       const [key, expected] = [Buffer.from(id, 'latin1'), { modRevision: current?.revision ?? 0 }];
-      const { kind } = await (earlier === undefined
-        ? kv.compareAndDelete(key, expected, call)
-        : kv.compareAndSet(key, expected, earlier.value, { ...call, ...(ttlMs !== undefined && { ttlMs }) }));
-      return { kind: kind === 'condition-failed' ? 'changed' : 'done' };
+      try {
+        const { kind } = await (earlier === undefined
+          ? kv.compareAndDelete(key, expected, call)
+          : kv.compareAndSet(key, expected, earlier.value, {
+              ...call,
+              ...(ttlMs !== undefined && { ttlMs }),
+            }));
+        return { kind: kind === 'condition-failed' ? 'changed' : 'done' };
+      } catch (error) {
+        // The quota of one prefix must not stop the keys of the others.
+        if (error instanceof StoreError && error.code === 'NO_SPACE')
+          return { kind: 'refused', reason: error.message };
+        throw error;
+      }
     },
   };
 }

@@ -25,6 +25,8 @@ export interface UndoOptions {
   readonly cluster: ClusterDescription;
   readonly subject: UndoSubject;
   readonly window: UndoWindow;
+  /** Whether to restore only the items that are missing, each as it was when the window deleted it. */
+  readonly onlyDeletions: boolean;
 }
 
 /** What an undo does with an item that the window changed. Only the first three write. */
@@ -66,18 +68,20 @@ const WRITES_MAX = { count: 256, bytes: 4 * 1024 * 1024 } as const;
  * @throws OperationError NOT_FOUND if the shipped log does not cover the window; and what a restore throws
  */
 export async function planUndo(options: UndoOptions): Promise<UndoPlan> {
-  const { source, reading, modules, cluster, subject } = options;
+  const { source, reading, modules, cluster, subject, onlyDeletions } = options;
   const startedMs = performance.now();
   const { changes, current, shipped, shippedTimeMs } = await replayToEnd(options);
   const timeMs = (): number =>
     shippedTimeMs + Math.max(0, cluster.wallMs + performance.now() - startedMs - shipped.takenMs);
-  const { firstRevision, bursts, inside, later, lostAll } = changes;
+  const { firstRevision, bursts, inside, later, lostAll, written } = changes;
   if (firstRevision === undefined) return { items: [], bursts, firstRevision, shipped, timeMs };
   const target = { revision: firstRevision - 1, wallMs: Infinity };
   const { replay } = await replayToPoint(source, { target, isLatest: false, modules, cluster }, reading);
   const ids = new Set([...inside, ...subject.begin(replay.records, { hasLostAll: lostAll.inside })]);
-  const items = Array.from(ids, (id) => {
-    const reversal = { id, current: current.get(id), earlier: subject.read(replay.records, id) };
+  const wanted = [...ids].filter((id) => !onlyDeletions || current.get(id) === undefined);
+  const items = wanted.map((id) => {
+    const earlier = written.get(id) ?? subject.read(replay.records, id);
+    const reversal = { id, current: current.get(id), earlier };
     return { ...reversal, action: decide(reversal, lostAll.later || later.has(id), timeMs()) };
   });
   return { items, bursts, firstRevision, shipped, timeMs };
@@ -129,10 +133,11 @@ async function replayToEnd({
   cluster,
   subject,
   window,
+  onlyDeletions,
 }: UndoOptions): Promise<LogEnd> {
   const point = { target: { revision: Infinity, wallMs: Infinity }, isLatest: true, modules, cluster };
   const { replay, segments } = await loadBase(source, window.after, point, reading);
-  const changes = new WindowChanges(subject, window);
+  const changes = new WindowChanges(subject, window, onlyDeletions ? replay.records : undefined);
   replay.observer = changes;
   const isCovered = (): boolean =>
     changes.isComplete || replay.header.revision >= Math.min(window.upTo.revision, cluster.revision);

@@ -1,8 +1,10 @@
 import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import type { ReadSpaces } from '../../../core/records/spaces.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { ChangeBursts } from '../../../lib/text/change-bursts.ts';
 import type { RecoveryTarget, ReplayObserver } from '../../../node/backup/log-replay.ts';
+import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
 import type { UndoSubject } from './undo-subject.ts';
 
 /** The changes after one moment, up to and including another. */
@@ -15,6 +17,7 @@ export interface UndoWindow {
 export class WindowChanges implements ReplayObserver {
   readonly #subject: UndoSubject;
   readonly #window: UndoWindow;
+  readonly #state: ReadSpaces | undefined;
   /** A window is one run of commands, even if the cluster's clock was set back. */
   #phase: 'before' | 'inside' | 'after' = 'before';
   readonly inside: Set<string> = new Set();
@@ -24,8 +27,12 @@ export class WindowChanges implements ReplayObserver {
   readonly bursts: ChangeBursts = new ChangeBursts();
   /** Revision of the subject's first change in the window. */
   firstRevision: Revision | undefined;
+  /** The last version that the window wrote of each item, even if it deleted the item afterwards. */
+  readonly written: Map<string, ItemVersion> = new Map();
 
-  constructor(subject: UndoSubject, window: UndoWindow) {
+  /** @param state - the state of the replay; without it, `written` stays empty */
+  constructor(subject: UndoSubject, window: UndoWindow, state: ReadSpaces | undefined) {
+    this.#state = state;
     this.#subject = subject;
     this.#window = window;
   }
@@ -68,6 +75,10 @@ export class WindowChanges implements ReplayObserver {
     if (changed === 'all') this.lostAll[part] = true;
     else this[part].add(changed.id);
     if (part === 'later') return;
+    if (changed !== 'all' && this.#state !== undefined) {
+      const version = this.#subject.read(this.#state, changed.id);
+      if (version !== undefined) this.written.set(changed.id, version);
+    }
     this.firstRevision ??= event.revision;
     this.bursts.add([event.kind], event.revision, wallMs);
   }

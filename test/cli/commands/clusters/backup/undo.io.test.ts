@@ -200,3 +200,34 @@ test('an undo restores a dropped collection with its indexes, but only explicitl
   expect(await undo(...flags, '--restore-erased')).toMatchObject({ status: 0 });
   expect((await documents.query('byEmail')).documents).toEqual([ticket(0), ticket(1)]);
 });
+
+test.each(['prefix', 'collection'] as const)(
+  '--only-deletions restores the items of a %s as they were when they were deleted',
+  async (kind) => {
+    const { client, windowOf, undo } = await open();
+    const { flags, write, read } = itemsOf(client, kind);
+    for (const key of [0, 2, 3]) await write([key, 1]);
+    const window = await windowOf(async () => {
+      for (const key of [0, 1, 3, 4]) await write([key, 2]);
+      for (const key of [0, 1, 2]) await write([key, undefined]);
+    });
+    expect(await undo(...flags, ...window, '--only-deletions', '--yes')).toMatchObject({ status: 0 });
+    expect(await Promise.all([0, 1, 2, 3, 4].map(read))).toEqual([2, 2, 1, 2, 2]);
+  },
+);
+
+test('an undo reports the keys that a quota refuses, and restores the others', async () => {
+  const { client, windowOf, undo } = await open();
+  for (const key of ['q/a/1', 'q/a/2', 'q/b']) await client.kv.put(key, '');
+  const flags = [
+    '--prefix',
+    'q/',
+    ...(await windowOf(() => client.kv.deletePrefix('q/'))),
+    '--yes',
+    '--json',
+  ];
+  await client.quotas.set('q/a/', { keysMax: 1 });
+  const first = await undo(...flags);
+  expect(first).toMatchObject({ status: 6, stdout: expect.stringMatching(/"refused".*quota/) });
+  expect(countsOf(first)).toMatchObject({ restored: 2, refused: 1 });
+});
