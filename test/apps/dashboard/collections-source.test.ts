@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import type { CollectionsData, DocumentsPage } from '../../../src/apps/dashboard/sources/collections-data.ts';
 import { followCollections } from '../../../src/apps/dashboard/sources/collections-source.ts';
 import type { Client } from '../../../src/client/client.ts';
+import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
 import { fill, open, plainTickets, ticket, tickets } from '../../client/collection/fixture.ts';
 
 async function read(client: Client, query: string): Promise<CollectionsData> {
@@ -54,4 +56,14 @@ test('an index shows the progress of its backfill, and then its violations', asy
       indexes: [{ state: 'failed, 1 violation', violations: ['"t999" has the same values as "t0"'] }, {}],
     },
   ]);
+});
+
+test('an index on a list names the command that queries it', async () => {
+  const store = open();
+  const schema = z.object({ id: z.number(), team: z.string(), tags: z.array(z.string()) });
+  const indexes = { byTag: { on: ['team', each('tags'), 'id'] } } as const;
+  await store.collection(defineCollection('posts', { schema, key: 'id', indexes })).ready();
+  expect((await read(store, 'collection=posts&index=byTag')).page).toMatchObject({
+    problem: expect.stringMatching(/kvorum collection query posts byTag --equal <team> --equal <tags>$/),
+  });
 });

@@ -61,7 +61,14 @@ async function readPage(
 ): Promise<DocumentsPage> {
   const call = { signal, consistency: 'stale' } as const;
   const index = query.get('index') || key;
-  const fields = [...new Set([key, ...(indexes.find((each) => each.name === index)?.on ?? [])])];
+  const { on = [], each: list } = indexes.find((each) => each.name === index) ?? {};
+  const fields = [...new Set([key, ...on])];
+  if (list !== undefined) {
+    const flags = on.slice(0, on.indexOf(list) + 1).map((field) => `--equal <${field}>`);
+    const command = `npx kvorum collection query ${name} ${index} ${flags.join(' ')}`;
+    const problem = `An index on a list is read for one item at a time: ${command}`;
+    return { fields, documents: [], next: '', problem: truncateNote(problem) };
+  }
   try {
     const collection = await client.collections.open(name, call);
     const page = await collection.query(index, {
