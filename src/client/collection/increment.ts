@@ -1,3 +1,4 @@
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionResult,
   DocumentKey,
@@ -30,14 +31,26 @@ export interface DocumentIncrementOptions {
 
 export const INCREMENT_OPTIONS = { min: true, max: true, initial: true } as const;
 
+/** @throws StoreError BAD_REQUEST */
+export function checkIncrementArguments(field: string, by: number): void {
+  if (typeof field !== 'string' || !Number.isFinite(by))
+    throw new StoreError('BAD_REQUEST', 'increment() needs a key, the name of a field, and a finite number');
+}
+
+/** Returns the command of a transaction's operation, if it is an increment. */
+export function incrementIn(operation: object): IncrementField | undefined {
+  const body = own(operation, 'body');
+  const isIncrement = own(operation, 'machine') === COLLECTIONS && own(body, 'kind') === 'increment';
+  return isIncrement ? (body as IncrementField) : undefined;
+}
+
 /** @throws StoreError BAD_REQUEST, KEY_INVALID */
 export function incrementCommand(
   channel: CollectionChannel,
   [key, field, by]: readonly [key: DocumentKey, field: string, by: number],
   { min, max, initial }: DocumentIncrementOptions,
 ): IncrementField {
-  if (typeof field !== 'string' || !Number.isFinite(by))
-    throw new StoreError('BAD_REQUEST', 'increment() needs a key, the name of a field, and a finite number');
+  checkIncrementArguments(field, by);
   channel.defined.shape.checkIncrement(field, by);
   const bounds = { min: min === -Infinity ? undefined : min, max: max === Infinity ? undefined : max };
   return { kind: 'increment', ...channel.address(key), field, by, initial, ...bounds };

@@ -27,7 +27,7 @@ import { isRecord } from '../../lib/base/is-object.ts';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection, IndexValue } from './define-collection.ts';
-import { own } from './plain-objects.ts';
+import { isPlain, own } from './plain-objects.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
@@ -146,21 +146,37 @@ export function writtenSpan(
   range: AnyIndexRange,
 ): IndexSpan {
   const span = spanOf(collection, indexName, range);
+  if (typeof indexName !== 'string') {
+    const advice = `For all documents, name the key field ${collection.key}.`;
+    throw new StoreError('BAD_REQUEST', 'a write of many documents needs the name of an index', { advice });
+  }
+  checkWrittenRange({ name: indexName, collation: span.index.collation }, range);
+  return span;
+}
+
+/** @throws StoreError BAD_REQUEST if the range of a write may select more than its caller means */
+export function checkWrittenRange(
+  { name: indexName, collation }: Pick<IndexDefinition, 'name' | 'collation'>,
+  range: AnyIndexRange,
+): void {
   const invalid = (problem: string, advice: string): StoreError =>
     new StoreError('BAD_REQUEST', `a write of many documents ${problem}`, { advice, indexName });
-  if (typeof indexName !== 'string')
-    throw invalid('needs the name of an index', `For all documents, name the key field ${collection.key}.`);
   const unset = [...Object.keys(RANGE_OPTIONS), 'filter'].find(
     (name) => name in range && Reflect.get(range, name) === undefined,
   );
   if (unset !== undefined)
     throw invalid(`has undefined for ${unset}`, 'Omit the option if the range is to be that wide.');
-  if (range.startsWith !== undefined && span.index.collation !== 'binary')
+  if (range.startsWith !== undefined && collation !== 'binary')
     throw invalid(
       `cannot use startsWith on ${indexName}, which ignores case and accents, so that acme/ also matches ACME/`,
       "Use `equal`, a filter, or an index with `collation: 'binary'`.",
     );
-  return span;
+  // A promise, a map or a date has no options, so it would select all documents.
+  if (!isPlain(range))
+    throw invalid(
+      'needs an object literal as its range',
+      'Pass { equal: [value] }, and await a promise first.',
+    );
 }
 
 /** Returns a document's position in a span once for each range that has it; so none if it is outside. */

@@ -21,7 +21,12 @@ import { mayHaveBytes } from '../stored-values.ts';
 import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
 import { collectionError } from './collection-errors.ts';
 import type { CollectionTypes } from './define-collection.ts';
-import { type DocumentIncrementOptions, INCREMENT_OPTIONS, type NumberPath } from './increment.ts';
+import {
+  checkIncrementArguments,
+  type DocumentIncrementOptions,
+  INCREMENT_OPTIONS,
+  type NumberPath,
+} from './increment.ts';
 import {
   countedSpan,
   type IndexRange,
@@ -79,6 +84,8 @@ export interface TransactionHost {
   compare(comparison: DocumentsComparison): void;
   /** @param onResult - gets the operation's result after the commit */
   add(operation: object, onResult?: (result: unknown) => void): void;
+  /** Whether `Transaction.do` has added an increment of this document, which reads do not see. */
+  isIncremented(key: DocumentKey): boolean;
   /** Delays the commit until a write is complete. If it fails and the callback does not catch that, nothing is committed. */
   include<Result>(write: Promise<Result>): Promise<Result>;
 }
@@ -331,6 +338,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     options: DocumentIncrementOptions,
   ): Promise<number | undefined> {
     refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
+    checkIncrementArguments(field, by);
     const path = field.split('.');
     const change = (document: unknown): unknown => {
       const stored = path.reduce<unknown>(own, document);
@@ -376,6 +384,12 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
         'BAD_REQUEST',
         `an update of ${JSON.stringify(name)} cannot change the key ${keyField}`,
       );
+    if (this.#host.isIncremented(key)) {
+      const message = `an update of ${JSON.stringify(name)} would overwrite an earlier op.increment of its document`;
+      throw new StoreError('BAD_REQUEST', message, {
+        advice: 'Await the update first, and then add the increment.',
+      });
+    }
     return this.#write(this.#channel.prepareChecked('replace', document, ttlMs));
   }
 

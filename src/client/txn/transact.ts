@@ -1,3 +1,4 @@
+import type { IncrementField } from '../../core/machine/features/collection/collection-types.ts';
 import type { TxnComparison, TxnRequest, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import { RANGE_LIMIT_MAX } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvResult } from '../../core/machine/store/keys/kv-types.ts';
@@ -21,6 +22,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { CollectionChannel } from '../collection/collection-channel.ts';
 import { collectionError, isCollectionRefusal } from '../collection/collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from '../collection/define-collection.ts';
+import { incrementIn } from '../collection/increment.ts';
 import { TransactionCollection } from '../collection/transaction-collection.ts';
 import { toBounds } from '../kv/key-requests.ts';
 import { refusal } from '../kv/key-results.ts';
@@ -137,6 +139,8 @@ export class Transaction {
   readonly #compare: TxnComparison[] = [];
   readonly #writes = new Map<string, { readonly request: object; readonly after: Bytes | undefined }>();
   readonly #others: object[] = [];
+  /** The increments among `#others`. */
+  readonly #increments: IncrementField[] = [];
   readonly #collections = new Map<string, { readonly defined: object; readonly view: unknown }>();
   readonly #pending = new PendingWrites();
   /** Callbacks for the results of some of `#others`, by position. */
@@ -212,6 +216,8 @@ export class Transaction {
       options: this.#options,
       compare: (comparison) => this.#compare.push(comparison),
       add: (request, onResult) => this.add(request, onResult),
+      isIncremented: (key) =>
+        this.#increments.some((each) => each.key === key && each.collection === defined.name),
       include: (write) => this.#pending.add(write),
     });
     this.#collections.set(defined.name, { defined, view });
@@ -235,6 +241,8 @@ export class Transaction {
   do(operation: Operation<unknown>): void {
     this.#assertOpen();
     this.#others.push(operation.request);
+    const increment = incrementIn(operation.request);
+    if (increment !== undefined) this.#increments.push(increment);
   }
 
   /**

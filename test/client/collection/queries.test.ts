@@ -234,3 +234,38 @@ test('a live query with a limit refills, groups a transaction, and another resum
     { kind: 'leave', key: 29, revision: second.revision },
   ]);
 });
+
+test('a write of many documents refuses a range that is no object literal, such as a promise', async () => {
+  const { store, t } = await openWith(2);
+  for (const range of [Promise.resolve({ lt: 1 }), new Map([['lt', 1]]), new Date(0)] as never[]) {
+    await expect(t.deleteMany('byViews', range)).rejects.toMatchObject(refusal('object literal'));
+    await expect(
+      store.transact((tx) => tx.collection(tickets).updateMany('byViews', range, { views: 9 })),
+    ).rejects.toMatchObject(refusal('object literal'));
+  }
+  expect(await t.count('byViews', { lt: 2 })).toBe(2);
+});
+
+test('an update does not overwrite an earlier increment of its transaction', async () => {
+  const { store, t } = await openWith(2);
+  const incrementAndUpdate = (key: number): Promise<unknown> =>
+    store.transact((tx) => {
+      tx.do(t.op.increment(0, 'views', 5));
+      return tx.collection(tickets).update(key, { status: 'done' });
+    });
+  await expect(incrementAndUpdate(0)).rejects.toMatchObject(refusal('would overwrite'));
+  await incrementAndUpdate(1);
+  await store.transact(async (tx) => {
+    await tx.collection(tickets).update(0, { status: 'pending' });
+    tx.do(t.op.increment(0, 'views', 5));
+  });
+  expect(await t.get(0)).toMatchObject({ status: 'pending', views: 10 });
+});
+
+test('an increment in a transaction checks its amount', async () => {
+  const { store } = await openWith(1);
+  for (const by of ['1', null, Number.NaN] as never[])
+    await expect(
+      store.transact((tx) => tx.collection(tickets).increment(0, 'views', by)),
+    ).rejects.toMatchObject(refusal('a finite number'));
+});

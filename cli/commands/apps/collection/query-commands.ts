@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
+import { checkWrittenRange } from '../../../../src/client/collection/index-range.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { isRecord } from '../../../../src/lib/base/is-object.ts';
@@ -142,7 +143,9 @@ async function writeMany(
   patch: Readonly<Record<string, unknown>> | undefined,
 ): Promise<void> {
   const selected = await selectDocuments(work, name, given, flags);
-  const { collection, index, range } = selected;
+  const { collection, index, range, collation } = selected;
+  // A dry run and the question must not promise what the write refuses.
+  checkWrittenRange({ name: index, collation }, range);
   const verb = patch === undefined ? 'Delete' : 'Update';
   const look = async () => ({
     question: `${verb} them?`,

@@ -7,6 +7,7 @@ import type { IndexValue } from '../../../../src/client/collection/define-collec
 import { type AnyIndexRange, anyOf } from '../../../../src/client/collection/index-range.ts';
 import { type Fieldset, own } from '../../../../src/client/collection/plain-objects.ts';
 import type { IndexDefinition } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import { primaryIndex } from '../../../../src/core/machine/features/collection/index-keys.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { collect } from '../../../input/parsers.ts';
@@ -28,6 +29,7 @@ export interface QueryFlags extends Partial<Readonly<Record<(typeof BOUNDS)[numb
 export interface SelectedDocuments {
   readonly collection: Collection<UntypedCollection>;
   readonly index: string;
+  readonly collation: IndexDefinition['collation'];
   /** The key field, and then the other fields of the index. */
   readonly paths: readonly string[];
   readonly range: AnyIndexRange & { readonly filter?: (document: Fieldset) => boolean };
@@ -73,12 +75,13 @@ export async function selectDocuments(
   const { client, call } = work;
   const { key, indexes } = await statusOf(work, name);
   const index = given ?? key;
-  const definition = index === key ? { on: [key] } : indexes.find((each) => each.name === index);
+  const definition = index === key ? primaryIndex(key) : indexes.find((each) => each.name === index);
   if (definition === undefined) throw noIndex(name, index, [key, ...indexes.map((each) => each.name)]);
   const collection = await client.collections.open(name, call);
   const range = await rangeOf(flags, definition, { collection, index, read: call });
   const filter = flags.where && { filter: filterOf(flags.where) };
-  return { collection, index, paths: [...new Set([key, ...definition.on])], range: { ...range, ...filter } };
+  const { on, collation } = definition;
+  return { collection, index, collation, paths: [...new Set([key, ...on])], range: { ...range, ...filter } };
 }
 
 async function rangeOf(

@@ -106,6 +106,7 @@ test('commands select by list items, alternatives and other fields, and write ma
       kvorum('collection increment posts 1 slug'),
       kvorum('collection delete-many posts id'),
       kvorum('collection delete-many posts bySlug --starts-with post --yes'),
+      kvorum('collection delete-many posts bySlug --starts-with post --dry-run'),
       kvorum('collection update-many posts id --set [] --yes'),
     ]),
   ).toMatchObject([
@@ -114,6 +115,7 @@ test('commands select by list items, alternatives and other fields, and write ma
     endedWith(2, 'must follow an --equal'),
     endedWith(2, 'slug'),
     endedWith(2, '--yes'),
+    endedWith(2, 'ignores case'),
     endedWith(2, 'ignores case'),
     endedWith(2, 'needs an object'),
   ]);
