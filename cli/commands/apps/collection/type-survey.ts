@@ -30,8 +30,9 @@ export class TypeSurvey {
   async readStored({ client, call }: CliContext, { name, key, indexes }: CollectionStatus): Promise<void> {
     for (const field of indexes.flatMap(({ on }) => on)) this.#indexed.set(field, new Set());
     const collection = await client.collections.open(name, call);
-    const ready = indexes.filter(({ state }) => state === 'ready').map((index) => index.name);
-    for (const index of [key, ...ready]) {
+    // An index on a list can only be read by its items.
+    const readable = indexes.filter(({ state, each }) => state === 'ready' && each === undefined);
+    for (const index of [key, ...readable.map((each) => each.name)]) {
       for (const reverse of [false, true]) {
         const { documents } = await collection.query(index, { ...call, reverse });
         for (const [field, types] of this.#indexed)

@@ -16,12 +16,12 @@ type Importer = (
 
 const DEFINITION = `
 import { z } from '${import.meta.resolve('zod')}';
-import { defineCollection } from '${new URL('../../../../../dist/package/index.js', import.meta.url).href}';
+import { defineCollection, each } from '${new URL('../../../../../dist/package/index.js', import.meta.url).href}';
 const schema = z.object({
   id: z.number(), name: z.string(), price: z.number(), big: z.bigint(), ok: z.boolean(), at: z.date(), tags: z.array(z.string()),
   meta: z.object({ seen: z.date() }).optional(), raw: z.instanceof(Uint8Array).nullable(), zip: z.string(), role: z.string().default('guest'),
 });
-export const items = defineCollection('items', { schema, key: 'id', indexes: { byZip: { on: ['zip'], unique: true }, byTime: { on: ['at'] } } });
+export const items = defineCollection('items', { schema, key: 'id', indexes: { byZip: { on: ['zip'], unique: true }, byTime: { on: ['at'] }, byTag: { on: [each('tags')] } } });
 `;
 const POSTGRES_CSV = String.raw`id,name,price,big,ok,at,tags,meta,raw,zip
 1,"Zoë, ""Z""${'\r\n'}Jr",19.99,9007199254740993,t,2026-01-02 10:00:00.123+00,"{red,""dark \""blue\""""}","{""seen"": ""2026-01-01""}",\x00ff,01234
