@@ -269,3 +269,23 @@ test('an increment in a transaction checks its amount', async () => {
       store.transact((tx) => tx.collection(tickets).increment(0, 'views', by)),
     ).rejects.toMatchObject(refusal('a finite number'));
 });
+
+test('an index that keeps missing fields has a missing or empty list under null', async () => {
+  const indexes = { byMember: { on: [each('members')], unique: true, missing: 'last' } } as const;
+  const t = open().collection(defineCollection('teams', { schema, key: 'id', indexes }));
+  for (const [id, members] of [undefined, new Set<number>(), new Set([7])].entries())
+    await t.insert({ id, members });
+  expect(idsOf(await t.query('byMember', { equal: [null] }))).toEqual([0, 1]);
+  await t.update(1, { members: new Set([8]) });
+  expect(await t.count('byMember', { equal: [null] })).toBe(1);
+});
+
+test('an increment adds no field to a date or a set', async () => {
+  const { store, t } = await openWith(0);
+  const inserted = await t.insert({ id: 0, members: new Set([1]), dueAt: new Date(0) });
+  const untyped = await store.collections.open('tickets');
+  await store.collections.dropIndex('tickets', 'byMember');
+  for (const field of ['members.size', 'dueAt.day'])
+    await expect(untyped.increment(0, field)).rejects.toMatchObject(refusal('does not store'));
+  expect(await t.get(0)).toEqual(inserted);
+});

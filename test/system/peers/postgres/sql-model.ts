@@ -76,7 +76,12 @@ export function queryOf(indexes: readonly Index[]): fc.Arbitrary<Query> {
         equal: fc.tuple(
           ...on
             .slice(0, length)
-            .map((field) => fc.array(VALUES[field], { maxLength: 3, minLength: at < 0 ? 0 : 1 })),
+            .map((field) =>
+              fc.array(field === 'tags' ? fc.option(VALUES.tags) : VALUES[field], {
+                maxLength: 3,
+                minLength: at < 0 ? 0 : 1,
+              }),
+            ),
         ),
         bounds: fc.record(bounds, { requiredKeys: [] }),
         reverse: fc.boolean(),
@@ -128,9 +133,10 @@ export function selectSql(indexes: readonly Index[], query: Query): string {
       'false',
       ...alternatives.map((value) => compare(field, field === 'tags' ? 'tag' : column(field), '=', value)),
     ].join(' OR ');
-    return field === 'tags'
-      ? `EXISTS (SELECT FROM jsonb_array_elements_text(doc->'tags') tag WHERE ${any})`
-      : `(${any})`;
+    if (field !== 'tags') return `(${any})`;
+    // The outer join gives a missing or empty list one null.
+    const join = missing === undefined ? 'JOIN' : 'LEFT JOIN';
+    return `EXISTS (SELECT FROM (SELECT) one ${join} jsonb_array_elements_text(doc->'tags') tag ON true WHERE ${any})`;
   });
   const following = on.slice(query.equal.length);
   for (const [bound, value] of Object.entries(query.bounds))

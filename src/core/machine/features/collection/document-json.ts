@@ -6,7 +6,7 @@ import type { CollectionRefusal, IncrementField } from './collection-types.ts';
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 /** Returns the fields of an object; undefined for an array or a tagged value such as `{"$date": …}`. */
-function fieldsOf(value: unknown): JsonObject | undefined {
+export function fieldsOf(value: unknown): JsonObject | undefined {
   if (!isRecord(value)) return undefined;
   if (!looksTagged(value)) return value;
   const entries = value['$object'];

@@ -1,7 +1,6 @@
 /** Writes and removes documents, together with their index entries. */
 
 import { textKey } from '../../../../lib/base/binary-string.ts';
-import { isRecord } from '../../../../lib/base/is-object.ts';
 import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
 import type { Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
@@ -23,7 +22,7 @@ import {
   writeCollection,
 } from './collection-records.ts';
 import type { DocumentChange, DocumentKey, IncrementField, WriteDocument } from './collection-types.ts';
-import { incremented, type JsonObject, mergeDocuments, valueAt } from './document-json.ts';
+import { fieldsOf, incremented, type JsonObject, mergeDocuments, valueAt } from './document-json.ts';
 import { encodeKey, heldEntries, type IndexEntry, indexEntries } from './index-keys.ts';
 import { addEntries, forgetKey, withViolations } from './indexes.ts';
 
@@ -69,7 +68,8 @@ export function incrementField(
   if (before === undefined) return undefined;
   const path = field.split('.');
   const stored = valueAt(before.json, field);
-  const hasParent = path.length === 1 || isRecord(valueAt(before.json, path.slice(0, -1).join('.')));
+  const hasParent =
+    path.length === 1 || fieldsOf(valueAt(before.json, path.slice(0, -1).join('.'))) !== undefined;
   if (stored === undefined && (initial === undefined || !hasParent))
     throw new Refusal({ reason: 'not-stored', field });
   if (field === collection.key) throw new Refusal({ reason: 'not-a-number', field });

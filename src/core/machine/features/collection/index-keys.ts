@@ -70,7 +70,9 @@ export function indexEntries(index: IndexDefinition, document: JsonObject): Inde
   if (each === undefined) return entryOf(index, document, undefined);
   const entries = new Map<string, IndexEntry>();
   let bytes = 0;
-  for (const item of itemsOf(valueAt(document, each))) {
+  const items = itemsOf(valueAt(document, each));
+  // An empty list counts as a missing field.
+  for (const item of items.length === 0 ? [undefined] : items) {
     const found = entryOf(index, document, item);
     if ('reason' in found) return found;
     const [entry] = found;
