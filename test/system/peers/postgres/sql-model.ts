@@ -74,14 +74,12 @@ export function queryOf(indexes: readonly Index[]): fc.Arbitrary<Query> {
       return fc.record({
         index: fc.constant(at),
         equal: fc.tuple(
-          ...on
-            .slice(0, length)
-            .map((field) =>
-              fc.array(field === 'tags' ? fc.option(VALUES.tags) : VALUES[field], {
-                maxLength: 3,
-                minLength: at < 0 ? 0 : 1,
-              }),
-            ),
+          ...on.slice(0, length).map((field) =>
+            fc.array(field === 'tags' ? fc.option(VALUES.tags) : VALUES[field], {
+              maxLength: 3,
+              minLength: at < 0 ? 0 : 1,
+            }),
+          ),
         ),
         bounds: fc.record(bounds, { requiredKeys: [] }),
         reverse: fc.boolean(),
