@@ -13,14 +13,20 @@ export interface ClusterDescription extends BackupClusterIdentity {
 /**
  * Asks the leader, or else any node, for the cluster's identity, version and time.
  *
- * @throws StoreError UNREACHABLE
+ * @throws StoreError UNREACHABLE, DENIED
  */
 export async function describeCluster(client: Client): Promise<ClusterDescription> {
-  const statuses = (await client.statusAll()).flatMap((report) =>
-    'status' in report ? [report.status] : [],
-  );
+  const reports = await client.statusAll();
+  const statuses = reports.flatMap((report) => ('status' in report ? [report.status] : []));
   const status = statuses.find(({ role }) => role === 'leader') ?? statuses[0];
-  if (status === undefined) throw new StoreError('UNREACHABLE', 'no node responds');
+  if (status === undefined) {
+    const denied = reports.flatMap((report) =>
+      'error' in report && report.error instanceof StoreError && report.error.code === 'DENIED'
+        ? [report.error]
+        : [],
+    );
+    throw denied[0] ?? new StoreError('UNREACHABLE', 'no node responds');
+  }
   const { clusterId, clusterVersion: version, revision, counts } = status;
   const wallMs = counts['clusterWallMs'] ?? counts['wallMs'] ?? Date.now();
   return { clusterId, clusterNumber: counts['clusterNumber'], version, revision, wallMs };
