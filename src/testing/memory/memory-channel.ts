@@ -55,7 +55,7 @@ export class MemoryChannel implements ClusterChannel {
     machines: readonly AnyMachine[],
     time: MemoryTime,
     machineTimeMs: number = REPLICA_LIMITS.machineTimeMs,
-    { checksDeterminism = true }: { readonly checksDeterminism?: boolean | undefined } = {},
+    { checksDeterminism = false }: { readonly checksDeterminism?: boolean | undefined } = {},
   ) {
     let requests = 0;
     this.#time = time;

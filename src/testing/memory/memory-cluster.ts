@@ -54,7 +54,7 @@ const START_TICKS = 20;
 const CONFIG: ReplicaConfig = {
   ...REPLICA_LIMITS,
   protocol: PROTOCOL_VERSION,
-  // An endless command is skipped in the log instead, and `checkDeterminism` repeats the others.
+  // A test's spy then sees each command once. An endless command is skipped in the log instead.
   machineDryRunsPerSecond: 0,
   raft: {
     ...RAFT_LIMITS,

@@ -29,8 +29,7 @@ class Runner {
       queries: { run: query({ fields: {}, answer: (records) => this.#code(records as Records, {} as At) }) },
     });
     // The time limit is not the subject here, and a stack overflow takes over a second on a busy host.
-    // The tests observe single calls through variables.
-    const options = { time: 'virtual', machineTimeMs: 600_000, checkDeterminism: false } as const;
+    const options = { time: 'virtual', machineTimeMs: 600_000 } as const;
     this.store = memoryStore({ machines: [{ ...machine, ...parts }], ...options });
     onTestFinished(() => this.store.close());
   }
