@@ -34,6 +34,8 @@ export interface GatewayRoute {
   readonly mapsPaths?: boolean;
   /** Number of leading segments of a path that decide whether a request is admitted: 0 by default. */
   readonly authorizedSegments?: number;
+  /** Whether the route's path contains a `~`. */
+  readonly hasTilde?: boolean;
   readonly allowsEncodedSlashes: boolean;
   /** Whether consecutive slashes are forwarded unchanged. Otherwise they are merged. */
   readonly keepsSlashes?: boolean;

@@ -1,5 +1,5 @@
 import type { ServerCall } from '../../../http/forwarding/server-call.ts';
-import type { RoutedRequest } from '../gateway-route.ts';
+import type { GatewayRoute, RoutedRequest } from '../gateway-route.ts';
 import type { GatewayRefusal } from './gateway-problem.ts';
 
 /** An ambiguous path, which a service could interpret differently from the gateway. */
@@ -72,14 +72,19 @@ export function pathWithSlashes(
 /**
  * Decodes the needlessly escaped letters, digits, dots, dashes and underscores in the first segments of a path. Routers
  * such as Express do not decode them, and would pass `/%68ealth`, admitted as the public `/health`, to another handler.
+ * Many signers escape `~`, so it is decoded only for a route that names one.
  */
-export function withPlainSegments(target: RequestTarget, count: number): RequestTarget {
+export function withPlainSegments(
+  target: RequestTarget,
+  { authorizedSegments = 0, hasTilde = false }: GatewayRoute,
+): RequestTarget {
   const { spelled, unresolved = '' } = target;
   if (spelled === undefined) return target;
+  const plain = hasTilde ? /^[\w.~-]$/ : /^[\w.-]$/;
   const decoded = (path: string): string => {
-    const rest = withoutSegments(path, count);
+    const rest = withoutSegments(path, authorizedSegments);
     const head = path.slice(0, path.length - rest.length);
-    return `${head.replaceAll(ESCAPE, (each) => (/^[\w.-]$/.test(unescape(each)) ? unescape(each) : each))}${rest}`;
+    return `${head.replaceAll(ESCAPE, (each) => (plain.test(unescape(each)) ? unescape(each) : each))}${rest}`;
   };
   return { ...target, spelled: decoded(spelled), unresolved: decoded(unresolved) };
 }

@@ -44,6 +44,7 @@ export function compileRoute(
     ...(route.hostHeader === undefined ? {} : { hostHeader: route.hostHeader }),
     ...(route.mapPaths === true ? { mapsPaths: true } : {}),
     authorizedSegments: isPrefix && filters?.forwardAuth === undefined ? segmentCount(path) : Infinity,
+    ...(path.includes('~') ? { hasTilde: true } : {}),
     allowsEncodedSlashes: route.allowEncodedSlashes ?? false,
     ...(route.keepSlashes === true ? { keepsSlashes: true } : {}),
     ...(timeout === undefined && serviceTimes.length === 0 ? { grpcTimeoutMs: GRPC_TIMEOUT_MS } : {}),

@@ -52,7 +52,7 @@ export function compileRewrite({ path = '/*', rewrite = [] }: RouteSettings): re
 
 /** Returns what a route's service gets for a request, or the reason why the request is ambiguous. */
 export function serviceTargetOf(route: GatewayRoute, asked: RequestTarget): ServiceTarget | string {
-  const target = withPlainSegments(asked, route.authorizedSegments ?? 0);
+  const target = withPlainSegments(asked, route);
   if (route.rewrites !== undefined)
     for (const rule of route.rewrites) {
       const match = matchPath(rule.from, target.path, target.spelled);

@@ -150,6 +150,7 @@ async function startMapping(): Promise<{ readonly url: string; readonly instance
       { path: '/t/*', to: 'whole', rewrite: [{ from: '/t/{tenant}/*', to: '/*' }], mapPaths: true },
       { path: '/health', to: 'whole' },
       { path: '/files/*', to: 'whole' },
+      { path: '/~ann/*', to: 'whole' },
       { path: '/guarded/*', to: 'whole', forwardAuth: { to: 'below', timeout: '1m' } },
     ],
     services: { below: { urls: [`${instance}/app`] }, whole: { urls: [instance] } },
@@ -204,6 +205,7 @@ test("percent-escapes keep the client's spelling, except letters in the segments
     ['/u/%7e%c3%a4', '/users/%7e%c3%a4'],
     ['/%68ealth', '/health'],
     ['/%66iles/%61', '/files/%61'],
+    ['/%7eann/%7e', '/~ann/%7e'],
     ['/guarded/%61%7e%c3%a4', '/guarded/a%7e%c3%a4'],
   ] as const)
     expect(await responseHeader(url, path, 'x-url')).toBe(expected);
