@@ -35,7 +35,7 @@ test('`kvorum audit` lists who changed what, and can be filtered by key', async 
 
   const { stdout } = await kvorum('audit --machine kv --since 1h');
   expect(stdout).toMatch(
-    /^TIME +USER +ADDRESS +CHANGE\n(20\S+Z +ann +127\.0\.0\.1 +kv (put|delete) [ab]\n){3}$/,
+    /^TIME +REVISION +USER +ADDRESS +CHANGE\n(20\S+Z +\d+ +ann +127\.0\.0\.1 +kv (put|delete) [ab]\n){3}$/,
   );
   const { stdout: json } = await kvorum('audit b --json');
   expect(JSON.parse(json)).toMatchObject({ user: 'ann', command: 'kv put', changes: [{ key: 'b' }] });
@@ -67,4 +67,21 @@ test('a change that every node reports is listed once', async () => {
     expect(status).toBe(0);
     return stdout.split('\n').length === 2 || undefined;
   });
+});
+
+test('`kvorum audit` shows locks and queues by their names', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  await cluster.startNode(1, { directory: temporaryDirectory() });
+  await cluster.leader();
+  const kvorum = (...words: string[]): Promise<Ended> => run(words, { endpoints: [cluster.address(1)] });
+  for (const words of [
+    ['auth', 'observe'],
+    ['lock', 'jobs/nightly', '--', process.execPath, '--version'],
+    ['queue', 'send', 'mails', 'hello'],
+  ])
+    expect(await kvorum(...words)).toMatchObject({ status: 0 });
+  expect((await kvorum('audit')).stdout).toMatch(
+    /kvorum-lock hold jobs\/nightly\n.*kvorum-queue send mails\n/s,
+  );
+  expect((await kvorum('audit', '--summary')).stdout).toMatch(/kvorum-lock hold jobs\/\* /);
 });

@@ -178,6 +178,10 @@ test('a workflow is found, repaired, cancelled and deleted by the ID that its se
   expect(await kvorum('signal', 'order', 'order-42', 'other')).toMatchObject({ status: 0 });
   expect(await kvorum('cancel', 'order', 'order-42', '--reason', 'too late')).toMatchObject({ status: 0 });
   await reaches('cancelled');
+  expect((await kvorum('show', 'order', 'order-42')).stdout).toMatch(/^packed +cancelled /m);
+  expect((await kvorum('history', 'order', '--json')).stdout).toContain(
+    '"name":"packed","state":"cancelled"',
+  );
   expect(await kvorum('cancel', 'order', 'order-42')).toMatchObject({ status: 1 });
   expect((await kvorum('history', 'order', '--state', 'cancelled')).stdout).toMatch(
     /order-42 +charge \(undone\), mail/,

@@ -286,6 +286,7 @@ async function writeAll(task: Import, total: number | undefined): Promise<Counts
     const fatal = failures.find(({ error }) => task.flags.continue !== true || !REFUSALS.has(error.code));
     if (fatal !== undefined) throw refusedLines(fatal.error, failures, counts, lastLine);
     const skipped = [...errors, ...failures.map(({ line, error }) => `line ${line}: ${error.message}`)];
+    skipped.sort((a, b) => lineOf(a) - lineOf(b));
     for (const each of skipped) printStderr(`skipped ${printable(each)}`);
     counts.skipped += skipped.length;
     progress(
@@ -311,6 +312,10 @@ async function write(task: Import, document: ReadDocument['document'], counts: C
 function extentOf({ imported }: Counts, lastLine: number): string {
   if (imported === 0) return 'nothing was imported';
   return `the import stopped after line ${lastLine}, with ${plural(imported, 'document')} imported`;
+}
+
+function lineOf(error: string): number {
+  return Number(/^line (\d+)/.exec(error)?.[1]);
 }
 
 function invalidLines(extent: string, errors: readonly string[], outcome: StoreError['outcome']): Error {

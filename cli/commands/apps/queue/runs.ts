@@ -25,7 +25,15 @@ import {
   toLine,
 } from '../../../output/output.ts';
 import { storedCell } from '../../../output/stored-cell.ts';
-import { dateOf, failureJson, formatOptionalTime, printColumns, showQueue, stepsJson } from './list.ts';
+import {
+  dateOf,
+  failureJson,
+  formatOptionalTime,
+  printColumns,
+  showQueue,
+  type ShownStep,
+  stepsJson,
+} from './list.ts';
 
 export const ID_HELP = 'id of the message, or the ID that its sender has chosen';
 
@@ -97,6 +105,16 @@ function withoutResults(job: Job): Job {
 /** What messages and finished runs have in common. */
 type Job = Pick<RunRecord, 'id' | 'state' | 'attempts' | 'sentWallMs'> & Partial<RunRecord>;
 
+/** Returns the steps of a job. A wait is cancelled once the job has ended or given up. */
+function stepsOf({ steps = [], endedWallMs }: Job): readonly ShownStep[] {
+  const wallMs = steps.find(({ state }) => state === 'gave-up')?.wallMs ?? endedWallMs;
+  if (wallMs === undefined) return steps;
+  return steps.map((step) => {
+    const { untilWallMs: _, ...wait } = step;
+    return step.state === 'waiting' ? { ...wait, state: 'cancelled', wallMs } : step;
+  });
+}
+
 function runJson(job: Job): object {
   const { id, customId, state, attempts, reason, input, result, notUndone } = job;
   const times = { sentAt: dateOf(job.sentWallMs), endedAt: dateOf(job.endedWallMs) };
@@ -112,7 +130,7 @@ function runJson(job: Job): object {
     reason,
     failure,
     notUndone: notUndone?.length === 0 ? undefined : notUndone,
-    steps: job.steps?.length === 0 ? undefined : stepsJson(job.steps),
+    steps: job.steps?.length === 0 ? undefined : stepsJson(job.steps && stepsOf(job)),
   };
 }
 
@@ -171,12 +189,12 @@ function printJob(job: Job, message: ListedMessage | undefined): void {
     ['FIELD', 'VALUE'],
     rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]])),
   );
-  printSteps(job.steps ?? []);
+  printSteps(stepsOf(job));
   const { stack } = job.failure ?? {};
   if (stack !== undefined) print(`\n${stack.split('\n').map(textCell).join('\n')}`);
 }
 
-function printSteps(steps: RunRecord['steps']): void {
+function printSteps(steps: readonly ShownStep[]): void {
   if (steps.length === 0) return;
   print('');
   printColumns(

@@ -1,4 +1,6 @@
 import { type Command, Option } from 'commander';
+import { QUEUES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
+import { LOCKS } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { ChangeBursts } from '../../../../src/lib/text/change-bursts.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { AuditFilter } from '../../../../src/node/audit/audit-filter.ts';
@@ -71,7 +73,7 @@ async function summarize(
   const bursts = new ChangeBursts();
   for await (const { time, user, command, changes, more = 0, revision } of entries) {
     // A key counts by its first segment, which for a document is its collection.
-    const texts = changes.map((change) =>
+    const texts = byName(changes).map((change) =>
       describeChange({ ...change, key: `${/^[^/]*\//.exec(change.key)?.[0] ?? ''}*` }),
     );
     for (const [at, text] of (texts.length === 0 ? [command] : texts).entries())
@@ -115,7 +117,8 @@ function rowsOf({
   more,
   revision,
 }: AuditEntry): readonly (readonly string[])[] {
-  const texts = changes.length === 0 ? [command] : changes.map(describeChange);
+  const named = byName(changes);
+  const texts = named.length === 0 ? [command] : named.map(describeChange);
   if (more !== undefined) texts.push(`and ${more} more`);
   const who = actor === undefined ? user : `${actor} by ${user}`;
   return texts.map((text, n) =>
@@ -123,6 +126,15 @@ function rowsOf({
       ? [formatTimestamp(Date.parse(time)), String(revision), who, address, text]
       : ['', '', '', '', text],
   );
+}
+
+/** Removes the letter before the name of a lock or queue, and omits the events that only notify a waiting client. */
+function byName(changes: readonly AuditedKey[]): readonly AuditedKey[] {
+  return changes.flatMap((change) => {
+    const { machine, key } = change;
+    if (machine !== LOCKS && machine !== QUEUES) return change;
+    return key.startsWith(machine === LOCKS ? 'l' : 'w') ? [] : { ...change, key: key.slice(1) };
+  });
 }
 
 function describeChange({ machine, kind, key }: AuditedKey): string {

@@ -178,4 +178,5 @@ test('invalid and refused lines are named, and --continue imports the others', a
     /3 lines skipped; 3 documents imported/,
   ])
     expect(stderr).toMatch(text);
+  expect(stderr.match(/(?<=^skipped line )\d+/gm)).toEqual(['5', '6', '7']);
 });
