@@ -45,13 +45,7 @@ const ENTRIES = {
 };
 
 /** External modules: the dependencies that npm installs, and optional dependencies of the bundled packages. */
-const OUTSIDE = [
-  /^node:/,
-  /^(level|@node-rs|sorted-btree)\b/,
-  'msgpackr-extract',
-  'bufferutil',
-  'utf-8-validate',
-];
+const OUTSIDE = [/^node:/, /^(level|@node-rs)\b/, 'msgpackr-extract', 'bufferutil', 'utf-8-validate'];
 
 /** Exports of src/lib/process/node-globals.ts that replace the globals of the same name, also in the bundled packages. */
 const TIMERS = [

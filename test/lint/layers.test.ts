@@ -90,7 +90,6 @@ test.each([
   ['src/wire/frames.ts', "import type { Machine } from '../core/machine/machine.ts';"],
   ['src/wire/frames.ts', "import { type Machine, type Parsed } from '../core/machine/machine.ts';"],
   ['src/client/bytes.ts', "import { KEY_BYTES_MAX } from '../core/machine/kv/kv-limits.ts';"],
-  ['src/core/records/record-order.ts', "import BTree from 'sorted-btree/extended/bulkLoad.js';"],
 ])('%s is allowed: %s', (path, source) => {
   expect(importsOf(path, source)).toHaveLength(1);
   expect(wrongImports(path, source)).toEqual([]);

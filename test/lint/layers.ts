@@ -23,7 +23,7 @@ export const LAYERS: readonly Layer[] = [
   { path: 'src/lib/text', imports: ['src/lib/base'], deterministic: true },
   { path: 'src/lib/metrics', imports: ['src/lib/base', 'src/lib/text'], deterministic: true },
   { path: 'src/core', imports: PURE_LIB, deterministic: true },
-  { path: 'src/core/records', imports: PURE_LIB, packages: ['sorted-btree'], deterministic: true },
+  { path: 'src/core/records', imports: PURE_LIB, deterministic: true },
   { path: 'src/core/raft', imports: PURE_LIB, deterministic: true },
   { path: 'src/core/machine', imports: [...PURE_LIB, 'src/core/records'], deterministic: true },
   { path: 'src/wire', imports: ['src/lib', 'src/core/raft'], declarations: true, deterministic: true },

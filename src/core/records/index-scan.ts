@@ -2,8 +2,8 @@ import { assert, present } from '../../lib/base/assert.ts';
 import type { ByteRange } from '../../lib/base/byte-range.ts';
 import { hashOfBytes, hashPrefix } from '../../lib/base/hash.ts';
 import { MsgpackCursor } from '../../lib/base/msgpack-cursor.ts';
-import type { RowTree } from './record-order.ts';
 import { NO_ROW, type RecordTable, type Row } from './record-table.ts';
+import type { RowTree } from './row-tree.ts';
 import type { RowReader } from './space-view.ts';
 
 /**
@@ -35,53 +35,102 @@ const CURSOR = new MsgpackCursor();
  * Finds the records that index entries refer to. Unlike `range` and `get`, it creates no string for a key, prefetches
  * the records together, and leaves the cache of decoded values alone.
  */
-export function scanIndex<T>(
-  tree: RowTree,
-  table: RecordTable,
-  reader: RowReader,
-  options: IndexScanOptions,
-): ScannedRecords<T> {
-  const { prefix } = options;
-  const entries = rowsOf(tree, table, options);
-  const lengths = entries.map((row) => {
-    const packed = reader.placeOf(row);
-    return packed === undefined ? (reader.valueOf(row) as number) : CURSOR.seek(packed).readNumber();
-  });
+export class IndexScanner {
+  readonly #table: RecordTable;
+  readonly #reader: RowReader;
+  /** For each entry's row, the row where its record was last found. A link is checked before use, so no write must update it. */
+  #links: Int32Array = new Int32Array();
+
+  constructor(table: RecordTable, reader: RowReader) {
+    this.#table = table;
+    this.#reader = reader;
+  }
+
+  scan<T>(tree: RowTree, options: IndexScanOptions): ScannedRecords<T> {
+    const [table, reader] = [this.#table, this.#reader];
+    const entries = rowsOf(tree, table, options);
+    const records = this.#recordsOf(entries, options.prefix);
+    return {
+      length: entries.length,
+      keyAt: (at) => table.keyOf(present(entries[at], 'the scan has this entry')),
+      valueAt: (at) => reader.valueOf(present(records[at], 'the scan has this record')) as T,
+      packedAt: (at) => reader.placeOf(present(records[at], 'the scan has this record')),
+    };
+  }
+
+  #recordsOf(entries: readonly Row[], prefix: string): readonly Row[] {
+    const table = this.#table;
+    if (this.#links.length < table.rows) {
+      const links = new Int32Array(table.rows + (table.rows >> 2));
+      links.set(this.#links);
+      this.#links = links;
+    }
+    const records = entries.map((entry) => this.#links[entry] ?? 0);
+    table.prefetch(entries);
+    table.prefetch(records);
+    const unlinked: number[] = [];
+    const suffixes = entries.map((entry, at) => {
+      const suffix = this.#suffixOf(entry);
+      const record = records[at] ?? 0;
+      if (!table.isLive(record) || !isKey(table.keyBytesOf(record), prefix, suffix)) unlinked.push(at);
+      return suffix;
+    });
+    if (unlinked.length === 0) return records;
+    const found = find(
+      table,
+      prefix,
+      unlinked.map((at) => present(suffixes[at], 'an entry has a suffix')),
+    );
+    for (const [place, at] of unlinked.entries())
+      records[at] = this.#links[entries[at] ?? 0] = found[place] ?? NO_ROW;
+    return records;
+  }
+
+  /** Returns the end of an entry's key, which is its record's key without the prefix. */
+  #suffixOf(entry: Row): ByteRange {
+    const packed = this.#reader.placeOf(entry);
+    const length =
+      packed === undefined ? (this.#reader.valueOf(entry) as number) : CURSOR.seek(packed).readNumber();
+    const { bytes, to } = this.#table.keyBytesOf(entry);
+    return { bytes, from: to - length, to };
+  }
+}
+
+function isKey({ bytes, from, to }: ByteRange, prefix: string, suffix: ByteRange): boolean {
+  const start = from + prefix.length;
+  if (to - start !== suffix.to - suffix.from) return false;
+  for (let at = 0; at < to - start; at++)
+    if (bytes[start + at] !== suffix.bytes[suffix.from + at]) return false;
+  for (let at = 0; at < prefix.length; at++) if (bytes[from + at] !== prefix.charCodeAt(at)) return false;
+  return true;
+}
+
+/** Looks up the rows of the keys that consist of the prefix and each suffix. */
+function find(table: RecordTable, prefix: string, suffixes: readonly ByteRange[]): readonly Row[] {
   const prefixHash = hashPrefix(prefix);
-  const hashes = new Int32Array(entries.length);
-  entries.forEach((row, at) => {
-    const { bytes, to } = table.keyBytesOf(row);
-    hashes[at] = hashOfBytes(bytes, to - (lengths[at] ?? 0), to, prefixHash);
-  });
+  const hashes = new Int32Array(
+    suffixes.map(({ bytes, from, to }) => hashOfBytes(bytes, from, to, prefixHash)),
+  );
   table.lookAhead(hashes);
-  const key = new Uint8Array(prefix.length + Math.max(0, ...lengths));
+  const key = new Uint8Array(prefix.length + Math.max(...suffixes.map(({ from, to }) => to - from)));
   for (let at = 0; at < prefix.length; at++) key[at] = prefix.charCodeAt(at);
-  const entryAt = (at: number): Row => present(entries[at], 'the scan has this entry');
-  const recordAt = (at: number): Row => {
-    const { bytes, to } = table.keyBytesOf(entryAt(at));
+  return suffixes.map(({ bytes, from, to }, at) => {
     let end = prefix.length;
-    for (let byte = to - (lengths[at] ?? 0); byte < to; byte++) key[end++] = bytes[byte] ?? 0;
+    for (let byte = from; byte < to; byte++) key[end++] = bytes[byte] ?? 0;
     const row = table.findBytes({ bytes: key, from: 0, to: end }, hashes[at] ?? 0);
     assert(row !== NO_ROW && table.isThere(row), 'an index entry has its record');
     return row;
-  };
-  return {
-    length: entries.length,
-    keyAt: (at) => table.keyOf(entryAt(at)),
-    valueAt: (at) => reader.valueOf(recordAt(at)) as T,
-    packedAt: (at) => reader.placeOf(recordAt(at)),
-  };
+  });
 }
 
 function rowsOf(tree: RowTree, table: RecordTable, { from, to, limit, reverse }: IndexScanOptions): Row[] {
   const rows: Row[] = [];
-  if (tree.size === 0 || to <= from) return rows;
-  const all = reverse ? tree.entriesReversed(table.probe(to), undefined, true) : tree.keys(table.probe(from));
-  const end = table.probe(reverse ? from : to);
-  for (const found of all) {
-    const row = typeof found === 'number' ? found : found[0];
-    if (rows.length === limit || table.compare(row, end) < 0 === reverse) break;
-    rows.push(row);
-  }
+  if (to <= from) return rows;
+  const cursor = reverse ? tree.cursor(to, -1) : tree.cursor(from, 1);
+  for (let row = cursor.next(); row !== NO_ROW && rows.length < limit; row = cursor.next()) rows.push(row);
+  // A full page is usually within the range, which its last key shows.
+  const last = rows.at(-1);
+  if (last !== undefined && table.compareKey(last, reverse ? from : to) < 0 === reverse)
+    rows.length = tree.count(from, to);
   return rows;
 }

@@ -1,22 +1,7 @@
-import sortedBTree from 'sorted-btree';
-import bulk from 'sorted-btree/extended/bulkLoad.js';
 import { present } from '../../lib/base/assert.ts';
 import { IN_BACKLOG, IN_ORDER, type RecordTable, type Row } from './record-table.ts';
 import { sortRows } from './row-sort.ts';
-
-type BTree = InstanceType<typeof sortedBTree.default<Row, undefined>>;
-
-/** The rows of the table in key order: the part of the B-tree's interface that readers use. */
-export interface RowTree {
-  readonly size: number;
-  keys(first?: Row): IterableIterator<Row>;
-  entriesReversed(
-    highest?: Row,
-    reused?: undefined,
-    skipHighest?: boolean,
-  ): IterableIterator<[Row, undefined]>;
-  getPairOrNextHigher(row: Row): [Row, undefined] | undefined;
-}
+import { RowTree } from './row-tree.ts';
 
 /** Rows that are not in the tree yet, in the order in which they were added. */
 interface Backlog {
@@ -25,10 +10,8 @@ interface Backlog {
   head: number;
 }
 
-/** Maximum number of rows in a B-tree node. The library's default, half of this, takes a third more heap for 1M rows. */
-const NODE_ROWS_MAX = 64;
 /**
- * Maximum backlog of rows awaiting insertion into the B-tree. Above it, each new row triggers the insertion of an
+ * Maximum backlog of rows awaiting insertion into the B+ tree. Above it, each new row triggers the insertion of an
  * older one, so that the first range read after many puts waits a few milliseconds at most.
  */
 const BACKLOG_ROWS_MAX = 4_096;
@@ -36,12 +19,12 @@ const NONE: Uint8Array = new Uint8Array();
 const FIRST_ROWS = 16;
 
 /**
- * The sorted index of a space's records by key. Changes of values do not affect it. The B-tree is updated lazily, when
+ * The sorted index of a space's records by key. Changes of values do not affect it. The B+ tree is updated lazily, when
  * a caller needs the order, so a record that is added and deleted before then is never inserted.
  */
 export class RecordOrder {
   readonly #table: RecordTable;
-  #tree: BTree;
+  #tree: RowTree;
   /** 1 for each loaded row that is not in the tree yet. */
   #loaded: Uint8Array = NONE;
   /** Number of loaded rows that are not in the tree yet. */
@@ -51,15 +34,12 @@ export class RecordOrder {
   /** Number of rows in all backlogs. */
   #backlogRows = 0;
 
-  /** Whether the tree is being built from sorted rows, which it need not compare. */
-  #isBuilding = false;
-
   constructor(table: RecordTable) {
     this.#table = table;
-    this.#tree = new sortedBTree.default<Row, undefined>(undefined, this.#compare, NODE_ROWS_MAX);
+    this.#tree = new RowTree(table);
   }
 
-  /** Queues the row of a newly added record for insertion into the B-tree. */
+  /** Queues the row of a newly added record for insertion into the B+ tree. */
   came(row: Row, key: string): void {
     if (this.#table.has(row, IN_BACKLOG)) return;
     this.#table.mark(row, IN_BACKLOG);
@@ -75,7 +55,7 @@ export class RecordOrder {
   add(row: Row): void {
     this.#table.mark(row, IN_ORDER);
     if (this.#tree.size > 0) {
-      this.#tree.set(row, undefined);
+      this.#tree.add(row);
       return;
     }
     if (row >= this.#loaded.length) this.#growLoaded(row);
@@ -111,16 +91,10 @@ export class RecordOrder {
     return this.#settled().clone();
   }
 
-  readonly #compare = (left: Row, right: Row): number =>
-    this.#isBuilding ? -1 : this.#table.compare(left, right);
-
   /** Returns the tree, after adding the loaded rows. */
-  #settled(): BTree {
+  #settled(): RowTree {
     if (this.#loadedRows === 0) return this.#tree;
-    const sorted = this.#sortedLoaded();
-    this.#isBuilding = true;
-    this.#tree = bulk.bulkLoad(asSliceable(sorted), noValues(sorted.length), NODE_ROWS_MAX, this.#compare, 1);
-    this.#isBuilding = false;
+    this.#tree = RowTree.ofSorted(this.#table, this.#sortedLoaded());
     this.#loaded = NONE;
     this.#loadedRows = 0;
     return this.#tree;
@@ -163,26 +137,8 @@ export class RecordOrder {
     table.unmark(row, IN_BACKLOG);
     if (!table.isThere(row) || table.has(row, IN_ORDER)) return;
     table.mark(row, IN_ORDER);
-    this.#settled().set(row, undefined);
+    this.#settled().add(row);
   }
-}
-
-/**
- * Wraps `rows` so that `bulkLoad` can use it like an array: `slice` creates each B-tree node's array on demand. A real
- * array of all rows would briefly take several megabytes.
- */
-function asSliceable(rows: Int32Array): Row[] {
-  const some: Row[] = [];
-  const slice = (from: number, to: number): Row[] => {
-    for (let at = from; at < to; at++) some[at - from] = rows[at] ?? 0;
-    return some.slice(0, to - from);
-  };
-  return Object.assign(rows, { slice }) as unknown as Row[];
-}
-
-/** Emulates an array of `length` undefined values, so that the B-tree's nodes allocate no arrays for values. */
-function noValues(length: number): undefined[] {
-  return { length, slice: () => undefined } as unknown as undefined[];
 }
 
 /** First character of the key; -1 for the empty key, which comes before all others. */

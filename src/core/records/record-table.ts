@@ -26,8 +26,6 @@ export const VIEWED = 32;
 export type Row = number;
 
 export const NO_ROW: Row = -1;
-/** Pseudo-row that stands for the key last passed to `probe`, so that a search key can be compared with real rows. */
-export const PROBE: Row = -2;
 
 const FIRST_ROWS = 16;
 const SLOT_WORDS = 2;
@@ -76,7 +74,6 @@ export class RecordTable {
   #swept = 0;
   /** Row count that was passed to `expect`, rounded to a power of two. */
   #expected = 0;
-  #probed = '';
 
   constructor(chunks: RecordChunks) {
     this.#chunks = chunks;
@@ -85,12 +82,6 @@ export class RecordTable {
   /** Sets a capacity hint: the expected maximum number of rows. The actual number may be far lower, or higher. */
   expect(rows: number): void {
     this.#expected = powerOfTwo(rows);
-  }
-
-  /** Returns the pseudo-row `PROBE`, which stands for `key` in comparisons until the next call. */
-  probe(key: string): Row {
-    this.#probed = key;
-    return PROBE;
   }
 
   find(key: string): Row {
@@ -120,6 +111,11 @@ export class RecordTable {
   lookAhead(hashes: Int32Array): void {
     const rows = new Int32Array(hashes.length);
     for (let at = 0; at < rows.length; at++) rows[at] = this.#firstWith(hashes[at] ?? 0);
+    this.prefetch(rows);
+  }
+
+  /** Prefetches rows and their chunks. NO_ROW and free rows are skipped. */
+  prefetch(rows: ArrayLike<Row>): void {
     for (let at = 0; at < rows.length; at++) this.#touch(rows[at] ?? NO_ROW);
   }
 
@@ -171,7 +167,6 @@ export class RecordTable {
   }
 
   keyOf(row: Row): string {
-    if (row === PROBE) return this.#probed;
     return this.#chunks.textOf(this.pieceOf(row));
   }
 
@@ -195,10 +190,12 @@ export class RecordTable {
 
   /** Compares the keys of two rows: negative if the key of `left` sorts first, positive if last, 0 if equal. */
   compare(left: Row, right: Row): number {
-    if (left === PROBE)
-      return right === PROBE ? 0 : 0 - this.#chunks.compareText(this.pieceOf(right), this.#probed);
-    if (right === PROBE) return this.#chunks.compareText(this.pieceOf(left), this.#probed);
     return this.#chunks.compare(this.pieceOf(left), this.pieceOf(right));
+  }
+
+  /** Like `compare`, for a text that may contain any characters. */
+  compareKey(row: Row, key: string): number {
+    return this.#chunks.compareText(this.pieceOf(row), key);
   }
 
   /** Passes the row's key to `numbers`, in preparation for a radix sort; see `KeyNumbers`. */

@@ -4,7 +4,7 @@ import { describeThrown } from '../../lib/base/describe-thrown.ts';
 import type { EventLog } from '../../node/event-log.ts';
 
 /** The libraries that npm installs for Kvorum, with their dependencies. */
-const LIBRARIES = /node_modules[\\/](?:(?:classic-|abstract-)?level|level-\w+|sorted-btree|@node-rs)[\\/]/;
+const LIBRARIES = /node_modules[\\/](?:(?:classic-|abstract-)?level|level-\w+|@node-rs)[\\/]/;
 /** A line of a stack trace that names a file: not Node.js itself, and not a built-in function. */
 const FILE_FRAME = /^\s+at (?:.*? \(|async )?((?:file:\/\/|\/|[A-Za-z]:\\).*):\d+:\d+\)?$/gm;
 

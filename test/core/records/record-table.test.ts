@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordChunks } from '../../../src/core/records/record-chunks.ts';
-import { NO_ROW, PROBE, RecordTable, type Row } from '../../../src/core/records/record-table.ts';
+import { NO_ROW, RecordTable, type Row } from '../../../src/core/records/record-table.ts';
 import { binaryBytes, byteOrder } from '../../../src/lib/base/binary-string.ts';
 import { allOf } from '../../../src/lib/base/byte-range.ts';
 import { hashOf } from '../../../src/lib/base/hash.ts';
@@ -46,14 +46,7 @@ test('a key is found until it is removed', () => {
         expect(table.hashOf(row)).toBe(hashOf(key));
         for (const [other, otherRow] of rows) {
           expect(Math.sign(table.compare(row, otherRow))).toBe(byteOrder(key, other));
-          const [before, behind] = [
-            table.compare(table.probe(key), otherRow),
-            table.compare(otherRow, PROBE),
-          ];
-          expect([Math.sign(before), Math.sign(behind)]).toEqual([
-            byteOrder(key, other),
-            byteOrder(other, key),
-          ]);
+          expect(Math.sign(table.compareKey(row, other))).toBe(byteOrder(key, other));
         }
       }
     }),

@@ -1,0 +1,142 @@
+import { binaryText } from '../../lib/base/binary-string.ts';
+import type { RecordTable, Row } from './record-table.ts';
+
+/** Maximum number of rows in a leaf. */
+export const LEAF_ROWS = 128;
+const HEAD_BYTES = 4;
+/** Flips the highest bit, so that heads compare as signed numbers. */
+const SIGN = 1 << 31;
+
+/**
+ * A leaf of a `RowTree`, with abbreviated keys: it holds the prefix that its keys share, and for each row the next four
+ * bytes of its key (its head). A search reads only the keys whose head equals that of the wanted key.
+ */
+export class RowLeaf {
+  /** The tree that may change this node. */
+  readonly owner: object;
+  size = 0;
+  /** The heads, and from `LEAF_ROWS` on the rows. */
+  readonly #cells: Int32Array = new Int32Array(2 * LEAF_ROWS);
+  /** Undefined until a search has computed it, and the heads. */
+  #prefix: string | undefined;
+
+  constructor(owner: object, rows?: Int32Array) {
+    this.owner = owner;
+    if (rows !== undefined) this.append(rows);
+  }
+
+  /** The rows in order. Valid until the leaf changes. */
+  get rows(): Int32Array {
+    return this.#cells.subarray(LEAF_ROWS, LEAF_ROWS + this.size);
+  }
+
+  rowAt(place: number): Row {
+    return this.#cells[LEAF_ROWS + place] ?? 0;
+  }
+
+  copy(owner: object): RowLeaf {
+    const leaf = new RowLeaf(owner);
+    leaf.#cells.set(this.#cells);
+    leaf.#prefix = this.#prefix;
+    leaf.size = this.size;
+    return leaf;
+  }
+
+  /** Returns the number of rows before a key. */
+  rank(key: string, table: RecordTable): number {
+    if (this.size === 0) return 0;
+    const prefix = this.#prefix ?? this.#abbreviate(table);
+    if (!startsWith(key, prefix)) return key < prefix ? 0 : this.size;
+    const head = headOf(key, prefix.length);
+    let low = 0;
+    for (let high = this.size; low < high;) {
+      const middle = (low + high) >>> 1;
+      const other = this.#cells[middle] ?? 0;
+      if (other < head || (other === head && table.compareKey(this.rowAt(middle), key) < 0)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  insert(place: number, row: Row, key: string): void {
+    const cells = this.#cells;
+    const size = this.size++;
+    if (place < size) {
+      cells.copyWithin(place + 1, place, size);
+      cells.copyWithin(LEAF_ROWS + place + 1, LEAF_ROWS + place, LEAF_ROWS + size);
+    }
+    cells[LEAF_ROWS + place] = row;
+    if (this.#prefix !== undefined && startsWith(key, this.#prefix))
+      cells[place] = headOf(key, this.#prefix.length);
+    else this.#prefix = undefined;
+  }
+
+  /** Removes a row that is in this leaf. */
+  remove(row: Row): void {
+    const cells = this.#cells;
+    const place = cells.indexOf(row, LEAF_ROWS) - LEAF_ROWS;
+    cells.copyWithin(place, place + 1, this.size);
+    cells.copyWithin(LEAF_ROWS + place, LEAF_ROWS + place + 1, LEAF_ROWS + this.size);
+    this.size--;
+  }
+
+  /** Adds rows that follow those of this leaf. */
+  append(rows: Int32Array): void {
+    if (rows.length === 0) return;
+    this.#cells.set(rows, LEAF_ROWS + this.size);
+    this.size += rows.length;
+    this.#prefix = undefined;
+  }
+
+  /** Moves the rows from a place on to a new leaf. */
+  split(place: number): RowLeaf {
+    const right = new RowLeaf(this.owner, this.rows.subarray(place));
+    this.size = place;
+    // Fewer keys may share a longer prefix.
+    this.#prefix = undefined;
+    return right;
+  }
+
+  #abbreviate(table: RecordTable): string {
+    const prefix = keyStart(table, this.rowAt(0), this.rowAt(this.size - 1), 0);
+    for (let place = 0; place < this.size; place++) {
+      const { bytes, from, to } = table.keyBytesOf(this.rowAt(place));
+      let head = 0;
+      for (let at = from + prefix.length, end = at + HEAD_BYTES; at < end; at++)
+        head = (head << 8) | (at < to ? (bytes[at] ?? 0) : 0);
+      this.#cells[place] = head ^ SIGN;
+    }
+    this.#prefix = prefix;
+    return prefix;
+  }
+}
+
+/** Returns the start of the key of `row`: what it shares with the key of `other`, and `more` bytes. */
+export function keyStart(table: RecordTable, other: Row, row: Row, more: number): string {
+  const left = table.keyBytesOf(other);
+  const { bytes, from, to } = table.keyBytesOf(row);
+  const length = Math.min(left.to - left.from, to - from);
+  let shared = 0;
+  while (shared < length && left.bytes[left.from + shared] === bytes[from + shared]) shared++;
+  return binaryText(bytes, from, from + shared + more);
+}
+
+/** `String.startsWith` takes longer for the short texts here. */
+function startsWith(key: string, prefix: string): boolean {
+  if (key.length < prefix.length) return false;
+  for (let at = prefix.length - 1; at >= 0; at--)
+    if (key.charCodeAt(at) !== prefix.charCodeAt(at)) return false;
+  return true;
+}
+
+/** A bound of a range may have a character above one byte, from which on it sorts after all bytes. */
+function headOf(key: string, from: number): number {
+  let head = 0;
+  let floor = 0;
+  for (let at = from; at < from + HEAD_BYTES; at++) {
+    const code = at < key.length ? key.charCodeAt(at) : 0;
+    if (code > 0xff) floor = 0xff;
+    head = (head << 8) | (code & 0xff) | floor;
+  }
+  return head ^ SIGN;
+}
