@@ -4,9 +4,10 @@
  */
 import { types } from 'node:util';
 import { isObject, isRecord } from '../base/is-object.ts';
+import { formatUsualDate, parseDate } from './iso-date.ts';
 
 const READERS = new Map<string, (content: never) => unknown>([
-  ['$date', (text: string | null) => new Date(text ?? Number.NaN)],
+  ['$date', parseDate],
   ['$bytes', (text: string) => new Uint8Array(Buffer.from(text, 'base64'))],
   ['$bigint', (text: string) => BigInt(text)],
   ['$number', (text: string) => Number(text)],
@@ -15,6 +16,12 @@ const READERS = new Map<string, (content: never) => unknown>([
   // Escapes an ordinary object that looks like a tagged value.
   ['$object', (entries: readonly [string, unknown][]) => Object.fromEntries(entries)],
 ]);
+/** Depth up to which `plainJson` follows a value. A deeper one may contain itself. */
+const PLAIN_DEPTH_MAX = 8;
+/** Text that JSON writes without escapes. */
+const UNESCAPED = /^[ !#-[\]-\ud7ff]*$/;
+/** Length from which `JSON.stringify` is faster for a text. */
+const SHORT_MAX = 64;
 
 /**
  * Serializes a value like `JSON.stringify`, but preserves `Date`, `Uint8Array`, `bigint`, `Map`, `Set` and numbers that
@@ -23,6 +30,48 @@ const READERS = new Map<string, (content: never) => unknown>([
  * @throws TypeError if the value contains itself
  */
 export function toTypedJson(value: unknown): string {
+  return plainJson(value, 0) ?? anyJson(value);
+}
+
+/** The fast path for plain data and dates, since a replacer is slow. Returns undefined for any other value. */
+function plainJson(value: unknown, depth: number): string | undefined {
+  if (typeof value === 'string')
+    return value.length < SHORT_MAX && UNESCAPED.test(value) ? `"${value}"` : JSON.stringify(value);
+  if (typeof value === 'boolean' || value === null || Number.isFinite(value)) return String(value);
+  if (!isObject(value) || depth === PLAIN_DEPTH_MAX) return undefined;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Date.prototype) {
+    const text = types.isDate(value) ? formatUsualDate(value) : undefined;
+    return text && `{"$date":"${text}"}`;
+  }
+  if (value['toJSON'] !== undefined) return undefined;
+  if (prototype === Array.prototype && Array.isArray(value)) return plainList(value, depth + 1);
+  return prototype === Object.prototype ? plainObject(value, depth + 1) : undefined;
+}
+
+function plainList(items: readonly unknown[], depth: number): string | undefined {
+  let text = '';
+  for (const item of items) {
+    const json = plainJson(item, depth);
+    if (json === undefined) return undefined;
+    text += text === '' ? json : `,${json}`;
+  }
+  return `[${text}]`;
+}
+
+function plainObject(fields: Readonly<Record<string, unknown>>, depth: number): string | undefined {
+  let text = '';
+  for (const name of Object.keys(fields)) {
+    const field = fields[name];
+    if (field === undefined) continue;
+    const json = name.startsWith('$') || !UNESCAPED.test(name) ? undefined : plainJson(field, depth);
+    if (json === undefined) return undefined;
+    text += `${text === '' ? '"' : ',"'}${name}":${json}`;
+  }
+  return `{${text}}`;
+}
+
+function anyJson(value: unknown): string {
   const text: string | undefined = JSON.stringify(value, function (this: Record<string, unknown>, key, json) {
     // `json` is the result of `toJSON`, which has already lost the type of a date or a buffer.
     const original = this[key];
@@ -55,11 +104,22 @@ export function fromTypedJson(text: string): unknown {
 /** Converts the tagged values in the result of `JSON.parse`, in place. This is several times faster than a reviver. */
 export function fromTaggedValue(value: unknown): unknown {
   if (!isObject(value)) return value;
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at++) if (isObject(value[at])) value[at] = fromTaggedValue(value[at]);
+    return value;
+  }
   const fields = value as Record<string, unknown>;
-  const names = Object.keys(fields);
-  for (const name of names) if (isObject(fields[name])) fields[name] = fromTaggedValue(fields[name]);
-  const [tag = ''] = names;
-  const read = names.length === 1 ? READERS.get(tag) : undefined;
+  let count = 0;
+  let tag = '';
+  for (const name in fields) {
+    // Unlike `Object.hasOwn`, V8 removes this call from such a loop.
+    if (!Object.prototype.hasOwnProperty.call(fields, name)) continue;
+    const field = fields[name];
+    if (isObject(field)) fields[name] = fromTaggedValue(field);
+    tag = name;
+    count++;
+  }
+  const read = count === 1 ? READERS.get(tag) : undefined;
   return read === undefined ? value : read(fields[tag] as never);
 }
 
