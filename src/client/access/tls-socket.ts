@@ -1,20 +1,36 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
-import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { connect as connectTls, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { StoreError } from '../../lib/base/errors.ts';
 import { certificateProblem, problemOfDates } from '../../lib/tls/certificate-problem.ts';
 import { type Identity, identityOf } from '../../lib/tls/identity.ts';
 import type { ReloadingTls } from '../../lib/tls/reloading-tls.ts';
 
+/** A node's certificate, and the identity in it. */
+interface NodeCertificate {
+  readonly certificate: X509Certificate;
+  readonly identity: Identity | undefined;
+}
+
+/** Maximum number of parsed certificates that a process keeps. Parsing one takes a sixth of a handshake's time. */
+const PARSED_CERTIFICATES_MAX = 32;
+/** By their SHA-256 fingerprints. Each handshake still verifies its certificate. */
+const PARSED = new Map<string, NodeCertificate>();
+const IDENTITIES = new WeakMap<Socket, Identity | undefined>();
+
 /** Opens a socket to a node, over TLS if `tls` is given. Nothing may be sent until `onceChecked` calls back. */
 export function connectNode(tls: ReloadingTls | undefined, options: TcpNetConnectOpts): Socket {
   if (tls === undefined) return connect(options);
   const { host = 'localhost' } = options;
-  const socket = connectTls({
+  const socket: TLSSocket = connectTls({
     ...options,
     secureContext: tls.context,
     servername: isIP(host) === 0 ? host : '',
-    checkServerIdentity: (_, { raw }) => refusalOf(new X509Certificate(raw), host, tls),
+    checkServerIdentity: (_, presented) => {
+      const node = parsed(presented);
+      IDENTITIES.set(socket, node.identity);
+      return refusalOf(node, host, tls);
+    },
     // Disabled only to get a clearer error: the `secureConnect` handler below closes an unauthorized socket itself.
     rejectUnauthorized: false,
   });
@@ -32,9 +48,18 @@ export function onceChecked(socket: Socket, act: () => void): void {
 
 /** Returns the member identity in a verified certificate; undefined if the certificate names a host, or without TLS. */
 export function memberAt(socket: Socket): Extract<Identity, { readonly kind: 'member' }> | undefined {
-  const certificate = isSecure(socket) ? socket.getPeerX509Certificate() : undefined;
-  const identity = certificate && identityOf(certificate);
+  const identity = IDENTITIES.get(socket);
   return identity?.kind === 'member' ? identity : undefined;
+}
+
+function parsed({ raw, fingerprint256 }: PeerCertificate): NodeCertificate {
+  const known = PARSED.get(fingerprint256);
+  if (known !== undefined) return known;
+  if (PARSED.size >= PARSED_CERTIFICATES_MAX) PARSED.clear();
+  const certificate = new X509Certificate(raw);
+  const node = { certificate, identity: identityOf(certificate) };
+  PARSED.set(fingerprint256, node);
+  return node;
 }
 
 /**
@@ -49,8 +74,12 @@ function isSecure(socket: Socket): socket is TLSSocket {
  * a node may move to another host. The exemption applies only if the user configured the CAs, since any other CA
  * could sign a certificate with a member's name.
  */
-function refusalOf(certificate: X509Certificate, host: string, tls: ReloadingTls): Error | undefined {
-  if (tls.authorities.length > 0 && identityOf(certificate)?.kind === 'member') return undefined;
+function refusalOf(
+  { certificate, identity }: NodeCertificate,
+  host: string,
+  tls: ReloadingTls,
+): Error | undefined {
+  if (tls.authorities.length > 0 && identity?.kind === 'member') return undefined;
   const problem = certificateProblem(certificate, { authorities: [certificate], host });
   return problem === undefined ? undefined : refused(problem);
 }
