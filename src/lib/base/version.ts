@@ -122,6 +122,7 @@ export const SINCE = {
   compressedBackups: 14,
   failedIndexReports: 14,
   headerWildcards: 14,
+  idleSteps: 14,
   largeDocumentTransactions: 14,
   ownRoles: 14,
   verifiedBackups: 14,

@@ -55,6 +55,8 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
    * its share of the store. `stateBytesMax` is 0 while the store is full.
    */
   dueForBudget?(records: ReadRecords, stateBytesMax: number): object | undefined;
+  /** Returns the body of an internal command that does background work on this many records, because no client is writing. */
+  dueWhileIdle?(records: CountedRecords, timeMs: number, recordsMax: number): object | undefined;
   /** Returns the log index after which nodes should retain their entries for the machine; `Infinity` if it needs none. */
   retainsLogAfter?(spaces: ReadSpaces): Index;
 

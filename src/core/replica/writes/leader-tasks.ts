@@ -1,7 +1,8 @@
 import type { Index, Term } from '../../../lib/base/flavor.ts';
 import { SINCE } from '../../../lib/base/version.ts';
+import type { AnyBuiltInMachine } from '../../machine/framework/built-in-machine.ts';
 import type { SetStateLimit, TxnChunk, Upgrade } from '../../machine/framework/internal-command.ts';
-import { readRootState } from '../../machine/framework/root-records.ts';
+import { readRootState, readVersion } from '../../machine/framework/root-records.ts';
 import { DISCARD_CHUNKS, hasStagedChunks } from '../../machine/root/txn/txn-chunks.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
@@ -52,6 +53,8 @@ export interface LeaderTasksOptions extends WriteContext {
 
 /** Interval in ms at which an idle leader logs the time while TTLs run. A leader change delays them by at most this much. */
 const IDLE_CLOCK_MS = 3_000;
+/** Size in records of the first and the largest step of background work in an idle cluster. The largest takes about 20 ms. */
+const IDLE_STEP = { first: 250, max: 2_000 } as const;
 export const NO_TASKS: readonly DueTask[] = [];
 
 /** The table of leader tasks, and their scheduler, which tracks the proposal that each has pending. */
@@ -122,12 +125,16 @@ function maintenanceTasks({ root, maintenance }: LeaderTasksOptions): readonly L
       due: ({ tree }) =>
         machine.dueForBudget?.(tree.space(machine.name), spaceReclaimer.isFull(tree) ? 0 : stateLimit.bytes),
     }));
+  const idleSteps = [...root.builtIn.values()]
+    .filter((machine) => machine.dueWhileIdle !== undefined)
+    .map((machine) => stepWhileIdle(machine, lacksSpace));
   return [
     { due: ({ tree }) => rollout.due(tree) },
     // A migration may grow the records, so it pauses while there is no space. Reads still see the new shape.
     { due: ({ tree }) => (lacksSpace(tree) ? undefined : migrations.due(tree)) },
     ...ofMachines,
     ...budgets,
+    ...idleSteps,
     {
       due: ({ tree, timeMs }) => spaceReclaimer.due(tree, timeMs, maintenance.diskReclaimer.diskSpace),
       onProposed: () => spaceReclaimer.forgetRequest(),
@@ -151,6 +158,21 @@ function maintenanceTasks({ root, maintenance }: LeaderTasksOptions): readonly L
       onProposed: (body) => audits.onProposed(body),
     },
   ];
+}
+
+/** Proposes steps of a machine's background work. Their size doubles for as long as no client writes. */
+function stepWhileIdle(machine: AnyBuiltInMachine, lacksSpace: (tree: RecordTree) => boolean): LeaderTask {
+  let [seen, size] = [0, 0];
+  return {
+    due({ tree, timeMs }) {
+      const { revision } = readRootState(tree);
+      size = revision === seen ? Math.min(Math.max(2 * size, IDLE_STEP.first), IDLE_STEP.max) : 0;
+      seen = revision;
+      if (size === 0 || readVersion(tree) < SINCE.idleSteps) return undefined;
+      const body = machine.dueWhileIdle?.(tree.space(machine.name), timeMs, size);
+      return body === undefined || lacksSpace(tree) ? undefined : body;
+    },
+  };
 }
 
 function raiseVersion({ maintenance, random }: LeaderTasksOptions): LeaderTask<Upgrade> {

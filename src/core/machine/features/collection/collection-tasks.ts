@@ -2,11 +2,12 @@
 
 import { present } from '../../../../lib/base/assert.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
-import { prefixEnd, type ReadRecords, type Records } from '../../../records/records.ts';
+import { type CountedRecords, prefixEnd, type ReadRecords, type Records } from '../../../records/records.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { BACKGROUND_STEP_RECORDS_MAX, STEP_PAUSE_MS } from './collection-limits.ts';
 import {
+  type CollectionRecord,
   documentPrefix,
   type DocumentRecord,
   type DueTask,
@@ -20,12 +21,18 @@ import {
 } from './collection-records.ts';
 import { COLLECTIONS } from './collection-requests.ts';
 import { removeDocument } from './documents.ts';
-import { decodeKey } from './index-keys.ts';
+import { decodeKey, INDEX_END } from './index-keys.ts';
 import { backfillStep, isBuilding, scheduleBackfill, scheduleRemoval } from './indexes.ts';
 
 /** The body of a clock command by which the leader fails the backfills of these collections for lack of space. */
 interface StopBackfills {
   readonly stopBackfills: readonly string[];
+}
+
+/** The body of a clock command by which the leader adds a step of this size to the backfill of a collection. */
+interface AdvanceBackfill {
+  readonly advanceBackfill: string;
+  readonly records: number;
 }
 
 /** Maximum number of tasks that are searched for the next steps of backfills and removals. */
@@ -55,9 +62,47 @@ export function isRemoving(records: ReadRecords, timeMs: number): boolean {
 
 /** Returns the command that stops the backfills which are about to continue; undefined if there are none. */
 export function backfillsToStop(records: ReadRecords, timeMs: number): StopBackfills | undefined {
-  const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
-  const names = tasks.flatMap((task) => (task.kind === 'backfill' ? task.collection : []));
+  const names = backfilledNext(records, timeMs);
   return names.length === 0 ? undefined : { stopBackfills: names };
+}
+
+/** Returns the command for an additional step of a backfill; undefined if none has that many documents left. */
+export function backfillToAdvance(
+  records: CountedRecords,
+  timeMs: number,
+  size: number,
+): AdvanceBackfill | undefined {
+  const name = backfilledNext(records, timeMs).find(
+    (each) => unfinishedAfter(records, readCollection(records, each), size).length > 0,
+  );
+  return name === undefined ? undefined : { advanceBackfill: name, records: size };
+}
+
+/** It leaves the last step to the scheduled task, since an internal command has no events. */
+export function advanceBackfill(tree: RecordTree, body: AdvanceBackfill, at: At): void {
+  const records = tree.space(COLLECTIONS);
+  const collection = readCollection(records, body.advanceBackfill);
+  const indexes = unfinishedAfter(records, collection, body.records);
+  if (collection !== undefined) backfillStep(records, collection, indexes, at, body.records);
+}
+
+/** Returns the names of the collections whose backfill is about to continue. */
+function backfilledNext(records: ReadRecords, timeMs: number): readonly string[] {
+  const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
+  return tasks.flatMap((task) => (task.kind === 'backfill' ? task.collection : []));
+}
+
+/** Returns the indexes whose backfill has more than this many documents left. */
+function unfinishedAfter(
+  records: CountedRecords,
+  collection: CollectionRecord | undefined,
+  documents: number,
+): readonly IndexRecord[] {
+  if (collection === undefined) return [];
+  const prefix = documentPrefix(collection);
+  return collection.indexes.filter(
+    (index) => isBuilding(index) && records.count(prefix + index.next, prefix + INDEX_END) > documents,
+  );
 }
 
 /** Fails the indexes and frees their space, since a paused backfill would keep the store full for all writers. */

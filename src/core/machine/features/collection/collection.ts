@@ -25,7 +25,14 @@ import {
   writeCollection,
 } from './collection-records.ts';
 import { COLLECTION_REQUESTS } from './collection-requests.ts';
-import { backfillsToStop, isRemoving, runDueTasks, stopBackfills } from './collection-tasks.ts';
+import {
+  backfillsToStop,
+  backfillToAdvance,
+  advanceBackfill,
+  isRemoving,
+  runDueTasks,
+  stopBackfills,
+} from './collection-tasks.ts';
 import type {
   CollectionCommand,
   CollectionLimits,
@@ -69,7 +76,8 @@ export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInM
   mayGrow: ({ kind }) => kind === 'write' || kind === 'increment' || kind === 'define',
   compare: areDocumentsUnchanged,
   stepPauseMs: STEP_PAUSE_MS,
-  internalCommands: { stopBackfills },
+  internalCommands: { stopBackfills, advanceBackfill },
+  dueWhileIdle: backfillToAdvance,
   dueWithoutSpace: backfillsToStop,
   pendingRemoval: (records, timeMs) => (isRemoving(records, timeMs) ? 'collections' : undefined),
   watchFilter: (selection) => LiveQueryFilter.of(selection),
