@@ -110,7 +110,8 @@ function withinStep({ indexes }: DefinedCollection, documents: readonly Position
   return end === -1 ? documents : documents.slice(0, end);
 }
 
-function withCount(error: unknown, count: number): unknown {
+/** Returns the error with the number of documents that were written before it. */
+export function withCount(error: unknown, count: number): unknown {
   if (!(error instanceof StoreError) || count === 0) {
     if (isObject(error) && !('count' in error)) Reflect.set(error, 'count', count);
     return error;

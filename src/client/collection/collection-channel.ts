@@ -19,6 +19,7 @@ import { pickOptions, CALL_OPTIONS } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
+import type { Operation } from '../txn/operations.ts';
 import { accepted, isCollectionRefusal, KEY_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection } from './define-collection.ts';
 import { ttlOf } from './document-shape.ts';
@@ -130,6 +131,22 @@ export class CollectionChannel {
     this.#id = written.id;
     this.reportFailedIndexes(written);
     return { created: written.created, revision };
+  }
+
+  /** Returns a command as an operation of `Client.txn`. */
+  operation<Result>(
+    command: CollectionCommand,
+    shape: (result: CollectionResult) => Result,
+  ): Operation<Result> {
+    const body = command.kind === 'write' ? { definition: this.definition, ...command } : command;
+    return {
+      request: { kind: 'command', machine: COLLECTIONS, body },
+      defining: command.kind === 'write' ? { definition: this.definition, body: command } : undefined,
+      shape: (result) => {
+        this.reportFailedIndexes(result as CollectionResult);
+        return shape(result as CollectionResult);
+      },
+    };
   }
 
   /** Warns if the result of a write names a failed index of this definition, since the writer may rely on it. */

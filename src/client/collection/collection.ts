@@ -1,10 +1,4 @@
-import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
-import type {
-  CollectionCommand,
-  CollectionResult,
-  DocumentKey,
-  IndexStatus,
-} from '../../core/machine/features/collection/collection-types.ts';
+import type { DocumentKey, IndexStatus } from '../../core/machine/features/collection/collection-types.ts';
 import { present } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { sleep } from '../../lib/process/retry.ts';
@@ -31,6 +25,7 @@ import {
 } from './collection-channel.ts';
 import { notReadyError } from './collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from './define-collection.ts';
+import { ttlOf } from './document-shape.ts';
 import {
   type DocumentIncrementOptions,
   INCREMENT_OPTIONS,
@@ -48,6 +43,7 @@ import {
   untyped,
   writtenSpan,
 } from './index-range.ts';
+import { insertMany, type InsertResult } from './insert-many.ts';
 import { type BatchedLiveQuery, LIVE_OPTIONS, liveQuery, type LiveQueryOptions } from './live-query.ts';
 import { getManyQuery, uniqueQuery, type UniqueValues } from './lookups.ts';
 import {
@@ -104,7 +100,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     insert: (document, options = {}) => {
       refuseUnknownOptions(options, { call: 'insert()', known: { ttlMs: true } });
       const prepared = this.#channel.prepare('insert', document, options.ttlMs);
-      return this.#operation(prepared.write, () => prepared.document);
+      return this.#channel.operation(prepared.write, () => prepared.document);
     },
     upsert: (document, options = {}) => {
       refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
@@ -113,14 +109,16 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
         options.replace === true
           ? this.#channel.prepare('replace', document, options.ttlMs)
           : this.#channel.prepareChecked('merge', shape.mergedBlindly(document), options.ttlMs ?? ttlMs);
-      return this.#operation(write, (result) => ({ created: result.kind === 'written' && result.created }));
+      return this.#channel.operation(write, (result) => ({
+        created: result.kind === 'written' && result.created,
+      }));
     },
     increment: (key, field, by = 1, options = {}) => {
       refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
-      return this.#operation(incrementCommand(this.#channel, [key, field, by], options), valueOf);
+      return this.#channel.operation(incrementCommand(this.#channel, [key, field, by], options), valueOf);
     },
     delete: (key) =>
-      this.#operation(
+      this.#channel.operation(
         { kind: 'delete', ...this.#channel.address(key) },
         (result) => 'existed' in result && result.existed,
       ),
@@ -209,6 +207,19 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     const prepared = this.#channel.prepare('insert', document, options.ttlMs);
     await this.#write(prepared, options);
     return prepared.document;
+  }
+
+  /**
+   * Adds documents in batches, and returns a result for each: one that is refused does not stop the others. With `replace`, a
+   * document replaces the one with its key. After any other failure, `error.count` has the number that were written.
+   */
+  async insertMany(
+    documents: Iterable<Types['input']>,
+    options: UpsertOptions & WriteOptions = {},
+  ): Promise<InsertResult<Types['document']>[]> {
+    refuseUnknownOptions(options, { call: 'insertMany()', known: { ...WRITE, replace: true } });
+    ttlOf(options.ttlMs);
+    return insertMany(this.#channel, documents, options, timeLeft(pickOptions(options, WRITE_OPTIONS)));
   }
 
   /**
@@ -442,19 +453,5 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
       if (error instanceof StoreError && (error.code === 'DENIED' || error.code === 'NO_SPACE')) return error;
       throw error;
     }
-  }
-
-  #operation<Result>(
-    command: CollectionCommand,
-    shape: (result: CollectionResult) => Result,
-  ): Operation<Result> {
-    const body = command.kind === 'write' ? { definition: this.#channel.definition, ...command } : command;
-    return {
-      request: { kind: 'command', machine: COLLECTIONS, body },
-      shape: (result) => {
-        this.#channel.reportFailedIndexes(result as CollectionResult);
-        return shape(result as CollectionResult);
-      },
-    };
   }
 }

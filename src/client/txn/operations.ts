@@ -24,6 +24,8 @@ import type { CallOptions } from '../options.ts';
 export interface Operation<Result> {
   /** The operation in the form that a node expects. */
   readonly request: object;
+  /** @internal The definition that the request carries, and the request's body without it. */
+  readonly defining?: { readonly definition: object; readonly body: object } | undefined;
   /** Converts the node's raw result to the typed result. */
   readonly shape: (result: unknown, place: Placed) => Result;
 }

@@ -262,7 +262,7 @@ function possibleLossOf(
   return { question: 'Replace those that have the key of an imported one?', gone };
 }
 
-/** Writes the documents of each batch concurrently, and stops after a batch with an error that it may not skip. */
+/** Writes the documents in batches, and stops after a batch with an error that it may not skip. */
 async function writeAll(task: Import, total: number | undefined): Promise<Counts> {
   const progress = startProgress(task.flags);
   const counts = { imported: 0, replaced: 0, kept: 0, skipped: 0 };
@@ -275,13 +275,11 @@ async function writeAll(task: Import, total: number | undefined): Promise<Counts
         counts.imported === 0 ? 'not-applied' : 'applied',
       );
     if (total === undefined) for (const { document, line } of documents) task.survey.add(document, line);
-    const results = await Promise.allSettled(documents.map(({ document }) => write(task, document, counts)));
+    const refusals = await write(task, documents, counts);
     lastLine = documents.at(-1)?.line ?? lastLine;
     const failures = documents.flatMap(({ line, key }, at) => {
-      const result = results[at];
-      if (result?.status !== 'rejected') return [];
-      if (!(result.reason instanceof StoreError)) throw result.reason;
-      return { line, key, error: result.reason };
+      const error = refusals[at];
+      return error === undefined ? [] : { line, key, error };
     });
     const fatal = failures.find(({ error }) => task.flags.continue !== true || !REFUSALS.has(error.code));
     if (fatal !== undefined) throw refusedLines(fatal.error, failures, counts, lastLine);
@@ -297,15 +295,29 @@ async function writeAll(task: Import, total: number | undefined): Promise<Counts
   return counts;
 }
 
-async function write(task: Import, document: ReadDocument['document'], counts: Counts): Promise<void> {
-  const { collection, work, flags, key } = task;
+/** Returns the error of each document, if it has one. */
+async function write(
+  { collection, work, flags, key }: Import,
+  documents: readonly ReadDocument[],
+  counts: Counts,
+): Promise<readonly (StoreError | undefined)[]> {
   try {
-    if (flags.keep === true) await collection.insert(document, work.call);
-    else if (!(await collection.upsert(document, { ...work.call, replace: true })).created) counts.replaced++;
-    counts.imported++;
+    const options = { ...work.call, replace: flags.keep !== true };
+    const results = await collection.insertMany(
+      documents.map(({ document }) => document),
+      options,
+    );
+    return results.map(({ kind, error }) => {
+      if (kind !== 'refused') counts.imported++;
+      if (kind === 'replaced') counts.replaced++;
+      if (error?.code !== 'DUPLICATE' || error.indexName !== key) return error;
+      counts.kept++;
+      return undefined;
+    });
   } catch (error) {
-    if (!(error instanceof StoreError && error.code === 'DUPLICATE' && error.indexName === key)) throw error;
-    counts.kept++;
+    if (!(error instanceof StoreError)) throw error;
+    counts.imported += error.count ?? 0;
+    return documents.map(() => error);
   }
 }
 

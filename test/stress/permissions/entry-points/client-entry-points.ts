@@ -279,6 +279,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'collection().upsert': (client) => client.collection(tickets).upsert(ticket(1)),
   'collection().update': (client) => client.collection(tickets).update('t1', {}),
   'collection().delete': (client) => client.collection(tickets).delete('t1'),
+  'collection().insertMany': (client) => client.collection(tickets).insertMany([ticket(1)]),
   'collection().getMany': (client) => client.collection(tickets).getMany(['t1']),
   'collection().getBy': (client) => client.collection(tickets).getBy('byEmail', 'ann@example.com'),
   'collection().increment': (client) => client.collection(tickets).increment('t1', 'views' as never),
