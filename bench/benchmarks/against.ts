@@ -2,17 +2,20 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { connect } from '../../src/client/client.ts';
+import type * as Library from '../../src/index.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { HttpCaller } from '../measure/http-caller.ts';
 import { exactCpuSeconds, mainThreadCpuSeconds } from '../measure/usage.ts';
 import type { BuiltCommit } from '../targets/built-commit.ts';
 import { freePorts } from '../targets/free-ports.ts';
+import { KvorumTickets } from '../targets/kvorum-tickets.ts';
 import { type KvorumOptions, KvorumTarget } from '../targets/kvorum.ts';
 import { ProxyTarget } from '../targets/proxy.ts';
 import { SecuredKvorum } from '../targets/secured-kvorum.ts';
 import type { Target } from '../targets/target.ts';
+import { ticketAt } from '../targets/tickets.ts';
+import { pagesOf } from './collections.ts';
 import { CONNECTIONS } from './connections.ts';
 import { startService } from './gateway.ts';
 import { fill, keyOf, putOn } from './keys.ts';
@@ -21,6 +24,8 @@ import { fill, keyOf, putOn } from './keys.ts';
 const TURNS = 10;
 /** A quick run has turns that are this many times shorter. */
 const QUICK_DIVISOR = 20;
+/** Number of documents with which the loads of collections begin, and number in one operation of `bulk-load`. */
+const TICKETS = { first: 100_000, bulk: 250 } as const;
 const MICROS_PER_SECOND = 1e6;
 
 /** Another build of Kvorum. */
@@ -30,7 +35,10 @@ export interface OtherBuild extends BuiltCommit {
 }
 
 /** The servers, the client and the library's path of a build. All are undefined for this build. */
-type Build = Pick<KvorumOptions, 'program' | 'connect'> & { readonly library?: string };
+type Build = Pick<KvorumOptions, 'program' | 'connect'> & {
+  readonly library?: string;
+  readonly define?: typeof Library.defineCollection;
+};
 
 interface Load {
   readonly name: string;
@@ -121,6 +129,32 @@ const LOADS: readonly Load[] = [
     start: startCounter,
   },
   {
+    name: 'inserts',
+    asks: 'CPU time of three nodes per insert of a document with two indexes, 256 in flight',
+    inFlight: 256,
+    count: 3_000,
+    warmUpTurns: 10,
+    start: (bench, build) =>
+      startTickets(bench, build, (store, next) => () => store.insert(ticketAt(next++))),
+  },
+  {
+    name: 'pages',
+    asks: 'CPU time of three nodes per page of an index, 64 in flight',
+    inFlight: 64,
+    count: 1_000,
+    warmUpTurns: 10,
+    start: (bench, build) => startTickets(bench, build, pagesOf),
+  },
+  {
+    name: 'bulk-load',
+    asks: `CPU time of three nodes per transaction of ${TICKETS.bulk} inserts, 8 in flight`,
+    inFlight: 8,
+    count: 20,
+    warmUpTurns: 0,
+    start: (bench, build) =>
+      startTickets(bench, build, (store, next) => () => store.insertBetween(next, (next += TICKETS.bulk))),
+  },
+  {
     name: 'gateway',
     asks: 'CPU time of the gateway per request, 64 in flight',
     inFlight: 64,
@@ -142,12 +176,16 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
     bars: [{ figure: 'cpuMicros', over: other.name, wants: 'at most', bar: limit, moonshot: 1 }],
     turns: TURNS,
     begin: async (bench) => {
-      const library = (await import(pathToFileURL(other.library).href)) as { connect: typeof connect };
+      const library = (await import(pathToFileURL(other.library).href)) as typeof Library;
       const builds = [
         { name: 'kvorum', ...(await load.start(bench, {})) },
         {
           name: other.name,
-          ...(await load.start(bench, { ...other, connect: library.connect })),
+          ...(await load.start(bench, {
+            ...other,
+            connect: library.connect,
+            define: library.defineCollection,
+          })),
         },
       ];
       const turn = bench.isQuick ? { ...load, count: load.count / QUICK_DIVISOR } : load;
@@ -170,12 +208,15 @@ async function meter({ target, operation }: Loaded, load: Load): Promise<() => P
   let [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
   return async () => {
     const [serversBefore, leaderBefore = 0, startMs] = [servers, leader, performance.now()];
+    const clientBefore = process.cpuUsage();
     await runAll(operation, load);
+    const client = process.cpuUsage(clientBefore);
     const perSecond = (load.count * 1000) / (performance.now() - startMs);
     [servers, leader] = [exactCpuSeconds(target.pids), mainThreadCpuSeconds(leaderPid)];
     return {
       cpuMicros: micros(servers - serversBefore),
       ...(leader !== undefined && { leaderMicros: micros(leader - leaderBefore) }),
+      clientMicros: (client.user + client.system) / load.count,
       perSecond,
     };
   };
@@ -185,6 +226,18 @@ async function startPuts(bench: Bench, created: Promise<Target>): Promise<Loaded
   const target = await bench.start(await created);
   await fill(target, bench);
   return { target, operation: putOn(target, bench.keys) };
+}
+
+async function startTickets(
+  bench: Bench,
+  build: Build,
+  operationOn: (store: KvorumTickets, count: number) => Loaded['operation'],
+): Promise<Loaded> {
+  const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort(), ...build }));
+  const store = new KvorumTickets(target, build.define);
+  const count = TICKETS.first / (bench.isQuick ? QUICK_DIVISOR : 1);
+  await store.load(count);
+  return { target, operation: operationOn(store, count) };
 }
 
 async function startCounter(bench: Bench, build: Build): Promise<Loaded> {

@@ -67,13 +67,15 @@ function besidePostgres(name: string, tickets: number): Benchmark {
     bars: [
       { figure: 'insertsPerSecond', over: 'postgres', wants: 'at least', bar: 1, moonshot: 3 },
       { figure: 'pagesPerSecond', over: 'postgres', wants: 'at least', bar: 1, moonshot: 3 },
+      { figure: 'insertsPerSecond', over: 'postgres-quorum', wants: 'at least', bar: 1.5, moonshot: 3 },
     ],
     rounds: 3,
     begin: async (bench) => {
       const count = bench.isQuick ? TICKETS_QUICK : tickets;
       const stores: TicketStore[] = [await startKvorum(bench)];
-      if (hasPostgres()) stores.push(await bench.start(await PostgresTickets.create(bench.nextPort())));
-      else bench.note('PostgreSQL is not installed, so collections are not compared with it');
+      if (!hasPostgres()) bench.note('PostgreSQL is not installed, so collections are not compared with it');
+      for (const standbys of hasPostgres() ? [0, 2] : [])
+        stores.push(await bench.start(await PostgresTickets.create(bench.nextPort(), standbys)));
       const subjects: Subject[] = [];
       for (const store of stores) {
         const bytesPerDocument = (await load(store, count, bench)) / count;
@@ -119,7 +121,7 @@ async function measure(store: TicketStore, count: number, bench: Bench): Promise
 }
 
 /** Returns an operation that reads a page at some position among `count` tickets. */
-function pagesOf(store: TicketStore, count: number): (sequence: number) => Promise<void> {
+export function pagesOf(store: TicketStore, count: number): (sequence: number) => Promise<void> {
   return async (sequence) => {
     const { length } = await store.pageBefore(
       ticketAt(FIRST_PAGED + scattered(sequence, count - FIRST_PAGED)),

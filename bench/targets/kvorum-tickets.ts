@@ -22,7 +22,8 @@ const indexes = {
   byEmail: { on: ['email'], unique: true },
   byStatus: { on: ['status', 'createdAt'] },
 } as const;
-const TICKETS = defineCollection('tickets', { schema, key: 'id', indexes });
+const OPTIONS = { schema, key: 'id', indexes } as const;
+const TICKETS = defineCollection('tickets', OPTIONS);
 
 /** Tickets in a collection of a Kvorum cluster, with a zod schema. Pages are linearizable. */
 export class KvorumTickets implements TicketStore {
@@ -30,18 +31,24 @@ export class KvorumTickets implements TicketStore {
   readonly #client: Client;
   readonly #tickets: Collection<NonNullable<typeof TICKETS.types>>;
 
-  constructor(servers: KvorumTarget) {
+  /** @param define - that of the build to which the client belongs */
+  constructor(servers: KvorumTarget, define: typeof defineCollection = defineCollection) {
     this.servers = servers;
     this.#client = servers.client;
-    this.#tickets = this.#client.collection(TICKETS);
+    this.#tickets = this.#client.collection(define(TICKETS.name, OPTIONS));
   }
 
   /** The space is the growth of a node's resident memory, which includes its history, its log and its JavaScript heap. */
   async load(count: number): Promise<number> {
     const rssBytes = (): number => (usageOf(this.servers.pids)?.rssMib ?? 0) * MIB;
     const before = rssBytes();
-    await this.#inTxns(0, count, (ticket) => this.#tickets.op.insert(ticket));
+    await this.insertBetween(0, count);
     return rssBytes() - before;
+  }
+
+  /** Inserts in transactions, which every release with collections can do. */
+  insertBetween(from: number, to: number): Promise<void> {
+    return this.#inTxns(from, to, (ticket) => this.#tickets.op.insert(ticket));
   }
 
   async insert(ticket: Ticket): Promise<void> {

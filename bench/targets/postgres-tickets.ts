@@ -35,25 +35,28 @@ const PAGE = `SELECT * FROM tickets WHERE status = $1 AND "createdAt" < $2 ORDER
 
 /**
  * One PostgreSQL server on this host, and `pg` in this process, with prepared statements on pipelined connections. It
- * syncs every commit to disk, as Kvorum does, but has no replica.
+ * syncs every commit to disk, as Kvorum does. With standbys, a commit also waits until one of them has synced it.
  */
 export class PostgresTickets implements Servers, TicketStore {
-  readonly name = 'postgres';
+  readonly name: string;
   readonly servers: Servers = this;
   readonly #data = new PostgresDirectory(USER);
   readonly #port: number;
   readonly #clients: Client[] = [];
-  #process: ChildProcess | undefined;
+  readonly #standbyPorts: readonly number[];
+  readonly #processes: ChildProcess[] = [];
   #sent = 0;
   pids: readonly number[] = [];
 
-  private constructor(port: number) {
+  private constructor(port: number, standbyPorts: readonly number[]) {
+    this.name = standbyPorts.length === 0 ? 'postgres' : 'postgres-quorum';
     this.#port = port;
+    this.#standbyPorts = standbyPorts;
   }
 
-  static async create(firstPort: number): Promise<PostgresTickets> {
-    const [port = firstPort] = await freePorts(firstPort, 1);
-    return new PostgresTickets(port);
+  static async create(firstPort: number, standbys: number): Promise<PostgresTickets> {
+    const [port = firstPort, ...others] = await freePorts(firstPort, 1 + standbys);
+    return new PostgresTickets(port, others);
   }
 
   get directory(): string {
@@ -61,14 +64,22 @@ export class PostgresTickets implements Servers, TicketStore {
   }
 
   async start(): Promise<void> {
-    this.#process = this.#data.serve(this.#port, SETTINGS);
+    const quorum = this.#standbyPorts.length > 0 && { synchronous_standby_names: 'ANY 1 (*)' };
+    this.#processes.push(this.#data.serve(this.#port, { ...SETTINGS, ...quorum }));
     await waitUntil({ what: 'PostgreSQL', timeoutMs: READY_MS }, () =>
       this.#connect().catch(() => undefined),
     );
     while (this.#clients.length < CONNECTIONS) await this.#connect();
+    await this.#startStandbys();
     await this.#rows({ text: SCHEMA });
     const text = "SELECT pid FROM pg_stat_activity WHERE backend_type <> 'autovacuum worker'";
-    this.pids = (await this.#rows<{ pid: number }>({ text })).map(({ pid }) => pid);
+    const rows = [...(await this.#rows<{ pid: number }>({ text }))];
+    for (const port of this.#standbyPorts) {
+      const standby = await connectTo(port);
+      rows.push(...(await standby.query<{ pid: number }>(`${text} AND pid <> pg_backend_pid()`)).rows);
+      await standby.end();
+    }
+    this.pids = rows.map(({ pid }) => pid);
   }
 
   async load(count: number): Promise<number> {
@@ -101,8 +112,8 @@ export class PostgresTickets implements Servers, TicketStore {
   }
 
   async stop(): Promise<void> {
-    const server = this.#process;
-    if (server?.exitCode === null && server.signalCode === null) {
+    for (const server of this.#processes) {
+      if (server.exitCode !== null || server.signalCode !== null) continue;
       const exited = once(server, 'exit');
       // An immediate shutdown, unlike SIGKILL, releases the shared memory.
       server.kill('SIGQUIT');
@@ -111,17 +122,30 @@ export class PostgresTickets implements Servers, TicketStore {
     this.#data.remove();
   }
 
-  async #connect(): Promise<Client> {
-    const address = { host: '127.0.0.1', port: this.#port, user: USER, database: 'postgres' };
-    const client = new Client({ ...address, pipeline: true });
-    client.on('error', () => undefined); // its queries fail too
-    await client.connect();
-    this.#clients.push(client);
-    return client;
+  async #startStandbys(): Promise<void> {
+    for (const port of this.#standbyPorts) {
+      this.#data.copyForStandby(this.#port, `standby-${port}`);
+      this.#processes.push(this.#data.serve(port, SETTINGS, `standby-${port}`));
+    }
+    const text = "SELECT pid FROM pg_stat_replication WHERE sync_state = 'quorum' AND state = 'streaming'";
+    await waitUntil({ what: 'the standbys', timeoutMs: READY_MS }, async () =>
+      (await this.#rows({ text })).length === this.#standbyPorts.length ? true : undefined,
+    );
+  }
+
+  async #connect(): Promise<number> {
+    return this.#clients.push(await connectTo(this.#port));
   }
 
   async #rows<Row extends object>(query: QueryConfig, connections = CONNECTIONS): Promise<readonly Row[]> {
     const client = present(this.#clients[this.#sent++ % connections], 'the server has started');
     return (await client.query<Row>(query)).rows;
   }
+}
+
+async function connectTo(port: number): Promise<Client> {
+  const client = new Client({ host: '127.0.0.1', port, user: USER, database: 'postgres', pipeline: true });
+  client.on('error', () => undefined); // its queries fail too
+  await client.connect();
+  return client;
 }

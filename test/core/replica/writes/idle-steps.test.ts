@@ -38,7 +38,7 @@ function largestStep(protocols: readonly number[], { isBusy }: { readonly isBusy
   write(COLLECTIONS, {
     kind: 'define',
     collection,
-    definition: { key: 'id', indexes: [{ name: 'byId', on: ['id'] }] },
+    definition: { key: 'id', indexes: [{ name: 'byId', on: ['id'], unique: false, collation: 'binary' }] },
   });
   const indexes = () =>
     [...cluster.nodes.values()].map((node) => {
