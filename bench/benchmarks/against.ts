@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type * as Library from '../../src/index.ts';
+import type { connect } from '../../src/client/client.ts';
+import type { defineCollection } from '../../src/client/collection/define-collection.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { HttpCaller } from '../measure/http-caller.ts';
@@ -37,7 +38,7 @@ export interface OtherBuild extends BuiltCommit {
 /** The servers, the client and the library's path of a build. All are undefined for this build. */
 type Build = Pick<KvorumOptions, 'program' | 'connect'> & {
   readonly library?: string;
-  readonly define?: typeof Library.defineCollection;
+  readonly define?: typeof defineCollection;
 };
 
 interface Load {
@@ -176,7 +177,10 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
     bars: [{ figure: 'cpuMicros', over: other.name, wants: 'at most', bar: limit, moonshot: 1 }],
     turns: TURNS,
     begin: async (bench) => {
-      const library = (await import(pathToFileURL(other.library).href)) as typeof Library;
+      const library = (await import(pathToFileURL(other.library).href)) as {
+        connect: typeof connect;
+        defineCollection: typeof defineCollection;
+      };
       const builds = [
         { name: 'kvorum', ...(await load.start(bench, {})) },
         {

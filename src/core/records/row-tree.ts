@@ -183,7 +183,10 @@ export class RowTree {
 
   #addToLeaf(leaf: RowLeaf, row: Row, key: string): Split | undefined {
     const place = leaf.rank(key, this.#table);
-    if (leaf.size < LEAF_ROWS) return void leaf.insert(place, row, key);
+    if (leaf.size < LEAF_ROWS) {
+      leaf.insert(place, row, key);
+      return undefined;
+    }
     // Ascending keys leave full leaves behind.
     const kept = place === LEAF_ROWS ? LEAF_ROWS : LEAF_ROWS >> 1;
     const right = leaf.split(kept);
