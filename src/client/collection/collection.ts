@@ -279,7 +279,8 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   }
 
   /**
-   * Adds to a number in the cluster, so that concurrent increments do not conflict. It runs neither the schema nor `derive`.
+   * Adds to a number in the cluster, so that concurrent increments do not conflict. It does not run the schema. With
+   * `derive` in the definition it is an `update`, which is retried after a conflict.
    * Returns the new value; undefined if the document does not exist.
    */
   async increment(
@@ -289,6 +290,13 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     options: DocumentIncrementOptions & WriteOptions = {},
   ): Promise<number | undefined> {
     refuseUnknownOptions(options, { call: 'increment()', known: { ...WRITE_OPTIONS, ...INCREMENT_OPTIONS } });
+    if (this.#channel.defined.shape.hasDerive) {
+      const bounds = pickOptions(options, INCREMENT_OPTIONS);
+      return this.#inOrder(key, { reads: true }, options, async (call) => {
+        const { result } = await this.#transact(call(), (each) => each.increment(key, field, by, bounds));
+        return result;
+      });
+    }
     const command = incrementCommand(this.#channel, [key, field, by], options);
     // Without `initial`, it may need a second command, which a later write must not overtake.
     return this.#inOrder(key, { reads: command.initial === undefined }, options, (call) =>

@@ -66,17 +66,26 @@ export class DocumentShape {
       });
   }
 
+  /** Whether every write must run `derive`. */
+  get hasDerive(): boolean {
+    return this.#derive !== undefined;
+  }
+
   /**
    * Checks that the cluster can add to a field without this schema.
    *
    * @throws StoreError BAD_REQUEST
    */
   checkIncrement(path: string, by: number): void {
-    const advice = 'Use `update` with a function.';
+    const advice = 'Call `increment` of the collection, or of `tx.collection`.';
     if (this.#derive !== undefined)
-      throw new StoreError('BAD_REQUEST', `an increment does not read ${this.#what}, which derive() needs`, {
-        advice,
-      });
+      throw new StoreError(
+        'BAD_REQUEST',
+        `op.increment() does not read ${this.#what}, which derive() needs`,
+        {
+          advice,
+        },
+      );
     if (!this.mayHave(path))
       throw new StoreError('BAD_REQUEST', `${this.#what} has no field ${JSON.stringify(path)}`);
     const schema = this.#schema;

@@ -204,9 +204,11 @@ test("an increment starts from the schema's default, and never conflicts", async
   await Promise.all(Array.from({ length: 20 }, add));
   expect(await t.get(0)).toMatchObject({ views: 40, likes: 6 });
   const derived = store.collection(
-    defineCollection('tickets', { schema, key: 'id', derive: () => ({ at: new Date() }) }),
+    defineCollection('tickets', { schema, key: 'id', derive: ({ views }) => ({ twice: 2 * views }) }),
   );
-  await expect(derived.increment(0, 'views')).rejects.toMatchObject(refusal('derive()'));
+  expect(await derived.increment(0, 'views', 1, { max: 41 })).toBe(41);
+  expect(await derived.get(0)).toMatchObject({ twice: 82 });
+  expect(() => derived.op.increment(0, 'views')).toThrow('derive()');
 });
 
 test('a live query with a limit refills, groups a transaction, and another resumes after its batch', async () => {
