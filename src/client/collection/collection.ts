@@ -41,6 +41,7 @@ import {
   RANGE_OPTIONS,
   spanOf,
   untyped,
+  untypedWritten,
   writtenSpan,
 } from './index-range.ts';
 import { insertMany, type InsertResult } from './insert-many.ts';
@@ -314,7 +315,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     options: WriteOptions = {},
   ): Promise<number> {
     refuseUnknownOptions(options, { call: 'deleteMany()', known: WRITE_OPTIONS });
-    return this.#writeMany(index, untyped(range), options, {
+    return this.#writeMany(index, untypedWritten(range), options, {
       mayMove: false,
       write: (each, key) => each.delete(key),
     });
@@ -329,7 +330,7 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   ): Promise<number> {
     refuseUnknownOptions(options, { call: 'updateMany()', known: WRITE });
     const [given, { ttlMs }] = [copyOf(change), options];
-    return this.#writeMany(index, untyped(range), options, {
+    return this.#writeMany(index, untypedWritten(range), options, {
       mayMove: true,
       write: (each, key) => each.update(key, given, { ttlMs }),
     });

@@ -82,6 +82,11 @@ export function untyped<Options = object>(options: unknown): AnyIndexRange & Opt
   throw new StoreError('BAD_REQUEST', 'the options of a query must be an object, such as { equal: [value] }');
 }
 
+/** Like `untyped`, for a write, where null must not select all documents. */
+export function untypedWritten<Options = object>(range: unknown): AnyIndexRange & Options {
+  return untyped(range === null ? false : range);
+}
+
 const LIST_ADVICE = 'An index on a list is queried by equality. Name the item, or several with anyOf().';
 const TYPE_ADVICE =
   'Convert the value. If the schema stores it in this form, let the schema accept its own output.';

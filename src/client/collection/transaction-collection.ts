@@ -33,6 +33,7 @@ import {
   positionsIn,
   RANGE_OPTIONS,
   untyped,
+  untypedWritten,
   writtenSpan,
 } from './index-range.ts';
 import { getManyQuery, uniqueQuery, type UniqueValues } from './lookups.ts';
@@ -170,7 +171,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     index: Index,
     range?: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']>,
   ): Promise<number> {
-    return this.#host.include(this.#writeMany(index, untyped(range), {}, (key) => this.#delete(key)));
+    return this.#host.include(this.#writeMany(index, untypedWritten(range), {}, (key) => this.#delete(key)));
   }
 
   /** Changes all documents of a query, each once, atomically with the transaction. Returns their number. */
@@ -182,7 +183,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   ): Promise<number> {
     const given = copyOf(change);
     return this.#host.include(
-      this.#writeMany(index, untyped(range), options, (key) => this.#update(key, given, options)),
+      this.#writeMany(index, untypedWritten(range), options, (key) => this.#update(key, given, options)),
     );
   }
 

@@ -129,14 +129,19 @@ export class RecordValues {
     return { piece: this.#chunks.store(key, NO_VALUE), value: undefined, bytes: 0 };
   }
 
-  /** Stores a value in the codec's encoding. Keeps no reference to the buffers passed in. */
-  holdEncoded(key: ByteRange, encoded: ByteRange, bytes: number): HeldValue {
+  /**
+   * Stores a value in the codec's encoding. Keeps no reference to the buffers passed in.
+   *
+   * @param viewed - the decoded value, if the caller has it
+   */
+  holdEncoded(key: ByteRange, encoded: ByteRange, bytes: number, viewed?: unknown): HeldValue {
     if (lengthOf(encoded) <= PACKED_BYTES_MAX)
       return { piece: this.#chunks.storeBytes(key, encoded), value: undefined, bytes };
     const chunk = this.#chunks.storeBytes(key, allOf(NO_VALUE));
     const codec = this.#packer?.codec;
     const copy = copyOf(encoded);
-    const value = codec?.decode(copy);
+    // Byte arrays in a value that is held decoded must belong to the copy.
+    const value = viewed === undefined || isMostlyBytes(viewed, bytes) ? codec?.decode(copy) : viewed;
     if (codec === undefined || isMostlyBytes(value, bytes)) return { piece: chunk, value, bytes };
     return { piece: chunk, value: new PackedValue(copy, bytes, codec), bytes };
   }

@@ -55,10 +55,10 @@ export class SpacePersistence {
    *
    * Only allowed while changes are not tracked. Keys may come in any order. Keeps no reference to the buffers passed in.
    */
-  load(key: ByteRange, encoded: ByteRange, bytes: number, stamp: number): void {
+  load(key: ByteRange, encoded: ByteRange, bytes: number, stamp: number, viewed?: unknown): void {
     const hash = hashOfBytes(key.bytes, key.from, key.to);
     const row = this.#findLoading(key, hash);
-    const held = this.#values.holdEncoded(key, encoded, bytes);
+    const held = this.#values.holdEncoded(key, encoded, bytes, viewed);
     if (row === NO_ROW) return this.#loadedNew(key, hash, held, stamp);
     this.#journal.deferred.release(this.#table.pieceOf(row));
     this.#loaded(row, held, stamp);

@@ -99,6 +99,7 @@ test('what a combination cannot do is refused with the reason', async () => {
       refusal('ACME/'),
     ],
     [() => t.deleteMany('byViews', { lt: undefined }), refusal('has undefined for lt')],
+    [() => t.deleteMany('id', null as never), refusal('must be an object')],
     [() => t.deleteMany(undefined as never), refusal('needs the name of an index')],
     [() => t.watch('id', { limit: 1, afterRevision: 1 }), refusal('cannot resume')],
     [() => t.increment(0, 'views', 0.5), refusal('whole number')],

@@ -77,6 +77,8 @@ export interface StateWrite {
 export interface StagedChange extends Pick<RecordChange, 'key' | 'bytes' | 'stamp' | 'stampBefore'> {
   /** The value, encoded by the replica's codec; undefined deletes the record. */
   readonly encoded: Uint8Array | undefined;
+  /** The result of `Codec.view` for a large value, so that nobody decodes it again. */
+  readonly viewed?: unknown;
 }
 
 /**

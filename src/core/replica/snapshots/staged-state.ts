@@ -1,5 +1,6 @@
 import { present } from '../../../lib/base/assert.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
+import { PACKED_BYTES_MAX } from '../../records/record-arena.ts';
 import type { Packing } from '../../records/record-packer.ts';
 import { RecordTree } from '../../records/record-tree.ts';
 import { sizeOfRecord } from '../../records/size-of.ts';
@@ -71,8 +72,8 @@ export class StagedState {
 
   /** Replaces the next range with these records. Returns undefined, and changes nothing, if a value does not decode. */
   replace(range: DigestedRange, records: readonly EncodedRecord[]): readonly StagedChange[] | undefined {
-    const sizes = this.#sizes(records);
-    if (sizes === undefined) return undefined;
+    const values = this.#decode(records);
+    if (values === undefined) return undefined;
     const changes: StagedChange[] = [];
     const before = this.#keysIn(range);
     const after = new Set(before.length === 0 ? [] : records.map(([key]) => key));
@@ -83,11 +84,11 @@ export class StagedState {
       changes.push({ key, encoded: undefined, bytes: 0, stamp: 0, stampBefore });
     }
     for (const [at, [key, encoded]] of records.entries()) {
-      const bytes = present(sizes[at], 'each record has a size');
+      const { bytes, viewed } = present(values[at], 'each record has a value');
       const stampBefore = this.tree.stampOf(key);
       const stamp = stampOf(0, this.#changes++);
-      this.tree.load(key, encoded, bytes, stamp);
-      changes.push({ key, encoded, bytes, stamp, stampBefore });
+      this.tree.load(key, encoded, bytes, stamp, viewed);
+      changes.push({ key, encoded, bytes, stamp, stampBefore, viewed });
     }
     this.#advance(range);
     return changes;
@@ -128,10 +129,13 @@ export class StagedState {
     return keys;
   }
 
-  /** Returns the size of each record; undefined if a value does not decode to a plain value. */
-  #sizes(records: readonly EncodedRecord[]): readonly number[] | undefined {
+  /** Returns the size of each record, and the value of a large one; undefined if a value does not decode to a plain value. */
+  #decode(records: readonly EncodedRecord[]): readonly Pick<StagedChange, 'bytes' | 'viewed'>[] | undefined {
     try {
-      return records.map(([, encoded]) => sizeOfRecord(this.#codec.view(encoded)));
+      return records.map(([, encoded]) => {
+        const value = this.#codec.view(encoded);
+        return { bytes: sizeOfRecord(value), viewed: encoded.length > PACKED_BYTES_MAX ? value : undefined };
+      });
     } catch {
       return undefined;
     }

@@ -214,7 +214,7 @@ export class StateDatabase {
       for (const change of changes) {
         const { encoded } = change;
         if (encoded !== undefined && change.bytes >= LARGE_BYTES_MIN) {
-          await this.#putRow(batch, change, this.#cut(this.#codec.view(encoded)));
+          await this.#putRow(batch, change, this.#cut(change.viewed ?? this.#codec.view(encoded)));
         } else {
           const record = blockRecord(change, encoded ?? EMPTY_BYTES);
           if (!blocks.fits(record)) await this.#putBlock(batch, blocks.take());

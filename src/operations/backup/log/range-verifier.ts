@@ -1,16 +1,11 @@
 /** Compares the log ranges that the cluster has recorded with the files at their destination. */
 
-import type {
-  BackupList,
-  LogRange,
-  RecoveryPoint,
-} from '../../../core/machine/features/backup/backup-requests.ts';
+import type { LogRange, RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { BackupsClient } from '../backups-client.ts';
 import type { BackupNames } from '../plan/backup-names.ts';
 import type { Inventory, LogBase } from '../plan/inventory.ts';
 import { sanitizeText } from '../plan/report-text.ts';
-import { childPath } from '../storage/backup-storage.ts';
 import { type LogSpan, unbrokenSpans } from './segment-names.ts';
 
 /** Why the log cannot be continued after an index. */
@@ -58,7 +53,10 @@ export class RangeVerifier {
     // The cluster records a file after it is stored, and its pruning before it is deleted.
     const before = await this.#backups.list(call);
     await this.#inventory.check(() => Promise.resolve(before));
-    const bases = await this.#intactBases(names, before);
+    const bases = await this.#inventory.intact(
+      (await this.#inventory.bases(names)).bases,
+      before.runs.filter(({ fault }) => fault === undefined),
+    );
     const spans = await this.#listSpans(names);
     await this.#inventory.check(() => Promise.resolve(before));
     const { logRanges: after = [] } = await this.#backups.list(call);
@@ -74,18 +72,6 @@ export class RangeVerifier {
       if (isOpen) gap = gapOf(range, finding);
     }
     return gap;
-  }
-
-  /** Returns the labelled backups, except those whose size is not the recorded one. */
-  async #intactBases(names: BackupNames, { runs }: BackupList): Promise<readonly LogBase[]> {
-    const { storage, place } = this.#inventory;
-    const intact: LogBase[] = [];
-    for (const base of (await this.#inventory.bases(names)).bases) {
-      const run = runs.find((each) => each.file === base.file && each.fault === undefined);
-      if (run === undefined || run.bytes === (await storage.stat(childPath(place, base.file)))?.bytes)
-        intact.push(base);
-    }
-    return intact;
   }
 
   /** Returns undefined if no listing is due. */

@@ -1,6 +1,10 @@
 import { hostname } from 'node:os';
 import { Readable } from 'node:stream';
-import type { BackupList, RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
+import type {
+  BackupList,
+  BackupReport,
+  RecoveryPoint,
+} from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import { listSegments, LOG_DIRECTORY, type SegmentFile } from '../log/segment-names.ts';
@@ -74,6 +78,23 @@ export class Inventory {
       else if (label !== undefined) bases.push({ ...label, file });
     }
     return { bases: bases.sort((one, other) => one.index - other.index), damaged };
+  }
+
+  /** Returns these backups, except those whose size is not the one that a good run has recorded. */
+  async intact<Backup extends { readonly file: string }>(
+    backups: readonly Backup[],
+    runs: readonly Pick<BackupReport, 'file' | 'bytes'>[],
+  ): Promise<readonly Backup[]> {
+    const intact: Backup[] = [];
+    for (const backup of backups) {
+      const run = runs.find(({ file }) => file === backup.file);
+      if (
+        run === undefined ||
+        run.bytes === (await this.storage.stat(childPath(this.place, backup.file)))?.bytes
+      )
+        intact.push(backup);
+    }
+    return intact;
   }
 
   async readLabel(file: string): Promise<BackupLabel | 'damaged' | undefined> {

@@ -55,8 +55,10 @@ export async function planPruning(
   retention: RetentionPolicy,
   runs: readonly StoredRun[],
 ): Promise<Pruning> {
-  const { known, found } = await findClusterBackups(inventory, names, runs);
-  const { bases, damaged } = await inventory.bases(names);
+  const { known, found: all } = await findClusterBackups(inventory, names, runs);
+  const { bases: labelled, damaged } = await inventory.bases(names);
+  // A truncated backup must not take the place of an older one.
+  const [found, bases] = [await inventory.intact(all, runs), await inventory.intact(labelled, runs)];
   if (damaged.length > 0)
     throw new OperationError(
       'BACKUP_CORRUPT',

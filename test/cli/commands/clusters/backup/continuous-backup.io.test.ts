@@ -387,6 +387,11 @@ test('prune previews and deletes by the retention of the plan, and list reads a 
     expect.stringContaining('log segment'),
   ]);
   expect(await prune(...tight)).toMatchObject(failure(2, 'NOT_CONFIRMED'));
+  // A truncated backup is no reason to delete an older one.
+  const [path, whole] = [join(folder, newest!.file), readFileSync(join(folder, newest!.file))];
+  writeFileSync(path, whole.subarray(0, -1));
+  expect(JSON.parse((await prune(...tight, '--yes')).stdout)).toEqual({ backups: [], segments: 0, kept: 1 });
+  writeFileSync(path, whole);
   expect(JSON.parse((await prune(...tight, '--yes')).stdout)).toMatchObject({ backups: [oldest], kept: 1 });
   expect(await shipping.ranges()).toMatchObject([{ from: { revision: newest?.revision } }]);
   expect(await restore(folder, '--revision', revision)).toMatchObject(restored(revision));
