@@ -1,6 +1,7 @@
 /** All data of a cluster is backed up while it serves, and restored as a new cluster. */
 
 import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -122,7 +123,7 @@ test('a backup can pass through a pipe, and a damaged one is refused and leaves 
   const file = join(directory, 'all.backup');
   await using cluster = await ProcessCluster.start(3);
   await using client = connect(cluster.endpoints, { timeoutMs: 90_000 });
-  for (let n = 0; n < 20; n++) await client.kv.put(`key ${n}`, 'x'.repeat(10_000));
+  for (let n = 0; n < 20; n++) await client.kv.put(`key ${n}`, randomBytes(10_000));
   const program = `'${process.execPath}' '${resolve(import.meta.dirname, '../../../dist/package/kvorum.js')}'`;
   const save = `${program} backup save - --endpoints ${cluster.endpoints.join(',')} --timeout 90s`;
   const piped = spawnSync('sh', ['-c', `${save} | tee '${file}' | ${program} backup verify -`], {
