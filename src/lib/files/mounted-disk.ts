@@ -14,7 +14,7 @@ export interface MountTables {
 export const MOUNT_TABLES: MountTables = { wanted: '/etc/fstab', mounted: '/proc/self/mounts' };
 
 /** An empty file that keeps a destination from looking like a mount point when its files have been moved away. */
-export const DESTINATION_MARKER = '.kvorum';
+export const DESTINATION_MARKER = '.kvorum-destination';
 
 /**
  * Checks that a directory exists, and returns what identifies it while it stays mounted. It is never created, because

@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wri
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
+import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
 import { BACKUP_RUNS_MAX } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { clusterClock } from '../../../src/operations/backup/describe-cluster.ts';
@@ -357,8 +358,16 @@ test('an empty directory in the place of a used one is refused, and an emptied o
   mkdirSync(folder);
   expect(await take()).toMatchObject({ fault: expect.stringContaining('probably not mounted') });
   expect(readdirSync(folder)).toEqual([]);
-  writeFileSync(join(folder, '.kvorum'), '');
+  writeFileSync(join(folder, '.kvorum-destination'), '');
   expect(await take()).not.toHaveProperty('fault');
+});
+
+test('a project that receives a backup can still hold a local cluster', async () => {
+  const { client } = await openCluster(1);
+  const project = temporaryDirectory();
+  const { scheduler } = createScheduler(client, project, new FastForwardClock(START));
+  expect(await scheduler.runOnce(new AbortController().signal)).not.toHaveProperty('fault');
+  expect(readdirSync(project)).not.toContain(DEFAULT_DIRECTORY);
 });
 
 test('a backup is dated by the cluster, even if the clock of its host has jumped', async () => {

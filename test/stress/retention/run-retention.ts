@@ -7,6 +7,7 @@ import { type Client, connect } from '../../../src/client/client.ts';
 import type { ShopReply } from '../../../src/client/shop/shop-channel.ts';
 import type { Order, OrderPosition } from '../../../src/core/machine/features/shop/shop-types.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
+import { DESTINATION_MARKER } from '../../../src/lib/files/mounted-disk.ts';
 import type { NodeUsage, TimeLapseRequest, TimeLapseSettings } from './time-lapse-node.ts';
 
 export interface RetentionOptions {
@@ -193,7 +194,7 @@ async function audit(
   directory: string,
   placed: readonly number[],
 ): Promise<Omit<RetentionResult, 'samples'>> {
-  const names = readdirSync(directory);
+  const names = readdirSync(directory).filter((name) => name !== DESTINATION_MARKER);
   const problems = names.filter((name) => !name.endsWith('.jsonl')).map((name) => `${name} is left over`);
   const found = names.flatMap((name) =>
     readFileSync(join(directory, name), 'utf8')
