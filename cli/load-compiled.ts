@@ -7,22 +7,21 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wri
 import { createRequire, Module } from 'node:module';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { constants, Script } from 'node:vm';
+import { Script } from 'node:vm';
 import { DAY_MS } from '../src/lib/base/time-units.ts';
 
 /** Cache files older than this, in ms, are removed. They may belong to a package that is no longer installed. */
 const AGE_MAX_MS = 30 * DAY_MS;
 
+/** Length of a SHA-256 digest. */
+const DIGEST_BYTES = 32;
+
 /** Loads the file and returns its exports. Other modules that require the file get the same exports. */
 export function loadCompiled(file: string): unknown {
   // The build output is pure ASCII, and latin1 is the fastest encoding to read.
-  const source = `(function (exports, require, module, __filename, __dirname) {${readFileSync(file, 'latin1')}\n})`;
+  const source = `(function (exports, require, module, __filename, __dirname, __import) {${readFileSync(file, 'latin1')}\n})`;
   const cachedData = readCodeCache(file);
-  const script = new Script(source, {
-    filename: file,
-    ...(cachedData && { cachedData }),
-    importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
-  });
+  const script = new Script(source, { filename: file, ...(cachedData && { cachedData }) });
   if (cachedData === undefined || script.cachedDataRejected === true) {
     // Writes the cache at exit, when V8 has compiled every function that was called. Skips this after a failed run,
     // which would leave some functions uncompiled.
@@ -34,7 +33,8 @@ export function loadCompiled(file: string): unknown {
   const module = new Module(file);
   require.cache[file] = module;
   const run = script.runInThisContext() as (...surroundings: readonly unknown[]) => void;
-  run(module.exports, require, module, file, dirname(file));
+  // A script's own `import()` is experimental and prints a warning, so the build replaces it with `__import()`.
+  run(module.exports, require, module, file, dirname(file), (id: string) => import(id));
   module.loaded = true;
   return module.exports;
 }
@@ -44,8 +44,8 @@ function readCodeCache(file: string): Buffer | undefined {
     const path = codeCachePath(file);
     if (!isOwnedByUser(path)) return undefined;
     const cached = readFileSync(path);
-    const mark = fingerprintOf(file);
-    return mark.equals(cached.subarray(-mark.length)) ? cached.subarray(0, -mark.length) : undefined;
+    const code = cached.subarray(DIGEST_BYTES);
+    return digestOf(file, code).equals(cached.subarray(0, DIGEST_BYTES)) ? code : undefined;
   } catch {
     return undefined; // There is no cached code yet.
   }
@@ -63,9 +63,8 @@ function writeCodeCache(file: string, script: Script): void {
     for (const name of readdirSync(folder)) removeIfOld(join(folder, name));
     const draft = `${path}.${process.pid}`;
     try {
-      // Writes atomically, because V8 does not verify cached code and would load a partial file left by a power failure.
-      const code = Buffer.concat([script.createCachedData(), fingerprintOf(file)]);
-      writeFileSync(draft, code, { mode: 0o600, flush: true });
+      const code = script.createCachedData();
+      writeFileSync(draft, Buffer.concat([digestOf(file, code), code]), { mode: 0o600 });
       renameSync(draft, path);
     } catch {
       rmSync(draft, { force: true });
@@ -80,12 +79,12 @@ function removeIfOld(path: string): void {
 }
 
 /**
- * Fingerprints a file to detect changes. Uses the ctime, because npm sets the same mtime on all files and cannot set
- * the ctime.
+ * Detects a changed file, and corrupt cached code, which V8 would run without a check. Uses the ctime, because npm sets
+ * the same mtime on all files and cannot set the ctime.
  */
-function fingerprintOf(file: string): Buffer {
+function digestOf(file: string, code: Uint8Array): Buffer {
   const { size, ctimeMs, ino } = statSync(file);
-  return Buffer.from(`${JSON.stringify({ file, size, ctimeMs, ino })}\n`);
+  return createHash('sha256').update(JSON.stringify({ file, size, ctimeMs, ino })).update(code).digest();
 }
 
 /** Whether only the current user can write to the file or directory. Code cached by another user must never run. */
@@ -100,7 +99,8 @@ function cacheRoot(): string {
 
 function codeCachePath(file: string): string {
   const folder = process.env['XDG_CACHE_HOME'] ? 'kvorum' : join('.cache', 'kvorum');
-  // The package can be installed several times, once per project, so the name includes a hash of its path.
-  const place = createHash('sha256').update(file).digest('hex').slice(0, 12);
+  // The package can be installed once per project, and V8 rejects code that was compiled under other flags.
+  const key = JSON.stringify([file, process.execArgv]);
+  const place = createHash('sha256').update(key).digest('hex').slice(0, 12);
   return join(cacheRoot(), folder, `${process.version}-${process.arch}-${place}.code`);
 }

@@ -10,14 +10,15 @@ export const QUICK_COMMANDS: readonly string[] =
     ' ',
   );
 
-/** Fast path: runs a command that does not need the whole CLI. Returns false for any other command. */
+/** Fast path: runs a key-value command or a node from one file with a compile cache. Returns false for any other command. */
 export function runQuickly(program: string): boolean {
   const [, , word = '', ...others] = process.argv;
   if (others.length === 0 && (word === '--version' || word === '-V')) return printVersion();
   // The build creates this file, so it does not exist when running from source.
-  const quick = join(dirname(program), 'quick.cjs');
+  const quick = join(dirname(program), word === 'node' ? 'quick-node.cjs' : 'quick.cjs');
   const isHelp = others.includes('--help') || others.includes('-h');
-  if (!QUICK_COMMANDS.includes(word) || isHelp || !existsSync(quick)) return false;
+  const isBundled = word === 'node' || QUICK_COMMANDS.includes(word);
+  if (!isBundled || isHelp || !existsSync(quick)) return false;
   const { runProgram } = loadCompiled(quick) as typeof Quick;
   process.once('exit', setUnsettledExitCode);
   void runProgram().then(() => process.off('exit', setUnsettledExitCode));

@@ -16,8 +16,9 @@ import { rolldown } from 'rolldown';
 import { writeRelease } from './release.mjs';
 import {
   BUILTINS_LATER,
+  IMPORT_BY_LOADER,
   ONLY_ASCII,
-  ONLY_KEYS,
+  onlyCommands,
   REQUIRE_WHEN_USED,
   WITHOUT_ADDONS,
 } from './start-plugins.mjs';
@@ -78,8 +79,10 @@ modules.push(...(await buildPage('dashboard')), ...(await buildPage('play')));
 writeScenarios();
 // Jest, and bundled applications that use `require`, need CommonJS.
 await build(LIBRARY, 'cjs', 'cjs', (code) => code);
-await buildQuick('quick', 'cli/quick.ts');
-await buildQuick('kvorum', 'cli/start.ts');
+const SHORT_LIVED = [onlyCommands('keys'), REQUIRE_WHEN_USED];
+await buildQuick('quick', 'cli/quick.ts', [...SHORT_LIVED, IMPORT_BY_LOADER], WITHOUT_ADDONS);
+await buildQuick('kvorum', 'cli/start.ts', SHORT_LIVED, WITHOUT_ADDONS);
+await buildQuick('quick-node', 'cli/program.ts', [onlyCommands('node'), IMPORT_BY_LOADER]);
 // Restore the executable bit, which each build clears. In a clone, `npx kvorum` runs these files directly.
 for (const name of ['kvorum.js', 'kvorum.cjs']) chmodSync(join(TARGET, name), 0o755);
 writeRelease(ROOT);
@@ -116,15 +119,15 @@ async function build(input, format, extension, renderChunk) {
   return output.flatMap(({ moduleIds = [] }) => moduleIds);
 }
 
-/** Bundles what a short command needs at startup into one CommonJS file. */
-async function buildQuick(name, source) {
+/** Bundles what a command needs at startup into one CommonJS file. */
+async function buildQuick(name, source, plugins, define = {}) {
   const bundle = await rolldown({
     cwd: ROOT,
     input: { [name]: source },
     external: OUTSIDE,
     platform: 'node',
-    transform: { target: 'node20', inject: taken(TIMERS), define: WITHOUT_ADDONS },
-    plugins: [ONLY_KEYS, BUILTINS_LATER, REQUIRE_WHEN_USED, ONLY_ASCII],
+    transform: { target: 'node20', inject: taken(TIMERS), define },
+    plugins: [BUILTINS_LATER, ...plugins, ONLY_ASCII],
     logLevel: 'warn',
   });
   await bundle.write({

@@ -2,19 +2,21 @@
 
 import { readFileSync } from 'node:fs';
 
-/** Matches the help group "Keys" in `cli/commands.ts`, whose commands are bundled into `quick.cjs`. */
-const KEYS_GROUP = /^ {2}Keys: \{$.*?^ {2}\},$/ms;
+/** Matches the lines of `cli/commands.ts` that list the commands of each bundle that loads quickly. */
+const BUNDLED_COMMANDS = { keys: /^ {2}Keys: \{$.*?^ {2}\},$/ms, node: /^ {4}node: .*$/m };
 
-/** Keeps the full program, and the commands that `quick.cjs` never runs, out of the quick bundle. */
-export const ONLY_KEYS = {
-  name: 'only-keys',
-  resolveId(id, importer = '') {
-    if (id === './kvorum.ts') return { id: './kvorum.js', external: true };
-    if (!importer.endsWith('/cli/commands.ts') || !id.startsWith('.')) return undefined;
-    const [keys] = KEYS_GROUP.exec(readFileSync(importer, 'utf8'));
-    return keys.includes(`'${id}'`) ? undefined : { id, external: true };
-  },
-};
+/** Keeps the full program, and the commands that a bundle never runs, out of that bundle. */
+export function onlyCommands(kind) {
+  return {
+    name: 'only-commands',
+    resolveId(id, importer = '') {
+      if (id === './kvorum.ts') return { id: './kvorum.js', external: true };
+      if (!importer.endsWith('/cli/commands.ts') || !id.startsWith('.')) return undefined;
+      const [lines] = BUNDLED_COMMANDS[kind].exec(readFileSync(importer, 'utf8'));
+      return lines.includes(`'${id}'`) ? undefined : { id, external: true };
+    },
+  };
+}
 
 /**
  * Matches a `require` of a Node.js module that the bundled packages seldom need. Loading one takes up to 2 % of a short
@@ -56,6 +58,12 @@ export const ONLY_ASCII = {
 
 /** Loads each external module lazily, on first use. */
 export const REQUIRE_WHEN_USED = { name: 'require-when-used', renderChunk: requireWhenUsed };
+
+/** For a bundle that `cli/load-compiled.ts` loads, which provides `__import`. */
+export const IMPORT_BY_LOADER = {
+  name: 'import-by-loader',
+  renderChunk: (code) => code.replaceAll('await import(', 'await __import('),
+};
 
 function toAscii(code) {
   return code.replaceAll(

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { GROUPS } from '../../cli/commands.ts';
@@ -59,6 +59,24 @@ test('a program starts even if its code cache is corrupt, writable by others, or
   rmSync(join(folder, 'kvorum'), { recursive: true });
   writeFileSync(join(folder, 'kvorum'), 'a file where the folder should be');
   expect(load()).toBe('41');
+});
+
+test('cached code with one changed byte is not run', () => {
+  const { folder, load } = prepare("exports.answer = () => 'the original text';");
+  load();
+  const cached = join(folder, 'kvorum', readdirSync(join(folder, 'kvorum'))[0] ?? '');
+  const bytes = readFileSync(cached);
+  bytes.write('O', bytes.indexOf('original'));
+  writeFileSync(cached, bytes);
+  expect(load()).toBe('the original text');
+});
+
+test('cached code imports an ES module without a warning', () => {
+  const { folder, load } = prepare(`exports.answer = () => '';
+    process.on('warning', ({ message }) => process.stdout.write(message));
+    void __import(require('node:url').pathToFileURL(__dirname + '/module.mjs'));`);
+  writeFileSync(join(folder, 'module.mjs'), "process.stdout.write(await 'imported');");
+  expect([load(), load()]).toEqual(['imported', 'imported']);
 });
 
 /** Creates a single-file program, and a function that runs it in a separate process and returns its output. */

@@ -110,7 +110,8 @@ test('clusters with the same id can share a backup directory, and delete only th
   const known = writeEarlierBackup(folder, '20260302T020000Z', 1);
   const unknown = writeEarlierBackup(folder, '20260303T020000Z', 2);
   const [first, second] = await Promise.all([openCluster(1), openCluster(1)]);
-  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, file: known, bytes: 1 };
+  const bytes = statSync(join(folder, known)).size;
+  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, file: known, bytes };
   await new BackupsClient(first.client).report({ ...report, revision: 1 });
   const last: (string | undefined)[] = [];
   for (const [at, { client }] of [first, second].entries()) {
@@ -137,7 +138,8 @@ test('a backup of an earlier release is pruned even after the cluster has droppe
   const backups = new BackupsClient(client);
   const known = writeEarlierBackup(folder, '20260302T020000Z', 1);
   const unknown = writeEarlierBackup(folder, '20260303T020000Z', 2);
-  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, bytes: 1, revision: 1 };
+  const bytes = statSync(join(folder, known)).size;
+  const report = { plan: 'main', slotMs: 0, tookMs: 1, host: 'a', place: folder, bytes, revision: 1 };
   await backups.report({ ...report, file: known });
   const clock = new FastForwardClock(START);
   const take = async (last: number): Promise<string | undefined> => {

@@ -7,6 +7,7 @@ import type { Client } from '../../../../../src/client/client.ts';
 import type { ShopOrders } from '../../../../../src/client/shop/shop-orders.ts';
 import type { Order } from '../../../../../src/core/machine/features/shop/shop-types.ts';
 import { onlyKey } from '../../../../../src/core/machine/store/auth/auth-records.ts';
+import { DESTINATION_MARKER } from '../../../../../src/lib/files/mounted-disk.ts';
 import type { NodeLimits } from '../../../../../src/node/config.ts';
 import { clientOf } from '../../../../client/fixture.ts';
 import { GuardedCluster } from '../../../../node/guarded-cluster.ts';
@@ -65,8 +66,12 @@ function interceptedClient(
   return client;
 }
 
+function filesIn(directory: string): readonly string[] {
+  return readdirSync(directory).filter((name) => name !== DESTINATION_MARKER);
+}
+
 function ordersIn(...directories: readonly string[]): readonly Order[] {
-  const paths = directories.flatMap((each) => readdirSync(each).map((name) => join(each, name)));
+  const paths = directories.flatMap((each) => filesIn(each).map((name) => join(each, name)));
   expect(paths.filter((path) => !path.endsWith('.jsonl'))).toEqual([]);
   const lines = paths.flatMap((path) => readFileSync(path, 'utf8').trimEnd().split('\n'));
   return lines.map((line) => JSON.parse(line) as Order).toSorted((one, other) => one.orderId - other.orderId);
@@ -99,7 +104,7 @@ test('the command moves old closed orders to a file, and their ids say so', asyn
     kept: 1,
   });
   expect(ordersIn(cwd)).toEqual([{ ...order, currency: 'EUR' }]);
-  const [name = ''] = readdirSync(cwd);
+  const [name = ''] = filesIn(cwd);
   expect(statSync(join(cwd, name)).mode & 0o777).toBe(0o600);
   expect(await client.shop.orders.lookup(old)).toMatchObject({ archived: true });
   const [shown, cancelled, listed] = await Promise.all([
@@ -196,7 +201,7 @@ test("a corrupt pending file deletes no order, and neither it nor another cluste
   const orderId = await (await openShop(client))();
   const directory = temporaryDirectory();
   await expect(archiveAll(interceptedClient(endpoints, crash), directory)).rejects.toThrow('crash');
-  const [name = ''] = readdirSync(directory);
+  const [name = ''] = filesIn(directory);
   writeFileSync(
     join(directory, name.replace(/Z-\w+/, 'Z-000000000000')),
     readFileSync(join(directory, name)),
@@ -207,7 +212,7 @@ test("a corrupt pending file deletes no order, and neither it nor another cluste
   });
   expect(ended).toMatchObject({ status: 6, stderr: expect.stringContaining('does not match its checksum') });
   expect(ended.stderr).toContain('written for another cluster');
-  expect(readdirSync(directory)).toHaveLength(2);
+  expect(filesIn(directory)).toHaveLength(2);
   expect(await client.shop.orders.get(orderId)).toBeDefined();
 });
 
