@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- flame [--seconds 10 --inflight 256 --op put|get|range|txn|job --secured --cold --out DIR]` profiles
+ * `npm run bench -- flame [--seconds 10 --inflight 256 --op put|get|range|txn|job|insert|page --secured --cold --out DIR]` profiles
  * where the time of an operation goes. It loads three nodes until they reach their steady rate, then samples the main
  * threads of the leader, a follower and the client. For each thread it writes a `.cpuprofile` for DevTools and a flame
  * graph as SVG. It also prints the functions, files and directories that take the most time.
@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { fetchStages } from '../cluster/node-stages.ts';
 import { scriptFlags } from '../cluster/script-flags.ts';
 import { NodeHttp } from '../src/client/access/node-http.ts';
+import { pagesOf } from './benchmarks/collections.ts';
 import { startJobs } from './benchmarks/jobs.ts';
 import { fill, keyOf, VALUE } from './benchmarks/keys.ts';
 import { putTogether } from './benchmarks/large-txn.ts';
@@ -23,11 +24,14 @@ import { weightsTable } from './flame/weights-table.ts';
 import { runLoad } from './measure/closed-load.ts';
 import { warmUp } from './measure/warm-up.ts';
 import { onInterrupt } from './on-interrupt.ts';
+import { KvorumTickets } from './targets/kvorum-tickets.ts';
 import { KvorumTarget, rolesIn } from './targets/kvorum.ts';
 import { SecuredKvorum } from './targets/secured-kvorum.ts';
+import { ticketAt } from './targets/tickets.ts';
 
 const FIRST_PORT = 7851;
 const KEYS = 10_000;
+const TICKETS = 100_000;
 /** Default concurrency of a job worker. */
 const JOB_CONCURRENCY = 10;
 
@@ -43,8 +47,8 @@ const flags = scriptFlags('bench -- flame', {
   cold: { type: 'boolean', default: false },
   out: { type: 'string', default: '.kvorum/flame' },
 });
-if (!['put', 'get', 'range', 'txn', 'job'].includes(flags.op)) {
-  console.error(`--op must be put, get, range, txn or job, not ${flags.op}`);
+if (!['put', 'get', 'range', 'txn', 'job', 'insert', 'page'].includes(flags.op)) {
+  console.error(`--op must be put, get, range, txn, job, insert or page, not ${flags.op}`);
   process.exit(2);
 }
 if (flags.secured && flags.connections !== '1') {
@@ -109,6 +113,14 @@ async function operationOn(op: string): Promise<(sequence: number) => Promise<vo
     case 'job':
       if (!(target instanceof KvorumTarget)) throw new Error('job is not supported with secured nodes');
       return (await startJobs(target, JOB_CONCURRENCY)).operation;
+    case 'insert':
+    case 'page': {
+      if (!(target instanceof KvorumTarget)) throw new Error(`${op} is not supported with secured nodes`);
+      const store = new KvorumTickets(target);
+      await store.load(TICKETS);
+      let next = TICKETS;
+      return op === 'page' ? pagesOf(store, TICKETS) : () => store.insert(ticketAt(next++));
+    }
     default:
       return async () => {
         await target.readAll('bench/');

@@ -1,6 +1,7 @@
 import type { Benchmark } from '../benchmark.ts';
 import { BACKUP_BENCHMARK, CONTINUOUS_BACKUP_BENCHMARK } from './backup.ts';
 import { CATCH_UP_BENCHMARK } from './catch-up.ts';
+import { COLLECTION_STATE_BENCHMARK } from './collection-state.ts';
 import { COLLECTION_BENCHMARKS } from './collections.ts';
 import { CONNECTIONS_BENCHMARK } from './connections.ts';
 import { CONSUL_AGENT_BENCHMARK } from './consul-agent.ts';
@@ -48,6 +49,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   JOBS_BENCHMARK,
   JOB_TENANTS_BENCHMARK,
   ...COLLECTION_BENCHMARKS,
+  COLLECTION_STATE_BENCHMARK,
   WATCHERS_BENCHMARK,
   WATCHED_KEYS_BENCHMARK,
   FAILOVER_BENCHMARK,

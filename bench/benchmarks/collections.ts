@@ -14,7 +14,7 @@ import { PAGE_TICKETS, ticketAt, type TicketStore } from '../targets/tickets.ts'
 /** Timeout of each call. As with `pg`, a slow call only counts as slow. */
 const TIMEOUT_MS = 60_000;
 const MILLION = 1_000_000;
-const TICKETS_QUICK = 5_000;
+export const TICKETS_QUICK = 5_000;
 const INSERTS_IN_FLIGHT = 256;
 const PAGES_IN_FLIGHT = 64;
 /** Each ticket from this one on has a full page of older tickets with its status. */
@@ -89,7 +89,7 @@ function besidePostgres(name: string, tickets: number): Benchmark {
   };
 }
 
-async function startKvorum(bench: Bench): Promise<KvorumTickets> {
+export async function startKvorum(bench: Bench): Promise<KvorumTickets> {
   const target = await KvorumTarget.create({
     firstPort: bench.nextPort(),
     connect: (endpoints) => connect(endpoints, { timeoutMs: TIMEOUT_MS }),
@@ -97,7 +97,7 @@ async function startKvorum(bench: Bench): Promise<KvorumTickets> {
   return new KvorumTickets(await bench.start(target));
 }
 
-async function load(store: TicketStore, count: number, bench: Bench): Promise<number> {
+export async function load(store: TicketStore, count: number, bench: Bench): Promise<number> {
   const startMs = performance.now();
   const bytes = await store.load(count);
   const seconds = (performance.now() - startMs) / 1000;

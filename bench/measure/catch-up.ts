@@ -1,14 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { joinNode } from '../../cluster/join-node.ts';
-import { fetchStatus } from '../../cluster/node-http.ts';
-import { waitUntil } from '../../cluster/wait-until.ts';
 import type { NodeId } from '../../src/lib/base/flavor.ts';
 import type { KvorumTarget } from '../targets/kvorum.ts';
 import { runLoad } from './closed-load.ts';
 import { fillState, keysIn, type LargeState, stateKey } from './large-state.ts';
 import { type PacedResult, runPaced } from './paced-load.ts';
+import { replaceFollower } from './replace-follower.ts';
 import { scattered } from './scattered.ts';
 import { usageOf } from './usage.ts';
 
@@ -16,9 +12,6 @@ const MIB = 1024 * 1024;
 const POLL_MS = 250;
 const SETTLE_MS = 15_000;
 const CATCH_UP_MAX_MS = 900_000;
-const JOIN_MS = 30_000;
-/** A follower has caught up when it lacks at most this many entries of the leader's log. */
-const BEHIND_MAX = 100;
 const PUT_BYTES = 1024;
 
 /** The inherited `LargeState` describes the state that the new node receives. */
@@ -72,46 +65,22 @@ export class CatchUpMeasurement {
   }
 
   async measure(): Promise<CatchUpResult> {
-    const { leader, follower } = await this.#target.roles();
     await runLoad(this.#put, { inFlight: 4, warmUpMs: 1000, durationMs: 2000 });
     const untilMs = performance.now() + this.#options.quietMs;
     const quiet = await this.#phase(() => Promise.resolve(performance.now() >= untilMs));
-    const { installed, result: busy } = await this.#replace(leader, follower, (isDone) =>
-      this.#phase(isDone),
-    );
+    const { installed, result: busy } = await replaceFollower(this.#target, (isDone) => this.#phase(isDone));
     const ratio = busy.puts.p99Ms / quiet.puts.p99Ms;
     return { quiet, busy, ratio, mbPerSecond: this.#mbPerSecond(busy.seconds), installed };
   }
 
   /** Replaces a node while no client sends requests, and measures how fast the new one catches up. */
   async measureWithoutLoad(): Promise<{ readonly mbPerSecond: number; readonly snapshots: number }> {
-    const { leader, follower } = await this.#target.roles();
-    const { installed, result: seconds } = await this.#replace(leader, follower, async (isDone) => {
+    const { installed, result: seconds } = await replaceFollower(this.#target, async (isDone) => {
       const startMs = performance.now();
       while (!(await isDone())) await sleep(POLL_MS);
       return (performance.now() - startMs) / 1000;
     });
     return { mbPerSecond: this.#mbPerSecond(seconds), snapshots: installed ? 1 : 0 };
-  }
-
-  /**
-   * Replaces the lost node with a new one. Returns the result of `whileCatchingUp`, and whether the new node received a
-   * snapshot instead of the log.
-   */
-  async #replace<Result>(
-    leader: NodeId,
-    lost: NodeId,
-    whileCatchingUp: (isDone: () => Promise<boolean>) => Promise<Result>,
-  ): Promise<{ readonly installed: boolean; readonly result: Result }> {
-    const { cluster } = this.#target;
-    await cluster.stop([lost]);
-    const fresh = await joinNode(cluster, { wantsVote: true, replaces: lost, timeoutMs: JOIN_MS });
-    const result = await whileCatchingUp(() => this.#hasCaughtUp(leader, fresh));
-    const installed = readFileSync(cluster.directory.logPath(fresh), 'utf8').includes('snapshot installed');
-    await this.#untilReplaced(lost);
-    await rm(cluster.directory.dataPath(lost), { recursive: true, force: true });
-    cluster.forget(lost);
-    return { installed, result };
   }
 
   #mbPerSecond(seconds: number): number {
@@ -139,25 +108,6 @@ export class CatchUpMeasurement {
     }
     const seconds = (performance.now() - startMs) / 1000;
     return { puts: await puts, seconds, rssMib };
-  }
-
-  async #hasCaughtUp(leader: NodeId, follower: NodeId): Promise<boolean> {
-    const { cluster } = this.#target;
-    const [ahead, behind] = await Promise.all(
-      [leader, follower].map((id) => fetchStatus(cluster.addressOf(id))),
-    );
-    if (ahead === undefined || behind === undefined) return false;
-    return behind.stateBytes > 0 && behind.appliedIndex >= ahead.commitIndex - BEHIND_MAX;
-  }
-
-  /** Waits until the new node is a voter and the lost node is no longer a member. */
-  async #untilReplaced(lost: NodeId): Promise<void> {
-    const { members } = this.#target.client;
-    await waitUntil({ what: `node ${lost} is no longer a member`, timeoutMs: JOIN_MS }, async () => {
-      const list = await members.list();
-      const isDone = list.settled && list.members.every(({ id, role }) => id !== lost && role === 'voter');
-      return isDone || undefined;
-    });
   }
 
   /** Returns the current resident memory of a node's process, in MiB. */

@@ -186,8 +186,8 @@ export class KvorumTarget
   }
 
   /** Restarts a follower. Returns the time from its start until it is ready, in ms. */
-  async restartFollower(): Promise<number> {
-    const { follower } = await this.roles();
+  async restartFollower(id?: NodeId): Promise<number> {
+    const follower = id ?? (await this.roles()).follower;
     await this.cluster.stop([follower]);
     const startMs = performance.now();
     await this.#startOne(follower);
