@@ -1,13 +1,13 @@
-import type { JobStep } from '../../core/machine/features/queue/step-types.ts';
+import type { RunStep } from '../queue/run-record.ts';
 
-/** Describes what a job has done, such as `charge (undone)`, oldest entry first. Omits the signal that it waits for. */
-export function describeSteps(steps: readonly JobStep[] = []): readonly string[] {
+/** Describes what a job has done, such as `charge (undone)`, oldest entry first. Omits waits without an outcome. */
+export function describeSteps(steps: readonly RunStep[] = []): readonly string[] {
   return steps
-    .filter(({ state }) => state !== 'waiting')
+    .filter(({ state }) => state !== 'waiting' && state !== 'cancelled')
     .map(({ name, state }) => (state === 'done' ? name : `${name} (${state})`));
 }
 
 /** Returns the signal that a job waits for; undefined if there is none. */
-export function awaitedSignal(steps: readonly JobStep[] = []): JobStep | undefined {
+export function awaitedSignal(steps: readonly RunStep[] = []): RunStep | undefined {
   return steps.findLast(({ state }) => state === 'waiting');
 }

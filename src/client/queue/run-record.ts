@@ -5,7 +5,12 @@ import type {
   StoredRun,
 } from '../../core/machine/features/queue/queue-types.ts';
 import type { RunOutcome } from '../../core/machine/features/queue/run-types.ts';
-import type { JobAddress, JobStep, StoredStep } from '../../core/machine/features/queue/step-types.ts';
+import type {
+  JobAddress,
+  JobStep,
+  StepState,
+  StoredStep,
+} from '../../core/machine/features/queue/step-types.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { bytesText } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -37,7 +42,9 @@ export interface RunRecord extends Pick<
 }
 
 /** A step or signal of a run, with its outcome. */
-export interface RunStep extends JobStep {
+export interface RunStep extends Omit<JobStep, 'state'> {
+  /** A wait or sleep is `cancelled` if the run gave up or ended before it did. */
+  readonly state: StepState | 'cancelled';
   /** The step's result or the signal's data, as JSON. */
   readonly result?: string;
   /** The step's last error, if it has not succeeded since. */
@@ -63,10 +70,11 @@ export async function findRun(
 }
 
 export function toRunRecord({ steps, body, result, ...run }: StoredRun): RunRecord {
-  const isUndoing = run.state === 'deleted' || steps.some(({ state }) => state === 'gave-up');
+  const gaveUp = steps.find(({ state }) => state === 'gave-up');
+  const isUndoing = run.state === 'deleted' || gaveUp !== undefined;
   return {
     ...run,
-    steps: steps.map(toRunStep),
+    steps: steps.map((step) => toRunStep(step, gaveUp?.wallMs ?? run.endedWallMs)),
     notUndone: steps
       .filter((step) => step.hasActed === true || (isUndoing && needsUndo(step)))
       .map(({ name }) => name),
@@ -74,7 +82,10 @@ export function toRunRecord({ steps, body, result, ...run }: StoredRun): RunReco
   };
 }
 
-function toRunStep({ value, dueMs, ...step }: StoredStep): RunStep {
+/** @param stoppedWallMs - when the run gave up or ended; undefined if it continues */
+function toRunStep({ value, dueMs, ...step }: StoredStep, stoppedWallMs: number | undefined): RunStep {
+  if (step.state === 'waiting' && stoppedWallMs !== undefined)
+    return { name: step.name, state: 'cancelled', startedWallMs: step.wallMs, wallMs: stoppedWallMs };
   if (value === undefined || value.length === 0) return step;
   if (step.state !== 'failed' && step.state !== 'retrying') return { ...step, result: bytesText(value) };
   const { error } = new ErrorClasses().decode(value);

@@ -41,7 +41,11 @@ test('a webhook that arrives twice starts one order, which is cancelled, and the
   await store.runDueJobs();
   store.advance(DAY_MS);
   expect(seen).toEqual(['charge', 'refund']);
-  expect(await stepsOf(store, 'order-42')).toEqual(['charge undone', 'packed waiting', 'cancelled gave-up']);
+  expect(await stepsOf(store, 'order-42')).toEqual([
+    'charge undone',
+    'packed cancelled',
+    'cancelled gave-up',
+  ]);
   const runs = await historyOf(store, 'flow', 'cancelled');
   expect(runs).toMatchObject([{ id, customId: 'order-42', notUndone: [] }]);
   expect(JSON.stringify(runs)).not.toMatch(/ann@|result|input/);
