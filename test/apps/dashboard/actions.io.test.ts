@@ -6,28 +6,9 @@ import { connect } from '../../../src/client/client.ts';
 import { GuardedCluster, headersOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { startGateway } from '../gateway/proxy/gateway-fixture.ts';
-import { serve } from './dashboard-fixture.ts';
+import { send, serve } from './dashboard-fixture.ts';
 
 const PUT: DashboardAction = { kind: 'put', key: 'a', value: '1', ifRevision: 0, keepTtl: false };
-
-/** Sends an action as the dashboard page does. */
-async function send(
-  url: string,
-  act: object,
-  headers: Readonly<Record<string, string>> = {},
-): Promise<readonly [number, string]> {
-  const response = await fetch(new URL('act', url), {
-    method: 'POST',
-    headers: {
-      'content-type': 'application/json',
-      'x-kvorum-act': '1',
-      origin: new URL(url).origin,
-      ...headers,
-    },
-    body: JSON.stringify(act),
-  });
-  return [response.status, await response.text()];
-}
 
 test('a local viewer can drain, edit, roll back, silence and manage queues, and a conflict changes nothing', async () => {
   await using cluster = await InProcessCluster.start(1);

@@ -26,7 +26,9 @@ test('shells and terminals treat every argument of a displayed command as plain 
   expect(said.toString().split('\0').slice(0, -1)).toEqual(WORDS);
 });
 
-test.each<readonly [DashboardAction, string]>([
+const DOCUMENT = { collection: 'users', key: '42', version: '' };
+
+test.each<readonly [DashboardAction, string | undefined]>([
   [
     { kind: 'drain', service: 'a', id: '-1', undo: false },
     'npx kvorum service drain --endpoints h:1,h:2 -- a -1',
@@ -52,6 +54,24 @@ test.each<readonly [DashboardAction, string]>([
     { kind: 'queue', queue: '-report', verb: 'run' },
     "npx kvorum queue send --endpoints h:1,h:2 -- -report '{}'",
   ],
+  [{ kind: 'retry-run', queue: 'order', id: 7 }, 'npx kvorum queue return --endpoints h:1,h:2 -- order 7'],
+  [
+    { kind: 'signal-run', queue: 'order', id: 7, name: 'paid', data: '{}' },
+    "npx kvorum queue signal --endpoints h:1,h:2 --data '{}' -- order 7 paid",
+  ],
+  [
+    { kind: 'cancel-run', queue: 'order', id: 7, reason: '' },
+    'npx kvorum queue cancel --endpoints h:1,h:2 -- order 7',
+  ],
+  [
+    { kind: 'delete-document', ...DOCUMENT },
+    `npx kvorum collection delete --endpoints h:1,h:2 -- users '"42"'`,
+  ],
+  [
+    { kind: 'edit-document', ...DOCUMENT, set: [{ name: 'n', type: 'bigint', text: '1' }], unset: [] },
+    `npx kvorum collection update --endpoints h:1,h:2 -- users '"42"' '{"n":{"$bigint":"1"}}'`,
+  ],
+  [{ kind: 'edit-document', ...DOCUMENT, set: [], unset: ['n'] }, undefined],
 ])('the displayed command is equivalent to the action on the page: %#', (act, command) => {
   expect(commandOf(act, ['h:1', 'h:2'])).toBe(command);
 });

@@ -15,3 +15,22 @@ export async function serve({ members }: InProcessCluster): Promise<DashboardSer
   onTestFinished(() => dashboard.close());
   return dashboard;
 }
+
+/** Sends an action as the dashboard page does. */
+export async function send(
+  url: string,
+  act: object,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<readonly [number, string]> {
+  const response = await fetch(new URL('act', url), {
+    method: 'POST',
+    headers: {
+      'content-type': 'application/json',
+      'x-kvorum-act': '1',
+      origin: new URL(url).origin,
+      ...headers,
+    },
+    body: JSON.stringify(act),
+  });
+  return [response.status, await response.text()];
+}

@@ -132,7 +132,7 @@ test('a viewer sees only the collections that the nodes permit', async () => {
   expect(await partsFor('watcher', '&collection=tickets')).toEqual(denied);
   expect(await partsFor('clerk', '')).toEqual(denied);
   expect(await partsFor('clerk', '&collection=tickets')).toMatchObject({
-    page: { documents: [{ cells: ['t0'] }] },
+    page: { documents: [{ key: '"t0"' }] },
   });
 });
 

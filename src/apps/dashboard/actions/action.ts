@@ -1,9 +1,35 @@
+import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
+import type { DocumentField } from '../document-field.ts';
+
 /**
  * An action on a queue: `return` retries all failed jobs, `run` starts a scheduled job now, `pause` lasts until `resume`.
  */
 export type QueueVerb = 'return' | 'run' | 'pause' | 'resume';
 
-/** An action that a viewer can perform from the dashboard. Each has an equivalent CLI command. */
+/** A write of a document. It takes effect only if the document still has the `version` that the viewer has seen. */
+export type DocumentAction = {
+  readonly collection: string;
+  readonly key: DocumentKey;
+  readonly version: string;
+} &
+  /** Replaces or adds the top-level fields in `set`, and removes those in `unset`. */
+  (
+    | {
+        readonly kind: 'edit-document';
+        readonly set: readonly DocumentField[];
+        readonly unset: readonly string[];
+      }
+    | { readonly kind: 'delete-document' }
+  );
+
+/** An action on one job. The `data` of a signal is typed JSON. */
+export type RunAction = { readonly queue: string; readonly id: number } & (
+  | { readonly kind: 'retry-run' }
+  | { readonly kind: 'signal-run'; readonly name: string; readonly data: string }
+  | { readonly kind: 'cancel-run'; readonly reason: string }
+);
+
+/** An action that a viewer can perform from the dashboard. */
 export type DashboardAction =
   /** Drains an instance: it finishes its requests and gets no new ones. `undo` puts it back into rotation. */
   | { readonly kind: 'drain'; readonly service: string; readonly id: string; readonly undo: boolean }
@@ -33,7 +59,9 @@ export type DashboardAction =
     }
   /** Resolves the alert about a service that has no instance left. */
   | { readonly kind: 'dismiss'; readonly service: string; readonly reason: string }
-  | { readonly kind: 'queue'; readonly queue: string; readonly verb: QueueVerb };
+  | { readonly kind: 'queue'; readonly queue: string; readonly verb: QueueVerb }
+  | DocumentAction
+  | RunAction;
 
 /** Result of an action. */
 export interface ActionResult {

@@ -1,18 +1,19 @@
 import { SERVICE_DOWN } from '../../../client/alerts/dismissal-names.ts';
 import { DEFAULT_ENDPOINTS } from '../../../client/default-endpoints.ts';
 import { shellQuote } from '../../../lib/text/shell-quote.ts';
-import type { DashboardAction } from './action.ts';
+import { fieldJson } from '../document-field.ts';
+import type { DashboardAction, DocumentAction } from './action.ts';
 
 /** Control characters that a terminal interprets, and invisible characters that can disguise a text. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**
  * Returns the POSIX shell command that is equivalent to an action. Names and values are escaped, so that neither the
- * terminal nor the shell interprets them.
+ * terminal nor the shell interprets them. Returns undefined if no command has the same effect.
  *
  * @param endpoints - addresses of the nodes
  */
-export function commandOf(act: DashboardAction, endpoints: readonly string[]): string {
+export function commandOf(act: DashboardAction, endpoints: readonly string[]): string | undefined {
   const nodes = endpoints.join(',');
   const flags = nodes === DEFAULT_ENDPOINTS || nodes === '' ? [] : ['--endpoints', shellWord(nodes)];
   switch (act.kind) {
@@ -48,7 +49,30 @@ export function commandOf(act: DashboardAction, endpoints: readonly string[]): s
       const [command, ...more] = verb === 'run' ? ['send', shellWord('{}')] : [verb];
       return [`npx kvorum queue ${command}`, ...flags, '--', shellWord(queue), ...more].join(' ');
     }
+    case 'edit-document':
+    case 'delete-document':
+      return documentCommand(act, flags);
+    case 'retry-run':
+      return ['npx kvorum queue return', ...flags, '--', shellWord(act.queue), act.id].join(' ');
+    case 'signal-run': {
+      const words = [...flags, ...given('--data', act.data), '--', shellWord(act.queue), act.id];
+      return ['npx kvorum queue signal', ...words, shellWord(act.name)].join(' ');
+    }
+    case 'cancel-run': {
+      const words = [...flags, ...given('--reason', act.reason), '--', shellWord(act.queue), act.id];
+      return ['npx kvorum queue cancel', ...words].join(' ');
+    }
   }
+}
+
+function documentCommand(act: DocumentAction, flags: readonly string[]): string | undefined {
+  const words = [...flags, '--', shellWord(act.collection), shellWord(JSON.stringify(act.key))];
+  if (act.kind === 'delete-document') return ['npx kvorum collection delete', ...words].join(' ');
+  // A patch cannot remove a field, and it merges an object instead of replacing it.
+  if (act.unset.length > 0 || act.set.some(({ type, text }) => type === 'json' && /^\s*\{/.test(text)))
+    return undefined;
+  const patch = act.set.map((field) => `${JSON.stringify(field.name)}:${fieldJson(field)}`);
+  return ['npx kvorum collection update', ...words, shellWord(`{${patch.join(',')}}`)].join(' ');
 }
 
 function putCommand(

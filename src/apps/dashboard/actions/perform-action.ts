@@ -1,10 +1,14 @@
 import { dismissAlert } from '../../../client/alerts/dismiss-alert.ts';
 import type { Client } from '../../../client/client.ts';
+import type { Fieldset } from '../../../client/collection/plain-objects.ts';
+import { defineJob } from '../../../client/jobs/define-job.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { HOUR_MS } from '../../../lib/base/time-units.ts';
+import { parseExactJson } from '../../../lib/codec/exact-json.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
+import { valueOf, versionOf } from '../sources/document-fields.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';
-import type { DashboardAction, ActionResult } from './action.ts';
+import type { DashboardAction, ActionResult, DocumentAction, RunAction } from './action.ts';
 
 export interface ActionContext {
   /** Client with the viewer's permissions and no others. */
@@ -39,6 +43,13 @@ function perform(act: DashboardAction, context: ActionContext): Promise<ActionRe
       return dismiss(act, context);
     case 'queue':
       return changeQueue(act, context);
+    case 'edit-document':
+    case 'delete-document':
+      return changeDocument(act, context);
+    case 'retry-run':
+    case 'signal-run':
+    case 'cancel-run':
+      return changeRun(act, context);
   }
 }
 
@@ -118,6 +129,38 @@ async function changeQueue(
     case 'resume':
       await queue.resume();
       return done('The queue is resumed. Workers start its jobs again.');
+  }
+}
+
+async function changeDocument(act: DocumentAction, { client }: ActionContext): Promise<ActionResult> {
+  const collection = await client.collections.open(act.collection);
+  const { key = '' } = (await client.collections.describe(act.collection)) ?? {};
+  // The filter runs in the transaction that writes, which makes it a compare-and-swap.
+  const range = { equal: [act.key], filter: (stored: Fieldset) => versionOf(stored) === act.version };
+  const conflict = refused('The document was changed or deleted in the meantime, so nothing was written.');
+  if (act.kind === 'delete-document')
+    return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
+  const set = act.set.map((field) => [field.name, valueOf(field)] as const);
+  const edit = (stored: Fieldset): Fieldset =>
+    Object.fromEntries([...Object.entries(stored).filter(([name]) => !act.unset.includes(name)), ...set]);
+  return (await collection.updateMany(key, range, edit)) === 0 ? conflict : done('The document was saved.');
+}
+
+async function changeRun(act: RunAction, { client }: ActionContext): Promise<ActionResult> {
+  const { queue, id } = act;
+  switch (act.kind) {
+    case 'retry-run':
+      return (await client.queue(queue).returnFailed(id)) === 0
+        ? refused('The run is no longer a dead letter.')
+        : done('The run will be retried. Its completed steps do not run again.');
+    case 'signal-run':
+      return (await client.job(defineJob(queue)).signal(id, act.name, parseExactJson(act.data)))
+        ? done('The run has the signal.')
+        : refused('The run has ended or given up, its wait has timed out, or it already has this signal.');
+    case 'cancel-run':
+      return (await client.job(defineJob(queue)).cancel(id, act.reason === '' ? {} : { reason: act.reason }))
+        ? done('The run is cancelled. A worker undoes the steps that it has completed.')
+        : refused('The run has ended, or is already undoing its steps.');
   }
 }
 

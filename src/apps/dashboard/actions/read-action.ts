@@ -5,15 +5,19 @@ import { refuseCrossOrigin } from '../../shared/origin-checks.ts';
 import { Problem } from '../../shared/problem.ts';
 import { readBody } from '../../shared/read-body.ts';
 import { Refusal } from '../../shared/refusal.ts';
+import { FIELD_TYPES } from '../document-field.ts';
 import type { DashboardAction } from './action.ts';
 
-/** Maximum size of a request body. It fits any value that the page can edit, including JSON escapes. */
+/** Maximum size of a request body. It fits any key's value that the page can edit, including JSON escapes. */
 const BODY_BYTES_MAX = 500_000;
 /** Longest silence that the dashboard can set: one week. */
 const HOURS_MAX = 168;
 
 const text = Type.String({ maxLength: 1_024 });
 const revision = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+const document = { collection: text, key: Type.Union([Type.String(), Type.Number()]), version: text };
+const field = Type.Object({ name: Type.String(), type: Type.Enum(FIELD_TYPES), text: Type.String() });
+const run = { queue: text, id: revision };
 
 const ACTION_SCHEMA = Compile(
   Type.Union([
@@ -37,13 +41,18 @@ const ACTION_SCHEMA = Compile(
     Type.Object({
       kind: Type.Literal('queue'),
       queue: text,
-      verb: Type.Union([
-        Type.Literal('return'),
-        Type.Literal('run'),
-        Type.Literal('pause'),
-        Type.Literal('resume'),
-      ]),
+      verb: Type.Enum(['return', 'run', 'pause', 'resume']),
     }),
+    Type.Object({
+      kind: Type.Literal('edit-document'),
+      ...document,
+      set: Type.Array(field),
+      unset: Type.Array(Type.String()),
+    }),
+    Type.Object({ kind: Type.Literal('delete-document'), ...document }),
+    Type.Object({ kind: Type.Literal('retry-run'), ...run }),
+    Type.Object({ kind: Type.Literal('signal-run'), ...run, name: text, data: Type.String() }),
+    Type.Object({ kind: Type.Literal('cancel-run'), ...run, reason: text }),
   ]),
 );
 

@@ -14,6 +14,10 @@ export interface ActionButtonProps {
   /** Builds the action. `reason` is empty unless the viewer is asked for one. */
   readonly act: (reason: string) => DashboardAction;
   readonly asksReason?: boolean;
+  /** Hides the button. Its open dialog stays, so that the viewer sees the result of an action that has made it needless. */
+  readonly isHidden?: boolean;
+  /** Whether Enter in a field of the surrounding form presses the button. */
+  readonly isDefault?: boolean;
   /** Shown between the prompt and the command, for example a diff. */
   readonly children?: ComponentChildren;
   /** Called when the viewer closes the dialog after the action has succeeded. */
@@ -27,9 +31,15 @@ export function ActionButton(props: ActionButtonProps): JSX.Element {
   const [asked, setAsked] = useState<ConfirmDialogProps>();
   return (
     <>
-      <button type="button" class="small" onClick={() => setAsked({ ...props, endpoints })}>
-        {props.label}
-      </button>
+      {props.isHidden !== true && (
+        <button
+          type={props.isDefault ? 'submit' : 'button'}
+          class={props.isDefault ? 'small main' : 'small'}
+          onClick={() => setAsked({ ...props, endpoints })}
+        >
+          {props.label}
+        </button>
+      )}
       {asked !== undefined && <ConfirmDialog {...asked} onClose={() => setAsked(undefined)} />}
     </>
   );
@@ -55,6 +65,7 @@ function ConfirmDialog({
   const [isAsking, setAsking] = useState(false);
   useEffect(() => dialog.current?.showModal(), []);
   const wanted = act(reason);
+  const command = commandOf(wanted, endpoints);
   const run = async (): Promise<void> => {
     setAsking(true);
     const said = await perform(wanted);
@@ -81,10 +92,14 @@ function ConfirmDialog({
           />
         </label>
       )}
-      <p class="dim">Equivalent command:</p>
-      <pre class="command" tabIndex={0} aria-label="Command">
-        {commandOf(wanted, endpoints)}
-      </pre>
+      {command !== undefined && (
+        <>
+          <p class="dim">Equivalent command:</p>
+          <pre class="command" tabIndex={0} aria-label="Command">
+            {command}
+          </pre>
+        </>
+      )}
       <div role="status" class={answer?.isDone === false ? 'sick' : ''}>
         {answer?.text}
       </div>

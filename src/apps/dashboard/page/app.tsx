@@ -33,6 +33,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
     document.title = [view.title, cluster, 'Kvorum'].filter(Boolean).join(' – ');
   }, [view, cluster]);
   const { problem } = shown.parts;
+  const isOneItem = place.has('run') || (place.has('collection') && place.has('key'));
   return (
     <>
       <header>
@@ -48,7 +49,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
         <Headline summary={shown.summary} isConnected={isConnected} />
         <div class="controls toolbar">
           <h2>{view.title}</h2>
-          <Filter place={place} hasHealth={view.hasHealth} />
+          {!isOneItem && <Filter place={place} hasHealth={view.hasHealth && !place.has('collection')} />}
           <button
             type="button"
             aria-pressed={isPaused}
@@ -114,7 +115,7 @@ function Filter({
 }): JSX.Element {
   const { text, onlyWrong } = filterIn(place);
   const change = (changes: Readonly<Record<string, string>>): void =>
-    goTo(urlWith(place, changes), { replaces: true });
+    goTo(urlWith(place, { ...changes, cursor: undefined, skip: undefined }), { replaces: true });
   return (
     <>
       <input

@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { Health } from '../dashboard-update.ts';
 import { HealthMark } from './health-mark.tsx';
-import { rowCountText, type PageFilter, passesFilter } from './page-filter.ts';
+import { countText, rowCountText, type PageFilter, passesFilter } from './page-filter.ts';
 import { RowOrder } from './row-order.ts';
 
 /** Number of rows shown initially. More would delay the first paint. */
@@ -25,6 +25,12 @@ export interface DataTableProps<Row> {
   readonly rows: readonly Row[];
   /** Total number of rows, if the server has more than it sends. */
   readonly total?: number;
+  /** Names the part of a larger set that the rows are, such as `the newest orders`. It is shown while the filter is in use. */
+  readonly scope?: string;
+  /** Says what a search on the server has covered. */
+  readonly coverage?: string;
+  /** CSS class of the table. `grid` keeps each row on one line, and scrolls. */
+  readonly kind?: 'grid';
   /** Returns the unique key of a row. */
   readonly keyOf: (row: Row) => string;
   /** The columns. The first one is the row header. */
@@ -33,7 +39,7 @@ export interface DataTableProps<Row> {
   /** Returns the strings of a row in which the text filter searches. */
   readonly wordsOf?: (row: Row) => readonly string[];
   /** Returns the problems of a row. They are shown below it at full table width, because screens may be narrow. */
-  readonly notesOf?: (row: Row) => readonly string[];
+  readonly notesOf?: (row: Row) => readonly ComponentChildren[];
   readonly isChosen?: (row: Row) => boolean;
   /** Whether the order of the rows has a meaning, so that unhealthy rows stay where they are. */
   readonly keepsOrder?: boolean;
@@ -44,6 +50,9 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
   title,
   rows,
   total = rows.length,
+  scope = total > rows.length ? `the first of ${countText(total)}` : '',
+  coverage = '',
+  kind: tableKind,
   keyOf,
   columns,
   filter: { text, onlyWrong } = { text: '', onlyWrong: false },
@@ -59,25 +68,17 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
     [rows, text, onlyWrong],
   );
   const more = found.length - limit;
+  const isFiltered = text.trim() !== '' || onlyWrong;
+  const covered =
+    isFiltered && scope !== '' ? `Searched only ${countText(rows.length)} rows: ${scope}.` : coverage;
   return (
-    <div class="panel" {...order.listeners}>
+    <div class={`panel ${tableKind ?? ''}`} {...order.listeners}>
       <table>
         <caption>
-          {title} <span class="count">({rowCountText(found.length, total)})</span>
+          {title} <span class="count">({rowCountText(found.length, isFiltered ? rows.length : total)})</span>
+          {covered !== '' && <span class="coverage"> {covered}</span>}
         </caption>
-        <thead>
-          <tr>
-            {columns.map(({ title: heading, kind, help }) =>
-              heading === '' ? (
-                <td />
-              ) : (
-                <th key={heading} scope="col" class={kind} title={help}>
-                  {heading}
-                </th>
-              ),
-            )}
-          </tr>
-        </thead>
+        <TableHead columns={columns} />
         <tbody>
           {(keepsOrder ? found : order.sort(found)).slice(0, limit).map((row) => (
             <TableRow
@@ -102,9 +103,27 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
   );
 }
 
+function TableHead<Row>({ columns }: Pick<DataTableProps<Row>, 'columns'>): JSX.Element {
+  return (
+    <thead>
+      <tr>
+        {columns.map(({ title, kind, help }) =>
+          title === '' ? (
+            <td />
+          ) : (
+            <th key={title} scope="col" class={kind} title={help}>
+              {title}
+            </th>
+          ),
+        )}
+      </tr>
+    </thead>
+  );
+}
+
 interface TableRowProps<Row> extends Pick<DataTableProps<Row>, 'columns'> {
   readonly row: Row;
-  readonly notes: readonly string[];
+  readonly notes: readonly ComponentChildren[];
   readonly isChosen: boolean;
 }
 
@@ -132,7 +151,7 @@ function TableRow<Row extends object & { readonly health?: Health }>({
         <tr class="notes">
           <td colSpan={columns.length}>
             {notes.map((note) => (
-              <p>{note}</p>
+              <div>{note}</div>
             ))}
           </td>
         </tr>

@@ -24,7 +24,11 @@ export function passesFilter(
   return wanted === '' || words.some((word) => word.toLowerCase().includes(wanted));
 }
 
+export function countText(count: number): string {
+  return count.toLocaleString('en');
+}
+
 /** Formats how many rows of a table are shown. */
 export function rowCountText(shown: number, total: number): string {
-  return shown === total ? `${total}` : `${shown} of ${total}`;
+  return shown === total ? countText(total) : `${countText(shown)} of ${countText(total)}`;
 }

@@ -3,8 +3,8 @@
  * Links with only a query string navigate without reloading the page.
  */
 
-/** Parameters that the page handles itself and does not send to the server. */
-const CLIENT_PARAMETERS = ['q', 'only'];
+/** Parameters of the filter. The page applies them itself, unless it lists documents or runs. */
+const FILTER_PARAMETERS = ['q', 'only'];
 
 export type PageLocation = URLSearchParams;
 
@@ -23,7 +23,13 @@ export function urlWith(place: PageLocation, changes: Readonly<Record<string, st
 
 /** Returns the part of the query string that the server needs. */
 export function serverQueryOf(place: PageLocation): string {
-  return urlWith(place, Object.fromEntries(CLIENT_PARAMETERS.map((name) => [name, undefined])));
+  if (place.has('collection') || place.has('queue')) return `?${place}`;
+  return urlWith(place, Object.fromEntries(FILTER_PARAMETERS.map((name) => [name, undefined])));
+}
+
+/** Whether a view's data belongs to this URL. After a navigation, the previous data stays until new data arrives. */
+export function isCurrent({ query }: { readonly query?: string }, place: PageLocation): boolean {
+  return `?${query}` === serverQueryOf(place);
 }
 
 /** Navigates to a URL. It adds a browser history entry, unless `replaces` is set. */

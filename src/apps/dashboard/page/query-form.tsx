@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 
 export interface QueryFormProps {
   readonly label: string;
@@ -14,7 +14,7 @@ export interface QueryFormProps {
 /** A form with one text field and a submit button. */
 export function QueryForm({ label, text: first, example = '', verb, onQuery }: QueryFormProps): JSX.Element {
   const [text, setText] = useState(first);
-  useEffect(() => setText(first), [first]);
+  useLayoutEffect(() => setText(first), [first]);
   return (
     <form
       class="controls"

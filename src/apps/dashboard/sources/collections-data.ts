@@ -1,4 +1,6 @@
+import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
 import type { Health } from '../dashboard-update.ts';
+import type { DocumentField, FieldValue } from '../document-field.ts';
 
 export interface CollectionRow {
   readonly name: string;
@@ -19,6 +21,8 @@ export interface IndexRow {
   readonly health: Health;
   /** The fields and options, such as `unique on email`. */
   readonly definition: string;
+  /** Paths of the indexed fields. */
+  readonly on: readonly string[];
   readonly isReady: boolean;
   /** The state, with the progress of a backfill. */
   readonly state: string;
@@ -28,32 +32,58 @@ export interface IndexRow {
 
 export interface DocumentRow {
   /** The key as JSON; unique among the rows. */
-  readonly id: string;
-  /** The values of the page's `fields`. Like the texts below, they are truncated for display. */
-  readonly cells: readonly string[];
-  /** The other fields, on one line. */
-  readonly rest: string;
-  /** The whole document as indented typed JSON. */
-  readonly text: string;
+  readonly key: string;
+  /** The values of the page's `fields`, truncated for display; false for a missing one. */
+  readonly cells: readonly (FieldValue | false)[];
 }
 
 /** One page of the documents of a collection. */
 export interface DocumentsPage {
-  /** The key field, and the fields of the selected index. */
+  /** The key field, the fields of the selected index, and then the others. */
   readonly fields: readonly string[];
+  /** Number of fields that have no column. */
+  readonly moreFields: number;
   readonly documents: readonly DocumentRow[];
+  /** Number of documents in the selected range of the index. */
+  readonly total: number;
+  /** Number of those that the filter has read for this page. */
+  readonly searched: number;
   /** Cursor of the next page; empty on the last one. */
   readonly next: string;
   /** Why there is no page, such as an index that is not ready; otherwise empty. */
   readonly problem: string;
 }
 
+/** One change of a document. */
+export interface DocumentRevision {
+  readonly revision: number;
+  /** What happened, such as `created`. */
+  readonly text: string;
+  /** The changed fields as a diff, and the number of its lines that are omitted. */
+  readonly lines: readonly string[];
+  readonly more: number;
+}
+
+export interface ShownDocument {
+  readonly key: DocumentKey;
+  /** Identifies the content. It is empty, as are the fields, if the document does not exist. */
+  readonly version: string;
+  readonly fields: readonly DocumentField[];
+}
+
+/** Parts that the URL does not select are false, because JSON cannot carry `undefined`. */
 export interface CollectionsData {
   /** The selected collection; empty if the page shows all collections. */
   readonly collection: string;
-  /** The selected collection if it exists, or else all (up to `COLLECTIONS_SHOWN_MAX`), with unhealthy ones first. */
+  /** The query string to which the data belongs. */
+  readonly query: string;
+  /** The selected collection if it exists, or else the first ones, with unhealthy ones first. */
   readonly collections: readonly CollectionRow[];
   readonly total: number;
-  /** False if no collection is selected, or it does not exist (JSON cannot carry `undefined`). */
   readonly page: DocumentsPage | false;
+  readonly document: ShownDocument | false;
+  /** The document's latest changes, newest first, and why they are incomplete if they are. */
+  readonly history: { readonly changes: readonly DocumentRevision[]; readonly problem: string } | false;
+  /** The URL parameters that show the result of `find`. */
+  readonly found: Readonly<Record<string, string>> | false;
 }

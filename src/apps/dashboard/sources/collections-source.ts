@@ -1,45 +1,64 @@
 import { describeIndex, describeViolation } from '../../../client/collection/collection-errors.ts';
-import { documentCells, indexStateText } from '../../../client/collection/collection-text.ts';
-import type { CollectionStatus } from '../../../core/machine/features/collection/collection-types.ts';
-import { type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
-import { toTypedJson } from '../../../lib/codec/typed-json.ts';
+import { indexStateText } from '../../../client/collection/collection-text.ts';
+import type {
+  CollectionStatus,
+  DocumentKey,
+} from '../../../core/machine/features/collection/collection-types.ts';
+import { parseExactJson } from '../../../lib/codec/exact-json.ts';
+import { problemsFirst } from '../view/problems-first.ts';
 import { truncateNote } from '../view/truncate-note.ts';
-import type { CollectionRow, CollectionsData, DocumentsPage } from './collections-data.ts';
-import { polled, type SourceContext, type ViewSource } from './view-source.ts';
+import type { CollectionRow, CollectionsData } from './collections-data.ts';
+import { shownFields, versionOf } from './document-fields.ts';
+import { DocumentHistory } from './document-history.ts';
+import { findDocuments, readPage } from './documents-page.ts';
+import { polled, type ViewSource } from './view-source.ts';
 
-const POLL_INTERVAL_MS = 2_000;
+const POLL_INTERVAL_MS = 1_000;
 const COLLECTIONS_SHOWN_MAX = 1_000;
-const PAGE_DOCUMENTS = 25;
 const VIOLATIONS_SHOWN_MAX = 5;
-/** Maximum number of characters shown of one document. */
-const DOCUMENT_LENGTH_MAX = 4_000;
-/** Errors that concern the selected index or cursor, and leave the rest of the view usable. */
-const PAGE_ERRORS: readonly ErrorCode[] = ['INDEX_UNKNOWN', 'INDEX_NOT_READY', 'INDEX_FAILED', 'BAD_REQUEST'];
 
-/** Polls all collections, or the one in the `collection` parameter with the page that `index`, `order` and `cursor` select. */
-export const followCollections: ViewSource = polled(
-  POLL_INTERVAL_MS,
-  async (context): Promise<CollectionsData> => {
-    const { client, query, signal } = context;
-    const call = { signal, consistency: 'stale' } as const;
-    const collection = query.get('collection') ?? '';
-    if (collection === '') {
-      const rows = (await client.collections.list(call))
-        .map((status) => rowOf(status, 0))
-        .toSorted((one, other) => Number(one.health === 'fine') - Number(other.health === 'fine'));
-      return {
-        collection,
-        collections: rows.slice(0, COLLECTIONS_SHOWN_MAX),
-        total: rows.length,
-        page: false,
-      };
+/**
+ * Polls all collections, or the one in the `collection` parameter. Of that, it looks up the value `find`, or reads the
+ * document whose `key` is given as JSON, or else a page of documents.
+ */
+export const followCollections: ViewSource = async function* follow(context) {
+  const { client, query, signal } = context;
+  const read = { signal, consistency: 'stale' } as const;
+  const name = query.get('collection') ?? '';
+  const [find, keyJson] = [query.get('find'), query.get('key')];
+  const unselected = { page: false, document: false, history: false, found: false } as const;
+  const none = { collection: name, query: query.toString(), collections: [], total: 0, ...unselected };
+  // The source restarts after an error, which must also end the watch of the history.
+  const ended = new AbortController();
+  let history: DocumentHistory | undefined;
+  const poll = async (): Promise<CollectionsData> => {
+    if (name === '') {
+      const rows = collectionRows(await client.collections.list(read));
+      return { ...none, collections: rows.slice(0, COLLECTIONS_SHOWN_MAX), total: rows.length };
     }
-    const status = await client.collections.describe(collection, call);
-    if (status === undefined) return { collection, collections: [], total: 0, page: false };
-    const collections = [rowOf(status, VIOLATIONS_SHOWN_MAX)];
-    return { collection, collections, total: 1, page: await readPage(context, status) };
-  },
-);
+    const status = await client.collections.describe(name, read);
+    if (status === undefined) return none;
+    const data = { ...none, collections: [rowOf(status, VIOLATIONS_SHOWN_MAX)], total: 1 };
+    const open = { collection: await client.collections.open(name, read), status, read };
+    if (find) return { ...data, found: await findDocuments(open, find) };
+    if (!keyJson) return { ...data, page: await readPage(open, query) };
+    const key = parseExactJson(keyJson) as DocumentKey;
+    const stored = await open.collection.get(key, read);
+    history ??= new DocumentHistory(open, key, ended.signal);
+    const document = { key, version: stored ? versionOf(stored) : '', fields: shownFields(stored ?? {}) };
+    return { ...data, document, history: { changes: history.changes, problem: history.problem } };
+  };
+  try {
+    yield* polled(POLL_INTERVAL_MS, poll)(context);
+  } finally {
+    ended.abort();
+  }
+};
+
+/** Returns the rows of a list of collections, with unhealthy ones first. */
+export function collectionRows(statuses: readonly CollectionStatus[]): readonly CollectionRow[] {
+  return problemsFirst(statuses.map((status) => rowOf(status, 0)));
+}
 
 function rowOf(status: CollectionStatus, violationsMax: number): CollectionRow {
   const { name, key, documents, bytes, quota } = status;
@@ -47,49 +66,11 @@ function rowOf(status: CollectionStatus, violationsMax: number): CollectionRow {
     name: index.name,
     health: index.state !== 'failed' && index.violationCount === 0 ? ('fine' as const) : ('warning' as const),
     definition: truncateNote(describeIndex(index)),
+    on: index.on,
     isReady: index.state === 'ready',
     state: indexStateText(index, documents),
     violations: index.violations.slice(0, violationsMax).map(describeViolation).map(truncateNote),
   }));
   const health = indexes.every((index) => index.health === 'fine') ? 'fine' : 'warning';
   return { name, health, key, documents, bytes, ...quota, indexes };
-}
-
-async function readPage(
-  { client, query, signal }: SourceContext,
-  { name, key, indexes }: CollectionStatus,
-): Promise<DocumentsPage> {
-  const call = { signal, consistency: 'stale' } as const;
-  const index = query.get('index') || key;
-  const { on = [], each: list } = indexes.find((each) => each.name === index) ?? {};
-  const fields = [...new Set([key, ...on])];
-  if (list !== undefined) {
-    const flags = on.slice(0, on.indexOf(list) + 1).map((field) => `--equal <${field}>`);
-    const command = `npx kvorum collection query ${name} ${index} ${flags.join(' ')}`;
-    const problem = `An index on a list is read for one item at a time: ${command}`;
-    return { fields, documents: [], next: '', problem: truncateNote(problem) };
-  }
-  try {
-    const collection = await client.collections.open(name, call);
-    const page = await collection.query(index, {
-      ...call,
-      limit: PAGE_DOCUMENTS,
-      reverse: query.get('order') === 'descending',
-      cursor: query.get('cursor') ?? undefined,
-    });
-    const documents = page.documents.map((document) => {
-      const { cells, rest } = documentCells(document, fields);
-      const text = JSON.stringify(JSON.parse(toTypedJson(document)), undefined, 2);
-      return {
-        id: JSON.stringify(document[key]),
-        cells: cells.map(truncateNote),
-        rest: truncateNote(rest),
-        text: text.length > DOCUMENT_LENGTH_MAX ? `${text.slice(0, DOCUMENT_LENGTH_MAX)}…` : text,
-      };
-    });
-    return { fields, documents, next: page.cursor ?? '', problem: '' };
-  } catch (error) {
-    if (!(error instanceof StoreError && PAGE_ERRORS.includes(error.code))) throw error;
-    return { fields, documents: [], next: '', problem: truncateNote(error.message) };
-  }
 }

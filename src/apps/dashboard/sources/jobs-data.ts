@@ -1,4 +1,26 @@
+import type { JobFailureNote, MessageState } from '../../../core/machine/features/queue/queue-types.ts';
+import type { RunOutcome } from '../../../core/machine/features/queue/run-types.ts';
+import type { JobStep } from '../../../core/machine/features/queue/step-types.ts';
 import type { Health } from '../dashboard-update.ts';
+
+export type RunState = MessageState | RunOutcome;
+
+/** The states in the order in which runs are listed: failures, unfinished runs, and the other finished ones. */
+export const RUN_STATES: readonly RunState[] = [
+  'failed',
+  'gave-up',
+  'received',
+  'delayed',
+  'ready',
+  'behind',
+  'cancelled',
+  'deleted',
+  'completed',
+];
+
+export function isFailure(state: RunState): boolean {
+  return state === 'failed' || state === 'gave-up';
+}
 
 /** A queue, and the schedule of its jobs. */
 export interface QueueRow {
@@ -6,11 +28,9 @@ export interface QueueRow {
   readonly name: string;
   /** `warning` if jobs have failed or a scheduled run was missed. */
   readonly health: Health;
+  readonly counts: Readonly<Record<MessageState, number>>;
+  /** Number of jobs that are neither running nor failed. */
   readonly waiting: number;
-  /** Those of the waiting jobs that wait for a time, a retry or a signal. */
-  readonly delayed: number;
-  readonly running: number;
-  readonly failed: number;
   readonly isPaused: boolean;
   /** How long the oldest job has been ready, in whole units such as `3 h`; empty if no job is ready. */
   readonly oldest: string;
@@ -21,11 +41,17 @@ export interface QueueRow {
   readonly missedMs?: number;
 }
 
-/** A running, delayed or failed job. */
-export interface JobRow {
+/** A job in its queue, or a finished one. */
+export interface RunRow {
+  readonly queue: string;
   readonly id: number;
+  /** The ID that the sender has chosen; empty if there is none. */
+  readonly customId: string;
   readonly health: Health;
+  readonly state: RunState;
   readonly attempts: number;
+  /** Time at which the job was sent, in ms since 1970. */
+  readonly sentMs: number;
   /** The job's input, truncated for display. */
   readonly input: string;
   /** Host of the last worker that ran the job; empty if unknown, as are `progress` and the failure `reason`. */
@@ -38,14 +64,46 @@ export interface JobRow {
   readonly waitsFor?: { readonly name: string; readonly untilMs: number };
 }
 
+/** One page of the runs of a queue. */
+export interface RunsPage {
+  readonly runs: readonly RunRow[];
+  /** Number of runs that were read, and whether those are all that have the selected states. */
+  readonly searched: number;
+  readonly isComplete: boolean;
+  /** The `skip` parameter of the next page; 0 on the last one. */
+  readonly next: number;
+}
+
+/** A step or wait of a run. */
+export interface TimelineStep extends Omit<JobStep, 'state'> {
+  readonly state: JobStep['state'] | 'cancelled';
+  /** The result or the signal's data as JSON; empty if there is none, or the history has not retained it. */
+  readonly result: string;
+  readonly error?: { readonly message: string; readonly stack?: string };
+}
+
+/** A run with all its details. Times are in ms since 1970. */
+export interface ShownRun extends RunRow {
+  readonly endedMs: number | undefined;
+  readonly result: string;
+  readonly failure: JobFailureNote | undefined;
+  /** Names of the steps whose effects remain. */
+  readonly notUndone: readonly string[];
+  readonly timeline: readonly TimelineStep[];
+}
+
+/** Parts that the URL does not select are false, because JSON cannot carry `undefined`. */
 export interface JobsData {
   /** The selected queue; empty if the page shows all queues. */
   readonly queue: string;
-  /** The selected queue alone, or else all queues (up to `QUEUES_MAX`), with those that need attention first. */
+  /** The query string to which the data belongs. */
+  readonly query: string;
+  /** The selected queue alone, or else the first ones, with those that need attention first. */
   readonly queues: readonly QueueRow[];
   readonly total: number;
-  /** Running jobs of the selected queue, truncated to `JOBS_MAX`. */
-  readonly running: readonly JobRow[];
-  readonly delayed: readonly JobRow[];
-  readonly failed: readonly JobRow[];
+  readonly page: RunsPage | false;
+  /** The run in the `run` parameter, if it exists. */
+  readonly run: ShownRun | false;
+  /** The runs of `queues` that have the ID in the `find` parameter. */
+  readonly found: readonly RunRow[] | false;
 }

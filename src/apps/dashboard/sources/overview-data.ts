@@ -1,5 +1,7 @@
 import type { Severity } from '../../../core/machine/features/alerts/alerts-requests.ts';
 import type { NodeTraffic } from '../../../service/metrics/traffic-report.ts';
+import type { CollectionRow } from './collections-data.ts';
+import type { QueueRow } from './jobs-data.ts';
 
 /** An open alert. */
 export interface AlertRow {
@@ -32,4 +34,7 @@ export interface OverviewData {
   readonly moreAlerts: number;
   /** The most recent changes, newest first. */
   readonly changes: readonly ChangeRow[];
+  /** The first collections and queues, with those that need attention first, and the numbers of all. */
+  readonly collections: { readonly rows: readonly CollectionRow[]; readonly total: number };
+  readonly queues: { readonly rows: readonly QueueRow[]; readonly total: number };
 }

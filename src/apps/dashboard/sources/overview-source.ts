@@ -5,6 +5,8 @@ import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { MetricsCollector } from '../../../service/metrics/metrics-collector.ts';
 import type { NodeTraffic } from '../../../service/metrics/traffic-report.ts';
 import { truncateNote } from '../view/truncate-note.ts';
+import { collectionRows } from './collections-source.ts';
+import { queueRows } from './jobs-source.ts';
 import { openAlerts } from './open-alerts.ts';
 import { orNothing } from './or-nothing.ts';
 import type { ChangeRow, OverviewData } from './overview-data.ts';
@@ -13,8 +15,10 @@ import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 const POLL_INTERVAL_MS = 2_000;
 const ALERTS_MAX = 50;
 const CHANGES_MAX = 10;
+/** Maximum number of collections, and of queues. Their own views list the others. */
+const LISTED_MAX = 10;
 
-/** Polls the open alerts, the recent changes and the nodes' traffic. */
+/** Polls the open alerts, the recent changes, the nodes' traffic, the collections and the queues. */
 export const followOverview: ViewSource = polled(POLL_INTERVAL_MS, readOverview);
 
 /** Time in ms for which the metrics are cached. They change slowly. */
@@ -32,11 +36,13 @@ const readings = new WeakMap<Client, Reading>();
 async function readOverview({ client, signal }: SourceContext): Promise<OverviewData> {
   const call = { signal, consistency: 'stale' } as const;
   // Each read is optional: a viewer without permission for it still sees the nodes and services.
-  const [list, events, revisions, figures] = await Promise.all([
+  const [list, events, revisions, figures, collections = [], queues = []] = await Promise.all([
     orNothing(client.alerts.list(call)),
     orNothing(client.alerts.events({ ...call, limit: CHANGES_MAX })),
     orNothing(client.gateway.history(call)),
     orNothing(readNodeMetrics(client)),
+    orNothing(client.collections.list(call)),
+    orNothing(client.queues(call)),
   ]);
   const alerts = list === undefined ? [] : openAlerts(list);
   const acts = (events ?? []).map(({ id, wallMs, name, subject, reason }): ChangeRow => {
@@ -53,6 +59,8 @@ async function readOverview({ client, signal }: SourceContext): Promise<Overview
     alerts: alerts.slice(0, ALERTS_MAX),
     moreAlerts: Math.max(0, alerts.length - ALERTS_MAX),
     changes: changes.toSorted((one, other) => other.atMs - one.atMs).slice(0, CHANGES_MAX),
+    collections: { rows: collectionRows(collections).slice(0, LISTED_MAX), total: collections.length },
+    queues: { rows: queueRows(queues).slice(0, LISTED_MAX), total: queues.length },
   };
 }
 

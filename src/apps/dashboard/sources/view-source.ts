@@ -21,7 +21,17 @@ export interface SourceContext {
 /** Yields a view's state after each change. If the source throws, the page shows the error and the source is restarted. */
 export type ViewSource = (context: SourceContext) => AsyncIterable<ViewDependencies>;
 
-/** Creates a source that polls the state every `pauseMs`. */
+/** Maximum number of documents or runs that one search reads. */
+export const SEARCHED_MAX = 100_000;
+/** Interval at which a search is repeated, since it may read many rows. */
+const SEARCH_INTERVAL_MS = 30_000;
+
+/** Returns the text of the page's filter in lower case, if the page leaves the search to the server. */
+export function searchText(query: URLSearchParams): string {
+  return (query.get('q') ?? '').trim().toLowerCase();
+}
+
+/** Creates a source that polls the state every `pauseMs`, or less often during a search. */
 export function polled(
   pauseMs: number,
   read: (context: SourceContext) => Promise<ViewDependencies>,
@@ -29,7 +39,9 @@ export function polled(
   return async function* poll(context) {
     while (!context.signal.aborted) {
       yield await read(context);
-      await sleep(pauseMs, { signal: context.signal });
+      await sleep(searchText(context.query) === '' ? pauseMs : SEARCH_INTERVAL_MS, {
+        signal: context.signal,
+      });
     }
   };
 }

@@ -1,6 +1,7 @@
 import type { Client } from '../../../client/client.ts';
 import type { ClusterState } from '../../../client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../client/cluster/evaluate-cluster.ts';
+import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 import { readInstances } from '../../../service/registry/instance-feed.ts';
@@ -9,6 +10,7 @@ import type { DashboardLimits } from '../dashboard-limits.ts';
 import type { NodeRow, Summary, UnservedRow } from '../dashboard-update.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';
 import { openAlerts } from '../sources/open-alerts.ts';
+import { orNothing } from '../sources/or-nothing.ts';
 import type { AlertRow } from '../sources/overview-data.ts';
 import { lastCommit, nodeRows } from './node-rows.ts';
 import { reuseIfEqual } from './reuse-if-equal.ts';
@@ -30,6 +32,7 @@ export class ClusterView {
   #timer: NodeJS.Timeout | undefined;
   #state: ClusterState | undefined;
   #alerts: readonly AlertRow[] = [];
+  #failing: readonly QueueSummary[] = [];
   #knowsServices = false;
   /** Whether the client lacks permission to read the services. */
   #isDenied = false;
@@ -102,12 +105,13 @@ export class ClusterView {
   async #pollOnce(signal: AbortSignal): Promise<void> {
     const call = { signal, timeoutMs: this.#limits.answerMs };
     const stale = { ...call, consistency: 'stale' } as const;
-    const [reports, list, holds, alerts] = await Promise.all([
+    const [reports, list, holds, alerts, queues] = await Promise.all([
       this.client.statusAll(call),
       // These reads fail without a leader or without permission. The node rows then show fewer details.
       this.client.members.list(stale).catch(() => undefined),
       this.client.members.holds(stale).catch(() => []),
       this.client.alerts.list(stale).catch(() => undefined),
+      orNothing(this.client.queues(stale)).catch(() => this.#failing),
       this.#targets?.refresh(this.client, stale).catch(() => undefined),
     ]);
     // Only the leader knows whether it hears from a node, which may differ from what this host sees.
@@ -120,6 +124,7 @@ export class ClusterView {
       alerts === undefined
         ? []
         : openAlerts(alerts).filter(({ silentUntilMs }) => silentUntilMs === undefined);
+    this.#failing = (queues ?? []).filter(({ counts }) => counts.failed > 0);
     const before = this.nodes;
     this.nodes = reuseIfEqual(before, nodeRows(this.#state, holds));
     if (this.#summarize() || this.nodes !== before) this.#notify([]);
@@ -148,6 +153,7 @@ export class ClusterView {
         unserved: this.unserved,
         others,
         alerts: this.#alerts,
+        failing: this.#failing,
       }),
       ...(cluster !== undefined && { cluster }),
       commitIndex: lastCommit(state),

@@ -1,5 +1,6 @@
 import { type ClusterState, PROBLEMS } from '../../../client/cluster/cluster-state.ts';
 import type { Alert } from '../../../core/machine/features/alerts/alerts-requests.ts';
+import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import type { Health, NodeRow, ServiceRow, UnservedRow } from '../dashboard-update.ts';
 
@@ -14,13 +15,23 @@ export interface SummaryInput {
   readonly others: readonly string[];
   /** Open alerts that are not silenced. */
   readonly alerts?: readonly Pick<Alert, 'severity'>[];
+  /** The queues that have dead letters. */
+  readonly failing?: readonly QueueSummary[];
 }
 
 /** Maximum number of problems that the summary names. */
 const NAMED_MAX = 3;
 
 /** Summarizes which node is the leader, how many nodes respond, and what is wrong. */
-export function summarize({ state, nodes, services, unserved = [], others, alerts = [] }: SummaryInput): {
+export function summarize({
+  state,
+  nodes,
+  services,
+  unserved = [],
+  others,
+  alerts = [],
+  failing = [],
+}: SummaryInput): {
   readonly health: Health;
   readonly text: string;
 } {
@@ -45,6 +56,7 @@ export function summarize({ state, nodes, services, unserved = [], others, alert
     ...(missing.length > NAMED_MAX
       ? [`${missing.length} services have a route but no instance`]
       : missing.map((name) => `${name} has a route but no instance`)),
+    ...(failing.length === 0 ? [] : [deadLettersOf(failing)]),
     ...others,
     ...(alerts.length === 0
       ? []
@@ -60,6 +72,12 @@ export function summarize({ state, nodes, services, unserved = [], others, alert
     [...nodes, ...unserved].some(({ health }) => health === 'sick') ||
     alerts.some(({ severity }) => severity === 'critical');
   return { health: isCritical ? 'sick' : wrong.length > 0 ? 'warning' : 'fine', text };
+}
+
+function deadLettersOf(queues: readonly QueueSummary[]): string {
+  const count = queues.reduce((sum, { counts }) => sum + counts.failed, 0);
+  const who = queues.length === 1 ? `the queue ${queues[0]?.queue} has` : `${queues.length} queues have`;
+  return `${who} ${plural(count, 'dead letter')}`;
 }
 
 function problemOf({ name, address, notes }: NodeRow, { nodes }: ClusterState): string {

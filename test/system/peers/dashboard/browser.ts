@@ -20,6 +20,10 @@ export interface BrowserTask {
   readonly name: string;
 }
 
+/** Expression that returns the accessibility rules that the page violates, each with an element. It needs `axe.source`. */
+export const AXE_VIOLATIONS =
+  'axe.run().then(({ violations }) => violations.map(({ id, nodes }) => [id, nodes[0].html]))';
+
 /** Flags with which Chromium makes no DNS queries and reaches only this host. */
 const FLAGS = [
   '--headless=new',

@@ -8,14 +8,11 @@ import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { fill, ticket, tickets } from '../../../client/collection/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { until } from '../../../support/until.ts';
-import { Browser } from './browser.ts';
+import { AXE_VIOLATIONS, Browser } from './browser.ts';
 
 const TIMEOUT_MS = 60_000;
 /** More than the number of links and fields on any page. */
-const TABS_MAX = 50;
-/** Expression that returns the accessibility rules that the page violates, each with an element. */
-const AXE_VIOLATIONS =
-  'axe.run().then(({ violations }) => violations.map(({ id, nodes }) => [id, nodes[0].html]))';
+const TABS_MAX = 100;
 /** An id in the form that the service kit generates. */
 const API = '0c8a2072-3d79-49bf-89a4-052ab00dcecf';
 const MARKUP = '<img src=x onerror=console.log(1)>';
@@ -112,7 +109,7 @@ const untilText = (selector: string, wanted: RegExp): Promise<string> =>
 test('the dashboard leads with the leader and the problems, and escapes markup in names', async () => {
   const leader = await cluster.leader();
   await browser.goTo(dashboard.url);
-  const sentence = `n${leader} is the leader, 3 of 3 nodes respond, and api has no healthy instance; an alert is firing.`;
+  const sentence = `n${leader} is the leader, 3 of 3 nodes respond, and api has no healthy instance; 2 queues have 2 dead letters; an alert is firing.`;
   // On a busy host, a node can miss the timeout of one poll.
   await expect.poll(() => textOf('h1')).toBe(sentence);
   expect(await untilText('section tbody', /api/)).toContain(MARKUP);
@@ -129,10 +126,15 @@ const VIEWS: readonly (readonly [address: string, selector: string, text: RegExp
   ['?view=keys&in=config/&key=config/app', 'pre', /"on": true/],
   ['?view=keys', 'tbody', /hex:00ff.*hex:ff00/],
   ['?view=collections', 'tbody', /tickets.*31/s],
-  ['?view=collections&collection=tickets&index=byStatus&order=descending', 'main', /unique on email.*<img/s],
+  ['?view=collections&collection=tickets&index=byStatus&order=descending', 'main', /<img.*unique on email/s],
+  [
+    `?view=collections&collection=tickets&key=${encodeURIComponent(JSON.stringify(MARKUP))}`,
+    'main',
+    /<img.*created.*<img/s,
+  ],
   ['?view=jobs', 'tbody', /<img.*report/s],
-  ['?view=jobs&queue=report', 'main', /runs at every.*next at.*2 of 3.*no printer/s],
-  [`?view=jobs&queue=${encodeURIComponent(MARKUP)}`, 'main', /Failed jobs \(1\).*<img/s],
+  ['?view=jobs&queue=report', 'main', /runs at every.*next at.*no printer.*2 of 3/s],
+  [`?view=jobs&queue=${encodeURIComponent(MARKUP)}`, 'main', /Runs \(1\).*<img/s],
   ['?view=shop', 'table', /Mug/],
   ['?view=requests', 'caption', /Failed or slow/],
 ];
@@ -208,7 +210,7 @@ test('a change first shows its command, and can be made by keyboard alone', asyn
   expect(await client.registry.lookup('web')).toMatchObject([{ status: 'draining' }]);
 });
 
-test('the page of a queue shows the steps of a workflow, and the signal that it waits for', async () => {
+test('the page of a queue shows the steps of a workflow, and a user can send the signal that it waits for', async () => {
   const order = client.job(defineJob('order'));
   await using _ = order.work(
     async (__, run) => {
@@ -217,22 +219,35 @@ test('the page of a queue shows the steps of a workflow, and the signal that it 
     },
     { signals: false },
   );
-  const id = await order.send({});
+  await order.send({});
   await browser.goTo(new URL('?view=jobs&queue=order', dashboard.url).href);
   expect(await untilText('main', /signal paid, until /)).toContain('charge');
-  await client.queue('order').remove(id);
+  await tabTo('tbody a');
+  await browser.press('Enter', '\r');
+  await untilText('tbody', /charge.*done.*paid.*waiting/s);
+  await tabTo('form .main');
+  await browser.press('Enter', '\r');
+  await tabTo('dialog .main');
+  await browser.press('Enter', '\r');
+  await untilText('tbody', /paid.*signalled/s);
+  await untilText('.tag', /completed/);
 });
 
 test('a user can page through the documents of an index by keyboard', async () => {
   await browser.goTo(new URL('?view=collections&collection=tickets', dashboard.url).href);
-  await untilText('main', /Documents by id \(25\)/);
+  await untilText('main', /Documents by id \(25 of 31\)/);
   await tabTo('a[href$="index=byStatus"]');
   await browser.press('Enter', '\r');
-  await untilText('.panel:last-child thead', /createdAt/);
+  await untilText('.grid thead', /^idstatus/);
   await tabTo('a[rel=next]');
   await browser.press('Enter', '\r');
-  expect(await untilText('main', /Documents by byStatus \(6\)/)).toMatch(/t25.*t29.*<img/s);
+  expect(await untilText('main', /Documents by byStatus \(6 of 31\)/)).toMatch(/t25.*t29.*<img/s);
   expect(await browser.evaluate('document.querySelectorAll("img, a[rel=next]").length')).toBe(0);
+});
+
+test('a filter that covers only a part of the rows says so', async () => {
+  await browser.goTo(new URL('?view=keys&in=config/&q=zzz', dashboard.url).href);
+  await untilText('caption', /\(0 of 2\) Searched only 2 rows: the names at this level/);
 });
 
 test('a user can retry failed jobs by keyboard', async () => {

@@ -6,9 +6,11 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
+import { defineCollection } from '../../../../src/client/collection/define-collection.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { until } from '../../../support/until.ts';
 import { ROOT } from '../../manual/pages.ts';
@@ -16,14 +18,24 @@ import { Browser } from './browser.ts';
 
 const PICTURE = join(ROOT, 'src/docs/images/dashboard.png');
 const BYTES_MAX = 150_000;
-const WINDOW = { width: 1366, height: 900, deviceScaleFactor: 1, mobile: false };
+const WINDOW = { width: 1366, height: 860, deviceScaleFactor: 1, mobile: false };
 /** Longer than the test takes, so that no instance needs a heartbeat. */
 const TTL_MS = 600_000;
-/** Number of keys written sequentially, so that the nodes have traffic to show. */
-const PUTS = 500;
-const SERVICES = { search: 3, payments: 2, mails: 2, reports: 1 };
+/** Number of keys written between two looks at the page. */
+const PUTS = 200;
+const COLLECTIONS = {
+  comments: { count: 5_214, index: 'byTicket' },
+  tickets: { count: 1_873, index: 'byStatus' },
+  users: { count: 642, index: 'byEmail' },
+};
+const QUEUES = {
+  onboarding: { sent: 41, running: 3 },
+  'send-mail': { sent: 20, running: 8 },
+  thumbnails: { sent: 6, running: 4 },
+};
+const SERVICES = { api: 3, web: 2, worker: 2 };
 
-test('a screenshot of the dashboard shows that one of four services has failed', async () => {
+test('a screenshot of the dashboard shows a healthy cluster with collections, queues and services', async () => {
   await using cluster = await InProcessCluster.start(3);
   await using browser = await Browser.open();
   const endpoints = cluster.members.map(({ address }) => address);
@@ -38,9 +50,11 @@ test('a screenshot of the dashboard shows that one of four services has failed',
     await browser.send('Emulation.setDeviceMetricsOverride', WINDOW);
     await browser.send('Emulation.setScrollbarsHidden', { hidden: true });
     await browser.goTo(dashboard.url);
-    await until({ what: 'the data of all parts of the page', timeoutMs: 30_000 }, async () => {
+    await until({ what: 'the data of all parts of the page', timeoutMs: 120_000 }, async () => {
+      // Steady traffic, so that the rates and latencies are those of a running application.
+      for (let at = 0; at < PUTS; at++) await client.kv.put(`sessions/${at}`, 'a'.repeat(200));
       const text = await browser.evaluate<string>("document.body?.innerText ?? ''");
-      return /mails has no healthy instance; search-next has a route[^]*Routes without instances[^]*tenth of all searches/.test(
+      return /nothing is wrong[^]*per second\s+[1-9][^]*\d ms[^]*Collections \(3\)[^]*Queues \(3\)[^]*Services \(3\)/.test(
         text,
       )
         ? text
@@ -56,22 +70,29 @@ test('a screenshot of the dashboard shows that one of four services has failed',
   }
 });
 
-/** Stores sample data for a team with four services. */
+/** Stores the data of a small application. */
 async function fill(client: Client): Promise<void> {
-  for (let at = 0; at < PUTS; at++) await client.kv.put(`sessions/${at}`, 'a'.repeat(200));
+  const schema = z.object({ id: z.number(), owner: z.string(), createdAt: z.date(), text: z.string() });
+  for (const [name, { count, index }] of Object.entries(COLLECTIONS)) {
+    const collection = client.collection(
+      defineCollection(name, { schema, key: 'id', indexes: { [index]: { on: ['owner'] } } }),
+    );
+    const documents = Array.from({ length: count }, (_, id) => ({
+      id,
+      owner: `user-${id}`,
+      createdAt: new Date(),
+      text: 'a'.repeat(200),
+    }));
+    await collection.insertMany(documents);
+  }
+  for (const [name, { sent, running }] of Object.entries(QUEUES)) {
+    for (let at = 0; at < sent; at++) await client.queue(name).send('{}');
+    await client.queue(name).receive({ max: running, finishMs: TTL_MS });
+  }
   for (const [service, count] of Object.entries(SERVICES)) {
     for (let at = 1; at <= count; at++) {
       const instance = { service, id: `${service}-${at}`, address: `10.0.0.${at}`, port: 3000 };
       await client.registry.registerOnce({ ...instance, ttlMs: TTL_MS });
     }
   }
-  const output = 'mail.example.org does not answer';
-  const checks = [{ id: 'smtp', name: 'mail server', status: 'critical', output }] as const;
-  for (const id of ['mails-1', 'mails-2'])
-    await client.registry.heartbeat('mails', id, { status: 'critical', checks });
-  const routes = [{ path: '/search/*', to: 'search' }];
-  await client.gateway.apply({ routes }, { base: 0, author: 'ann', message: 'the first routes' });
-  const split = [{ path: '/search/*', to: { search: 90, 'search-next': 10 } }];
-  const message = 'a tenth of all searches tries the new version';
-  await client.gateway.apply({ routes: split }, { base: 1, author: 'bob', message });
 }

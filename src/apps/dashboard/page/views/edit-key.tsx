@@ -1,12 +1,10 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { diffLines } from '../../../../lib/text/diff-lines.ts';
+import { UNEDITABLE_CHARACTERS } from '../../document-field.ts';
 import type { ShownEntry } from '../../sources/keys-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { DiffLines } from '../diff-lines.tsx';
-
-/** Characters that a text area would alter, or that a shell command cannot contain. */
-const UNEDITABLE_CHARACTERS = /[\r\0]/;
 
 export interface EditKeyProps {
   readonly name: string;

@@ -1,74 +1,132 @@
 import type { JSX } from 'preact';
 import type { JobsData, QueueRow } from '../../sources/jobs-data.ts';
-import { type Column, DataTable } from '../data-table.tsx';
-import { urlWith, type PageLocation } from '../page-location.ts';
+import { type Column, DataTable, type DataTableProps } from '../data-table.tsx';
+import { countText, rowCountText } from '../page-filter.ts';
+import { goTo, isCurrent } from '../page-location.ts';
+import { QueryForm } from '../query-form.tsx';
+import { Redirect } from '../redirect.tsx';
 import { timeText } from '../time-text.ts';
-import { SelectedQueue, missedNotes } from './selected-queue.tsx';
+import { queueUrl, RunTable, runUrl } from './run-table.tsx';
+import { missedNotes, QueueRuns, SelectedQueue } from './selected-queue.tsx';
+import { SelectedRun } from './selected-run.tsx';
 import type { ViewProps } from './view.ts';
 
-/** Shows all queues, or the jobs of the queue named in the URL. */
+/** Shows all queues, or the queue or run that the URL names. */
 export function Jobs({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
   const name = place.get('queue') ?? '';
-  const { queue, queues, total = 0, running = [], delayed = [], failed = [] } = parts as Partial<JobsData>;
+  const data = parts as Partial<JobsData>;
+  const { total = 0, page, run, found } = data;
   // Ignore the rows if they still belong to the previously selected queue.
-  const rows = queue === name ? queues : undefined;
-  if (name !== '')
+  const rows = data.queue === name ? data.queues : undefined;
+  const isLoaded = isCurrent(data, place);
+  const id = place.get('run');
+  const path = name !== '' && (
+    <p>
+      <a href={queueUrl('')}>All queues</a>
+      {id && [' › ', <a href={queueUrl(name)}>{name}</a>]}
+    </p>
+  );
+  if (name !== '' && id)
     return (
       <>
-        <p>
-          <a href={urlWith(place, { queue: undefined, q: undefined })}>All queues</a>
-        </p>
-        {rows?.map((row) => (
-          <SelectedQueue
-            key={name}
-            queue={row}
-            running={running}
-            delayed={delayed}
-            failed={failed}
-            filter={filter}
-          />
-        ))}
+        {path}
+        {isLoaded &&
+          (run ? (
+            <SelectedRun key={id} run={run} />
+          ) : (
+            <p class="card">Neither the queue nor its history has the run {id}.</p>
+          ))}
       </>
     );
-  if (rows?.length === 0)
-    return (
-      <p class="card">
-        There are no jobs yet. <code>npx kvorum queue send NAME TEXT</code> sends one.
+  const selected = name === '' ? undefined : rows?.[0];
+  const find = (text: string): void => goTo(queueUrl(name, { find: text.trim() }));
+  const searched = name || `${rowCountText(rows?.length ?? 0, total)} listed queues`;
+  return (
+    <>
+      {path}
+      {selected && <SelectedQueue queue={selected} />}
+      <QueryForm
+        label="Run ID"
+        text={place.get('find') ?? ''}
+        example="order-42, or a number"
+        verb="Find"
+        onQuery={find}
+      />
+      {isLoaded && found && found.length === 1 && found.map((only) => <Redirect to={runUrl(only)} />)}
+      {isLoaded && found && (
+        <RunTable runs={found} coverage={`Looked for this exact ID in ${searched}.`} hasQueues />
+      )}
+      {selected && page && <QueueRuns queue={selected} page={page} place={place} isCurrent={isLoaded} />}
+      {name === '' && <AllQueues rows={rows} total={total} filter={filter} />}
+    </>
+  );
+}
+
+type QueueTableProps = Pick<DataTableProps<QueueRow>, 'rows' | 'total' | 'filter'>;
+
+function AllQueues({
+  rows,
+  ...table
+}: Omit<QueueTableProps, 'rows'> & { readonly rows: readonly QueueRow[] | undefined }): JSX.Element {
+  return (
+    <>
+      {rows?.length === 0 ? (
+        <p class="card">
+          There are no jobs. <code>npx kvorum queue send NAME TEXT</code> sends one.
+        </p>
+      ) : (
+        <QueueTable rows={rows ?? []} {...table} />
+      )}
+      <p class="dim">
+        A queue whose runs have all finished may not be listed. Open it by name to see its history.
       </p>
-    );
+      <QueryForm label="Queue" text="" verb="Open" onQuery={(text) => goTo(queueUrl(text.trim()))} />
+    </>
+  );
+}
+
+export function QueueTable(props: QueueTableProps): JSX.Element {
   return (
     <DataTable
       title="Queues"
-      rows={rows ?? []}
-      total={total}
+      {...props}
       keyOf={(row) => row.name}
-      columns={columnsAt(place)}
-      filter={filter}
+      columns={COLUMNS}
       wordsOf={(row) => [row.name, row.schedule]}
       notesOf={missedNotes}
     />
   );
 }
 
-function columnsAt(place: PageLocation): readonly Column<QueueRow>[] {
-  return [
-    {
-      title: 'Queue',
-      cellOf: ({ name, isPaused }) => (
-        <>
-          <a href={urlWith(place, { queue: name, q: undefined })}>{name}</a>
-          {isPaused && <span class="tag">paused</span>}
-        </>
+const COLUMNS: readonly Column<QueueRow>[] = [
+  {
+    title: 'Queue',
+    cellOf: ({ name, isPaused }) => (
+      <>
+        <a href={queueUrl(name)}>{name}</a>
+        {isPaused && <span class="tag">paused</span>}
+      </>
+    ),
+  },
+  { title: 'Waiting', kind: 'number', cellOf: ({ waiting }) => countText(waiting) },
+  { title: 'Running', kind: 'number', cellOf: ({ counts }) => countText(counts.received) },
+  {
+    title: 'Failed',
+    help: 'Dead letters: jobs that are not retried until you ask for it',
+    kind: 'number',
+    cellOf: ({ name, counts: { failed } }) =>
+      failed === 0 ? (
+        0
+      ) : (
+        <a class="sick" href={queueUrl(name, { state: 'failed' })}>
+          {countText(failed)}
+        </a>
       ),
-    },
-    { title: 'Waiting', kind: 'number', cellOf: ({ waiting }) => waiting.toLocaleString('en') },
-    { title: 'Running', kind: 'number', cellOf: ({ running }) => running.toLocaleString('en') },
-    { title: 'Failed', kind: 'number', cellOf: ({ failed }) => failed.toLocaleString('en') },
-    { title: 'Oldest waiting', kind: 'optional', cellOf: ({ oldest }) => oldest || '–' },
-    {
-      title: 'Next run',
-      kind: 'optional',
-      cellOf: ({ nextMs }) => (nextMs === undefined ? '–' : timeText(nextMs)),
-    },
-  ];
-}
+  },
+  { title: 'Oldest waiting', kind: 'optional', cellOf: ({ oldest }) => oldest || '–' },
+  {
+    title: 'Next run',
+    kind: 'optional',
+    cellOf: ({ nextMs }) => (nextMs === undefined ? '–' : timeText(nextMs)),
+  },
+];

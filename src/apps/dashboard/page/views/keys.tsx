@@ -30,6 +30,7 @@ export function Keys({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
         keyOf={({ name }) => name}
         columns={columnsAt(prefix, place)}
         filter={filter}
+        scope={`the ${more ? 'first ' : ''}names at this level, without values or the contents of folders`}
         wordsOf={({ name }) => [name]}
         isChosen={({ name }) => name === key}
       />

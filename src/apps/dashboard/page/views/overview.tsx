@@ -11,6 +11,8 @@ import { HourLine, Sparkline } from '../hour-line.tsx';
 import type { PageState } from '../live-state.ts';
 import { ServiceTable } from '../service-table.tsx';
 import { timeText } from '../time-text.ts';
+import { CollectionTable } from './collections.tsx';
+import { QueueTable } from './jobs.tsx';
 import type { ViewProps } from './view.ts';
 
 /** Hours for which the Silence button silences an alert. `npx kvorum alert silence --for` can set other durations. */
@@ -31,10 +33,17 @@ const UNSERVED: readonly Column<UnservedRow>[] = [
   { title: 'Service without a healthy instance', kind: 'long', cellOf: ({ service }) => service },
 ];
 
-/** Shows alerts, nodes and services, unhealthy ones first, and the most recent changes. */
+/** Shows alerts, nodes, collections, queues and services, unhealthy ones first, and the most recent changes. */
 export function Overview({ shown, filter }: ViewProps): JSX.Element {
   const { nodes, services, unserved, parts } = shown;
-  const { alerts = [], moreAlerts = 0, changes = [], figures = [] } = parts as Partial<OverviewData>;
+  const {
+    alerts = [],
+    moreAlerts = 0,
+    changes = [],
+    figures = [],
+    collections,
+    queues,
+  } = parts as Partial<OverviewData>;
   return (
     <>
       <Tiles shown={shown} alerts={alerts} more={moreAlerts} />
@@ -58,9 +67,21 @@ export function Overview({ shown, filter }: ViewProps): JSX.Element {
         wordsOf={({ name, address, notes }) => [name, address, ...notes]}
         notesOf={({ notes }) => notes}
       />
+      <div class="columns">
+        {collections?.rows[0] && <CollectionTable {...collections} filter={filter} />}
+        {queues?.rows[0] && <QueueTable {...queues} filter={filter} />}
+      </div>
       <ServiceTable services={services} filter={filter} />
       {changes.length > 0 && (
-        <DataTable title="Recent changes" rows={changes} keyOf={({ id }) => id} columns={CHANGES} />
+        <DataTable
+          title="Recent changes"
+          rows={changes}
+          keyOf={({ id }) => id}
+          columns={CHANGES}
+          filter={filter}
+          scope="the latest changes"
+          wordsOf={({ text, reason }) => [text, reason]}
+        />
       )}
     </>
   );

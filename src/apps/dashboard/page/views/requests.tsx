@@ -6,6 +6,7 @@ import { type Column, DataTable } from '../data-table.tsx';
 import { HealthMark } from '../health-mark.tsx';
 import { urlWith, goTo, type PageLocation } from '../page-location.ts';
 import { QueryForm } from '../query-form.tsx';
+import { TimeBar } from '../time-bar.tsx';
 import { timeText } from '../time-text.ts';
 import type { ViewProps } from './view.ts';
 
@@ -15,9 +16,6 @@ const HEALTH: Readonly<Record<RequestState, Health>> = {
   refused: 'warning',
   good: 'fine',
 };
-
-/** Width of the timeline, which spans the whole request. */
-const WIDTH = 200;
 
 /** Shows the recent requests that failed or were slow at the gateways. */
 export function Requests({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
@@ -40,6 +38,7 @@ export function Requests({ shown: { parts }, place, filter }: ViewProps): JSX.El
         keyOf={({ id }) => id}
         columns={columnsAt(place)}
         filter={filter}
+        scope="the latest ones that the gateways retain"
         wordsOf={({ id, method, path, route, status, to = '', error = '' }) => [
           id,
           `${method} ${path}`,
@@ -83,8 +82,7 @@ function columnsAt(place: PageLocation): readonly Column<RequestSummary>[] {
 
 /** Draws the trace of a request as a waterfall. */
 function RequestTrace({ followed: { id, rows, errors } }: { readonly followed: TracedRequest }): JSX.Element {
-  const wholeMs = Math.max(1, ...rows.map(({ startMs, tookMs }) => startMs + tookMs));
-  const place = (ms: number): number => (ms / wholeMs) * WIDTH;
+  const wholeMs = Math.max(...rows.map(({ startMs, tookMs }) => startMs + tookMs));
   return (
     <section class="card" aria-label="Selected request">
       <h2>{id}</h2>
@@ -113,9 +111,7 @@ function RequestTrace({ followed: { id, rows, errors } }: { readonly followed: T
               title: 'Timeline',
               kind: 'optional',
               cellOf: ({ startMs, tookMs }) => (
-                <svg class="bar" viewBox={`0 0 ${WIDTH} 10`} preserveAspectRatio="none" aria-hidden="true">
-                  <rect x={place(startMs)} width={Math.max(1, place(tookMs))} height="10" />
-                </svg>
+                <TimeBar startMs={startMs} tookMs={tookMs} wholeMs={wholeMs} />
               ),
             },
           ]}

@@ -1,54 +1,22 @@
 import type { JSX } from 'preact';
 import type { QueueVerb } from '../../actions/action.ts';
-import type { JobRow, JobsData, QueueRow } from '../../sources/jobs-data.ts';
+import { type QueueRow, RUN_STATES, type RunsPage, type RunState } from '../../sources/jobs-data.ts';
 import { ActionButton } from '../action-button.tsx';
-import { type Column, DataTable } from '../data-table.tsx';
-import type { PageFilter } from '../page-filter.ts';
+import { countText } from '../page-filter.ts';
+import { type PageLocation, urlWith } from '../page-location.ts';
 import { timeText } from '../time-text.ts';
+import { RunTable, STATE_NAMES } from './run-table.tsx';
 
-export interface SelectedQueueProps extends Pick<JobsData, 'running' | 'delayed' | 'failed'> {
-  readonly queue: QueueRow;
-  readonly filter: PageFilter;
-}
-
-/** Shows the state of a queue, its actions, and its running, delayed and failed jobs. */
-export function SelectedQueue({ queue, running, delayed, failed, filter }: SelectedQueueProps): JSX.Element {
-  const table = { keyOf: ({ id }: JobRow) => String(id), filter, wordsOf };
-  return (
-    <>
-      <State queue={queue} />
-      <DataTable
-        title="Running jobs"
-        rows={running}
-        total={queue.running}
-        columns={withSteps(RUNNING, running)}
-        {...table}
-      />
-      {delayed.length > 0 && (
-        <DataTable
-          title="Delayed jobs"
-          rows={delayed}
-          total={queue.delayed}
-          columns={withSteps(DELAYED, delayed)}
-          {...table}
-        />
-      )}
-      <DataTable
-        title="Failed jobs"
-        rows={failed}
-        total={queue.failed}
-        columns={withSteps(FAILED, failed)}
-        notesOf={({ reason }) => (reason === '' ? [] : [reason])}
-        {...table}
-      />
-    </>
-  );
-}
-
-function State({ queue }: Pick<SelectedQueueProps, 'queue'>): JSX.Element {
-  const { name, waiting, oldest, schedule, nextMs, isPaused, failed } = queue;
-  const button = (label: string, verb: QueueVerb, question: string): JSX.Element => (
-    <ActionButton label={label} question={question} act={() => ({ kind: 'queue', queue: name, verb })} />
+/** Shows the state of a queue, and its actions. */
+export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Element {
+  const { name, waiting, oldest, schedule, nextMs, isPaused, counts } = queue;
+  const button = (label: string, verb: QueueVerb, question: string, isHidden = false): JSX.Element => (
+    <ActionButton
+      label={label}
+      question={question}
+      act={() => ({ kind: 'queue', queue: name, verb })}
+      isHidden={isHidden}
+    />
   );
   return (
     <section class="card" aria-label="Queue">
@@ -63,7 +31,7 @@ function State({ queue }: Pick<SelectedQueueProps, 'queue'>): JSX.Element {
         <p class="warning">{note}</p>
       ))}
       <p class="controls">
-        {failed > 0 && button('Retry failed', 'return', `Retry all failed jobs of ${name}?`)}
+        {button('Retry failed', 'return', `Retry all failed jobs of ${name}?`, counts.failed === 0)}
         {schedule !== '' && button('Run now', 'run', `Run ${name} now?`)}
         {isPaused
           ? button(
@@ -82,38 +50,51 @@ export function missedNotes({ missedMs }: QueueRow): readonly string[] {
   return missedMs === undefined ? [] : [`No worker has started the run scheduled for ${timeText(missedMs)}.`];
 }
 
-const INPUT: readonly Column<JobRow>[] = [
-  { title: 'Job', cellOf: ({ id }) => id },
-  { title: 'Input', kind: 'optional dim long', cellOf: ({ input }) => input },
-  { title: 'Attempts', kind: 'number', cellOf: ({ attempts }) => attempts },
-];
-const RUNNING: readonly Column<JobRow>[] = [
-  ...INPUT,
-  { title: 'Host', kind: 'long', cellOf: ({ host }) => host || '–' },
-  { title: 'Progress', kind: 'long', cellOf: ({ progress }) => progress || '–' },
-];
-const DELAYED: readonly Column<JobRow>[] = [
-  ...INPUT,
-  {
-    title: 'Waits for',
-    kind: 'long',
-    cellOf: ({ waitsFor, attempts }) => {
-      if (waitsFor !== undefined) return `signal ${waitsFor.name}, until ${timeText(waitsFor.untilMs)}`;
-      return attempts > 0 ? 'a retry' : 'its time';
-    },
-  },
-];
-const FAILED: readonly Column<JobRow>[] = [
-  ...INPUT,
-  { title: 'Last host', kind: 'optional long', cellOf: ({ host }) => host || '–' },
-];
-
-/** Adds a column for steps if some of the jobs are workflows. */
-function withSteps(columns: readonly Column<JobRow>[], rows: readonly JobRow[]): readonly Column<JobRow>[] {
-  if (rows.every(({ steps }) => steps === '')) return columns;
-  return [...columns, { title: 'Steps', kind: 'long', cellOf: ({ steps }) => steps || '–' }];
+export interface QueueRunsProps {
+  readonly queue: QueueRow;
+  readonly page: RunsPage;
+  readonly place: PageLocation;
+  /** Whether the page belongs to the current URL, rather than to the previous one. */
+  readonly isCurrent: boolean;
 }
 
-function wordsOf({ id, input, host, progress, reason, steps, waitsFor }: JobRow): readonly string[] {
-  return [String(id), input, host, progress, reason, steps, waitsFor?.name ?? ''];
+/** Lists the runs of a queue, in all states or in one. */
+export function QueueRuns({ queue, page, place, isCurrent }: QueueRunsProps): JSX.Element {
+  const counts: Partial<Record<RunState, number>> = queue.counts;
+  const chosen = place.get('state') ?? '';
+  const link = (state: string, label: string): JSX.Element => (
+    <a
+      key={state}
+      href={urlWith(place, { state, skip: undefined })}
+      aria-current={state === chosen || undefined}
+    >
+      {label}
+    </a>
+  );
+  return (
+    <section>
+      <nav aria-label="Run states">
+        {link('', 'all')}
+        {RUN_STATES.filter((state) => counts[state] !== 0 || state === chosen).map((state) =>
+          link(state, `${STATE_NAMES[state]} ${counts[state]?.toLocaleString('en') ?? ''}`),
+        )}
+      </nav>
+      <RunTable runs={page.runs} coverage={isCurrent ? coverageOf(page, place) : 'Loading…'} />
+      <p class="controls">
+        {place.has('skip') && <a href={urlWith(place, { skip: undefined })}>First page</a>}
+        {page.next > 0 && (
+          <a key="next" rel="next" href={urlWith(place, { skip: String(page.next) })}>
+            Next page
+          </a>
+        )}
+      </p>
+    </section>
+  );
+}
+
+function coverageOf({ searched, isComplete, next }: RunsPage, place: PageLocation): string {
+  if (next > 0) return 'The next page has more.';
+  if (!isComplete)
+    return `Searched only the first ${countText(searched)} runs. Choose a state, or find a run by its ID.`;
+  return place.has('q') ? `Searched all ${countText(searched)} runs in the selected states.` : '';
 }

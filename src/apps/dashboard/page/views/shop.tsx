@@ -53,6 +53,7 @@ export function Shop({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
             { title: 'Total', kind: 'number', cellOf: ({ totalMinor }) => money(totalMinor) },
           ]}
           filter={filter}
+          scope="the oldest such payments"
           wordsOf={wordsOf}
         />
       )}
@@ -62,6 +63,7 @@ export function Shop({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
           rows={low}
           keyOf={({ productId }) => String(productId)}
           columns={LOW}
+          scope="the products with the lowest stock"
           filter={filter}
           wordsOf={({ name, sku }) => [name, sku]}
         />
@@ -114,6 +116,7 @@ function Orders({ counts, orders, place, filter, money }: OrdersProps): JSX.Elem
       </nav>
       <DataTable
         title="Newest orders"
+        scope="the newest orders"
         rows={orders}
         keyOf={({ orderId }) => String(orderId)}
         columns={[

@@ -1,0 +1,118 @@
+import type { JSX, TargetedSubmitEvent } from 'preact';
+import type { CollectionRow, DocumentRow, DocumentsPage } from '../../sources/collections-data.ts';
+import { type Column, DataTable } from '../data-table.tsx';
+import { countText } from '../page-filter.ts';
+import { goTo, type PageLocation, urlWith } from '../page-location.ts';
+
+export interface DocumentsProps {
+  readonly collection: CollectionRow;
+  readonly page: DocumentsPage;
+  readonly place: PageLocation;
+  /** Whether the page belongs to the current URL, rather than to the previous one. */
+  readonly isCurrent: boolean;
+}
+
+/** Returns the URL of a collection, with some parameters. */
+export function collectionUrl(collection: string, changes: Readonly<Record<string, string>> = {}): string {
+  return urlWith(new URLSearchParams(), { view: 'collections', collection, ...changes });
+}
+
+/** Shows one page of documents with a column for each field, and the controls that select a range of an index. */
+export function Documents({ collection, page, place, isCurrent }: DocumentsProps): JSX.Element {
+  const { name, key, indexes } = collection;
+  const { documents, moreFields, total, next, problem } = page;
+  const usable = [{ name: key, on: [key] }, ...indexes.filter(({ isReady }) => isReady)];
+  const chosen = place.get('index') || key;
+  const isDescending = place.get('order') === 'descending';
+  const reversed = { order: isDescending ? undefined : 'descending', cursor: undefined };
+  return (
+    <section>
+      <nav aria-label="Indexes">
+        {usable.map(({ name: index }) => (
+          <a key={index} href={collectionUrl(name, { index })} aria-current={index === chosen || undefined}>
+            {index}
+          </a>
+        ))}
+      </nav>
+      <RangeForm key={chosen} on={usable.find((index) => index.name === chosen)?.on ?? []} place={place} />
+      {problem === '' ? (
+        <DataTable
+          title={`Documents by ${chosen}`}
+          rows={documents}
+          total={place.has('q') ? documents.length : total}
+          coverage={isCurrent ? coverageOf(page, place) : 'Loading…'}
+          keyOf={(row) => row.key}
+          columns={columnsOf(page, place)}
+          kind="grid"
+          keepsOrder
+        />
+      ) : (
+        <p class="warning">The documents cannot be listed: {problem}</p>
+      )}
+      <p class="controls">
+        <a href={urlWith(place, reversed)}>{isDescending ? 'Sort ascending' : 'Sort descending'}</a>
+        {place.has('cursor') && <a href={urlWith(place, { cursor: undefined })}>First page</a>}
+        {next !== '' && (
+          <a key="next" rel="next" href={urlWith(place, { cursor: next })}>
+            Next page
+          </a>
+        )}
+        {moreFields > 0 && <span class="dim">Open a document to see the {moreFields} other fields.</span>}
+      </p>
+    </section>
+  );
+}
+
+function coverageOf({ searched, total, next }: DocumentsPage, place: PageLocation): string {
+  if (!place.get('q')?.trim()) return '';
+  const range = `${countText(total)} ${total === 1 ? 'document' : 'documents'} of this range`;
+  if (next === '' && !place.has('cursor')) return `Searched all ${range}.`;
+  const rest = next === '' ? 'The previous pages have the others.' : 'The next page continues the search.';
+  return `Searched ${countText(searched)} of the ${range}. ${rest}`;
+}
+
+function columnsOf({ fields }: DocumentsPage, place: PageLocation): readonly Column<DocumentRow>[] {
+  return fields.map((field, at) => ({
+    title: field || '""',
+    cellOf: ({ key, cells }) => {
+      const cell = cells[at];
+      if (!cell) return <span class="dim">–</span>;
+      const value = (
+        <span class={`value is-${cell.type}`} title={`${cell.type}: ${cell.text}`}>
+          {cell.text || '""'}
+        </span>
+      );
+      return at === 0 ? <a href={urlWith(place, { key, q: undefined })}>{value}</a> : value;
+    },
+  }));
+}
+
+/** Asks for the values of an index's first fields, and for bounds on the next field. */
+function RangeForm({
+  on,
+  place,
+}: {
+  readonly on: readonly string[];
+  readonly place: PageLocation;
+}): JSX.Element {
+  const inputs = [
+    ...on.map((field, at) => ({ name: `eq${at}`, label: `${field} =` })),
+    { name: 'from', label: on.length > 1 ? 'Next field from' : 'or from' },
+    { name: 'to', label: 'to' },
+  ];
+  const submit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
+    event.preventDefault();
+    const values = Object.fromEntries(new FormData(event.currentTarget)) as Record<string, string>;
+    goTo(urlWith(place, { ...values, cursor: undefined }));
+  };
+  return (
+    <form class="controls range" onSubmit={submit}>
+      {inputs.map(({ name, label }) => (
+        <label key={`${name}=${place.get(name)}`}>
+          {label} <input name={name} defaultValue={place.get(name) ?? ''} />
+        </label>
+      ))}
+      <button type="submit">Apply</button>
+    </form>
+  );
+}

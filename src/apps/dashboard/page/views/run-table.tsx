@@ -1,0 +1,66 @@
+import type { JSX } from 'preact';
+import type { RunRow, RunState } from '../../sources/jobs-data.ts';
+import { type Column, DataTable } from '../data-table.tsx';
+import { urlWith } from '../page-location.ts';
+import { timeText } from '../time-text.ts';
+
+export const STATE_NAMES: Readonly<Record<RunState, string>> = {
+  failed: 'failed',
+  'gave-up': 'gave up',
+  received: 'running',
+  delayed: 'delayed',
+  ready: 'ready',
+  behind: 'behind in group',
+  cancelled: 'cancelled',
+  deleted: 'deleted',
+  completed: 'completed',
+};
+
+/** Returns the URL of a queue, with some parameters. */
+export function queueUrl(queue: string, changes: Readonly<Record<string, string>> = {}): string {
+  return urlWith(new URLSearchParams(), { view: 'jobs', queue, ...changes });
+}
+
+export function runUrl({ queue, id }: RunRow): string {
+  return queueUrl(queue, { run: String(id) });
+}
+
+export interface RunTableProps {
+  readonly runs: readonly RunRow[];
+  /** Says which runs were searched. */
+  readonly coverage: string;
+  readonly hasQueues?: boolean;
+}
+
+export function RunTable({ runs, coverage, hasQueues = false }: RunTableProps): JSX.Element {
+  return (
+    <DataTable
+      title="Runs"
+      rows={runs}
+      keyOf={({ queue, id }) => `${id} ${queue}`}
+      columns={
+        hasQueues ? COLUMNS.toSpliced(1, 0, { title: 'Queue', cellOf: ({ queue }) => queue }) : COLUMNS
+      }
+      coverage={coverage}
+      notesOf={(run) => [run.reason, activityOf(run)].filter((note) => note !== '')}
+      keepsOrder
+    />
+  );
+}
+
+const COLUMNS: readonly Column<RunRow>[] = [
+  { title: 'Run', cellOf: (run) => <a href={runUrl(run)}>{run.customId || run.id}</a> },
+  { title: 'State', cellOf: ({ state }) => STATE_NAMES[state] },
+  { title: 'Steps', kind: 'optional long', cellOf: ({ steps }) => steps || '–' },
+  { title: 'Input', kind: 'optional dim long', cellOf: ({ input }) => input },
+  { title: 'Attempts', kind: 'number', cellOf: ({ attempts }) => attempts },
+  { title: 'Sent', kind: 'optional number', cellOf: ({ sentMs }) => timeText(sentMs) },
+];
+
+/** Says what a run is doing or waiting for; empty if its state says all. */
+export function activityOf({ state, waitsFor, attempts, host, progress }: RunRow): string {
+  if (state === 'received') return [host && `Runs on ${host}`, progress].filter(Boolean).join(' · ');
+  if (state !== 'delayed') return '';
+  if (waitsFor !== undefined) return `Waits for signal ${waitsFor.name}, until ${timeText(waitsFor.untilMs)}`;
+  return attempts > 0 ? 'Waits for a retry' : 'Waits for its time';
+}

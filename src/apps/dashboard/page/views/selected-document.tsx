@@ -1,0 +1,170 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { type DocumentField, FIELD_TYPES, fieldJson } from '../../document-field.ts';
+import type { CollectionRow, CollectionsData, ShownDocument } from '../../sources/collections-data.ts';
+import { ActionButton } from '../action-button.tsx';
+import { DiffLines } from '../diff-lines.tsx';
+import { QueryForm } from '../query-form.tsx';
+
+/** Maximum height of a text area, in lines. */
+const ROWS_MAX = 8;
+/** Approximate number of characters in one line of a text area. */
+const LINE_LENGTH = 80;
+
+export interface SelectedDocumentProps extends Pick<CollectionsData, 'history'> {
+  readonly collection: CollectionRow;
+  readonly document: ShownDocument;
+}
+
+/** The fields as the viewer has edited them, and the document at the first edit. */
+interface Draft {
+  readonly base: ShownDocument;
+  readonly fields: readonly DocumentField[];
+}
+
+/** Shows a document as a form, and its recent changes. */
+export function SelectedDocument({ collection, document, history }: SelectedDocumentProps): JSX.Element {
+  return (
+    <>
+      <Editor collection={collection} document={document} />
+      {history && (
+        <section class="card" aria-label="Recent changes">
+          <h2>Recent changes</h2>
+          {history.problem !== '' && <p class="warning">The changes are incomplete: {history.problem}</p>}
+          {history.changes.length === 0 && <p class="dim">None in the history that the cluster retains.</p>}
+          {history.changes.map(({ revision, text, lines, more }) => (
+            <div key={`${revision} ${text}`} class="change">
+              <span class="dim">Revision {revision}:</span> {text}
+              {lines.length > 0 && <DiffLines lines={lines} more={more} />}
+            </div>
+          ))}
+        </section>
+      )}
+    </>
+  );
+}
+
+function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>): JSX.Element {
+  const [draft, setDraft] = useState<Draft>();
+  const { base, fields } = draft ?? { base: document, fields: document.fields };
+  const edit = (changed: readonly DocumentField[]): void => setDraft({ base, fields: changed });
+  const add = (name: string): void => {
+    if (name !== '' && fields.every((field) => field.name !== name))
+      edit([...fields, { name, type: 'text', text: '' }]);
+  };
+  const exists = base.version !== '';
+  const target = { collection: collection.name, key: base.key, version: base.version };
+  const [set, replaced] = [without(fields, base.fields), without(base.fields, fields)];
+  const unset = replaced.map(({ name }) => name).filter((name) => set.every((field) => field.name !== name));
+  const isEdited = set.length + unset.length > 0;
+  return (
+    <section class="card" aria-label="Document">
+      <h2>{String(base.key)}</h2>
+      {!exists && <p>This document does not exist.</p>}
+      {base.version !== document.version && (
+        <p class="warning">The stored document has changed since you began to edit.</p>
+      )}
+      <form onSubmit={(event) => event.preventDefault()}>
+        {fields.map((field, at) => (
+          <Field
+            key={field.name}
+            field={field}
+            isKey={field.name === collection.key}
+            onChange={(...changed) => edit(fields.toSpliced(at, 1, ...changed))}
+          />
+        ))}
+        <div class="controls">
+          <ActionButton
+            label="Save"
+            question={`Save these changes to ${base.key}?`}
+            act={() => ({ kind: 'edit-document', ...target, set, unset })}
+            onDone={() => setDraft(undefined)}
+            isHidden={!isEdited}
+            isDefault
+          >
+            <DiffLines lines={[...linesOf('-', replaced), ...linesOf('+', set)]} />
+            <p class="dim">
+              The dashboard does not know your application's schema. It does not validate these values, and
+              does not run <code>derive</code>, so correct derived fields too.
+            </p>
+          </ActionButton>
+          {draft !== undefined && (
+            <button type="button" class="small" onClick={() => setDraft(undefined)}>
+              Discard
+            </button>
+          )}
+          <ActionButton
+            label="Delete"
+            question={`Delete ${base.key} from ${collection.name}?`}
+            act={() => ({ kind: 'delete-document', ...target })}
+            isHidden={!exists || draft !== undefined}
+          />
+        </div>
+      </form>
+      {exists && <QueryForm key={fields.length} label="New field" text="" verb="Add" onQuery={add} />}
+    </section>
+  );
+}
+
+/** Returns the fields that have no equal among the others. */
+function without(
+  fields: readonly DocumentField[],
+  others: readonly DocumentField[],
+): readonly DocumentField[] {
+  const byName = new Map(others.map((field) => [field.name, field]));
+  return fields.filter(
+    ({ name, type, text }) => byName.get(name)?.type !== type || byName.get(name)?.text !== text,
+  );
+}
+
+function linesOf(sign: string, fields: readonly DocumentField[]): readonly string[] {
+  return fields.map((field) => `${sign} ${field.name}: ${fieldJson(field)}`);
+}
+
+interface FieldProps {
+  readonly field: DocumentField;
+  /** Whether this is the key field, which cannot change. */
+  readonly isKey: boolean;
+  /** Gets the changed field, or nothing if the viewer removes it. */
+  readonly onChange: (...changed: readonly DocumentField[]) => void;
+}
+
+function Field({ field, isKey, onChange }: FieldProps): JSX.Element {
+  const { name, type, text } = field;
+  const lines = Math.max(text.split('\n').length, Math.ceil(text.length / LINE_LENGTH));
+  // A text area stays one while the viewer types, so that it keeps the focus.
+  const [isLong] = useState(lines > 1);
+  const input = {
+    'aria-label': `Value of ${name}`,
+    value: text,
+    readOnly: isKey,
+    spellcheck: false,
+    onInput: ({ currentTarget }: { readonly currentTarget: { readonly value: string } }) =>
+      onChange({ ...field, text: currentTarget.value }),
+  };
+  return (
+    <div class="field">
+      <span>{name}</span>
+      {isLong || text.includes('\n') ? (
+        <textarea rows={Math.min(ROWS_MAX, lines)} {...input} />
+      ) : (
+        <input {...input} />
+      )}
+      <select
+        aria-label={`Type of ${name}`}
+        value={type}
+        disabled={isKey}
+        onChange={({ currentTarget }) => onChange({ ...field, type: currentTarget.value as typeof type })}
+      >
+        {FIELD_TYPES.map((each) => (
+          <option key={each}>{each}</option>
+        ))}
+      </select>
+      {!isKey && (
+        <button type="button" class="small" aria-label={`Remove ${name}`} onClick={() => onChange()}>
+          Remove
+        </button>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,131 @@
+/** Reads runs: jobs in their queue, and finished ones in the history. */
+
+import { isUtf8 } from 'node:buffer';
+import { awaitedSignal, describeSteps } from '../../../client/jobs/describe-steps.ts';
+import type { ReadOptions } from '../../../client/options.ts';
+import type { Queue } from '../../../client/queue/queue.ts';
+import type { RunRecord, RunStep } from '../../../client/queue/run-record.ts';
+import type { ListedMessage, QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
+import type { RunOutcome } from '../../../core/machine/features/queue/run-types.ts';
+import { rewordStored } from '../../../lib/text/reword-stored.ts';
+import { truncateNote } from '../view/truncate-note.ts';
+import {
+  isFailure,
+  RUN_STATES,
+  type RunRow,
+  type RunsPage,
+  type RunState,
+  type ShownRun,
+} from './jobs-data.ts';
+import { orNothing } from './or-nothing.ts';
+import { SEARCHED_MAX, searchText } from './view-source.ts';
+
+const PAGE_RUNS = 40;
+/** Maximum number of steps shown in a row. */
+const STEPS_SHOWN_MAX = 8;
+/** Maximum number of characters shown of an input or a result. */
+const VALUE_LENGTH_MAX = 10_000;
+
+type Listed = (ListedMessage | RunRecord) & Partial<Pick<ListedMessage, 'host' | 'progress'>>;
+
+/** Lists one page of a queue's runs, by the parameters `state`, `only` (failures), `q` (a text) and `skip`. */
+export async function listRuns(
+  queue: Queue,
+  { counts }: QueueSummary,
+  query: URLSearchParams,
+  read: ReadOptions,
+): Promise<RunsPage> {
+  const text = searchText(query);
+  const skip = Math.max(0, Math.trunc(Number(query.get('skip'))) || 0);
+  const states = RUN_STATES.filter((state) => state === (query.get('state') || state)).filter(
+    (state) => query.get('only') !== 'wrong' || isFailure(state),
+  );
+  const readMax = text === '' ? Math.min(SEARCHED_MAX, skip + PAGE_RUNS + 1) : SEARCHED_MAX;
+  const runs: RunRow[] = [];
+  let [searched, found] = [0, 0];
+  const isOver = (): boolean => found > skip + PAGE_RUNS || searched === readMax;
+  const collect = async (listed: AsyncIterable<Listed>): Promise<void> => {
+    for await (const run of listed) {
+      searched++;
+      if (matches(run, text) && ++found > skip && runs.length < PAGE_RUNS) runs.push(runRow(queue.name, run));
+      if (isOver()) return;
+    }
+  };
+  for (const state of states) {
+    if (isOver()) break;
+    const options = { ...read, limit: readMax - searched };
+    if (isOutcome(state, counts)) await orNothing(collect(queue.history({ ...options, state })));
+    else if (counts[state] > 0) await collect(queue.list({ ...options, state }));
+  }
+  return { runs, searched, isComplete: !isOver(), next: found > skip + PAGE_RUNS ? skip + PAGE_RUNS : 0 };
+}
+
+function isOutcome(state: RunState, counts: QueueSummary['counts']): state is RunOutcome {
+  return !(state in counts);
+}
+
+/** Reads a run by its number, or by the ID that its sender has chosen. */
+export async function findRun(queue: Queue, text: string, read: ReadOptions): Promise<Listed | undefined> {
+  if (!/^\d+$/.test(text)) return orNothing(queue.getRun(text, read));
+  const id = Number(text);
+  if (!Number.isSafeInteger(id) || id === 0) return undefined;
+  // A cluster before version 14 has only the message.
+  const [message, run] = await Promise.all([queue.get(id, read), orNothing(queue.getRun(id, read))]);
+  return run === undefined ? message : { ...message, ...run };
+}
+
+export function shownRun(queue: string, run: Listed): ShownRun {
+  const { endedWallMs, failure, notUndone = [], result } = run as Partial<RunRecord>;
+  return {
+    ...runRow(queue, run),
+    reason: rewordStored(run.reason ?? ''),
+    input: truncateValue(inputOf(run)),
+    result: truncateValue(result),
+    endedMs: endedWallMs,
+    failure,
+    notUndone,
+    timeline: stepsOf(run).map((step) => ({ ...step, result: truncateValue(step.result) })),
+  };
+}
+
+export function runRow(queue: string, run: Listed): RunRow {
+  const { id, customId = '', state, attempts, sentWallMs, host = '', progress = '', reason = '' } = run;
+  const steps = describeSteps(stepsOf(run));
+  const signal = awaitedSignal(run.steps);
+  return {
+    queue,
+    id,
+    customId,
+    health: isFailure(state) ? 'warning' : 'fine',
+    state,
+    attempts,
+    sentMs: sentWallMs,
+    input: truncateNote(inputOf(run)),
+    host: truncateNote(host),
+    progress: truncateNote(progress),
+    reason: truncateNote(rewordStored(reason)),
+    steps: (steps.length > STEPS_SHOWN_MAX ? '…, ' : '') + steps.slice(-STEPS_SHOWN_MAX).join(', '),
+    ...(signal && { waitsFor: { name: signal.name, untilMs: signal.untilWallMs ?? 0 } }),
+  };
+}
+
+/** Returns the steps of a run. Nothing retries those of a dead letter. */
+function stepsOf({ state, steps = [] }: Listed): readonly RunStep[] {
+  return steps.map((step) => (state === 'failed' && step.state === 'retrying' ? { ...step, state } : step));
+}
+
+function matches(run: Listed, text: string): boolean {
+  if (text === '') return true;
+  const { id, customId, host, progress, reason = '', failure, steps = [] } = run;
+  const words = [String(id), customId, inputOf(run), host, progress, rewordStored(reason), failure?.step];
+  return [...words, ...steps.map(({ name }) => name)].some((word) => word?.toLowerCase().includes(text));
+}
+
+function inputOf(run: Listed): string {
+  if (!('body' in run)) return run.input ?? '';
+  return isUtf8(run.body) ? Buffer.from(run.body).toString() : `${run.body.length} bytes, binary`;
+}
+
+function truncateValue(text = ''): string {
+  return text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX)}… (truncated)` : text;
+}

@@ -1,0 +1,262 @@
+/** The everyday tasks of an application's developer. With `THOROUGH=1`, there are 100,000 documents and 10,000 runs. */
+
+import axe from 'axe-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { z } from 'zod';
+import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
+import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import { type Client, connect } from '../../../../src/client/client.ts';
+import { defineCollection } from '../../../../src/client/collection/define-collection.ts';
+import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { GuardedCluster, headersOf, tokenOf } from '../../../node/guarded-cluster.ts';
+import { cases } from '../../../support/cases.ts';
+import { until } from '../../../support/until.ts';
+import { AXE_VIOLATIONS, Browser } from './browser.ts';
+
+const DOCUMENTS = cases(10) === 10 ? 100_000 : 500;
+const RUNS = DOCUMENTS / 10;
+const INTERACTIONS_MAX = 5;
+/** A user and a failed run that are on no first page. */
+const USER = DOCUMENTS - 7;
+const FAILED = `order-${RUNS - 10}`;
+
+const schema = z.object({
+  id: z.number(),
+  email: z.string(),
+  name: z.string(),
+  zip: z.string(),
+  credit: z.bigint(),
+  createdAt: z.date(),
+  avatar: z.instanceof(Uint8Array),
+  roles: z.array(z.string()),
+});
+const users = defineCollection('users', {
+  schema,
+  key: 'id',
+  indexes: { byEmail: { on: ['email'], unique: true } },
+});
+const order = defineJob('order', { attempts: 1, history: 'full' });
+
+function user(id: number): z.input<typeof schema> {
+  const typed = { credit: 2n ** 60n, createdAt: new Date(1.8e12 + id), avatar: Uint8Array.of(0, 255) };
+  return {
+    id,
+    email: `user${id}@example.com`,
+    name: `User ${id}`,
+    zip: '10115',
+    ...typed,
+    roles: ['member'],
+  };
+}
+
+let guarded: GuardedCluster;
+let client: Client;
+let dashboard: DashboardServer;
+let browser: Browser;
+let interactions = 0;
+let isBankDown = true;
+
+beforeAll(async () => {
+  const reader = ['kvorum-collection', 'kvorum-queue', 'cluster'].map(
+    (machine) => ({ machine, may: 'read', from: '' }) as const,
+  );
+  [guarded, browser] = await Promise.all([GuardedCluster.start(1, { reader }), Browser.open()]);
+  const address = guarded.cluster.address(1);
+  client = connect(address, { token: tokenOf('root'), timeoutMs: 60_000 });
+  await client.collection(users).insertMany(Array.from({ length: DOCUMENTS }, (_, id) => user(id)));
+  await runOrders();
+  dashboard = await serveDashboard({
+    connect: (access) => connect(address, { ...access, onConnection: () => undefined }),
+    guide: GATEWAY_GUIDE,
+    signals: false,
+  });
+});
+
+afterAll(async () => {
+  await browser[Symbol.asyncDispose]();
+  await dashboard.close();
+  await client.close();
+  await guarded[Symbol.asyncDispose]();
+});
+
+/** Runs the workflows, of which every tenth fails. */
+async function runOrders(): Promise<void> {
+  client.job(order).work(
+    async (_, run) => {
+      await run.step('reserve', () => ({ seats: 2 }));
+      await run.sleep('grace period', 100);
+      await run.step('charge', () => {
+        if (isBankDown && run.customId?.endsWith('0')) throw new Error('the bank does not respond');
+      });
+    },
+    { signals: false, concurrency: 100 },
+  );
+  for (let from = 0; from < RUNS; from += 50)
+    await Promise.all(
+      Array.from({ length: 50 }, (_, at) => client.job(order).send({}, { id: `order-${from + at}` })),
+    );
+  await until({ what: 'the end of all runs', timeoutMs: 240_000 }, async () => {
+    const { failed, ...others } = await client.queue('order').counts();
+    return Object.values(others).every((count) => count === 0) ? failed : undefined;
+  });
+}
+
+async function open(name: string, address = ''): Promise<void> {
+  await browser.send('Network.setExtraHTTPHeaders', { headers: headersOf(name) });
+  await browser.goTo(dashboard.url + address);
+  interactions = 0;
+}
+
+/** Waits for the element that an XPath selects, and evaluates an expression on it, in which it is `element`. */
+function on<Value>(path: string, expression: string): Promise<Value> {
+  const find = `document.evaluate(${JSON.stringify(path)}, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`;
+  return until(path, () =>
+    browser.evaluate<Value | undefined>(`((element) => element ? ${expression} : undefined)(${find})`),
+  );
+}
+
+const see = (text: string): Promise<string> => on(`//main[contains(., "${text}")]`, 'element.innerText');
+
+/** One interaction: a click on a link or button. */
+async function click(label: string, within = ''): Promise<void> {
+  await on(`${within}//*[self::a or self::button][.="${label}"]`, '(element.click(), true)');
+  interactions++;
+}
+
+/** One interaction: replaces the text of a field, and presses Enter. */
+async function enter(label: string, text: string): Promise<void> {
+  await on(
+    `//input[@aria-label="${label}" or parent::label[starts-with(., "${label}")]]`,
+    '(element.focus(), element.select(), true)',
+  );
+  await browser.send('Input.insertText', { text });
+  await browser.press('Enter', '\r');
+  interactions++;
+}
+
+/** Checks the page's accessibility and width on a laptop and on a phone, in light and dark mode. */
+async function checkPage(): Promise<void> {
+  await browser.evaluate(`${axe.source}; 0`);
+  for (const width of [390, 1366])
+    for (const value of ['light', 'dark']) {
+      await browser.send('Emulation.setDeviceMetricsOverride', {
+        width,
+        height: 900,
+        deviceScaleFactor: 1,
+        mobile: false,
+      });
+      await browser.send('Emulation.setEmulatedMedia', {
+        features: [{ name: 'prefers-color-scheme', value }],
+      });
+      expect(await browser.evaluate(AXE_VIOLATIONS)).toEqual([]);
+      expect(await browser.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
+    }
+}
+
+test('a read-only user sees documents and runs, and can change neither', async () => {
+  const before = await client.queue('order').getRun(FAILED);
+  const confirm = async (label: string): Promise<void> => {
+    await click(label, '//dialog');
+    await on('//dialog/*[@role="status"][contains(., "DENIED")]', 'true');
+    await click('Cancel', '//dialog');
+    await on('//body[not(.//dialog)]', 'true');
+  };
+  await open('reader', `?view=collections&collection=users&key=${USER}`);
+  await click('Delete');
+  await confirm('Delete');
+  await enter('Value of name', 'Mallory');
+  await confirm('Save');
+  await open('reader', `?view=jobs&queue=order&run=${FAILED}`);
+  for (const label of ['Retry', 'Cancel run']) {
+    await click(label);
+    await confirm(label);
+  }
+  await enter('Signal', 'paid');
+  await confirm('Send signal');
+  expect(await client.collection(users).get(USER)).toEqual(user(USER));
+  expect(await client.queue('order').getRun(FAILED)).toEqual(before);
+});
+
+test('a user is found by e-mail and corrected within five interactions', async () => {
+  await open('root');
+  await click('Collections');
+  await click('users', '//main[.//h2="Collections"]');
+  await see('Documents by id');
+  await checkPage();
+  await enter('Key or indexed value', `user${USER}@example.com`);
+  await enter('Value of zip', '80331');
+  await see('does not run derive');
+  await checkPage();
+  await click('Save', '//dialog');
+  await see('The document was saved.');
+  expect(interactions).toBeLessThanOrEqual(INTERACTIONS_MAX);
+  expect(await client.collection(users).get(USER)).toEqual({ ...user(USER), zip: '80331' });
+  await click('Close');
+  expect(
+    await on('//*[@class="added"][contains(., "80331")][not(ancestor::dialog)]/..', 'element.innerText'),
+  ).toBe('- zip: "10115"\n+ zip: "80331"\n');
+  await checkPage();
+});
+
+test('an edit does not overwrite a concurrent change, and a document can lose a field and be deleted', async () => {
+  const collection = await client.collections.open('users');
+  await client.collection(users).insert(user(-1));
+  await open('root', '?view=collections&collection=users&key=-1');
+  await enter('Value of name', 'Mine');
+  await collection.update(-1, { name: 'Theirs' });
+  await click('Save', '//dialog');
+  await see('was changed or deleted in the meantime');
+  await click('Cancel');
+  await see('has changed since you began to edit');
+  await click('Discard');
+  await click('Remove', '//*[span="zip"]');
+  await enter('New field', 'age');
+  await on(
+    '//select[@aria-label="Type of age"]',
+    "(element.value = 'number', element.dispatchEvent(new Event('change')))",
+  );
+  await enter('Value of age', '42');
+  await click('Save', '//dialog');
+  await see('The document was saved.');
+  expect(await collection.get(-1)).toEqual({ ...user(-1), name: 'Theirs', zip: undefined, age: 42 });
+  await see('has changed since you began to edit');
+  await click('Close');
+  await click('Delete');
+  await click('Delete', '//dialog');
+  await see('This document does not exist.');
+  expect(await collection.get(-1)).toBeUndefined();
+});
+
+test('the filters search all documents and all runs', async () => {
+  await open('root', '?view=collections&collection=users');
+  await enter('Filter', `User ${USER}`);
+  expect(await see(`Searched all ${DOCUMENTS.toLocaleString('en')} documents`)).toContain(`user${USER}@`);
+  await enter('id =', '3');
+  await see('Searched all 1 document of');
+  await open('root', '?view=jobs&queue=order');
+  await see('the bank does not respond');
+  await checkPage();
+  await enter('Filter', `order-${RUNS - 1}`);
+  expect(await see(`Searched all ${RUNS.toLocaleString('en')} runs`)).toMatch(/Runs \(1\)[^]*completed/);
+});
+
+test('a failed workflow is found by its ID, shows its cause, and is retried within five interactions', async () => {
+  await open('root');
+  await see(`the queue order has ${RUNS / 10} dead letters`);
+  await see('Queues (1)');
+  await checkPage();
+  await click('Jobs');
+  await enter('Run ID', FAILED);
+  expect(await see('The step charge failed')).toMatch(
+    /the bank does not respond[^]*at .*\.test\.ts[^]*reserve[^]*"seats":2[^]*grace period[^]*charge\s+failed/,
+  );
+  await checkPage();
+  isBankDown = false;
+  await click('Retry');
+  await click('Retry', '//dialog');
+  await see('The run will be retried.');
+  expect(interactions).toBeLessThanOrEqual(INTERACTIONS_MAX);
+  await on('//*[contains(@class, "tag")][.="completed"]', 'true');
+  expect((await client.queue('order').counts()).failed).toBe(RUNS / 10 - 1);
+  expect(browser.messages).toEqual([]);
+});
