@@ -9,6 +9,9 @@ export const EQUIVALENTS: Readonly<Record<string, string>> = {
   'cluster play': 'play',
   'cluster sim': 'sim',
   'quota history': 'history',
+  // Other words for Kvorum's own commands.
+  collections: 'collection',
+  'job|jobs|workflow|workflows|queues': 'queue',
   // etcdctl
   'alarm list': 'status',
   'compact|compaction': 'history compact',
@@ -52,7 +55,6 @@ export const EQUIVALENTS: Readonly<Record<string, string>> = {
   getset: 'put --previous',
   'health|info|ping': 'status',
   'incrby {key} {n}': 'add {key} --by {n}',
-  'jobs|job|queues': 'queue',
   'keys {glob}': 'ls {glob}',
   'keys|list': 'ls',
   llen: 'queue show',

@@ -194,3 +194,37 @@ test('a workflow is found, repaired, cancelled and deleted by the ID that its se
   expect(await kvorum('delete', 'order', 'order-42')).toMatchObject({ status: 0 });
   expect(await kvorum('show', 'order', 'order-42')).toMatchObject({ status: 1 });
 });
+
+test('`list --failed` shows the dead letters of all queues, also as `job`, `jobs` and `workflow`', async () => {
+  const { cluster, client } = await setUp(1);
+  const kvorum = (...words: string[]) => run(words, { endpoints: cluster.endpoints });
+  captureWarnings();
+  await client.queue('healthy').send('waits');
+  for (const name of ['mails', 'orders']) {
+    const job = client.job(defineJob(name, { attempts: 1 }));
+    await job.send({});
+    const worker = job.work(() => Promise.reject(new Error(`no ${name}`)), { signals: false });
+    await until('a dead letter', async () => (await client.queue(name).counts()).failed === 1);
+    await worker.close();
+  }
+  for (const word of ['queue', 'job', 'jobs', 'workflow'])
+    expect((await kvorum(word, 'list', '--failed')).stdout).toMatch(
+      /^QUEUE +ID .*\nmails +\d+ +failed .*no mails\norders +\d+ +failed .*no orders\n$/,
+    );
+  const { stdout } = await kvorum('queue', 'list', '--failed', '--limit', '1', '--json');
+  expect(JSON.parse(stdout)).toMatchObject({ queue: 'mails', state: 'failed' });
+});
+
+test('`queue run` starts a scheduled job now, and refuses any other queue', async () => {
+  const { cluster, client } = await setUp(1);
+  const kvorum = (...words: string[]) => run(['queue', 'run', ...words], { endpoints: cluster.endpoints });
+  const ids: number[] = [];
+  const job = client.job(defineJob('report', { cron: '0 0 1 1 *' }));
+  const worker = job.work((_, { id }) => void ids.push(id), { signals: false });
+  await until('the schedule', async () => (await client.queue('report').summary()).schedule);
+  const { stdout } = await kvorum('report');
+  await until('the run', () => ids.includes(Number(stdout)));
+  await worker.close();
+  expect(await kvorum('reprot')).toMatchObject({ status: 1, stderr: expect.stringContaining('no schedule') });
+  expect((await client.queues()).map(({ queue }) => queue)).toEqual(['report']);
+});

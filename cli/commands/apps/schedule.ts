@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { JOB_ATTEMPTS_DEFAULT, defineJob } from '../../../src/client/jobs/define-job.ts';
+import { SCHEDULED_BODY } from '../../../src/client/jobs/run-job-schedule.ts';
 import { ATTEMPTS_MAX } from '../../../src/core/machine/features/queue/queue-limits.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { context } from '../../context.ts';
@@ -15,8 +16,6 @@ const EVERY_MS_MAX = 366 * DAY_MS;
 const parseAttempts = wholeParser(1, ATTEMPTS_MAX);
 const FORM =
   "usage: npx kvorum schedule NAME '30 6 * * mon-fri' -- COMMAND, or --every 5m instead of the cron expression";
-/** Body of the queue message for each scheduled run. For this body, the command gets empty input, as with cron. */
-const EMPTY_BODY = '{}';
 
 interface ScheduleFlags extends WorkFlags {
   readonly every?: number;
@@ -30,7 +29,7 @@ export function addScheduleCommand(program: Command): void {
   workCommand(program, 'schedule <name> [words...]', summary, [
     "npx kvorum schedule report '30 6 * * mon-fri' --time-zone Europe/Berlin -- ./report.sh",
     'npx kvorum schedule sync --every 5m -- ./sync.sh',
-    "npx kvorum queue send report '{}'                  # runs it now",
+    'npx kvorum queue run report                        # runs it now',
     'npx kvorum queue delete report --schedule          # once no host runs the schedule',
   ])
     .usage("<name> '<minute hour day month weekday>' [options] -- <command...>")
@@ -59,7 +58,8 @@ function runAtTimes(name: string, words: readonly string[], flags: ScheduleFlags
   checkUsage(cron, command, flags);
   const times = everyMs === undefined ? { cron, timeZone } : { everyMs };
   const job = { ...defineJob(name, { ...times, attempts }), input: ANY_INPUT };
-  const nothing = Buffer.from(EMPTY_BODY);
+  // A scheduled run gets empty input, as with cron.
+  const nothing = Buffer.from(SCHEDULED_BODY);
   return workByCommand(flags, {
     command,
     concurrency: 1,

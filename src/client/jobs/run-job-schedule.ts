@@ -17,6 +17,8 @@ interface ScheduledJob {
 
 /** Timeout in ms for submitting a scheduled run, so that after an outage only the latest due run is submitted. */
 const SUBMIT_TIMEOUT_MS = 10_000;
+/** Body of the message for each scheduled run. */
+export const SCHEDULED_BODY = '{}';
 /** Number of times that a job may lose its worker before it is dead-lettered. */
 export const WORKER_LOSSES_MAX = 3;
 
@@ -35,7 +37,7 @@ export async function runJobSchedule(
     const command = {
       kind: 'send',
       queue: toBinary(name),
-      body: new TextEncoder().encode('{}'),
+      body: new TextEncoder().encode(SCHEDULED_BODY),
       group: SCHEDULE_GROUP,
       unique: SCHEDULE_GROUP,
       losses: WORKER_LOSSES_MAX,

@@ -5,12 +5,14 @@ import { addExportCommand } from './export.ts';
 import { addImportCommand } from './import.ts';
 import { addListCommands } from './list.ts';
 import { addQueryCommands } from './query-commands.ts';
+import { addWriteCommands } from './write-commands.ts';
 
 /** Adds `kvorum collection`, the commands for collections of documents. */
 export function addCollectionCommand(program: Command): void {
-  const collection = program.command('collection').description('Query, export and import documents');
+  const collection = program.command('collection').description('Read, write, export and import documents');
   addListCommands(collection);
   addDocumentCommands(collection);
+  addWriteCommands(collection);
   addQueryCommands(collection);
   addExportCommand(collection);
   addImportCommand(collection);

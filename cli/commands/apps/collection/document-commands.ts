@@ -14,7 +14,7 @@ import { onCollection } from './on-collection.ts';
 import { selectDocuments } from './query-flags.ts';
 import { type IndexField, typedValue } from './typed-value.ts';
 
-const KEY_HELP = `
+export const KEY_HELP = `
 A key such as 42 is a number if the collection has numeric keys, and otherwise text. '"42"' is always text.`;
 
 /** Adds `kvorum collection get`, `increment` and `delete`. */
@@ -112,7 +112,8 @@ function addDeleteCommand(parent: Command): void {
   });
 }
 
-async function locate(
+/** Opens a collection, and gives a key from the command line the type of its keys. */
+export async function locate(
   { client, call }: CliContext,
   name: string,
   text: string,
@@ -123,7 +124,7 @@ async function locate(
   return { collection, key: text };
 }
 
-function noDocument(name: string, key: DocumentKey): CommandFailure {
+export function noDocument(name: string, key: DocumentKey): CommandFailure {
   return notFound(`"${name}" has no document with the key ${printable(JSON.stringify(key))}`);
 }
 

@@ -1,10 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { collectionError } from '../../../../src/client/collection/collection-errors.ts';
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
-import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
 import { own } from '../../../../src/client/collection/plain-objects.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
@@ -26,10 +24,11 @@ import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { printDone, printStderr, shorten } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { parseFieldTypes } from './field-types.ts';
-import { noCollection, onCollection } from './on-collection.ts';
+import { onCollection } from './on-collection.ts';
 import { startProgress } from './progress.ts';
 import { type DocumentSource, type Format, type ReadDocument, readDocuments } from './read-documents.ts';
 import { TypeSurvey } from './type-survey.ts';
+import { keyFieldOf, untypedWriter } from './untyped-writer.ts';
 
 interface ImportFlags extends DataFlags, ConfirmFlags {
   readonly keyField?: string;
@@ -172,11 +171,7 @@ async function prepareImport(
   status: CollectionStatus | undefined,
 ): Promise<Import> {
   const defined = flags.schema === undefined ? undefined : await loadDefinition(flags.schema, name);
-  const key = flags.keyField ?? defined?.key ?? status?.key;
-  if (key === undefined) throw noCollection(name, 'To create it, name its key with --key-field, such as id.');
-  const stored = [status?.key, defined?.key].find((each) => each !== undefined && each !== key);
-  if (stored !== undefined)
-    throw collectionError({ kind: 'refused', collection: name, reason: 'key-conflict', stored });
+  const key = keyFieldOf(name, [flags.keyField, defined?.key, status?.key]);
   const warned = new Set<string>();
   const warn = (subject: string, message: string): void => {
     if (!warned.has(subject)) printStderr(`warning: ${printable(message)}`);
@@ -186,15 +181,7 @@ async function prepareImport(
   const format = flags.format ?? (/\.[ct]sv$/i.test(file) ? 'csv' : undefined);
   const survey = new TypeSurvey(key, format === 'csv' ? CSV_LOOKALIKES : ['date'], conversion);
   if (status !== undefined) await ifAllowed(survey.readStored(work, status));
-  // Writes carry this definition. It has no indexes, so that they cannot bring back one that is dropped meanwhile.
-  const definition = {
-    name,
-    key,
-    indexes: [],
-    ttlMs: flags.ttl ?? defined?.ttlMs,
-    shape: new DocumentShape(name, 'any'),
-  };
-  const collection = work.client.collection<UntypedCollection>(definition);
+  const collection = untypedWriter(work, { name, key, ttlMs: flags.ttl ?? defined?.ttlMs });
   return { work, file, flags, name, key, format, conversion, survey, collection };
 }
 

@@ -2,15 +2,12 @@ import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
 import { checkWrittenRange } from '../../../../src/client/collection/index-range.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
-import { errorMessage } from '../../../../src/lib/base/errors.ts';
-import { isRecord } from '../../../../src/lib/base/is-object.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { type LimitFlag, parseWhole, wholeParser } from '../../../input/parsers.ts';
-import { badUsage } from '../../../output/failure.ts';
 import {
   formatTable,
   note,
@@ -24,7 +21,7 @@ import { printable } from '../../../output/printable.ts';
 import { widthOf } from '../../../output/text-width.ts';
 import { onCollection } from './on-collection.ts';
 import { addQueryFlags, type QueryFlags, type SelectedDocuments, selectDocuments } from './query-flags.ts';
-import { toTypedValue } from './read-documents.ts';
+import { parseFields } from './typed-value.ts';
 
 interface ReadFlags extends DataFlags, QueryFlags, LimitFlag {
   readonly reverse?: boolean;
@@ -40,7 +37,7 @@ const REST_LENGTH_MIN = 20;
 
 const parseLimit = wholeParser(1, PAGE_DOCUMENTS_MAX);
 
-/** Adds `kvorum collection query`, `watch`, `update-many` and `delete-many`. */
+/** Adds `kvorum collection query`, `count`, `watch`, `update-many` and `delete-many`. */
 export function addQueryCommands(parent: Command): void {
   const listing = dataCommand(parent, 'query <collection> [index]', 'List or count documents by an index', [
     'npx kvorum collection query tickets byStatus --equal open --or pending --reverse --limit 50',
@@ -53,6 +50,16 @@ export function addQueryCommands(parent: Command): void {
     .option('--cursor <cursor>', 'continue the same query with its next page')
     .addOption(new Option('--count', 'print only the number of documents').conflicts(['limit', 'cursor']));
   onCollection(listing, query);
+
+  const counting = dataCommand(
+    parent,
+    'count <collection> [index]',
+    'Count all documents, or those of a query',
+    ['npx kvorum collection count tickets', 'npx kvorum collection count tickets byStatus --equal open'],
+  );
+  onCollection(addQueryFlags(counting), (work, name: string, index: string | undefined, flags: ReadFlags) =>
+    query(work, name, index, { ...flags, count: true }),
+  );
 
   const live = dataCommand(
     parent,
@@ -78,7 +85,7 @@ export function addQueryCommands(parent: Command): void {
   onCollection(
     addConfirmFlags(addQueryFlags(updating)),
     (work, name: string, index: string, flags: WriteFlags & { readonly set: string }) =>
-      writeMany(work, name, index, flags, parsePatch(flags.set)),
+      writeMany(work, name, index, flags, parseFields('--set', flags.set)),
   );
 
   const deleting = dataCommand(
@@ -171,16 +178,6 @@ async function countOf(
   let count = 0;
   for await (const _ of collection.scan(index, { ...call, ...range })) count++;
   return count;
-}
-
-function parsePatch(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const patch = toTypedValue(JSON.parse(text));
-    if (isRecord(patch)) return patch;
-  } catch (error) {
-    throw badUsage(printable(`--set is not typed JSON: ${errorMessage(error)}`));
-  }
-  throw badUsage('--set needs an object, such as \'{"status":"open"}\'');
 }
 
 /** Prints a column for each path, and the other fields, which a terminal truncates to its width. */

@@ -9,6 +9,7 @@ import type { IndexValue } from '../../../../src/client/collection/define-collec
 import type { AnyIndexRange, AnyOf } from '../../../../src/client/collection/index-range.ts';
 import type { ReadOptions } from '../../../../src/client/options.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
+import { isRecord } from '../../../../src/lib/base/is-object.ts';
 import { parseDate } from '../../../../src/lib/text/timestamp.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { note } from '../../../output/output.ts';
@@ -56,7 +57,7 @@ export async function typedValue(text: string, field: IndexField): Promise<Index
 
 /** Returns the values that a text can stand for, with plain text last. */
 export function readingsOf(text: string): readonly IndexValue[] {
-  if (/^(?:".*"|\{\s*"\$.*\})$/s.test(text)) return [fromJson(text)];
+  if (/^(?:".*"|\{\s*"\$.*\})$/s.test(text)) return [fromJson(text, text) as IndexValue];
   const word = WORDS.get(text);
   if (word !== undefined) return [word, text];
   if (INTEGER.test(text))
@@ -66,10 +67,21 @@ export function readingsOf(text: string): readonly IndexValue[] {
   return timeMs === undefined ? [text] : [new Date(timeMs), text];
 }
 
-function fromJson(text: string): IndexValue {
+/**
+ * Parses a document, or some of its fields.
+ *
+ * @param name - what errors call the text
+ */
+export function parseFields(name: string, text: string): Readonly<Record<string, unknown>> {
+  const fields = fromJson(name, text);
+  if (isRecord(fields)) return fields;
+  throw badUsage(`${name} needs an object, such as '{"status":"open"}'`);
+}
+
+function fromJson(name: string, text: string): unknown {
   try {
-    return toTypedValue(JSON.parse(text)) as IndexValue;
+    return toTypedValue(JSON.parse(text));
   } catch (error) {
-    throw badUsage(printable(`${text} is not typed JSON: ${errorMessage(error)}`));
+    throw badUsage(printable(`${name} is not typed JSON: ${errorMessage(error)}`));
   }
 }

@@ -33,13 +33,14 @@ type Columns<Item> = Readonly<Record<string, (item: Item) => string | undefined>
 export function addQueueListCommand(parent: Command): void {
   const command = dataCommand(parent, 'list [queue]', 'List all queues, or the messages of one', [
     'npx kvorum queue list',
-    'npx kvorum queue list mails --failed',
+    'npx kvorum queue list mails',
+    'npx kvorum queue list --failed      # the dead letters of all queues',
   ])
     .alias('ls')
     .option('--failed', 'only dead letters: messages that used up their attempts');
   addLimitFlag(command);
   onCluster(command, (work, name: string | undefined, flags: ListFlags) =>
-    name === undefined ? listQueues(work, flags) : listMessages(work, name, flags),
+    name === undefined && flags.failed !== true ? listQueues(work, flags) : listMessages(work, name, flags),
   );
 }
 
@@ -116,20 +117,34 @@ export function formatOptionalTime(timeMs: number | undefined): string | undefin
   return timeMs === undefined ? undefined : formatTimestamp(timeMs);
 }
 
-async function listMessages(
+type QueuedMessage = ListedMessage & { readonly queue: string };
+
+/** @param name - undefined for all queues that have dead letters */
+async function* readMessages(
   { client, call }: CliContext,
-  name: string,
-  { json, failed, limit = Infinity }: ListFlags,
-): Promise<void> {
-  const listed: ListedMessage[] = [];
+  name: string | undefined,
+  { failed }: ListFlags,
+): AsyncIterable<QueuedMessage> {
   const chosen = failed === true ? ({ state: 'failed' } as const) : {};
+  const queues =
+    name === undefined
+      ? (await client.queues(call)).filter(({ counts }) => counts.failed > 0)
+      : [{ queue: name }];
+  for (const { queue } of queues)
+    for await (const message of client.queue(queue).list({ ...call, ...chosen })) yield { ...message, queue };
+}
+
+async function listMessages(work: CliContext, name: string | undefined, flags: ListFlags): Promise<void> {
+  const { json, limit = Infinity } = flags;
+  const listed: QueuedMessage[] = [];
   let count = 0;
-  for await (const message of client.queue(name).list({ ...call, ...chosen })) {
+  for await (const message of readMessages(work, name, flags)) {
     if (++count > limit) break;
     if (json !== true) listed.push(message);
     else {
       const { id, state, attempts, body, host, progress, reason } = message;
       printJson({
+        ...(name === undefined && { queue: message.queue }),
         id,
         state,
         attempts,
@@ -147,6 +162,7 @@ async function listMessages(
   printColumns(
     listed,
     {
+      ...(name === undefined && { QUEUE: ({ queue }: QueuedMessage) => queue }),
       ID: ({ id }) => String(id),
       STATE: ({ state }) => state,
       ATTEMPTS: ({ attempts }) => String(attempts),

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { awaitedSignal } from '../../../../src/client/jobs/describe-steps.ts';
+import { SCHEDULED_BODY } from '../../../../src/client/jobs/run-job-schedule.ts';
 import type { SendOptions } from '../../../../src/client/queue/queue.ts';
 import type { JobId } from '../../../../src/client/queue/run-record.ts';
 import type { QueueRate } from '../../../../src/core/machine/features/queue/queue-types.ts';
@@ -37,10 +38,9 @@ const CONCURRENCY_MAX = 1_000;
 
 /** Adds `kvorum queue`, the message queue commands. */
 export function addQueueCommand(program: Command): void {
-  const queue = program
-    .command('queue')
-    .description('Send and receive messages, with at-least-once delivery');
+  const queue = program.command('queue').description('Manage message queues, jobs and workflows');
   addSendCommand(queue);
+  addRunCommand(queue);
   addReceiveCommand(queue);
   addAcknowledgeCommand(queue);
   addQueueWorkCommand(queue);
@@ -70,7 +70,6 @@ function addSendCommand(parent: Command): void {
   const command = dataCommand(parent, 'send <queue> <message>', 'Send a message, and print its id', [
     "npx kvorum queue send mails 'welcome ann'",
     'npx kvorum queue send mails @mail.txt --group ann --delay 1m',
-    "npx kvorum queue send report '{}'      # runs a scheduled job now",
   ])
     .alias('add')
     .addOption(
@@ -114,6 +113,22 @@ function addSendCommand(parent: Command): void {
       ...withoutUndefined({ id: flags.id, unique, attempts }),
       ...delivery,
     });
+    printResult(flags, { queue: name, id }, String(id));
+  });
+}
+
+function addRunCommand(parent: Command): void {
+  const command = dataCommand(parent, 'run <queue>', 'Run a scheduled job now, and print the id of the run', [
+    'npx kvorum queue run report',
+  ]);
+  onCluster(command, async ({ client, call }, name: string, flags: DataFlags) => {
+    const queue = client.queue(name);
+    if ((await queue.summary(call)).schedule === undefined)
+      throw notFound(
+        `the queue ${JSON.stringify(name)} has no schedule`,
+        'Start its worker, or send a job with its input: npx kvorum queue send QUEUE JSON',
+      );
+    const id = await queue.send(SCHEDULED_BODY, call);
     printResult(flags, { queue: name, id }, String(id));
   });
 }

@@ -298,3 +298,26 @@ test('a role grants permissions by collection, and only an owner may drop one', 
   await root.auth.setRole('ann', { own: ['collection:tickets'] });
   expect(await as('ann', 'collection drop tickets')).toMatchObject({ status: 0 });
 });
+
+test('`put` adds or replaces a document, `update` merges fields into it, and `count` counts', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const { client, kvorum } = shellOf(cluster);
+  expect(await kvorum('collection put notes {"id":1}')).toMatchObject(endedWith(1, '--key-field'));
+  const dated = '{"id":1,"old":true,"at":{"$date":"2026-01-31T00:00:00.000Z"}}';
+  expect(await kvorum(`collection put notes ${dated} --key-field id`)).toMatchObject({ status: 0 });
+  expect((await kvorum('collection update notes 1 {"tags":["a"]}')).stdout).toContain('"tags":["a"]');
+  const notes = await client.collections.open('notes');
+  expect(await notes.get(1)).toEqual({ id: 1, old: true, at: new Date('2026-01-31'), tags: ['a'] });
+  const replaced = await kvorum('collection put notes - --json', '{"id":1,"text":"hi"}');
+  expect(JSON.parse(replaced.stdout)).toMatchObject({ key: 1, created: false });
+  await kvorum('collection put notes {"id":2}');
+  expect(await kvorum('collection put notes {"text":"hi"}')).toMatchObject(endedWith(2, 'field "id"'));
+  expect(await kvorum('collection put notes [1]')).toMatchObject(endedWith(2, 'needs an object'));
+  expect(await kvorum('collection put notes {"a":1} --key-field a')).toMatchObject(
+    endedWith(6, 'DEFINITION_CONFLICT'),
+  );
+  expect(await kvorum('collection update notes 3 {}')).toMatchObject(endedWith(1, 'no document'));
+  expect(await notes.getMany([1, 2, 3])).toEqual([{ id: 1, text: 'hi' }, { id: 2 }, undefined]);
+  expect((await kvorum('collection count notes')).stdout).toBe('2\n');
+  expect((await kvorum('collections count notes --where text=hi --json')).stdout).toBe('{"count":1}\n');
+});

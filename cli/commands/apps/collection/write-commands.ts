@@ -1,0 +1,73 @@
+import type { Command } from 'commander';
+import { own } from '../../../../src/client/collection/plain-objects.ts';
+import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import { textOf } from '../../../../src/lib/text/decode-text.ts';
+import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import { parseTime } from '../../../input/parsers.ts';
+import { readValue } from '../../../input/read-value.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { print, printDone } from '../../../output/output.ts';
+import { printable } from '../../../output/printable.ts';
+import { KEY_HELP, locate, noDocument } from './document-commands.ts';
+import { onCollection } from './on-collection.ts';
+import { parseFields } from './typed-value.ts';
+import { keyFieldOf, untypedWriter } from './untyped-writer.ts';
+
+interface PutFlags extends DataFlags {
+  readonly keyField?: string;
+  readonly ttl?: number;
+}
+
+const JSON_HELP = `
+The JSON may come from @FILE, or from standard input with -. A date is {"$date":"2026-01-31T00:00:00.000Z"}.
+Neither the application's schema nor its derive function runs.`;
+
+/** Adds `kvorum collection put` and `update`. */
+export function addWriteCommands(parent: Command): void {
+  const putting = dataCommand(
+    parent,
+    'put <collection> <json>',
+    'Add a document, or replace the one with its key',
+    [
+      `npx kvorum collection put tickets '{"id":"t1","status":"open"}'`,
+      'npx kvorum collection put notes @note.json --key-field id',
+    ],
+  )
+    .option('--key-field <field>', 'create the collection with this key, unless it exists')
+    .option('--ttl <time>', 'the document expires after this time', parseTime)
+    .addHelpText('after', JSON_HELP);
+  onCollection(putting, put);
+
+  const updating = dataCommand(
+    parent,
+    'update <collection> <document-key> <json>',
+    'Merge fields into a document, and print the result',
+    [`npx kvorum collection update tickets t1 '{"status":"done"}'`],
+  ).addHelpText('after', `${JSON_HELP}\n${KEY_HELP}`);
+  onCollection(updating, update);
+}
+
+async function put(work: CliContext, name: string, json: string, flags: PutFlags): Promise<void> {
+  const document = await readFields(json);
+  const status = await work.client.collections.describe(name, work.call);
+  const field = keyFieldOf(name, [flags.keyField, status?.key]);
+  const key = own(document, field);
+  if (key === undefined) throw badUsage(printable(`the document needs its key in the field "${field}"`));
+  const collection = untypedWriter(work, { name, key: field, ttlMs: flags.ttl });
+  const { created, revision } = await collection.upsert(document, { ...work.call, replace: true });
+  const words = `${created ? 'added' : 'replaced'} ${printable(toTypedJson(key))} in ${name}`;
+  printDone(flags, { collection: name, key, created, revision }, words);
+}
+
+async function update(work: CliContext, name: string, text: string, json: string): Promise<void> {
+  const patch = await readFields(json);
+  const { collection, key } = await locate(work, name, text);
+  const document = await collection.update(key, patch, work.call);
+  if (document === undefined) throw noDocument(name, key);
+  print(printable(toTypedJson(document)));
+}
+
+async function readFields(word: string): Promise<Readonly<Record<string, unknown>>> {
+  const value = await readValue(word);
+  return parseFields('the document', typeof value === 'string' ? value : textOf(value, word));
+}
