@@ -15,7 +15,7 @@ import {
 import { readCertificates, readKey } from '../../src/lib/tls/read-pem.ts';
 
 /** The user name under which the processes of all hosts authenticate once permissions are enforced. */
-const SITE_USER = 'site';
+export const SITE_USER = 'site';
 /** Fraction of a certificate's lifetime after which the certificate is renewed. */
 const RENEWAL_FRACTION = 2 / 3;
 
@@ -27,6 +27,8 @@ export interface HostCertificates {
   readonly folder: string;
   /** Names and addresses under which clients reach this host's processes. */
   readonly hosts: readonly string[];
+  /** Users of services, each of which gets a client certificate. */
+  readonly users?: readonly string[];
   /** File with additional CAs that the processes trust; undefined for none. */
   readonly trusted?: string | undefined;
 }
@@ -41,6 +43,11 @@ export function programFile(folder: string): string {
   return join(folder, 'programs.pem');
 }
 
+/** Returns the path of the client certificate of a service that has a user of its own. */
+export function userFile(folder: string, user: string): string {
+  return join(folder, `user-${encodeURIComponent(user)}.pem`);
+}
+
 /** Returns the path of the file with all CAs that the processes trust in addition to those built into Node.js. */
 export function trustedFile(folder: string): string {
   return join(folder, 'trusted.pem');
@@ -53,7 +60,7 @@ export function trustedFile(folder: string): string {
  * @throws StoreError CONFIG_INVALID if the CA files cannot be used
  */
 export async function renewCertificates(
-  { ca, caKey, folder, hosts, trusted }: HostCertificates,
+  { ca, caKey, folder, hosts, users = [], trusted }: HostCertificates,
   nowMs: number = Date.now(),
 ): Promise<void> {
   const authority = await readAuthority(ca, caKey);
@@ -65,6 +72,7 @@ export async function renewCertificates(
   const wanted: readonly (readonly [string, CertificateRequest])[] = [
     [serverFile(folder), { hosts }],
     [programFile(folder), { identity: { kind: 'user', name: SITE_USER } }],
+    ...users.map((name) => [userFile(folder, name), { identity: { kind: 'user', name } }] as const),
   ];
   for (const [path, request] of wanted) {
     if (await isCertificateCurrent(path, { authority, request, nowMs })) continue;

@@ -1,13 +1,16 @@
 import { join, resolve } from 'node:path';
 import { StoreError } from '../../src/lib/base/errors.ts';
-import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { checkHostName } from '../../src/lib/tls/issue-certificate.ts';
 import type { ProgramKind } from '../supervisor/program-kinds.ts';
-import { type HostCertificates, programFile, serverFile } from './host-certificates.ts';
+import { type HostCertificates, programFile, serverFile, userFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
-import { type Derived, plainName } from './resolve-fields.ts';
-import type { Fields, SiteFile } from './site-file.ts';
+import { type Derived, plainName, USER_FIELD } from './resolve-fields.ts';
+import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import type { TopFields } from './site-hosts.ts';
+
+/** Fields with which a process authenticates to the nodes. */
+const CREDENTIAL_FIELDS: readonly string[] = ['cert', 'key', 'token-file'];
 
 /** Determines which certificates this host issues. Returns undefined unless the configuration file sets `ca-key`. */
 export function planCertificates(
@@ -44,7 +47,7 @@ export function certificateFields(
   const written = Object.keys(fields).map(plainName);
   const from = 'ca-key';
   if (kind === 'node') return { 'ca-key': { value: top.get(from)?.value, from } };
-  const isKnown = ['cert', 'key', 'token-file'].some((name) => written.includes(name) || top.has(name));
+  const isKnown = CREDENTIAL_FIELDS.some((name) => written.includes(name) || top.has(name));
   const hasOwn = written.includes('tls-cert') || written.includes('tls-key');
   const [program, server] = [
     { value: programFile(folder), from },
@@ -54,6 +57,31 @@ export function certificateFields(
     ...(!isKnown && { cert: program, key: program }),
     ...(!hasOwn && { 'tls-cert': server, 'tls-key': server }),
   };
+}
+
+/**
+ * Returns the flags that make a service authenticate as its `cluster-user`, and with none of the site's credentials.
+ * Returns none if it has no such field. Adds the user to `users`, for whom the host issues certificates.
+ */
+export function userFields(
+  certificates: HostCertificates | undefined,
+  { fields, path }: { readonly fields: Fields; readonly path: FieldPath },
+  { users, faults }: { readonly users: Set<string>; readonly faults: SettingsIssue[] },
+): Readonly<Record<string, Derived | undefined>> {
+  const field = Object.keys(fields).find((name) => plainName(name) === USER_FIELD);
+  if (field === undefined) return {};
+  const user = fields[field];
+  const other = Object.keys(fields).find((name) => CREDENTIAL_FIELDS.includes(plainName(name)));
+  const refuse = (detail: string): void => void faults.push({ path: [...path, field], detail });
+  if (typeof user !== 'string' || !SERVICE_NAME.test(user)) refuse(SERVICE_NAME_RULE);
+  else if (other !== undefined) refuse(`cannot be used with \`${other}\``);
+  else if (certificates === undefined) refuse('needs the top-level field `ca-key`, to issue its certificate');
+  else {
+    users.add(user);
+    const file = { value: userFile(certificates.folder, user), from: USER_FIELD };
+    return { cert: file, key: file, 'token-file': undefined };
+  }
+  return {};
 }
 
 /** Returns the host names under which clients reach the gateways. */

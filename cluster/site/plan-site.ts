@@ -7,7 +7,7 @@ import type { ProgramKind } from '../supervisor/program-kinds.ts';
 import { findProgramConflicts } from './find-conflicts.ts';
 import { type HostCertificates, trustedFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
-import { certificateFields, planCertificates } from './plan-certificates.ts';
+import { certificateFields, planCertificates, userFields } from './plan-certificates.ts';
 import {
   type Derived,
   type Environment,
@@ -18,7 +18,7 @@ import {
   type Program,
   resolveFields,
 } from './resolve-fields.ts';
-import type { Fields, SiteFile } from './site-file.ts';
+import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import { dataFolder, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
 import { advertisedHost, readVariables, variablesOf } from './site-variables.ts';
 import type { PlannedProgram } from './supervised-program.ts';
@@ -72,14 +72,14 @@ export const TOP_LEVEL_FIELDS: readonly string[] = [
 /** Environment variable through which Node.js trusts additional CAs. Many hosts already set it, for the CA of a proxy. */
 const EXTRA_CA_VARIABLE = 'NODE_EXTRA_CA_CERTS';
 
-const SERVICE_NAME = /^[A-Za-z0-9][\w.-]*$/;
-
 interface Planning extends SiteSources {
   readonly site: SiteFile;
   readonly top: TopFields;
   readonly nodes: readonly string[];
   readonly own: LocalPlacement | undefined;
   readonly certificates: HostCertificates | undefined;
+  /** Users that the services on this host authenticate as. */
+  readonly users: Set<string>;
   readonly faults: SettingsIssue[];
 }
 
@@ -123,6 +123,7 @@ export async function planSite(
     certificates,
     environment: { ...shared, ...environment },
     loadProgram,
+    users: new Set(),
     faults,
   };
   const programs = [
@@ -133,7 +134,7 @@ export async function planSite(
   faults.push(...findProgramConflicts(programs));
   if (programs.length === 0 && faults.length === 0)
     faults.push({ path: [], detail: 'defines no process for this host; add a section such as `node:`' });
-  return { programs, certificates, faults };
+  return { programs, certificates: certificates && { ...certificates, users: [...planning.users] }, faults };
 }
 
 async function planNodes(planning: Planning): Promise<readonly PlannedProgram[]> {
@@ -194,11 +195,12 @@ async function planServices(planning: Planning): Promise<readonly PlannedProgram
   const plans: Promise<PlannedProgram>[] = [];
   for (const [name, fields] of Object.entries(services.value)) {
     const path = [services.name, name];
-    if (!SERVICE_NAME.test(name))
-      faults.push({ path, detail: 'needs a name of letters, digits, dots, dashes and underscores' });
+    if (!SERVICE_NAME.test(name)) faults.push({ path, detail: SERVICE_NAME_RULE });
     else if (!isRecord(fields)) faults.push({ path, detail: 'must have the fields `command` and `port`' });
-    else if (isHere(planning, fields, path))
-      plans.push(planProgram(planning, 'service', { name, fields, path, derived: {} }));
+    else if (isHere(planning, fields, path)) {
+      const derived = userFields(planning.certificates, { fields, path }, planning);
+      plans.push(planProgram(planning, 'service', { name, fields, path, derived }));
+    }
   }
   return Promise.all(plans);
 }

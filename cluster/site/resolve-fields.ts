@@ -77,7 +77,9 @@ export interface ResolvedFields {
 }
 
 /** Fields of a section that are not flags. */
-export const OTHER_FIELDS: readonly string[] = ['on', 'environment'];
+const OTHER_FIELDS: readonly string[] = ['on', 'environment'];
+/** Field of a service that names the user as which it authenticates. */
+export const USER_FIELD = 'cluster-user';
 
 /** Flags that take a list as one comma-separated value. Other list flags are repeated for each item. */
 const COMMA_SEPARATED_FLAGS: readonly string[] = ['endpoints', 'hosts', 'members', 'join'];
@@ -88,6 +90,7 @@ export function resolveFields(sources: FieldSources): ResolvedFields {
   const known = [
     ...program.fields.map(({ field }) => field),
     ...OTHER_FIELDS,
+    ...(program.kind === 'service' ? [USER_FIELD] : []),
     ...(program.argument === undefined ? [] : [program.argument]),
   ];
   const faults: SettingsIssue[] = [];

@@ -9,6 +9,10 @@ import { decodeText } from '../../src/lib/text/decode-text.ts';
 /** Default name of the configuration file. */
 export const SITE_FILE = 'kvorum.yaml';
 
+/** Valid names of services, and of their users. */
+export const SERVICE_NAME: RegExp = /^[A-Za-z0-9][\w.-]*$/;
+export const SERVICE_NAME_RULE = 'needs a name of letters, digits, dots, dashes and underscores';
+
 const FILE_BYTES_MAX = 1_024 * 1_024;
 
 export type Fields = Readonly<Record<string, unknown>>;

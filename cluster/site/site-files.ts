@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { NewFile } from '../../src/lib/files/new-files.ts';
 import { checkHostName, createAuthority } from '../../src/lib/tls/issue-certificate.ts';
+import { rolesScript } from './site-roles.ts';
 
 /** The operator's answers to the questions of `kvorum init`. */
 export interface SiteAnswers {
@@ -11,6 +12,10 @@ export interface SiteAnswers {
   /** Directory for backups; undefined for no backups. */
   readonly backups: string | undefined;
   readonly clusterId: string;
+  /** Whether the hosts serve the built-in shop. */
+  readonly shop: boolean;
+  /** Name of the user's own service, which runs on every host; undefined for none. */
+  readonly service: string | undefined;
 }
 
 /** A file in the directory that `kvorum init` writes. */
@@ -21,6 +26,12 @@ export interface SiteFile extends Omit<NewFile, 'path'> {
 /** Directory on each host into which `install.sh` installs the files that `kvorum init` generates. */
 export const INSTALL_DIRECTORY = '/etc/kvorum';
 export const UNIT_PATH = '/etc/systemd/system/kvorum.service';
+
+const SHOP = `
+shop:
+  host: 0.0.0.0
+  port: 7450
+`;
 
 /**
  * Generates all files of a site. Every host gets the same files.
@@ -37,14 +48,19 @@ export function siteFiles(answers: SiteAnswers): readonly SiteFile[] {
     endsAt: '',
     authorities: [authority.cert],
   };
+  const { shop, service } = answers;
+  const secrets = shop ? `KVORUM_SHOP_KEY=${randomBytes(32).toString('hex')}\n` : '';
+  const hasRoutes = !shop || service !== undefined;
   return [
     { name: 'kvorum.yaml', mode: 0o644, text: settings(answers) },
     { name: 'ca.pem', mode: 0o644, text: authority.cert },
     { name: 'ca-key.pem', mode: 0o600, text: authority.key },
-    { name: 'secrets.env', mode: 0o600, text: `KVORUM_SHOP_KEY=${randomBytes(32).toString('hex')}\n` },
+    { name: 'secrets.env', mode: 0o600, text: secrets },
     { name: 'clusters.json', mode: 0o644, text: `${JSON.stringify({ logins: [known] }, undefined, 2)}\n` },
     { name: 'kvorum.service', mode: 0o644, text: UNIT },
     { name: 'install.sh', mode: 0o755, text: INSTALL },
+    { name: 'roles.sh', mode: 0o755, text: rolesScript(answers) },
+    ...(hasRoutes ? [{ name: 'gateway.yaml', mode: 0o644, text: routes(answers) }] : []),
   ];
 }
 
@@ -52,7 +68,24 @@ function list(items: readonly string[]): string {
   return items.map((item) => `  - ${item}\n`).join('');
 }
 
-function settings({ clusterId, hosts, names, backups }: SiteAnswers): string {
+function routes({ shop, service }: SiteAnswers): string {
+  const own = service === undefined ? ' []' : `\n  - { path: /*, to: ${JSON.stringify(service)} }`;
+  return `# Apply this file with \`kvorum gateway apply gateway.yaml\`.\n${shop ? '' : 'shop: false\n'}routes:${own}\n`;
+}
+
+function services(name: string): string {
+  return `
+# The command gets its port in PORT, and connect() needs no arguments. roles.sh creates the user.
+services:
+  ${name}:
+    command: node /srv/${name}/server.js
+    port: 3000
+    cluster-user: ${name}
+`;
+}
+
+function settings({ clusterId, hosts, names, backups, shop, service }: SiteAnswers): string {
+  const served = `${shop ? SHOP : ''}${service === undefined ? '' : services(service)}`;
   const called =
     names.length === 0
       ? ''
@@ -75,11 +108,7 @@ gateway:
   http-port: 80
   log: errors
   response-timeout: 60s
-
-shop:
-  host: 0.0.0.0
-  port: 7450
-${saved}
+${served}${saved}
 # One host sends alert notifications. Without a channel, alerts only appear in \`kvorum alert list\`.
 alerts:
 #   slack: https://hooks.slack.com/services/...

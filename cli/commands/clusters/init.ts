@@ -1,8 +1,12 @@
 import { mkdir } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
+import { SITE_USER } from '../../../cluster/site/host-certificates.ts';
 import type { SiteAnswers } from '../../../cluster/site/site-files.ts';
+import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
+import { BUILT_IN_ROLE_NAMES } from '../../../src/core/machine/store/auth/auth-requests.ts';
+import { ANONYMOUS } from '../../../src/core/machine/store/auth/auth-types.ts';
 import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { systemCode } from '../../../src/lib/files/disk-error.ts';
 import { isS3Address } from '../../../src/lib/text/s3-address.ts';
@@ -20,12 +24,22 @@ interface InitFlags {
   readonly names?: string;
   readonly backups?: string;
   readonly clusterId: string;
+  readonly shop: boolean;
+  readonly service?: string;
   readonly out: string;
   readonly json?: boolean;
 }
 
 /** Single-host setup: three nodes, so that the cluster survives the crash of one. */
 const ONE_HOST = '127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403';
+
+/** Roles, users and processes that a site has besides the user's service. */
+const TAKEN_NAMES: readonly string[] = [
+  ...BUILT_IN_ROLE_NAMES,
+  ...Object.keys(PROGRAM_KINDS),
+  SITE_USER,
+  ANONYMOUS,
+];
 
 const EXAMPLES = 'It prompts for any of the first three flags that is missing.';
 
@@ -41,12 +55,19 @@ export function addInitCommand(program: Command): void {
         '--backups <folder>',
         'backup directory on each host, such as a mounted disk, or an S3 address; "" for none',
       )
+      .option(
+        '--service <name>',
+        'run your service on every host, with a route and a least-privilege role',
+        parseService,
+      )
+      .option('--no-shop', 'do not serve the built-in shop')
       .option('--cluster-id <name>', 'name of the cluster', 'site')
       .option('--out <folder>', 'new directory for the files', 'kvorum-site')
       .option('--json', 'print JSON'),
     [
       'npx kvorum init',
-      'npx kvorum init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --names shop.example.org --backups /mnt/backups',
+      'npx kvorum init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --names app.example.org --backups /mnt/backups',
+      'npx kvorum init --service tasks --no-shop',
     ],
     EXAMPLES,
   ).action(
@@ -60,7 +81,19 @@ export function addInitCommand(program: Command): void {
   );
 }
 
-async function readAnswers({ hosts, names, backups, clusterId }: InitFlags): Promise<SiteAnswers> {
+/** Parses the name of a service, which also names its user, its role and the prefix of its data. */
+function parseService(name: string): string {
+  if (!/^[a-z][a-z\d-]{0,62}$/.test(name))
+    throw new InvalidArgumentError(
+      'It must start with a letter, and have only lower-case letters, digits and dashes.',
+    );
+  if (TAKEN_NAMES.includes(name) || /^kvorum(-|$)/.test(name))
+    throw new InvalidArgumentError('Kvorum uses this name itself; choose another.');
+  return name;
+}
+
+async function readAnswers(flags: InitFlags): Promise<SiteAnswers> {
+  const { hosts, names, backups, clusterId, shop, service } = flags;
   const terminal = context().stdin.isTTY
     ? createInterface({ input: context().stdin, output: context().stderr })
     : undefined;
@@ -81,7 +114,7 @@ async function readAnswers({ hosts, names, backups, clusterId }: InitFlags): Pro
     const called = await ask(
       '--names',
       names,
-      'Which host names will clients use, such as shop.example.org? ',
+      'Which host names will clients use, such as app.example.org? ',
     );
     const folder = await ask(
       '--backups',
@@ -94,6 +127,8 @@ async function readAnswers({ hosts, names, backups, clusterId }: InitFlags): Pro
       );
     return {
       clusterId,
+      shop,
+      service,
       hosts: parse(['', 'this'].includes(machines) ? ONE_HOST : machines),
       names: splitList(called),
       backups: folder === '' ? undefined : folder,
@@ -124,12 +159,17 @@ async function writeSite(answers: SiteAnswers, out: string): Promise<readonly st
   return files.map(({ name }) => join(out, name));
 }
 
-function printNextSteps(files: readonly string[], { hosts }: SiteAnswers, out: string): void {
+function printNextSteps(files: readonly string[], { hosts, service }: SiteAnswers, out: string): void {
   for (const file of files) print(file);
+  if (service !== undefined)
+    note(`\nEach host runs /srv/${service}/server.js; ${out}/kvorum.yaml has the command and its port.`);
   const machines = [...new Set(hosts.map(hostOf))];
   if (machines.length > 1) {
     note(`\nCopy the directory to each host, for example: scp -r ${out} ${machines[1]}:`);
     note(`Then start each host: sudo sh ${out}/install.sh`);
   } else note(`\nStart it: sudo sh ${out}/install.sh`);
+  const routes = files.find((file) => file.endsWith('gateway.yaml'));
+  if (routes !== undefined) note(`Add the routes: kvorum gateway apply ${routes}`);
+  note(`Enable access control: sh ${out}/roles.sh && kvorum auth enable --admin NAME`);
   note('The directory contains secret keys. Keep one copy in a safe place, and delete the others.');
 }

@@ -28,6 +28,7 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
     'clusters.json',
     'kvorum.service',
     'install.sh',
+    'roles.sh',
   ]);
   const { programs, certificates } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv2' });
   expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'shop', 'backups', 'alerts']);
@@ -55,6 +56,19 @@ test('`kvorum init` creates one directory for all hosts, and only its owner can 
     status: 2,
     stderr: expect.stringContaining('already exists, and is never overwritten'),
   });
+});
+
+test('`kvorum init` generates a site with a service of its own user, and without the shop', async () => {
+  const cwd = temporaryDirectory();
+  const words = ['init', '--hosts', 'kv1', '--names', '', '--backups', '', '--no-shop', '--service'];
+  for (const name of ['admin', 'site', 'node', 'kvorum', 'a.b', "a'b"])
+    expect({ name, ...(await run([...words, name], { cwd })) }).toMatchObject({ name, status: 2 });
+  expect(await run([...words, 'tasks'], { cwd })).toMatchObject({ status: 0 });
+  const { programs, certificates } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv1' });
+  expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'alerts', 'tasks']);
+  expect(programs.at(-1)?.words).toContain('--cert=/var/lib/kvorum/certificates/user-tasks.pem');
+  expect(certificates?.users).toEqual(['tasks']);
+  expect(readFileSync(join(cwd, 'kvorum-site/secrets.env'), 'utf8')).toBe('');
 });
 
 test('`kvorum init` accepts only an absolute path for backups, which is the same on all hosts', async () => {

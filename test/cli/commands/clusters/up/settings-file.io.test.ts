@@ -269,3 +269,18 @@ test.each(['cluster-id', 'clusterId', 'tokenFile', 'timeout'])(
     });
   },
 );
+
+test("a service with a `cluster-user` gets none of the site's credentials, and needs the CA's key", async () => {
+  const service = (more: string): string => `services: { app: { command: app, port: 3000, ${more} } }\n`;
+  const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\ntoken-file: site.token\n';
+  const { app } = await commandLines(site(top + service('cluster-user: ann')), 'kv1');
+  expect(app).toMatch(/--cert=\S+\/user-ann\.pem --key=\S+\/user-ann\.pem /);
+  expect(app).not.toContain('token');
+  for (const [settings, detail] of [
+    [`hosts: [kv1]\n${service('cluster-user: ann')}`, 'needs the top-level field `ca-key`'],
+    [top + service('cluster-user: ann, token-file: a'), 'cannot be used with `token-file`'],
+    [top + service('cluster-user: ../ann'), 'needs a name of letters'],
+    [`${top}gateway: { cluster-user: ann }`, 'is not a field of this section'],
+  ] as const)
+    await expect(checkHosts(site(settings))).rejects.toThrow(detail);
+});

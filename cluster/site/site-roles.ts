@@ -1,0 +1,59 @@
+import { PUBLIC_KEYS_STORE_KEY } from '../../src/lib/base/gateway-store-keys.ts';
+import { SITE_USER } from './host-certificates.ts';
+
+const SITE_ROLES = `role backups --read cluster:backup --write cluster:backup --read cluster:status \\
+  --write lock:kvorum/backup/
+role alerts --include observer --read registry --read shop --read queue \\
+  --write cluster:alerts --read lock:kvorum/alerts/ --write lock:kvorum/alerts/`;
+
+/**
+ * Returns a shell script that creates the users and roles of a site's processes.
+ *
+ * @param service - name of the user's service; undefined for none
+ */
+export function rolesScript({
+  shop,
+  service,
+}: {
+  readonly shop: boolean;
+  readonly service?: string | undefined;
+}): string {
+  return `#!/bin/sh
+# Creates the users and roles of the site. Run it before \`kvorum auth enable\`, and again after each change.
+set -eu
+
+# Usage: role NAME PERMISSION...
+role() {
+  if kvorum role show "$1" >/dev/null 2>&1; then kvorum role add --replace "$@"; else kvorum role add --quiet "$@"; fi
+}
+
+# Usage: grant USER ROLE...
+grant() {
+  user=$1
+  shift
+  kvorum user show "$user" >/dev/null 2>&1 || kvorum user add "$user" --no-password --quiet
+  for name; do kvorum user grant "$user" "$name"; done
+}
+
+# Kvorum's own processes.
+${SITE_ROLES}
+grant ${SITE_USER} gateway ${shop ? 'shop ' : ''}service backups alerts
+${service === undefined ? '' : serviceRole(service)}`;
+}
+
+function serviceRole(name: string): string {
+  const data = [
+    `collection:${name}.*`,
+    `queue:${name}.*`,
+    `kv:${name}/`,
+    `lock:${name}/`,
+    `kv:kvorum/jobs/${name}.*`,
+  ];
+  return `
+# Least privilege: ${name} may use only its own collections, queues, keys, locks and job results. It may register only
+# under its own name, discover other services, and verify callers.
+role ${name} \\
+${data.map((resource) => `  --read '${resource}' --write '${resource}' \\\n`).join('')}  --read registry --write registry:${name} --read kv:${PUBLIC_KEYS_STORE_KEY}
+grant ${name} ${name}
+`;
+}
