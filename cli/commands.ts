@@ -46,6 +46,7 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
     alert: async () => (await import('./commands/monitoring/alert/alert.ts')).addAlertCommand,
   },
   Clusters: {
+    dev: async () => (await import('./commands/clusters/dev/dev.ts')).addDevCommand,
     cluster: async () => (await import('./commands/clusters/cluster/cluster.ts')).addClusterCommand,
     init: async () => (await import('./commands/clusters/init.ts')).addInitCommand,
     up: async () => (await import('./commands/clusters/up/up.ts')).addUpCommand,

@@ -34,10 +34,11 @@ const FIRST_STEPS = `Usage: kvorum <command>
 Kvorum is a replicated, consistent store for keys, services and orders.
 
 Three things to try first:
-  $ npx kvorum cluster start        # three nodes on this host, until Ctrl-C
+  $ npx kvorum dev                  # a node and the dashboard, until Ctrl-C
   $ npx kvorum put greeting hi      # in a second terminal
   $ npx kvorum watch --prefix ''    # prints every change
 
+\`npx kvorum cluster start\` runs three nodes on this host.
 \`npx kvorum play\` shows a simulated cluster in a browser, and \`npx kvorum sim\`
 tests one under faults. \`npx kvorum --help\` lists all commands.
 `;

@@ -3,7 +3,10 @@ import type { NodeId } from '../src/lib/base/flavor.ts';
 import { ClusterError } from './cluster-error.ts';
 import type { ClusterDirectory, ClusterFile, LocalNodeAddress } from './cluster-file.ts';
 import { dirFlag } from './dir-flag.ts';
-import { findFreeBlock } from './ports.ts';
+import { findFreeBlock, isFree } from './ports.ts';
+
+/** Number of ports that even a single node reserves. Clients try three by default, and must find nothing else there. */
+export const RESERVED_PORTS = 3;
 
 export interface LocalClusterOptions {
   readonly path: string;
@@ -55,7 +58,8 @@ export async function allocateAddresses(
   firstPort: number,
   ids: readonly NodeId[],
 ): Promise<readonly LocalNodeAddress[]> {
-  const port = await findFreeBlock(firstPort, ids.length);
+  const isDisplaced = ids.length === 1 && !(await isFree(firstPort));
+  const port = await findFreeBlock(isDisplaced ? firstPort + RESERVED_PORTS : firstPort, ids.length);
   if (port === undefined) {
     throw new ClusterError(
       'bad-request',

@@ -1,5 +1,4 @@
-/** Default directory of a local cluster. */
-export const DEFAULT_DIRECTORY = '.kvorum';
+import { DEFAULT_DIRECTORY } from '../src/client/default-endpoints.ts';
 
 /** Returns the `--dir` flag to append to a command that is suggested to the user; empty for the default directory. */
 export function dirFlag({ dir }: { readonly dir: string }): string {

@@ -4,7 +4,7 @@ import { ClusterError } from './cluster-error.ts';
 import { ClusterDirectory, type ClusterFile, type LocalNodeAddress, type Partition } from './cluster-file.ts';
 import { withClusterLock } from './cluster-lock.ts';
 import { ClusterReadiness, type LocalNodes } from './cluster-readiness.ts';
-import { createClusterFile, openClusterFile, allocateAddresses } from './cluster-setup.ts';
+import { createClusterFile, openClusterFile, allocateAddresses, RESERVED_PORTS } from './cluster-setup.ts';
 import type { LocalClusterOptions, NewClusterOptions } from './cluster-setup.ts';
 import { LocalAgent } from './local-agent.ts';
 import { LocalEtcd } from './local-etcd.ts';
@@ -242,7 +242,7 @@ export class LocalCluster {
     const shop = this.shop.processEntries.map(({ port }) => port);
     const etcd = this.etcd.urls.map(portOf);
     const taken = [...this.endpoints.map(portOf), ...shop, ...etcd, http, dns, ...others];
-    const port = await findFreeBlock(Math.max(...taken) + 1, 1);
+    const port = await findFreeBlock(Math.max(...taken, this.firstPort + RESERVED_PORTS - 1) + 1, 1);
     if (port === undefined)
       throw new ClusterError('bad-request', "there is no free port above the cluster's ports");
     return port;

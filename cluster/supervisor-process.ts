@@ -45,9 +45,9 @@ export class SupervisorProcess {
    * terminal. Returns whether one was started.
    */
   async ensure(): Promise<boolean> {
-    if (!this.#isMissing) return false;
+    if (!this.isMissing) return false;
     return withClusterLock(this.#cluster.directory.path, () => {
-      if (!this.#isMissing) return false;
+      if (!this.isMissing) return false;
       const { path } = this.#cluster.directory;
       const identity = spawnProcess({
         title: 'keeper',
@@ -68,7 +68,8 @@ export class SupervisorProcess {
     await this.#detached.stop();
   }
 
-  get #isMissing(): boolean {
+  /** Whether processes of the cluster are running without a supervisor, and this user may start one. */
+  get isMissing(): boolean {
     if ([this.#terminal, this.#detached].some(({ state }) => state !== 'stopped')) return false;
     const { path } = this.#cluster.directory;
     if (ClusterRun.present(path) === undefined) return false;

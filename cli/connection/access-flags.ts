@@ -1,5 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { AccessOptions } from '../../src/client/access/access-options.ts';
+import { keyVariable } from '../../src/client/access/key-variable.ts';
+import { developmentEndpoints } from '../../src/client/development-endpoints.ts';
 import { context } from '../context.ts';
 import { CONNECTION_GROUP } from '../output/help-page.ts';
 import { findLogin, type SavedLogin } from './saved-logins.ts';
@@ -29,7 +31,7 @@ export function addAccessFlags(command: Command): Command {
     )
     .addOption(
       new Option('--key <file>', 'private key of that certificate')
-        .env('KVORUM_KEY')
+        .env(keyVariable(context().env))
         .helpGroup(CONNECTION_GROUP),
     )
     .addOption(
@@ -40,8 +42,13 @@ export function addAccessFlags(command: Command): Command {
     .hook('preAction', (_, acting) => useLogin(acting));
 }
 
-/** Applies the saved login for the given endpoints. If none are given, uses the latest login and its endpoints. */
+/**
+ * Applies the saved login for the given endpoints. If none are given, uses those of `kvorum dev` in the working directory,
+ * or else the latest login and its endpoints.
+ */
 function useLogin(command: Command): void {
+  const local = command.getOptionValueSource('endpoints') === 'default' ? developmentEndpoints() : undefined;
+  if (local !== undefined) command.setOptionValueWithSource('endpoints', local, 'config');
   const isNamed = command.getOptionValueSource('endpoints') !== 'default';
   const login = findLogin(isNamed ? String(command.getOptionValue('endpoints')) : undefined);
   if (login === undefined) return;

@@ -1,10 +1,9 @@
 /** Parts shared by all commands that talk to a cluster: flags, help page, client and exit status. */
 
 import { type Command, type CommandOptions, Option } from 'commander';
-import { DEFAULT_DIRECTORY } from '../../cluster/dir-flag.ts';
 import type { NodeHttp } from '../../src/client/access/node-http.ts';
 import type { Client } from '../../src/client/client.ts';
-import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
+import { DEFAULT_DIRECTORY, DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
 import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';

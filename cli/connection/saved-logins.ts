@@ -50,7 +50,8 @@ function isAt({ endpoints }: SavedLogin, places: readonly string[]): boolean {
   return endpoints.some((endpoint) => places.includes(endpoint));
 }
 
-function addressesIn(endpoints: string): readonly string[] {
+/** Returns the endpoints as `host:port`, without a scheme. */
+export function addressesIn(endpoints: string): readonly string[] {
   return splitList(endpoints).map((endpoint) => endpoint.replace(/^\w+:\/\/|\/$/g, ''));
 }
 

@@ -10,6 +10,7 @@ import { type NodeAccess, OPEN_ACCESS, openAccess } from './access/node-access.t
 import { checkOptionNames } from './calls/option-names.ts';
 import { resolveBySystem, type ResolveHost } from './connections/endpoint-addresses.ts';
 import { DEFAULT_ENDPOINTS } from './default-endpoints.ts';
+import { developmentEndpoints } from './development-endpoints.ts';
 
 /** A change in the client's connection state, for logging and display. */
 export type ConnectionEvent =
@@ -21,7 +22,8 @@ export type ConnectionEvent =
 export interface ClientOptions extends AccessOptions {
   /**
    * `host:port` of some nodes, from which the client discovers the rest. The default is the environment variable
-   * `KVORUM_ENDPOINTS`, or else the first three nodes of a local cluster. `https://host:port` enables TLS.
+   * `KVORUM_ENDPOINTS`, then the node of `kvorum dev` in the working directory, or else the first three nodes of a local
+   * cluster. `https://host:port` enables TLS.
    */
   readonly endpoints?: string | readonly string[] | undefined;
   /** Resolves an endpoint's host name to addresses each time the client connects. Defaults to the system resolver. */
@@ -213,7 +215,12 @@ export function clientSettings(options: ClientOptions): ClientSettings {
 }
 
 function endpointsOf({ endpoints }: ClientOptions): string | readonly string[] {
-  return endpoints ?? cleanEnvironmentValue(variableOf(process.env, 'KVORUM_ENDPOINTS')) ?? DEFAULT_ENDPOINTS;
+  return (
+    endpoints ??
+    cleanEnvironmentValue(variableOf(process.env, 'KVORUM_ENDPOINTS')) ??
+    developmentEndpoints() ??
+    DEFAULT_ENDPOINTS
+  );
 }
 
 function partsOf(endpoints: string | readonly string[]): readonly string[] {

@@ -4,6 +4,7 @@ import { InstanceGroup } from '../../../cluster/programs/instance-group.ts';
 import { RestartingProgram } from '../../../cluster/programs/restarting-program.ts';
 import { runProgram } from '../../../cluster/programs/run-program.ts';
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
+import { connectedParent } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { wantsJson } from '../../input/argument-aliases.ts';
@@ -21,7 +22,7 @@ interface RunFlags extends DataFlags, InstanceFlags {
   readonly health?: string;
   readonly notice: number;
   readonly restart?: boolean;
-  /** Autoscaling range. If undefined, a single instance runs, without the `PORT` environment variable. */
+  /** Autoscaling range. If undefined, a single instance runs. */
   readonly instances?: InstanceRange;
   readonly dryRun?: boolean;
 }
@@ -38,7 +39,7 @@ export function addRunCommand(program: Command): void {
     );
   addInstanceFlags(command)
     .requiredOption('--service <name>', 'name of the service')
-    .requiredOption('--port <port>', 'port on which the program listens', parsePort)
+    .requiredOption('--port <port>', 'port on which the program listens; it gets this in PORT', parsePort)
     .option(
       '--address <host>',
       'host or host:port at which clients reach it (default: this host)',
@@ -92,7 +93,8 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
   const { service, port, address, health, notice: noticeMs, json } = flags;
   const instance = { service, port, address, health, noticeMs, ...describeInstance(flags) };
   const onFailure = (error: unknown): number => reportFailure(error, { json });
-  const program = { command, instance, parent: context(), notify: note, onFailure };
+  const parent = connectedParent(flags, { PORT: context().env['PORT'] ?? String(port) });
+  const program = { command, instance, parent, notify: note, onFailure };
   const supervised =
     range !== undefined
       ? new InstanceGroup({ program, range, stop, isDry })

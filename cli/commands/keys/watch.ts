@@ -3,6 +3,7 @@ import { exitStatusOfSignal, UserProgram } from '../../../cluster/programs/user-
 import type { Client } from '../../../src/client/client.ts';
 import type { KvEvent } from '../../../src/client/kv/key-value.ts';
 import type { StopSignal } from '../../../src/lib/process/stop-signals.ts';
+import { connectedParent } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { addRangeFlags, type RangeFlags } from '../../input/key-range.ts';
@@ -55,7 +56,7 @@ export function addWatchCommand(parent: Command): void {
         return streamEvents(
           flags,
           (client, signal) => openWatch(client, key, flags, signal),
-          exec === undefined ? show : runForEach(exec),
+          exec === undefined ? show : runForEach(exec, flags),
         );
       }),
     );
@@ -87,10 +88,10 @@ function openWatch(
  * Returns a handler that runs an executable for each event. The watch stops if the executable cannot be started for
  * the first event. Later failures are tolerated, since the file may be missing briefly while it is replaced.
  */
-function runForEach(program: string): WatchEventHandler<KvEvent> {
+function runForEach(program: string, flags: DataFlags): WatchEventHandler<KvEvent> {
   let hasStarted = false;
   return async (event, signal) => {
-    const fault = await runForEvent(program, event, signal);
+    const fault = await runForEvent(program, flags, event, signal);
     hasStarted ||= fault === undefined;
     return hasStarted ? undefined : fault;
   };
@@ -118,6 +119,7 @@ function printEventJson(event: KvEvent): void {
  */
 async function runForEvent(
   name: string,
+  flags: DataFlags,
   event: KvEvent,
   interrupted: AbortSignal,
 ): Promise<number | undefined> {
@@ -126,6 +128,7 @@ async function runForEvent(
   const environment = {
     KVORUM_EVENT: kind,
     KVORUM_KEY: toLine(keyBytes),
+    KVORUM_EVENT_KEY: toLine(keyBytes),
     KVORUM_REVISION: String(revision),
     KVORUM_KEY_VERSION: String(version),
   };
@@ -135,7 +138,7 @@ async function runForEvent(
     stoppedBy = signal;
     program.forwardSignal(signal);
   });
-  const program = new UserProgram([name], { parent: context(), environment, input: value });
+  const program = new UserProgram([name], { parent: connectedParent(flags, environment), input: value });
   try {
     const fault = await program.checkSpawn(reportFailure);
     if (fault !== undefined) return fault;

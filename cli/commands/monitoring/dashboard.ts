@@ -13,7 +13,7 @@ interface DashboardFlags extends DataFlags {
   readonly tlsKey?: string;
 }
 
-const PORT = 7_490;
+export const DASHBOARD_PORT = 7_490;
 
 const HELP = `
 With authentication off, it serves only browsers on this host. With it on, each viewer logs in as a user of the
@@ -26,7 +26,7 @@ export function addDashboardCommand(program: Command): void {
     'npx kvorum dashboard --port 8000 --endpoints 10.0.0.1:7401',
     'npx kvorum dashboard --host 0.0.0.0 --tls-cert dashboard.pem --tls-key dashboard-key.pem',
   ])
-    .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, PORT)
+    .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, DASHBOARD_PORT)
     .option('--host <host>', 'address to listen on', '127.0.0.1')
     .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
     .option('--tls-key <file>', 'its private key')

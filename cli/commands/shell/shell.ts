@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
 import { exitStatusOfSignal } from '../../../cluster/programs/user-program.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
+import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
@@ -41,7 +42,7 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
         KVORUM_TIMEOUT: `${timeout}ms`,
         ...(ca !== undefined && { KVORUM_CA: ca }),
         ...(cert !== undefined && { KVORUM_CERT: cert }),
-        ...(key !== undefined && { KVORUM_KEY: key }),
+        ...(key !== undefined && { [keyVariable(context().env)]: key }),
         ...(tokenFile !== undefined && { KVORUM_TOKEN_FILE: tokenFile }),
       };
       context().env['KVORUM_ENDPOINTS'] = environment.KVORUM_ENDPOINTS;

@@ -11,6 +11,7 @@ import {
   NO_CREDENTIALS,
   onBehalfOf,
 } from './credentials.ts';
+import { keyVariable } from './key-variable.ts';
 import { Login } from './login.ts';
 
 /** Certificates and credentials of a client. */
@@ -60,7 +61,7 @@ function fileOf(given: string | Uint8Array | undefined, name: string): string | 
 }
 
 function tlsOfEnvironment(): TlsOptions | undefined {
-  const [ca, cert, key] = ['KVORUM_CA', 'KVORUM_CERT', 'KVORUM_KEY'].map((name) =>
+  const [ca, cert, key] = ['KVORUM_CA', 'KVORUM_CERT', keyVariable(process.env)].map((name) =>
     cleanEnvironmentValue(variableOf(process.env, name)),
   );
   return ca === undefined && cert === undefined && key === undefined ? undefined : { ca, cert, key };

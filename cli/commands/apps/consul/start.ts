@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import type { Client } from '../../../../src/client/client.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
 import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';

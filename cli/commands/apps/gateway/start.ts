@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import type { SettingsSource } from '../../../../src/apps/gateway/settings-source.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import type { ConnectionEvent } from '../../../../src/client/options.ts';
 import { errorStack } from '../../../../src/lib/base/errors.ts';
 import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Command } from 'commander';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import type { GatewayReport } from '../../../../src/apps/gateway/traffic/gateway-report.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { isObject } from '../../../../src/lib/base/is-object.ts';
 import { retry, sleep } from '../../../../src/lib/process/retry.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';

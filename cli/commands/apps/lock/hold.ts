@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
 import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
+import { connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
@@ -67,7 +68,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
       isStopped = true;
       program.forwardSignal(stop, isAgain);
     });
-    const program = new UserProgram(words, { parent: context(), environment });
+    const program = new UserProgram(words, { parent: connectedParent(flags), environment });
     const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
     if (fault !== undefined) {
       context().setExitStatus(fault);

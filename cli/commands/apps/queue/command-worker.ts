@@ -11,6 +11,7 @@ import type { JobRun } from '../../../../src/client/jobs/job-run.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { DAY_MS, SECOND_MS } from '../../../../src/lib/base/time-units.ts';
+import { connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { timeOption, timeParser } from '../../../input/parsers.ts';
@@ -72,17 +73,18 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
     return;
   }
   // Remove the listener limit, because each running command adds listeners to this process and its output streams.
-  for (const shared of [process, context().stdout, context().stderr]) shared.setMaxListeners(0);
+  for (const emitter of [process, context().stdout, context().stderr]) emitter.setMaxListeners(0);
   await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS }, async ({ client }) => {
     const { job, concurrency, onFree } = work;
     const { notice: noticeMs } = flags;
     const closing = new AbortController();
+    const shared = { parent: connectedParent(flags), queue: job.name, limitMs: flags.timeout, noticeMs };
     let running = 0;
     onFree?.();
     const act = async (_: unknown, run: JobRun): Promise<void> => {
       running++;
       const input = work.inputOf(run);
-      const options = { queue: job.name, input, limitMs: flags.timeout, noticeMs, closing: closing.signal };
+      const options = { ...shared, input, closing: closing.signal };
       try {
         await reportRun(flags, job.name, run, () => runForJob(work.command, run, options));
       } finally {

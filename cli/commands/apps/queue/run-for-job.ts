@@ -1,10 +1,10 @@
 import { exitStatusOfSignal, LastLine, UserProgram } from '../../../../cluster/programs/user-program.ts';
+import type { ParentProcess } from '../../../../cluster/supervisor/parent-process.ts';
 import { onAbort } from '../../../../src/client/calls/on-abort.ts';
 import type { JobRun } from '../../../../src/client/jobs/job-run.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { durationText } from '../../../../src/lib/text/duration.ts';
-import { context } from '../../../context.ts';
 import { reportFailure } from '../../../output/failure.ts';
 
 /** Grace period between SIGTERM and SIGKILL for a command that must stop, in ms. */
@@ -19,6 +19,7 @@ const STOP_SIGNAL_STATUSES: readonly number[] = (['SIGTERM', 'SIGINT', 'SIGHUP']
 );
 
 export interface CommandOptions {
+  readonly parent: ParentProcess;
   readonly queue: string;
   readonly input: Uint8Array;
   /** Timeout after which the command counts as failed. */
@@ -38,7 +39,7 @@ export interface CommandOptions {
 export async function runForJob(
   command: readonly string[],
   run: JobRun,
-  { queue, input, limitMs, closing, noticeMs }: CommandOptions,
+  { parent, queue, input, limitMs, closing, noticeMs }: CommandOptions,
 ): Promise<void> {
   const environment = {
     KVORUM_QUEUE: queue,
@@ -49,7 +50,7 @@ export async function runForJob(
   const errors = new LastLine();
   const fields = { service: queue, job: run.id };
   // Use a separate process group, so that Ctrl-C does not reach the command and cut its grace period short.
-  const options = { parent: context(), environment, fields, input, errors, isOwnGroup: true };
+  const options = { parent, environment, fields, input, errors, isOwnGroup: true };
   const program = new UserProgram(command, options);
   const fault = await program.checkSpawn(reportFailure);
   if (fault !== undefined) throw new Error(`${command[0]} cannot be started`);

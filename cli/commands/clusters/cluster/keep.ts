@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { ClusterRun } from '../../../../cluster/cluster-run.ts';
 import { ClusterSupervisor, type SupervisorEvent } from '../../../../cluster/cluster-supervisor.ts';
 import { connectLocal } from '../../../../cluster/connect-local.ts';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { supervisorLogPath } from '../../../../cluster/supervisor-process.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { lineLog } from '../../../../src/node/event-log.ts';
 import { context } from '../../../context.ts';
 import { type LiveTableOptions, showLiveTable } from './live-table.ts';
@@ -63,7 +63,7 @@ export async function showAndSupervise(
   }
 }
 
-function describeSupervisorEvent({ kind, title, reason, pauseMs = 0 }: SupervisorEvent): string {
+export function describeSupervisorEvent({ kind, title, reason, pauseMs = 0 }: SupervisorEvent): string {
   if (kind === 'left') return `${title} exited, and will not be restarted: ${reason}`;
   if (kind === 'started') return `${title} was restarted`;
   return `${title} exited unexpectedly, and restarts in ${pauseMs / 1_000} s: ${reason}`;
@@ -73,7 +73,7 @@ function describeSupervisorEvent({ kind, title, reason, pauseMs = 0 }: Superviso
  * Restarts processes of a local cluster that exit unexpectedly, and monitors the cluster for alerts, until the cluster
  * is stopped or restarted, or `over` is aborted. The supervisor's actions are logged and recorded as cluster events.
  */
-async function superviseCluster(
+export async function superviseCluster(
   cluster: LocalCluster,
   run: ClusterRun,
   over: AbortController,

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { ClusterError, type ClusterErrorKind } from '../../../../cluster/cluster-error.ts';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { context } from '../../../context.ts';
 import { EXIT, EXIT_MEANINGS, type ExitStatus, exitStatusHelp } from '../../../output/exit-status.ts';

@@ -6,13 +6,17 @@ import type { ClusterFlags } from './run.ts';
 export const DEFAULT_PORT = 7401;
 export const DEFAULT_NODES = 3;
 
-export interface StartFlags extends ClusterFlags {
+/** Flags that select or create a local cluster. */
+export interface OpenFlags extends ClusterFlags {
   /** Number of nodes; undefined means the number saved in the cluster directory, or the default. */
   readonly nodes?: number;
   /** First port; undefined means the port saved in the cluster directory, or the default. */
   readonly port?: number;
   /** Modules that export custom state machines; undefined means the modules saved in the cluster directory. */
   readonly machine?: readonly string[];
+}
+
+export interface StartFlags extends OpenFlags {
   /** Whether to serve a shop as well. */
   readonly shop?: boolean;
   /** Whether to start a Consul-compatible agent. */
@@ -25,14 +29,14 @@ export interface StartFlags extends ClusterFlags {
 }
 
 /** Returns the flags to pass to every node at each start, or undefined to keep the flags saved in the cluster directory. */
-export function nodeFlags({ machine }: StartFlags): readonly string[] | undefined {
+export function nodeFlags({ machine }: OpenFlags): readonly string[] | undefined {
   return machine?.map((file) => `--machine=${resolve(file)}`);
 }
 
-/** Parses the number of nodes of a new cluster: 3 or 5. */
+/** Parses the number of nodes of a new cluster: 1, 3 or 5. */
 export function parseNodes(text: string): number {
-  if (text === '3' || text === '5') return Number(text);
-  throw new InvalidArgumentError('It must be 3 or 5.');
+  if (['1', '3', '5'].includes(text)) return Number(text);
+  throw new InvalidArgumentError('It must be 1, 3 or 5.');
 }
 
 /** Parses a port from 1 to 65535. */

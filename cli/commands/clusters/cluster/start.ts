@@ -9,6 +9,7 @@ import { waitUntilReady } from '../../../../cluster/local-part.ts';
 import { forgetReplaced, MemberReports } from '../../../../cluster/member-reports.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
 import { context } from '../../../context.ts';
 import { collect } from '../../../input/parsers.ts';
 import { note, print, printJson, printStderr } from '../../../output/output.ts';
@@ -19,6 +20,7 @@ import {
   DEFAULT_NODES,
   DEFAULT_PORT,
   nodeFlags,
+  type OpenFlags,
   parseNodes,
   parsePort,
   type StartFlags,
@@ -46,7 +48,7 @@ export function addStartCommand(parent: Command): void {
   ])
     .option(
       '--nodes <count>',
-      `number of nodes, 3 or 5 (default: that of the existing cluster, or ${DEFAULT_NODES})`,
+      `number of nodes, 1, 3 or 5 (default: that of the existing cluster, or ${DEFAULT_NODES})`,
       parseNodes,
     )
     .option(
@@ -110,7 +112,10 @@ async function bringUp(cluster: LocalCluster, flags: StartFlags, signal: AbortSi
   await cluster.startUnderLock(cluster.ids);
   // The shop waits for the nodes, so it can start while they elect a leader.
   if (flags.shop === true) await cluster.shop.start(cluster);
-  reportStep('nodes', `${cluster.nodes.length} processes, fsync on, data in ${flags.dir}`);
+  reportStep(
+    'nodes',
+    `${cluster.nodes.length === 1 ? '1 process' : `${cluster.nodes.length} processes`}, fsync on, data in ${flags.dir}`,
+  );
   const leader = await waitForLeader(cluster, signal);
   if (flags.consul) await cluster.agent.start(cluster);
   await (flags.etcd === true ? cluster.etcd.start(cluster) : cluster.etcd.close());
@@ -149,7 +154,7 @@ async function firstWrite(cluster: LocalCluster): Promise<string> {
 }
 
 /** Waits for a leader, printing meanwhile how many records the nodes have loaded. */
-async function waitForLeader(cluster: LocalCluster, signal: AbortSignal): Promise<number> {
+export async function waitForLeader(cluster: LocalCluster, signal: AbortSignal): Promise<number> {
   let reported = '';
   const progressTimer = setInterval(() => {
     const { loading } = cluster.readiness;
@@ -171,12 +176,6 @@ async function showRunning(cluster: LocalCluster, flags: StartFlags): Promise<vo
   note(`already running: ${reports.length - down.length} of ${reports.length} nodes`);
   for (const { id } of down)
     note(`node ${id} is not running; \`npx kvorum cluster restart ${id}${dirFlag(flags)}\` starts it`);
-  if (flags.machine !== undefined) {
-    note(
-      '--machine has no effect and was not saved, because nodes are running: run `npx kvorum cluster ' +
-        `stop${dirFlag(flags)}\` first, then this command again`,
-    );
-  }
   const shop = flags.shop === true ? await openShop(cluster) : undefined;
   if (flags.etcd === true) {
     await cluster.etcd.start(cluster);
@@ -217,7 +216,7 @@ function printClusterJson(
  * Returns an AbortSignal that is aborted by a stop signal such as Ctrl-C, which closes the display and stops the nodes.
  * A second Ctrl-C kills the nodes.
  */
-function abortOnSignal(cluster: LocalCluster, run: ClusterRun): AbortSignal {
+export function abortOnSignal(cluster: LocalCluster, run: ClusterRun): AbortSignal {
   const controller = new AbortController();
   context().onStopSignal((signal, isAgain) => {
     controller.abort();
@@ -226,7 +225,8 @@ function abortOnSignal(cluster: LocalCluster, run: ClusterRun): AbortSignal {
   return controller.signal;
 }
 
-async function stopAll(cluster: LocalCluster, run: ClusterRun, flags: StartFlags): Promise<void> {
+/** Stops all processes of the run, unless another command has started a new one. */
+export async function stopAll(cluster: LocalCluster, run: ClusterRun, flags: OpenFlags): Promise<void> {
   if (run.end() === 'replaced')
     return note('\nanother command has restarted the cluster, so it keeps running');
   note(`\nstopping ${cluster.shop.sidecars.living.length === 0 ? 'the nodes' : 'the shop and the nodes'}...`);
@@ -236,13 +236,17 @@ async function stopAll(cluster: LocalCluster, run: ClusterRun, flags: StartFlags
   note(`stopped; the data is kept in ${flags.dir}`);
 }
 
-/** Opens the cluster in the directory, or creates one. If its ports are in use, moves the cluster to free ports. */
-export async function openOrCreate(flags: StartFlags): Promise<LocalCluster> {
+/**
+ * Opens the cluster in the directory, or creates one. If its ports are in use, moves the cluster to free ports.
+ *
+ * @param size - number of nodes of a new cluster, unless the flags give one
+ */
+export async function openOrCreate(flags: OpenFlags, size: number = DEFAULT_NODES): Promise<LocalCluster> {
   const isNew = new ClusterDirectory(flags.dir).read() === undefined;
-  const cluster = isNew ? await create(flags) : reopen(flags);
+  const cluster = isNew ? await create(flags, flags.nodes ?? size) : reopen(flags);
   await cluster.forgetRemoved();
   if (cluster.living.length > 0) {
-    warnIfPortIgnored(flags, cluster);
+    warnOfIgnoredFlags(flags, cluster);
     return cluster;
   }
   // Stop the previous supervisor and all nodes, because that supervisor may have just restarted a node.
@@ -262,22 +266,23 @@ export async function openOrCreate(flags: StartFlags): Promise<LocalCluster> {
   return cluster;
 }
 
-/** Warns that `--port` is ignored because running nodes keep their ports. */
-function warnIfPortIgnored({ port, dir }: StartFlags, { firstPort }: LocalCluster): void {
+/** Warns that `--machine` and `--port` are ignored because running nodes keep their flags and ports. */
+function warnOfIgnoredFlags({ machine, port, dir }: OpenFlags, { firstPort }: LocalCluster): void {
+  const advice = `\`npx kvorum cluster stop${dirFlag({ dir })}\` first, then this command again`;
+  if (machine !== undefined)
+    note(`--machine has no effect and was not saved, because nodes are running: run ${advice}`);
   if (port === undefined || port === firstPort) return;
   printStderr(
-    `--port has no effect, because nodes are running: they use ports starting at ${firstPort}. Run \`npx kvorum ` +
-      `cluster stop${dirFlag({ dir })}\` first, then this command again`,
+    `--port has no effect, because nodes are running: they use ports starting at ${firstPort}. Run ${advice}`,
   );
 }
 
-function create(flags: StartFlags): Promise<LocalCluster> {
-  const size = flags.nodes ?? DEFAULT_NODES;
+function create(flags: OpenFlags, size: number): Promise<LocalCluster> {
   const firstPort = flags.port ?? DEFAULT_PORT;
   return LocalCluster.create({ path: flags.dir, size, firstPort, nodeFlags: nodeFlags(flags) });
 }
 
-function reopen(flags: StartFlags): LocalCluster {
+function reopen(flags: OpenFlags): LocalCluster {
   const found = LocalCluster.open({ path: flags.dir });
   // Save the node flags only if no node is running. Otherwise only the next node to restart would use them.
   const cluster =
@@ -286,6 +291,6 @@ function reopen(flags: StartFlags): LocalCluster {
   if (flags.nodes === undefined || flags.nodes === size) return cluster;
   throw new ClusterError(
     'bad-request',
-    `${flags.dir} holds a cluster of ${size} nodes, not ${flags.nodes}; omit --nodes, or choose another --dir`,
+    `${flags.dir} holds a cluster of ${plural(size, 'node')}, not ${flags.nodes}; omit --nodes, or choose another --dir`,
   );
 }

@@ -25,7 +25,8 @@ export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
   note('  npx kvorum put greeting hi');
   note('  npx kvorum get greeting');
   note("  npx kvorum watch --prefix ''");
-  note(`  npx kvorum cluster kill leader${dirFlag(flags)}      # then put again`);
+  if (cluster.nodes.length > 1)
+    note(`  npx kvorum cluster kill leader${dirFlag(flags)}      # then put again`);
   if (flags.shop !== true) note(`  npx kvorum dashboard      # nodes and services in a browser`);
   if (flags.detach === true) note(`  npx kvorum cluster stop${dirFlag(flags)}`);
   printConsulHint(cluster);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import type { AlertChannel } from '../../../../src/apps/alerts/channels/alert-channel.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';

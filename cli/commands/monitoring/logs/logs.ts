@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import { readSiteFile, SITE_FILE } from '../../../../cluster/site/site-file.ts';
 import { logsFolder } from '../../../../cluster/site/site-hosts.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { findLogs } from '../../../../src/operations/logs/find-logs.ts';

@@ -1,6 +1,5 @@
 import { text } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import { DEFAULT_DIRECTORY } from '../../../../cluster/dir-flag.ts';
 import { NodeConditions } from '../../../../src/apps/alerts/conditions/node-conditions.ts';
 import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
@@ -9,6 +8,7 @@ import {
   type NodeCondition,
   PROBLEMS,
 } from '../../../../src/client/cluster/cluster-state.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import type { CallOptions } from '../../../../src/client/options.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { rewordStored } from '../../../../src/lib/text/reword-stored.ts';

@@ -1,0 +1,117 @@
+import { once } from 'node:events';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ClusterRun } from '../../../../cluster/cluster-run.ts';
+import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
+import { findFreeBlock } from '../../../../cluster/ports.ts';
+import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
+import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
+import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import { onAbort } from '../../../../src/client/calls/on-abort.ts';
+import { ENDPOINTS_FILE } from '../../../../src/client/development-endpoints.ts';
+import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
+import { connectedParent, namesOtherCluster } from '../../../connection/connected-parent.ts';
+import { dashboardOptions } from '../../../connection/dashboard-options.ts';
+import { context } from '../../../context.ts';
+import { reportFailure } from '../../../output/failure.ts';
+import { note, printDone, printStderr } from '../../../output/output.ts';
+import { DASHBOARD_PORT } from '../../monitoring/dashboard.ts';
+import { describeSupervisorEvent, superviseCluster } from '../cluster/keep.ts';
+import { abortOnSignal, openOrCreate, stopAll, waitForLeader } from '../cluster/start.ts';
+import type { DevFlags } from './dev.ts';
+
+/** Timeout of the dashboard's calls, in ms. */
+const DASHBOARD_TIMEOUT_MS = 5_000;
+
+/** Runs the project's local cluster, the dashboard and a command, until a stop signal or the command's exit. */
+export async function develop(command: readonly string[], flags: DevFlags): Promise<void> {
+  requireNodeJs();
+  const cluster = await openOrCreate(flags, 1);
+  const supervisor = new SupervisorProcess(cluster);
+  // Nodes without a supervisor are left over from a command that was killed, and this one takes them over.
+  if (cluster.living.length > 0 && !supervisor.isMissing) {
+    note(`the cluster in ${flags.dir} is already running, and stays up after this command`);
+    const stopping = new AbortController();
+    context().onStopSignal(() => stopping.abort());
+    return serve(cluster, command, flags, stopping.signal);
+  }
+  const run = ClusterRun.begin(flags.dir);
+  const interrupted = abortOnSignal(cluster, run);
+  const over = new AbortController();
+  const endpointsPath = join(flags.dir, ENDPOINTS_FILE);
+  let supervising: Promise<void> | undefined;
+  try {
+    supervisor.claim();
+    writeFileSync(endpointsPath, `${cluster.endpoints.join(',')}\n`);
+    await cluster.startUnderLock(cluster.ids);
+    await waitForLeader(cluster, interrupted);
+    // Supervision also ends if another command stops the cluster.
+    supervising = superviseCluster(cluster, run, over, (event) => note(describeSupervisorEvent(event)));
+    onAbort(interrupted, () => over.abort());
+    if (!interrupted.aborted) await serve(cluster, command, flags, over.signal);
+  } finally {
+    over.abort();
+    await supervising;
+    if (run.end() !== 'replaced') rmSync(endpointsPath, { force: true });
+    await stopAll(cluster, run, flags);
+  }
+}
+
+async function serve(
+  cluster: LocalCluster,
+  command: readonly string[],
+  flags: DevFlags,
+  stop: AbortSignal,
+): Promise<void> {
+  const endpoints = cluster.endpoints.join(',');
+  const dashboard = await openDashboard(endpoints, flags);
+  try {
+    printDone(
+      flags,
+      { dir: flags.dir, endpoints: cluster.endpoints, dashboard: dashboard.url },
+      `Kvorum is ready at ${endpoints}, with its data in ${flags.dir}\nDashboard: ${dashboard.url}`,
+    );
+    if (namesOtherCluster(endpoints))
+      printStderr('warning: KVORUM_ENDPOINTS names another cluster; unset it to use this one');
+    if (stop.aborted) return;
+    if (command.length === 0) await once(stop, 'abort');
+    else context().setExitStatus(await runApplication(command, endpoints, flags, stop));
+  } finally {
+    await dashboard.close();
+  }
+}
+
+async function openDashboard(endpoints: string, { dashboardPort }: DevFlags): Promise<DashboardServer> {
+  const options = await dashboardOptions({
+    endpoints,
+    endpointsName: '--port',
+    timeout: DASHBOARD_TIMEOUT_MS,
+  });
+  const port = dashboardPort ?? (await findFreeBlock(DASHBOARD_PORT, 1)) ?? 0;
+  return serveDashboard({ ...options, port, signals: false });
+}
+
+/** Runs the user's command until it exits, and returns the exit status for this process. */
+async function runApplication(
+  command: readonly string[],
+  endpoints: string,
+  flags: DevFlags,
+  stop: AbortSignal,
+): Promise<number> {
+  let isSignalled = false;
+  context().onStopSignal((signal, isAgain) => {
+    isSignalled = true;
+    if (isAgain) program.kill('SIGKILL');
+    else program.forwardSignal(signal);
+  });
+  const program = new UserProgram(command, { parent: connectedParent({ endpoints }) });
+  // Deferred, because a stop signal aborts `stop` before the listener above has forwarded it.
+  const forget = onAbort(stop, () => setImmediate(() => isSignalled || program.kill('SIGTERM')));
+  const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
+  if (fault !== undefined) return fault;
+  program.stopIfParentKilled();
+  const [status, endedBy] = await program.ended;
+  forget();
+  if (program.kill(stop.aborted ? 0 : 'SIGTERM')) await program.waitForGroupExit();
+  return status ?? exitStatusOfSignal(endedBy, stop.aborted);
+}

@@ -1,0 +1,70 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { ParentProcess } from '../../cluster/supervisor/parent-process.ts';
+import { keyVariable } from '../../src/client/access/key-variable.ts';
+import { decodeText } from '../../src/lib/text/decode-text.ts';
+import { splitList } from '../../src/lib/text/split-list.ts';
+import { nameOf } from '../../src/lib/tls/pem-file.ts';
+import { OPERATOR_TOKEN } from '../../src/node/auth/login-tokens.ts';
+import { context } from '../context.ts';
+import type { DataFlags } from './data-command.ts';
+import { addressesIn } from './saved-logins.ts';
+
+type Connection = Pick<DataFlags, 'endpoints' | 'ca' | 'cert' | 'key' | 'tokenFile' | 'login'>;
+
+/**
+ * Returns what a user's command inherits from this one: the output streams, and the environment with this command's
+ * endpoints, CA and credentials. No inherited variable is changed. Neither the operator token nor the token of a saved
+ * login is added.
+ *
+ * @param own - variables that the caller sets in any case
+ */
+export function connectedParent(connection: Connection, own: NodeJS.ProcessEnv = {}): ParentProcess {
+  const { env, stdout, stderr } = context();
+  const inherited = { ...env, ...own };
+  const added = namesOtherCluster(connection.endpoints) ? {} : variablesOf(connection, inherited);
+  return { env: { ...added, ...inherited }, stdout, stderr };
+}
+
+/** Whether the inherited `KVORUM_ENDPOINTS` names none of these nodes. That cluster must not get their credentials. */
+export function namesOtherCluster(endpoints: string): boolean {
+  const inherited = context().env['KVORUM_ENDPOINTS'];
+  const own = addressesIn(endpoints);
+  return inherited !== undefined && !addressesIn(inherited).some((address) => own.includes(address));
+}
+
+function variablesOf(connection: Connection, inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const { endpoints, login, ca = login?.authorities?.join(''), cert, key, tokenFile } = connection;
+  const certificate = Object.entries({ KVORUM_CERT: cert, [keyVariable(inherited)]: key });
+  // A certificate works only with its own key, so the two must not come from different sources.
+  const isPair = certificate.every(([name, file]) => (inherited[name] ?? file) === file);
+  const isTokenAdded =
+    tokenFile !== undefined && inherited['KVORUM_TOKEN'] === undefined && !holdsOperatorToken(tokenFile);
+  const files = [
+    ['KVORUM_CA', ca] as const,
+    ...(isPair ? certificate : []),
+    ['KVORUM_TOKEN_FILE', isTokenAdded ? tokenFile : undefined] as const,
+  ];
+  return {
+    // A login without a CA of its own uses TLS with the CAs of Node.js, which only the scheme can express.
+    KVORUM_ENDPOINTS: ca === '' ? splitList(endpoints).map(withHttps).join(',') : endpoints,
+    ...Object.fromEntries(files.flatMap(([name, file]) => (file ? [[name, absolute(file)]] : []))),
+  };
+}
+
+function withHttps(endpoint: string): string {
+  return endpoint.includes('://') ? endpoint : `https://${endpoint}`;
+}
+
+/** Resolves a path, since the command may change its working directory. PEM content stays as it is. */
+function absolute(file: string): string {
+  return nameOf(file) === undefined ? file : resolve(file);
+}
+
+function holdsOperatorToken(file: string): boolean {
+  try {
+    return decodeText(readFileSync(file))?.trim().startsWith(OPERATOR_TOKEN) !== false;
+  } catch {
+    return true; // The content is unknown, and this command's own client reports the error.
+  }
+}
