@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 export const ROOT: string = resolve(import.meta.dirname, '../../..');
 
 export const INDEX = 'src/docs/README.md';
+export const TUTORIAL = 'src/docs/start/tutorial.md';
 
 /** Pages that the package ships: the front page and the manual. */
 export const SHIPPED_PAGES: readonly string[] = ['README.md', ...filesIn(['src/docs'], /\.md$/)];

@@ -19,7 +19,7 @@ export const EVENTS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     process.kill(site.pid(leader, 'node'), 'SIGKILL');
     await Promise.all([site.load.calls(50), ready(site, leader)]);
   },
-  'a shop or a service is killed': async (site) => {
+  'a service is killed': async (site) => {
     process.kill(site.pid(1, 'shop'), 'SIGKILL');
     process.kill(site.pid(2, 'search'), 'SIGKILL');
     await site.load.calls(50);

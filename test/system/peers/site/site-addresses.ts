@@ -41,7 +41,7 @@ export class SiteAddresses {
   }
 
   get names(): readonly string[] {
-    return [...this.#addresses.map(({ name }) => name), 'shop.example.org'];
+    return [...this.#addresses.map(({ name }) => name), 'app.example.org'];
   }
 
   /** Substitutes the test's addresses into commands from the manual. */
@@ -73,7 +73,7 @@ export class SiteAddresses {
 
   /** Returns the curl configuration that directs requests to a host's gateway. */
   curlSettings({ gateway }: HostAddress): string {
-    return `connect-to = "shop.example.org:443:127.0.0.1:${gateway}"\n`;
+    return `connect-to = "app.example.org:443:127.0.0.1:${gateway}"\n`;
   }
 }
 

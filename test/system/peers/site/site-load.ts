@@ -23,7 +23,7 @@ const CALL_INTERVAL_MS = 50;
 /** Time between two orders. */
 const ORDER_INTERVAL_MS = 250;
 /** Expected number of instances of each service. */
-const INSTANCES: Readonly<Record<string, number>> = { 'kvorum-gateway': 3, products: 3, search: 2 };
+const INSTANCES: Readonly<Record<string, number>> = { 'kvorum-gateway': 3, products: 3, search: 3 };
 /** Current timeouts. The test changes them with a request. */
 let patience: ClientTimeouts = LONG_TIMEOUTS;
 
@@ -127,7 +127,7 @@ function askOne(
     'Idempotency-Key': key,
     'Content-Type': 'application/json',
   };
-  const place = { host: '127.0.0.1', port, servername: 'shop.example.org', agent, secureContext };
+  const place = { host: '127.0.0.1', port, servername: 'app.example.org', agent, secureContext };
   const timeout = patience.gatewayMs;
   return new Promise((resolve, reject) => {
     const asked = request({ ...place, method, path, headers, timeout }, (answer) => {

@@ -17,9 +17,10 @@ beforeAll(() => site.open());
 
 afterAll(() => site[Symbol.asyncDispose]());
 
-test('three empty hosts serve a shop over TLS after at most ten commands', async () => {
+test('three empty hosts serve a service over TLS after at most ten commands', async () => {
+  expect(await site.serve()).toMatch(/shoes$/);
   expect(JSON.parse((await site.sell()).trim().split('\n').at(-1) ?? '')).toMatchObject({ state: 'paid' });
-  const [first = ''] = page.text.split('## Add your own service');
+  const [first = ''] = page.text.split('## Enable authentication');
   const blocks = Array.from(first.matchAll(/^```sh\n([^]*?)^```$/gm), ([, code = '']) => code);
   const commands = blocks.join('').replaceAll('\\\n', '').trim().split('\n');
   expect(commands.length).toBeLessThanOrEqual(10);
@@ -90,7 +91,7 @@ test('the site can be recovered from its last host, and new hosts can join', asy
   await machines.host(1).host.type(page.commands('kvorum recover'));
   await site.install(others);
   await untilThreeVoters();
-  await machines.until('all instances', async () => /^search +2 /m.test(await site.command('service list')));
+  await machines.until('all instances', async () => /^search +3 /m.test(await site.command('service list')));
 });
 
 test('a removed node is not restarted, but the other processes of its host continue', async () => {
@@ -102,7 +103,7 @@ test('a removed node is not restarted, but the other processes of its host conti
     lastLines(unit.log, 20).includes('node will not be restarted: it exited with status 7'),
   );
   expect(unit.exits).toEqual([]);
-  expect(await site.command('service list')).toMatch(/^search +2 /m);
+  expect(await site.command('service list')).toMatch(/^search +3 /m);
 });
 
 /** Waits until the cluster has three voters, and no other member. */

@@ -10,7 +10,7 @@ import { nodeOf } from './site-addresses.ts';
 /** The operator's own application. */
 export const SEARCH = `require('node:http')
   .createServer((request, response) => response.end('shoes'))
-  .listen(Number(process.env.KVORUM_RUN_PORT), '127.0.0.1');`;
+  .listen(Number(process.env.PORT), '127.0.0.1');`;
 
 /** The site of the manual: its hosts, with everything that the page puts on them. */
 export class Site implements AsyncDisposable {
@@ -31,22 +31,22 @@ export class Site implements AsyncDisposable {
     }
   }
 
-  /** Follows the page until the first order is paid, and returns the last response. */
-  async sell(): Promise<string> {
-    await this.type(this.page.commands('kvorum init'));
+  /** Follows the page until its service responds, and returns the response. The site also has the shop, as a load of writes. */
+  async serve(): Promise<string> {
+    await this.type(this.page.commands('kvorum init').replace(' --no-shop', ''));
     await this.install();
     await this.machines.until('a leader', async () => / leader /.test(await this.command('status')));
-    await this.#untilRegistered(['kvorum-gateway', 'users', 'products', 'orders']);
+    await this.#untilRegistered(['kvorum-gateway', 'search', 'users', 'products', 'orders']);
+    return this.type(this.page.commands('gateway apply'));
+  }
+
+  /** Places and pays an order in the shop, and returns the last response. */
+  sell(): Promise<string> {
     return this.type(this.page.commands('Blue mug'));
   }
 
-  /** Adds the page's custom service, and starts clients that use everything that the site serves. */
+  /** Starts clients that use everything that the site serves. */
   async grow(): Promise<void> {
-    await this.type(this.page.commands('services:'));
-    await this.type(this.page.commands('scp').replace(/^kvorum init.*\n/m, ''));
-    await this.install();
-    await this.#untilRegistered(['search']);
-    await this.type(this.page.commands('gateway apply'));
     await this.type('kvorum cert client load --ca kvorum-site/ca.pem --ca-key kvorum-site/ca-key.pem');
     const product = JSON.parse(await this.type('kvorum shop product list --json')).products[0];
     const file = (name: string): string =>
