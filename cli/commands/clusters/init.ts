@@ -6,7 +6,6 @@ import { SITE_USER } from '../../../cluster/site/host-certificates.ts';
 import type { SiteAnswers } from '../../../cluster/site/site-files.ts';
 import { PROGRAM_KINDS } from '../../../cluster/supervisor/program-kinds.ts';
 import { BUILT_IN_ROLE_NAMES } from '../../../src/core/machine/store/auth/auth-requests.ts';
-import { ANONYMOUS } from '../../../src/core/machine/store/auth/auth-types.ts';
 import { OperationError } from '../../../src/lib/base/operation-error.ts';
 import { systemCode } from '../../../src/lib/files/disk-error.ts';
 import { isS3Address } from '../../../src/lib/text/s3-address.ts';
@@ -38,7 +37,7 @@ const TAKEN_NAMES: readonly string[] = [
   ...BUILT_IN_ROLE_NAMES,
   ...Object.keys(PROGRAM_KINDS),
   SITE_USER,
-  ANONYMOUS,
+  'anonymous',
 ];
 
 const EXAMPLES = 'It prompts for any of the first three flags that is missing.';

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wri
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
-import { DEFAULT_DIRECTORY } from '../../../cluster/dir-flag.ts';
+import { DEFAULT_DIRECTORY } from '../../../src/client/default-endpoints.ts';
 import { BACKUP_RUNS_MAX } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { clusterClock } from '../../../src/operations/backup/describe-cluster.ts';

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
+import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
 import { own } from '../../../../src/client/collection/plain-objects.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';

@@ -4,11 +4,8 @@ import { collect, parseListenPort } from '../../../input/parsers.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { DASHBOARD_PORT } from '../../monitoring/dashboard.ts';
 import { reportingFailure } from '../cluster/run.ts';
-import { DEFAULT_PORT, type OpenFlags, parsePort } from '../cluster/start-options.ts';
-
-export interface DevFlags extends OpenFlags {
-  readonly dashboardPort?: number;
-}
+import { DEFAULT_PORT, parsePort } from '../cluster/start-options.ts';
+import type { DevFlags } from './develop.ts';
 
 const HELP = `connect() and kvorum commands in this directory find the node without configuration. Ctrl-C stops everything, and so
 does the exit of the command, whose status is returned. The data is kept. A cluster that is already running in the

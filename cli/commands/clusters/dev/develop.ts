@@ -17,8 +17,12 @@ import { reportFailure } from '../../../output/failure.ts';
 import { note, printDone, printStderr } from '../../../output/output.ts';
 import { DASHBOARD_PORT } from '../../monitoring/dashboard.ts';
 import { describeSupervisorEvent, superviseCluster } from '../cluster/keep.ts';
+import type { OpenFlags } from '../cluster/start-options.ts';
 import { abortOnSignal, openOrCreate, stopAll, waitForLeader } from '../cluster/start.ts';
-import type { DevFlags } from './dev.ts';
+
+export interface DevFlags extends OpenFlags {
+  readonly dashboardPort?: number;
+}
 
 /** Timeout of the dashboard's calls, in ms. */
 const DASHBOARD_TIMEOUT_MS = 5_000;
