@@ -23,6 +23,8 @@ const WINDOW = { width: 1366, height: 860, deviceScaleFactor: 1, mobile: false }
 const TTL_MS = 600_000;
 /** Number of keys written between two looks at the page. */
 const PUTS = 200;
+/** For the manual, traffic lasts until the initial import has left the 30 s that the latencies cover. */
+const TRAFFIC_MS = process.env['UPDATE'] === '1' ? 50_000 : 0;
 const COLLECTIONS = {
   comments: { count: 5_214, index: 'byTicket' },
   tickets: { count: 1_873, index: 'byStatus' },
@@ -50,9 +52,11 @@ test('a screenshot of the dashboard shows a healthy cluster with collections, qu
     await browser.send('Emulation.setDeviceMetricsOverride', WINDOW);
     await browser.send('Emulation.setScrollbarsHidden', { hidden: true });
     await browser.goTo(dashboard.url);
+    const startMs = performance.now();
     await until({ what: 'the data of all parts of the page', timeoutMs: 120_000 }, async () => {
       // Steady traffic, so that the rates and latencies are those of a running application.
       for (let at = 0; at < PUTS; at++) await client.kv.put(`sessions/${at}`, 'a'.repeat(200));
+      if (performance.now() - startMs < TRAFFIC_MS) return undefined;
       const text = await browser.evaluate<string>("document.body?.innerText ?? ''");
       return /nothing is wrong[^]*per second\s+[1-9][^]*\d ms[^]*Collections \(3\)[^]*Queues \(3\)[^]*Services \(3\)/.test(
         text,
