@@ -19,8 +19,10 @@ export interface Property {
 }
 
 const COMMENT = String.raw`/\*\*(?:(?!\*/)[^])*\*/\n`;
+/** The compiler indents neither the comment of a union's member, nor a first member that follows one. */
+const UNION_COMMENT = String.raw`(?<== \n)${COMMENT}.*\n|${COMMENT}(?= )`;
 const DECLARATION = new RegExp(
-  String.raw`^(${COMMENT})?((?:export )?(?:declare )?(?:abstract )?(class|interface|type|const|function) (\w+).*\n(?:[ }\])>].*\n|\n(?= ))*)`,
+  String.raw`^(${COMMENT})?((?:export )?(?:declare )?(?:abstract )?(class|interface|type|const|function) (\w+).*\n(?:[ }\])>].*\n|\n(?= )|${UNION_COMMENT})*)`,
   'gm',
 );
 const PROPERTY = new RegExp(String.raw`^(?:  (${COMMENT}))?  readonly (\w+)(\?)?:\s([^;]+);`, 'gm');

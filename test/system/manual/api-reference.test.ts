@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { apiReference, INTERNAL_TYPES } from './api-reference.ts';
+import { readPage } from './pages.ts';
+
+const INDEX = readPage('src/index.ts');
+const SECTION = /^### (\w+)\n\n([^]*?)\n(?=\n#|$(?!\n))/gm;
+
+/** The text under each heading of the reference, by the name of its export. */
+const SECTIONS: ReadonlyMap<string, string> = new Map(
+  Array.from(apiReference().matchAll(SECTION), ([, name = '', text = '']) => [name, text]),
+);
+
+test('the reference omits internal types, which the package still exports', () => {
+  expect(INTERNAL_TYPES.filter((name) => !new RegExp(String.raw`\b${name}\b`).test(INDEX))).toEqual([]);
+  expect([...INTERNAL_TYPES, 'Tell'].filter((name) => SECTIONS.has(name))).toEqual([]);
+  expect(SECTIONS.get('Watch')).not.toMatch(/Subscriber|WatchTarget/);
+});
+
+test('the reference omits the constructors that need an internal type', () => {
+  expect(SECTIONS.get('KvClient')).toContain('class KvClient');
+  expect(SECTIONS.get('KvClient')).not.toContain('constructor');
+  expect(SECTIONS.get('Client')).toContain('constructor');
+  expect(SECTIONS.get('RetryAfter')).toContain('constructor');
+});
+
+test('each deprecated alias is marked, and links to its current name', () => {
+  expect(SECTIONS.get('PastClient')).toBe('**Deprecated.** Use [HistoryClient](#historyclient).');
+  const aliases = Array.from(INDEX.matchAll(/@deprecated.*\n.* as (\w+)/g), ([, alias = '']) => alias);
+  const marked = [...SECTIONS].filter(([, text]) => text.startsWith('**Deprecated.**')).map(([name]) => name);
+  expect(marked).toEqual(aliases.filter((alias) => SECTIONS.has(alias)));
+});
+
+test('every type is complete, also a union whose members have comments', () => {
+  expect(SECTIONS.get('LiveChange')).toMatch(/'enter' \| 'change'[^]*'leave'[^]*'ready'/);
+  const types = [...SECTIONS].filter(([, text]) => /^type /m.test(text));
+  expect(types.filter(([, text]) => !text.endsWith(';\n```')).map(([name]) => name)).toEqual([]);
+});
