@@ -6,7 +6,7 @@ import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
-import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import type { DashboardServer } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { onAbort } from '../../../../src/client/calls/on-abort.ts';
 import { ENDPOINTS_FILE } from '../../../../src/client/development-endpoints.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
@@ -24,8 +24,20 @@ export interface DevFlags extends OpenFlags {
   readonly dashboardPort?: number;
 }
 
+interface Session {
+  /** The user's program and its arguments; empty for none. */
+  readonly command: readonly string[];
+  readonly flags: DevFlags;
+  /** Aborted by a stop signal, and when another command stops the cluster. */
+  readonly stop: AbortSignal;
+}
+
+type OpenDashboard = () => Promise<DashboardServer>;
+
 /** Timeout of the dashboard's calls, in ms. */
 const DASHBOARD_TIMEOUT_MS = 5_000;
+/** A single node elects itself only after an election timeout, so a short one speeds up every start. */
+const SHORT_ELECTION_FLAG = '--election-ms=300';
 
 /** Runs the project's local cluster, the dashboard and a command, until a stop signal or the command's exit. */
 export async function develop(command: readonly string[], flags: DevFlags): Promise<void> {
@@ -37,7 +49,7 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
     note(`the cluster in ${flags.dir} is already running, and stays up after this command`);
     const stopping = new AbortController();
     context().onStopSignal(() => stopping.abort());
-    return serve(cluster, command, flags, stopping.signal);
+    return serve(cluster, await loadDashboard(cluster, flags), { command, flags, stop: stopping.signal });
   }
   const run = ClusterRun.begin(flags.dir);
   const interrupted = abortOnSignal(cluster, run);
@@ -47,12 +59,15 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   try {
     supervisor.claim();
     writeFileSync(endpointsPath, `${cluster.endpoints.join(',')}\n`);
+    shortenElection(cluster);
     await cluster.startUnderLock(cluster.ids);
+    // Loaded while the node starts.
+    const openDashboard = await loadDashboard(cluster, flags);
     await waitForLeader(cluster, interrupted);
     // Supervision also ends if another command stops the cluster.
     supervising = superviseCluster(cluster, run, over, (event) => note(describeSupervisorEvent(event)));
     onAbort(interrupted, () => over.abort());
-    if (!interrupted.aborted) await serve(cluster, command, flags, over.signal);
+    if (!interrupted.aborted) await serve(cluster, openDashboard, { command, flags, stop: over.signal });
   } finally {
     over.abort();
     await supervising;
@@ -61,14 +76,17 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   }
 }
 
-async function serve(
-  cluster: LocalCluster,
-  command: readonly string[],
-  flags: DevFlags,
-  stop: AbortSignal,
-): Promise<void> {
+/** Saves the flag in the cluster, because nodes that are added later must have the same timing. */
+function shortenElection(cluster: LocalCluster): void {
+  const { nodes, living, nodeFlags } = cluster;
+  if (nodes.length === 1 && living.length === 0 && !nodeFlags.includes(SHORT_ELECTION_FLAG))
+    cluster.addFlag(SHORT_ELECTION_FLAG);
+}
+
+async function serve(cluster: LocalCluster, openDashboard: OpenDashboard, session: Session): Promise<void> {
+  const { command, flags, stop } = session;
   const endpoints = cluster.endpoints.join(',');
-  const dashboard = await openDashboard(endpoints, flags);
+  const dashboard = await openDashboard();
   try {
     printDone(
       flags,
@@ -79,29 +97,29 @@ async function serve(
       printStderr('warning: KVORUM_ENDPOINTS names another cluster; unset it to use this one');
     if (stop.aborted) return;
     if (command.length === 0) await once(stop, 'abort');
-    else context().setExitStatus(await runApplication(command, endpoints, flags, stop));
+    else context().setExitStatus(await runApplication(endpoints, session));
   } finally {
     await dashboard.close();
   }
 }
 
-async function openDashboard(endpoints: string, { dashboardPort }: DevFlags): Promise<DashboardServer> {
+/** Loads the dashboard, and returns a function that starts it. */
+async function loadDashboard(cluster: LocalCluster, { dashboardPort }: DevFlags): Promise<OpenDashboard> {
+  const { serveDashboard } = await import('../../../../src/apps/dashboard/serve-dashboard.ts');
+  const endpoints = cluster.endpoints.join(',');
   const options = await dashboardOptions({
     endpoints,
     endpointsName: '--port',
     timeout: DASHBOARD_TIMEOUT_MS,
   });
-  const port = dashboardPort ?? (await findFreeBlock(DASHBOARD_PORT, 1)) ?? 0;
-  return serveDashboard({ ...options, port, signals: false });
+  return async () => {
+    const port = dashboardPort ?? (await findFreeBlock(DASHBOARD_PORT, 1)) ?? 0;
+    return serveDashboard({ ...options, port, signals: false });
+  };
 }
 
 /** Runs the user's command until it exits, and returns the exit status for this process. */
-async function runApplication(
-  command: readonly string[],
-  endpoints: string,
-  flags: DevFlags,
-  stop: AbortSignal,
-): Promise<number> {
+async function runApplication(endpoints: string, { command, flags, stop }: Session): Promise<number> {
   let isSignalled = false;
   context().onStopSignal((signal, isAgain) => {
     isSignalled = true;
