@@ -17,8 +17,7 @@ export function localAdvice(dir: string, endpoints: string): string | undefined 
   // Give no advice about the local cluster if the user passed the endpoints of another cluster.
   if (!isTried && endpoints !== DEFAULT_ENDPOINTS) return undefined;
   if (cluster.living.length === 0) {
-    const command = cluster.nodes.length === 1 ? 'dev' : 'cluster start';
-    return `The cluster in ${dir} is not running; \`npx kvorum ${command}${dirFlag({ dir })}\` starts it.`;
+    return `The cluster in ${dir} is not running; \`npx kvorum cluster start${dirFlag({ dir })}\` starts it.`;
   }
   if (isTried) return undefined;
   return `The cluster in ${dir} uses other ports: \`export KVORUM_ENDPOINTS=${cluster.endpoints.join(',')}\``;
