@@ -14,7 +14,7 @@ import { PROGRAM, type Running, start } from './run-cli.ts';
 
 /** Writes its `PORT` under the name of its parent. Without endpoints it fails, rather than try the default ports. */
 const APPLICATION = `#!${process.execPath}
-import { connect } from '${pathToFileURL(join(PROGRAM, '../index.js'))}';
+import { connect } from '${pathToFileURL(join(PROGRAM, '../index.js')).href}';
 if (process.env.KVORUM_ENDPOINTS === undefined) throw new Error('no endpoints');
 process.chdir('/');
 const client = connect();

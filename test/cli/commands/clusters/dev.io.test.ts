@@ -15,7 +15,7 @@ import { PROGRAM, run, type Running, start, startNode } from '../../run-cli.ts';
 const COUNT = [
   '--input-type=module',
   '--eval',
-  `import { connect } from '${pathToFileURL(join(PROGRAM, '../index.js'))}';
+  `import { connect } from '${pathToFileURL(join(PROGRAM, '../index.js')).href}';
   const client = connect();
   const count = Number((await client.kv.get('count'))?.text() ?? 0) + 1;
   await client.kv.put('count', String(count));

@@ -270,8 +270,9 @@ test.each(['cluster-id', 'clusterId', 'tokenFile', 'timeout'])(
   },
 );
 
+const service = (more: string): string => `services: { app: { command: app, port: 3000, ${more} } }\n`;
+
 test("a service with a `cluster-user` gets none of the site's credentials, and needs the CA's key", async () => {
-  const service = (more: string): string => `services: { app: { command: app, port: 3000, ${more} } }\n`;
   const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\ntoken-file: site.token\n';
   const { app } = await commandLines(site(top + service('cluster-user: ann')), 'kv1');
   expect(app).toMatch(/--cert=\S+\/user-ann\.pem --key=\S+\/user-ann\.pem /);
