@@ -17,6 +17,7 @@ import {
   plainName,
   type Program,
   resolveFields,
+  USER_FIELD,
 } from './resolve-fields.ts';
 import { type Fields, SERVICE_NAME, SERVICE_NAME_RULE, type SiteFile } from './site-file.ts';
 import { dataFolder, nodesOf, onOf, type TopFields, topFields } from './site-hosts.ts';
@@ -71,6 +72,14 @@ export const TOP_LEVEL_FIELDS: readonly string[] = [
 
 /** Environment variable through which Node.js trusts additional CAs. Many hosts already set it, for the CA of a proxy. */
 const EXTRA_CA_VARIABLE = 'NODE_EXTRA_CA_CERTS';
+
+/** Unsets the variables with the site's credentials, which would override those of a service's own user. */
+const WITHOUT_CREDENTIALS: Environment = {
+  KVORUM_CERT: undefined,
+  KVORUM_KEY: undefined,
+  KVORUM_TOKEN: undefined,
+  KVORUM_TOKEN_FILE: undefined,
+};
 
 interface Planning extends SiteSources {
   readonly site: SiteFile;
@@ -229,7 +238,10 @@ async function planProgram(
     ...(nodes.length > 0 && { endpoints: places, hosts: places }),
     ...(certificates && certificateFields(certificates, kind, { fields, top })),
   };
-  const variables = variablesOf({ name: 'environment', value: fields['environment'] }, path, faults);
+  const variables = {
+    ...(derived['cert']?.from === USER_FIELD && WITHOUT_CREDENTIALS),
+    ...variablesOf({ name: 'environment', value: fields['environment'] }, path, faults),
+  };
   const found = resolveFields({
     program,
     fields,

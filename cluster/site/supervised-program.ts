@@ -30,7 +30,7 @@ export interface PlannedProgram {
   /** Arguments after `kvorum`. */
   readonly words: readonly string[];
   /** Environment variables in addition to those of this process. */
-  readonly environment: Readonly<Record<string, string>>;
+  readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 export interface SupervisedProgramOptions {

@@ -36,12 +36,15 @@ test('`up`, `run`, `lock`, `schedule`, `queue work` and `watch --exec` pass on t
   const authority = createAuthority({ name: 'test' });
   const app = issueCertificate(authority, { identity: { kind: 'user', name: 'app' } });
   const settings = `cluster-id: test\nhosts: [${endpoint}]\nca: ca.pem\nca-key: ca-key.pem
+environment-file: secrets.env
 services: { app: { command: ${join(cwd, 'app.mjs')} up, port: ${service}, notice: 0s, cluster-user: app } }`;
   const files = {
     'ca.pem': authority.cert,
     'ca-key.pem': authority.key,
     'cert.pem': app.cert,
     'key.pem': app.key,
+    // The service must not inherit this token.
+    'secrets.env': 'KVORUM_TOKEN=kvt_unknown\n',
   };
   for (const [name, text] of Object.entries({ ...files, 'kvorum.yaml': settings, 'app.mjs': APPLICATION }))
     writeFileSync(join(cwd, name), text, { mode: 0o700 });

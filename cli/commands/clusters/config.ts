@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { shellWord } from '../../../cluster/dir-flag.ts';
 import type { Setting } from '../../../cluster/site/resolve-fields.ts';
 import type { LoadedSite } from '../../../cluster/site/resolve-site.ts';
+import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { reported } from '../../output/failure.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
@@ -64,7 +65,11 @@ async function reportOutdatedHosts(loaded: LoadedSite): Promise<void> {
 function showCommands({ programs }: LoadedSite, json: boolean): void {
   if (json)
     printJson(
-      programs.map(({ name, words, environment }) => ({ name, words, variables: Object.keys(environment) })),
+      programs.map(({ name, words, environment }) => ({
+        name,
+        words,
+        variables: Object.keys(withoutUndefined(environment)),
+      })),
     );
   else for (const { words } of programs) print(`kvorum ${words.map(shellWord).join(' ')}`);
 }

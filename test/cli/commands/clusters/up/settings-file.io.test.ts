@@ -272,6 +272,15 @@ test.each(['cluster-id', 'clusterId', 'tokenFile', 'timeout'])(
 
 const service = (more: string): string => `services: { app: { command: app, port: 3000, ${more} } }\n`;
 
+test("the site's credentials in environment variables do not replace a service's `cluster-user`", async () => {
+  const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\nenvironment-file: secrets.env\n';
+  const secrets = 'KVORUM_TOKEN=kvt_site\nKVORUM_TOKEN_FILE=/t\nKVORUM_CERT=/c\nKVORUM_KEY=/k\nOTHER=1\n';
+  const file = site(top + service('cluster-user: ann'), { 'secrets.env': secrets });
+  const app = (await loadSite(file, { host: 'kv1' })).programs.find(({ name }) => name === 'app');
+  expect(app?.environment).toEqual({ OTHER: '1', NODE_EXTRA_CA_CERTS: expect.any(String) });
+  expect(app?.words.join(' ')).toMatch(/--cert=\S+\/user-ann\.pem --key=\S+\/user-ann\.pem /);
+});
+
 test("a service with a `cluster-user` gets none of the site's credentials, and needs the CA's key", async () => {
   const top = 'hosts: [kv1]\nca: ca.pem\nca-key: ca-key.pem\ntoken-file: site.token\n';
   const { app } = await commandLines(site(top + service('cluster-user: ann')), 'kv1');
