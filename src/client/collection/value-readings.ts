@@ -9,7 +9,7 @@ import type { ReadOptions } from '../options.ts';
 import type { Collection } from './collection.ts';
 import type { UntypedCollection } from './collections-client.ts';
 import type { IndexValue } from './define-collection.ts';
-import type { AnyIndexRange, AnyOf } from './index-range.ts';
+import { type AnyIndexRange, type AnyOf, anyOf } from './index-range.ts';
 
 /** The field of an index that follows the fields with the values `equal`. */
 export interface IndexField {
@@ -31,10 +31,9 @@ const WORDS = new Map<string, IndexValue>([
 /** Returns the first of the readings whose type occurs in a field; undefined if none does. */
 export async function storedReading(
   readings: readonly IndexValue[],
-  { collection, index, equal, read }: IndexField,
+  field: IndexField,
 ): Promise<IndexValue | undefined> {
-  const occurs = async (range: AnyIndexRange): Promise<boolean> =>
-    (await collection.scan(index, { ...read, ...range, limit: 1 }).next()).done !== true;
+  const { equal } = field;
   for (const value of readings) {
     // A bound selects only the values of its own type.
     const ranges =
@@ -44,9 +43,38 @@ export async function storedReading(
             { equal, gte: value },
             { equal, lt: value },
           ];
-    if ((await Promise.all(ranges.map(occurs))).includes(true)) return value;
+    if ((await Promise.all(ranges.map((range) => occurs(range, field)))).includes(true)) return value;
   }
   return undefined;
+}
+
+/** Whether a range of the field's index has a document. */
+export async function occurs(
+  range: AnyIndexRange,
+  { collection, index, read }: Omit<IndexField, 'equal'>,
+): Promise<boolean> {
+  return (await collection.scan(index, { ...read, ...range, limit: 1 }).next()).done !== true;
+}
+
+/**
+ * Gives types to the values up to an index's list field. Those fields allow no bounds, so it tries each reading.
+ *
+ * @param fields - for each field, the readings of each of its alternative values
+ */
+export async function typedUpToList(
+  fields: readonly (readonly (readonly IndexValue[])[])[],
+  field: Omit<IndexField, 'equal'>,
+): Promise<IndexField['equal'][number][]> {
+  const equal = fields.map((alternatives) => anyOf(...alternatives.flat()));
+  for (const [at, alternatives] of fields.entries()) {
+    const values = alternatives.map(async (readings) => {
+      for (const value of readings)
+        if (await occurs({ equal: equal.with(at, anyOf(value)) }, field)) return value;
+      return readings.at(-1) ?? null;
+    });
+    equal[at] = anyOf(...(await Promise.all(values)));
+  }
+  return equal;
 }
 
 /**

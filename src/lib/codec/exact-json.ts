@@ -11,8 +11,7 @@ const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
 export function parseExactJson(text: string): unknown {
   try {
     const plain = JSON.stringify(JSON.parse(text));
-    const rounded = text.match(STRING_OR_NUMBER)?.find(isRoundedInteger);
-    if (rounded !== undefined) throw new Error(`${rounded} would be rounded, so store it as a bigint`);
+    refuseRoundedIntegers(text);
     const value = fromTypedJson(text);
     if (toTypedJson(value) !== plain)
       throw new Error(
@@ -25,6 +24,12 @@ export function parseExactJson(text: string): unknown {
       outcome: 'not-applied',
     });
   }
+}
+
+/** @throws Error if JSON text has an integer that `JSON.parse` would round */
+export function refuseRoundedIntegers(text: string): void {
+  const rounded = text.match(STRING_OR_NUMBER)?.find(isRoundedInteger);
+  if (rounded !== undefined) throw new Error(`${rounded} would be rounded, so store it as a bigint`);
 }
 
 function isRoundedInteger(token: string): boolean {

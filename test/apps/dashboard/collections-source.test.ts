@@ -127,3 +127,21 @@ test('a document shows its changes since the last compaction, newest first', asy
     ],
   });
 });
+
+test('a quoted list item that no document has does not match the text with its quotes', async () => {
+  const store = open();
+  const notes = defineCollection('notes', {
+    schema: z.object({ id: z.number(), tags: z.array(z.string()) }),
+    key: 'id',
+    indexes: { byTag: { on: [each('tags')] } },
+  });
+  await store.collection(notes).insert({ id: 1, tags: ['"a"'] });
+  expect(keysOf(await pageOf(store, 'collection=notes&index=byTag&eq0="a"'))).toEqual([]);
+});
+
+test.each(['said "hi"', 'c:\\temp'])('a search finds %s inside a nested value', async (text) => {
+  const store = open();
+  const notes = defineCollection('notes', { schema: z.looseObject({ id: z.number() }), key: 'id' });
+  await store.collection(notes).insertMany([{ id: 1, lines: ['She said "hi" in C:\\Temp'] }, { id: 2 }]);
+  expect(keysOf(await pageOf(store, `collection=notes&q=${encodeURIComponent(text)}`))).toEqual([1]);
+});

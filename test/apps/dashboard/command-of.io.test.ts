@@ -50,10 +50,7 @@ test.each<readonly [DashboardAction, string | undefined]>([
     'npx kvorum alert silence --endpoints h:1,h:2 --for 4h -- node-down n1',
   ],
   [{ kind: 'queue', queue: 'mails', verb: 'return' }, 'npx kvorum queue return --endpoints h:1,h:2 -- mails'],
-  [
-    { kind: 'queue', queue: '-report', verb: 'run' },
-    "npx kvorum queue send --endpoints h:1,h:2 -- -report '{}'",
-  ],
+  [{ kind: 'queue', queue: '-report', verb: 'run' }, 'npx kvorum queue run --endpoints h:1,h:2 -- -report'],
   [{ kind: 'retry-run', queue: 'order', id: 7 }, 'npx kvorum queue return --endpoints h:1,h:2 -- order 7'],
   [
     { kind: 'signal-run', queue: 'order', id: 7, name: 'paid', data: '{}' },

@@ -100,3 +100,9 @@ test('retry, signal and cancel affect one run, and a cancelled run no longer wai
   expect(waits).toMatchObject([{ result: '{"by":"ann"}' }, { state: 'cancelled' }, { state: 'waiting' }]);
   expect(waits[1]).not.toHaveProperty('untilWallMs');
 });
+
+test('a search finds text of an input that JSON escapes', async () => {
+  const store = open();
+  await store.queue('order').send(JSON.stringify({ file: 'C:\\Temp\\a.csv' }));
+  expect((await pageOf(store, `q=${encodeURIComponent('c:\\temp')}`)).runs).toHaveLength(1);
+});

@@ -3,12 +3,15 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { builtCommit } from '../../../bench/targets/built-commit.ts';
+import type { CollectionsData } from '../../../src/apps/dashboard/sources/collections-data.ts';
+import { followCollections } from '../../../src/apps/dashboard/sources/collections-source.ts';
 import { type Client, connect, op } from '../../../src/client/client.ts';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
 import { anyOf } from '../../../src/client/collection/index-range.ts';
 import type * as Library from '../../../src/index.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
 import { PROTOCOL_12, PROTOCOL_13, SINCE } from '../../../src/lib/base/version.ts';
+import { firstData } from '../../apps/dashboard/source-data.ts';
 import { run } from '../../cli/run-cli.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';
 import { filesHolding, markOf } from '../../support/files-holding.ts';
@@ -144,6 +147,8 @@ test('new kinds of index wait for the last node of 0.13, and its clients then ma
       () => plain.query('byName', { equal: [anyOf('Ann', 'Bob')] }),
     ])
       await expect(call()).rejects.toMatchObject({ code: 'VERSION_UNSUPPORTED' });
+    const { found } = await firstData<CollectionsData>(followCollections, client, 'collection=posts&find=1');
+    expect(found).toEqual({ key: '1' });
     await using live = plain.watch('byName', { limit: 1 });
     expect((await live.next()).value).toMatchObject({ kind: 'enter', key: 1 });
     expect(await plain.updateMany('byName', { filter: ({ id }) => id === 1 }, { tags: ['a', 'b'] })).toBe(1);

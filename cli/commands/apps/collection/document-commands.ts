@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
 import type { AnyOf } from '../../../../src/client/collection/index-range.ts';
+import type { IndexField } from '../../../../src/client/collection/value-readings.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
@@ -12,7 +13,7 @@ import { print, printDone, printResult, shorten } from '../../../output/output.t
 import { printable } from '../../../output/printable.ts';
 import { onCollection } from './on-collection.ts';
 import { selectDocuments } from './query-flags.ts';
-import { type IndexField, typedValue } from './typed-value.ts';
+import { typedValue } from './typed-value.ts';
 
 export const KEY_HELP = `
 A key such as 42 is a number if the collection has numeric keys, and otherwise text. '"42"' is always text.`;

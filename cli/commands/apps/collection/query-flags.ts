@@ -6,6 +6,7 @@ import type { UntypedCollection } from '../../../../src/client/collection/collec
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
 import { type AnyIndexRange, anyOf } from '../../../../src/client/collection/index-range.ts';
 import { type Fieldset, own } from '../../../../src/client/collection/plain-objects.ts';
+import { type IndexField, typedUpToList } from '../../../../src/client/collection/value-readings.ts';
 import type { IndexDefinition } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { primaryIndex } from '../../../../src/core/machine/features/collection/index-keys.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
@@ -14,7 +15,7 @@ import { collect } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printable } from '../../../output/printable.ts';
 import { noIndex, statusOf } from './on-collection.ts';
-import { type IndexField, readingsOf, typedValue } from './typed-value.ts';
+import { readingsOfWord, typedValue } from './typed-value.ts';
 
 const BOUNDS = ['gt', 'gte', 'lt', 'lte'] as const;
 
@@ -100,7 +101,8 @@ async function rangeOf(
         `this index is on a list, so it needs an --equal for each of ${on.slice(0, fixed).join(', ')}`,
       ),
     );
-  const equal = await typedUpToList(texts.slice(0, fixed), field);
+  const readings = texts.slice(0, fixed).map((alternatives) => alternatives.map(readingsOfWord));
+  const equal = await typedUpToList(readings, field);
   for (const alternatives of texts.slice(fixed))
     equal.push(
       anyOf(...(await Promise.all(alternatives.map((text) => typedValue(text, { ...field, equal }))))),
@@ -116,30 +118,11 @@ async function rangeOf(
   return { equal, ...bounds, ...(startsWith !== undefined && { startsWith }) };
 }
 
-/** Gives types to the values up to an index's list field. Those fields allow no bounds, so it tries each reading. */
-async function typedUpToList(
-  texts: NonNullable<QueryFlags['equal']>,
-  { collection, index = '', read }: Omit<IndexField, 'equal'>,
-): Promise<IndexField['equal'][number][]> {
-  const equal = texts.map((alternatives) => anyOf(...alternatives.flatMap(readingsOf)));
-  const occurs = async (at: number, value: IndexValue): Promise<boolean> =>
-    (await collection.query(index, { ...read, equal: equal.with(at, anyOf(value)), limit: 1 })).documents
-      .length > 0;
-  for (const [at, alternatives] of texts.entries()) {
-    const values = alternatives.map(async (text) => {
-      for (const value of readingsOf(text)) if (await occurs(at, value)) return value;
-      return text;
-    });
-    equal[at] = anyOf(...(await Promise.all(values)));
-  }
-  return equal;
-}
-
 function filterOf(conditions: readonly string[]): (document: Fieldset) => boolean {
   const tests = conditions.map((condition) => {
     const [, path, text = ''] = /^([^=]+)=(.*)$/s.exec(condition) ?? [];
     if (path === undefined) throw badUsage(printable(`--where ${condition}: write FIELD=VALUE`));
-    const wanted = new Set(readingsOf(text).map(toTypedJson));
+    const wanted = new Set(readingsOfWord(text).map(toTypedJson));
     return (document: Fieldset) =>
       wanted.has(toTypedJson(path.split('.').reduce<unknown>(own, document) ?? null));
   });

@@ -44,11 +44,8 @@ export function commandOf(act: DashboardAction, endpoints: readonly string[]): s
       const words = [...flags, ...given('--reason', act.reason), '--', SERVICE_DOWN, shellWord(act.service)];
       return ['npx kvorum alert dismiss', ...words].join(' ');
     }
-    case 'queue': {
-      const { queue, verb } = act;
-      const [command, ...more] = verb === 'run' ? ['send', shellWord('{}')] : [verb];
-      return [`npx kvorum queue ${command}`, ...flags, '--', shellWord(queue), ...more].join(' ');
-    }
+    case 'queue':
+      return [`npx kvorum queue ${act.verb}`, ...flags, '--', shellWord(act.queue)].join(' ');
     case 'edit-document':
     case 'delete-document':
       return documentCommand(act, flags);

@@ -2,6 +2,7 @@ import { dismissAlert } from '../../../client/alerts/dismiss-alert.ts';
 import type { Client } from '../../../client/client.ts';
 import type { Fieldset } from '../../../client/collection/plain-objects.ts';
 import { defineJob } from '../../../client/jobs/define-job.ts';
+import { SCHEDULED_BODY } from '../../../client/jobs/run-job-schedule.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { HOUR_MS } from '../../../lib/base/time-units.ts';
 import { parseExactJson } from '../../../lib/codec/exact-json.ts';
@@ -122,7 +123,7 @@ async function changeQueue(
       );
     }
     case 'run':
-      return done(`Job ${await queue.send('{}')} is waiting for a worker.`);
+      return done(`Job ${await queue.send(SCHEDULED_BODY)} is waiting for a worker.`);
     case 'pause':
       await queue.pause();
       return done('The queue is paused. Workers start no jobs until it is resumed.');

@@ -3,9 +3,14 @@
 import type { Collection } from '../../../client/collection/collection.ts';
 import type { UntypedCollection } from '../../../client/collection/collections-client.ts';
 import type { IndexValue } from '../../../client/collection/define-collection.ts';
-import { type AnyIndexRange, anyOf } from '../../../client/collection/index-range.ts';
+import type { AnyIndexRange } from '../../../client/collection/index-range.ts';
 import { type Fieldset, own } from '../../../client/collection/plain-objects.ts';
-import { type IndexField, readingsOf, storedReading } from '../../../client/collection/value-readings.ts';
+import {
+  type IndexField,
+  readingsOf,
+  storedReading,
+  typedUpToList,
+} from '../../../client/collection/value-readings.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import type {
   CollectionStatus,
@@ -16,7 +21,7 @@ import { type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
 import { truncateNote } from '../view/truncate-note.ts';
 import type { DocumentsPage } from './collections-data.ts';
 import { shownValue } from './document-fields.ts';
-import { SEARCHED_MAX, searchText } from './view-source.ts';
+import { containsText, SEARCHED_MAX, searchText } from './view-source.ts';
 
 const PAGE_DOCUMENTS = 25;
 const COLUMNS_MAX = 30;
@@ -42,7 +47,7 @@ export async function readPage(open: OpenCollection, query: URLSearchParams): Pr
   let searched = 0;
   const filter = (document: Fieldset): boolean => {
     searched++;
-    return Object.values(document).some((value) => shownValue(value).text.toLowerCase().includes(text));
+    return Object.values(document).some((value) => containsText(shownValue(value).text, text));
   };
   try {
     const range = { ...read, ...(await rangeOf(query, definition, { collection, index, read })) };
@@ -73,8 +78,11 @@ export async function findDocuments(
   const usable = indexes.filter(({ state }) => state === 'ready').map(({ name }) => name);
   for (const index of [key, ...usable]) {
     try {
-      const equal = [anyOf(...readingsOf(text))];
-      const [first, second] = (await collection.query(index, { ...read, equal, limit: 2 })).documents;
+      // One query for each reading, since a cluster before version 14 has no `anyOf`.
+      const pages = readingsOf(text).map((value) =>
+        collection.query(index, { ...read, equal: [value], limit: 2 }),
+      );
+      const [first, second] = (await Promise.all(pages)).flatMap(({ documents }) => documents);
       if (second !== undefined) return { index, eq0: text };
       if (first !== undefined) return { key: JSON.stringify(first[key]) };
     } catch (error) {
@@ -98,29 +106,14 @@ async function rangeOf(
   const listed = each === undefined ? 0 : on.indexOf(each) + 1;
   const texts = given.slice(0, Math.max(listed, given.findLastIndex((text) => text !== '') + 1));
   if (texts.includes('')) throw new StoreError('BAD_REQUEST', `enter a value for ${on[texts.indexOf('')]}`);
-  const equal = await typedUpToList(texts.slice(0, listed), field);
+  const readings = texts.slice(0, listed).map((text) => [readingsOf(text)]);
+  const equal = await typedUpToList(readings, field);
   const typed = async (text: string): Promise<IndexValue> =>
     (await storedReading(readingsOf(text), { ...field, equal })) ?? readingsOf(text)[0] ?? null;
   for (const text of texts.slice(listed)) equal.push(await typed(text));
   const bound = async (text: string | null): Promise<AnyIndexRange['gte']> =>
     text ? ((await typed(text)) ?? text) : undefined;
   return { equal, gte: await bound(query.get('from')), lte: await bound(query.get('to')) };
-}
-
-/** Gives types to the values up to an index's list field. Those fields allow no bounds, so it tries each reading. */
-async function typedUpToList(
-  texts: readonly string[],
-  { collection, index = '', read }: Omit<IndexField, 'equal'>,
-): Promise<IndexValue[]> {
-  const any = texts.map((text) => anyOf(...readingsOf(text)));
-  const typed = texts.map(async (text, at) => {
-    for (const value of readingsOf(text)) {
-      const page = await collection.query(index, { ...read, equal: any.with(at, anyOf(value)), limit: 1 });
-      if (page.documents.length > 0) return value;
-    }
-    return text;
-  });
-  return Promise.all(typed);
 }
 
 /** Makes a column of the key, of each indexed path, and of the other top-level fields. */

@@ -18,7 +18,7 @@ import {
   type ShownRun,
 } from './jobs-data.ts';
 import { orNothing } from './or-nothing.ts';
-import { SEARCHED_MAX, searchText } from './view-source.ts';
+import { containsText, SEARCHED_MAX, searchText } from './view-source.ts';
 
 const PAGE_RUNS = 40;
 /** Maximum number of steps shown in a row. */
@@ -118,7 +118,7 @@ function matches(run: Listed, text: string): boolean {
   if (text === '') return true;
   const { id, customId, host, progress, reason = '', failure, steps = [] } = run;
   const words = [String(id), customId, inputOf(run), host, progress, rewordStored(reason), failure?.step];
-  return [...words, ...steps.map(({ name }) => name)].some((word) => word?.toLowerCase().includes(text));
+  return [...words, ...steps.map(({ name }) => name)].some((word = '') => containsText(word, text));
 }
 
 function inputOf(run: Listed): string {

@@ -31,6 +31,12 @@ export function searchText(query: URLSearchParams): string {
   return (query.get('q') ?? '').trim().toLowerCase();
 }
 
+/** Whether a shown text contains the result of `searchText`, also with the escapes that JSON adds. */
+export function containsText(shown: string, searched: string): boolean {
+  const text = shown.toLowerCase();
+  return text.includes(searched) || text.includes(JSON.stringify(searched).slice(1, -1));
+}
+
 /** Creates a source that polls the state every `pauseMs`, or less often during a search. */
 export function polled(
   pauseMs: number,

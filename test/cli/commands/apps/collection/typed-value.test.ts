@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { typedValue } from '../../../../../cli/commands/apps/collection/typed-value.ts';
+import { parseFields, typedValue } from '../../../../../cli/commands/apps/collection/typed-value.ts';
 import { defineCollection } from '../../../../../src/client/collection/define-collection.ts';
 import { open } from '../../../../client/collection/fixture.ts';
 
@@ -36,4 +36,9 @@ test.each<[typed: string, stored: readonly unknown[], meant: unknown]>([
   for (const [id, value] of stored.entries()) await writer.insert({ id, kind: 'this', value });
   const collection = await store.collections.open('things');
   expect(await typedValue(typed, { collection, index: 'byValue', equal: ['this'], read: {} })).toEqual(meant);
+});
+
+test('a document with an integer that would be rounded is refused, but its digits as text are not', () => {
+  expect(() => parseFields('the document', '{"id":9007199254740993}')).toThrow('would be rounded');
+  expect(parseFields('the document', '{"id":"9007199254740993"}')).toEqual({ id: '9007199254740993' });
 });
