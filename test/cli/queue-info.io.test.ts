@@ -164,7 +164,7 @@ test('a workflow is found, repaired, cancelled and deleted by the ID that its se
   expect((await kvorum('send', 'order', '{}', '--id', 'order-42')).stdout).toBe(id);
   await reaches('failed');
   expect((await kvorum('show', 'order', 'order-42')).stdout).toMatch(
-    /failed at +\S+Z\nfailed step +mail\n.*mail +retrying .*no route\n\nError: no route\n +at .*queue-info/s,
+    /failed at +\S+Z\nfailed step +mail\n.*mail +failed .*no route\n\nError: no route\n +at .*queue-info/s,
   );
   const warning = await until('the warning', () => warnings[0]);
   expect(warning.message).toMatch(/failed in the step "mail" at 2\S+: no route/);

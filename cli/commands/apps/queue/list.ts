@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { awaitedSignal, describeSteps } from '../../../../src/client/jobs/describe-steps.ts';
+import { awaitedSignal, describeSteps, shownSteps } from '../../../../src/client/jobs/describe-steps.ts';
 import { runTimes } from '../../../../src/client/jobs/run-times.ts';
 import type { RunStep } from '../../../../src/client/queue/run-record.ts';
 import type {
@@ -172,7 +172,7 @@ async function listMessages(work: CliContext, name: string | undefined, flags: L
       'CUSTOM ID': ({ customId }) => customId,
       HOST: ({ host }) => host,
       PROGRESS: ({ progress }) => progress,
-      'LAST STEP': ({ steps }) => describeSteps(steps).at(-1),
+      'LAST STEP': (message) => describeSteps(shownSteps(message)).at(-1),
       'WAITS FOR': ({ steps }) => awaitedSignal(steps)?.name,
       REASON: ({ reason }) => reason && storedCell(reason),
     },

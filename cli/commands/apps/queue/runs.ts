@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander';
 import { binaryText } from '../../../../src/client/bytes.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
-import { describeSteps } from '../../../../src/client/jobs/describe-steps.ts';
+import { describeSteps, shownSteps } from '../../../../src/client/jobs/describe-steps.ts';
 import type { JobId, RunRecord } from '../../../../src/client/queue/run-record.ts';
 import { needsUndo, RUN_OUTCOMES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
@@ -106,8 +106,9 @@ function withoutResults(job: Job): Job {
 type Job = Pick<RunRecord, 'id' | 'state' | 'attempts' | 'sentWallMs'> & Partial<RunRecord>;
 
 /** Returns the steps of a job. A wait is cancelled once the job has ended or given up. */
-function stepsOf({ steps = [], endedWallMs }: Job): readonly ShownStep[] {
-  const wallMs = steps.find(({ state }) => state === 'gave-up')?.wallMs ?? endedWallMs;
+function stepsOf(job: Job): readonly ShownStep[] {
+  const steps = shownSteps(job);
+  const wallMs = steps.find(({ state }) => state === 'gave-up')?.wallMs ?? job.endedWallMs;
   if (wallMs === undefined) return steps;
   return steps.map((step) => {
     const { untilWallMs: _, ...wait } = step;

@@ -1,10 +1,10 @@
 /** Reads runs: jobs in their queue, and finished ones in the history. */
 
 import { isUtf8 } from 'node:buffer';
-import { awaitedSignal, describeSteps } from '../../../client/jobs/describe-steps.ts';
+import { awaitedSignal, describeSteps, shownSteps } from '../../../client/jobs/describe-steps.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import type { Queue } from '../../../client/queue/queue.ts';
-import type { RunRecord, RunStep } from '../../../client/queue/run-record.ts';
+import type { RunRecord } from '../../../client/queue/run-record.ts';
 import type { ListedMessage, QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import type { RunOutcome } from '../../../core/machine/features/queue/run-types.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
@@ -84,13 +84,13 @@ export function shownRun(queue: string, run: Listed): ShownRun {
     endedMs: endedWallMs,
     failure,
     notUndone,
-    timeline: stepsOf(run).map((step) => ({ ...step, result: truncateValue(step.result) })),
+    timeline: shownSteps(run).map((step) => ({ ...step, result: truncateValue(step.result) })),
   };
 }
 
 export function runRow(queue: string, run: Listed): RunRow {
   const { id, customId = '', state, attempts, sentWallMs, host = '', progress = '', reason = '' } = run;
-  const steps = describeSteps(stepsOf(run));
+  const steps = describeSteps(shownSteps(run));
   const signal = awaitedSignal(run.steps);
   return {
     queue,
@@ -107,11 +107,6 @@ export function runRow(queue: string, run: Listed): RunRow {
     steps: (steps.length > STEPS_SHOWN_MAX ? '…, ' : '') + steps.slice(-STEPS_SHOWN_MAX).join(', '),
     ...(signal && { waitsFor: { name: signal.name, untilMs: signal.untilWallMs ?? 0 } }),
   };
-}
-
-/** Returns the steps of a run. Nothing retries those of a dead letter. */
-function stepsOf({ state, steps = [] }: Listed): readonly RunStep[] {
-  return steps.map((step) => (state === 'failed' && step.state === 'retrying' ? { ...step, state } : step));
 }
 
 function matches(run: Listed, text: string): boolean {
