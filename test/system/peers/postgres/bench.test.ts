@@ -12,7 +12,7 @@ test('the benchmarks compare collections with PostgreSQL, and measure a backfill
   const words = [BENCH, '--quick', '--json', '--only', 'collections,backfill', '--out', out];
   const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: 100_000 });
   const [compared, backfill] = (JSON.parse(stdout) as { readonly answers: BenchmarkResult[] }).answers;
-  expect(Object.keys(compared?.medians ?? {})).toEqual(['kvorum', 'postgres']);
+  expect(Object.keys(compared?.medians ?? {})).toEqual(['kvorum', 'postgres', 'postgres-quorum']);
   expect(compared?.medians['postgres']?.['bytesPerDocument']).toBeGreaterThan(0);
   expect(backfill?.medians['kvorum']?.['backfillSeconds']).toBeGreaterThan(0);
 });
