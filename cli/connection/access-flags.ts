@@ -43,7 +43,7 @@ export function addAccessFlags(command: Command): Command {
 }
 
 /**
- * Applies the saved login for the given endpoints. If none are given, uses those of `kvorum dev` in the working directory,
+ * Applies the saved login for the given endpoints. If none are given, uses those of `kvorum dev` in this project,
  * or else the latest login and its endpoints.
  */
 function useLogin(command: Command): void {

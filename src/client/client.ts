@@ -281,7 +281,7 @@ export class Client implements AsyncDisposable {
 
 /**
  * Creates a client for the cluster at these endpoints: one or more `host:port` addresses. Without endpoints, it uses
- * the environment variable `KVORUM_ENDPOINTS`, then the node of `kvorum dev` in the working directory, and otherwise the
+ * the environment variable `KVORUM_ENDPOINTS`, then the node of `kvorum dev` in this project, and otherwise the
  * default ports on this host.
  */
 export function connect(

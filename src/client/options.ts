@@ -22,7 +22,7 @@ export type ConnectionEvent =
 export interface ClientOptions extends AccessOptions {
   /**
    * `host:port` of some nodes, from which the client discovers the rest. The default is the environment variable
-   * `KVORUM_ENDPOINTS`, then the node of `kvorum dev` in the working directory, or else the first three nodes of a local
+   * `KVORUM_ENDPOINTS`, then the node of `kvorum dev` in this project, or else the first three nodes of a local
    * cluster. `https://host:port` enables TLS.
    */
   readonly endpoints?: string | readonly string[] | undefined;

@@ -7,7 +7,7 @@ import { reportingFailure } from '../cluster/run.ts';
 import { DEFAULT_PORT, parsePort } from '../cluster/start-options.ts';
 import type { DevFlags } from './develop.ts';
 
-const HELP = `connect() and kvorum commands in this directory find the node without configuration. Ctrl-C stops everything, and so
+const HELP = `connect() and kvorum commands in this project find the node without configuration. Ctrl-C stops everything, and so
 does the exit of the command, whose status is returned. The data is kept. A cluster that is already running in the
 directory is used, and left running.`;
 

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -63,6 +63,10 @@ test('`dev` serves a node and the dashboard, which the project finds, and Ctrl-C
   expect(existsSync(join(cwd, '.kvorum/endpoints'))).toBe(true);
   expect((await startNode(COUNT, { cwd }).ended).stdout).toBe('count 1\n');
   expect((await run(['get', 'count'], { cwd })).stdout.trim()).toBe('1');
+  const inner = join(cwd, 'src', 'routes');
+  mkdirSync(inner, { recursive: true });
+  writeFileSync(join(cwd, 'package.json'), '{}');
+  expect((await run(['get', 'count'], { cwd: inner })).stdout.trim()).toBe('1');
   // A second one uses the same node, and leaves it running.
   expect((await dev('--', process.execPath, ...COUNT).ended).stdout).toContain('count 2\n');
   expect(cluster().living).toEqual([1]);
