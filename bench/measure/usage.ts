@@ -1,6 +1,6 @@
 /** CPU time and memory of processes, read from Linux's /proc. Not available on other systems. */
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 const TICKS_PER_SECOND = 100;
 const NANOS_PER_SECOND = 1e9;
@@ -35,18 +35,23 @@ export function exactCpuSeconds(pids: readonly number[]): number {
   const threads = pids.flatMap((pid) =>
     readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
   );
-  const nanos = threads.map(threadNanos);
+  const nanos = threads.map((path) => threadNanos(path) ?? 0);
   return nanos.reduce((total, each) => total + each, 0) / NANOS_PER_SECOND;
 }
 
 /** Returns the CPU seconds of the main thread of a process; undefined if they are unavailable. */
 export function mainThreadCpuSeconds(pid: number | undefined): number | undefined {
-  const path = `/proc/${pid}/task/${pid}/schedstat`;
-  return existsSync(path) ? threadNanos(path) / NANOS_PER_SECOND : undefined;
+  const nanos = threadNanos(`/proc/${pid}/task/${pid}/schedstat`);
+  return nanos === undefined ? undefined : nanos / NANOS_PER_SECOND;
 }
 
-function threadNanos(schedstatPath: string): number {
-  return Number(readFileSync(schedstatPath, 'utf8').split(' ', 1)[0]);
+/** Returns undefined if the thread has exited, as those of the time limit of custom state machines soon do. */
+function threadNanos(schedstatPath: string): number | undefined {
+  try {
+    return Number(readFileSync(schedstatPath, 'utf8').split(' ', 1)[0]);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns the CPU seconds that the host has used since it booted; undefined if they are unavailable. */
