@@ -35,7 +35,8 @@ export interface AppliedStateDependencies extends ReplicaContext {
   readonly stateWrites: StateWrites;
 }
 
-const ENTRIES_MAX = 64;
+/** Number of entries that are decoded in advance. */
+export const READ_AHEAD_ENTRIES = 128;
 
 /** The state that results from applying the log, and its log position. Entries change it, and a snapshot replaces it. */
 export class AppliedState {
@@ -213,7 +214,7 @@ export function readAhead(
   known: (entry: Entry) => LoggedCommand | undefined,
 ): readonly (LoggedCommand | undefined)[] {
   const commands: (LoggedCommand | undefined)[] = [];
-  for (let at = from; at < entries.length && commands.length < ENTRIES_MAX; at++) {
+  for (let at = from; at < entries.length && commands.length < READ_AHEAD_ENTRIES; at++) {
     const entry = present(entries[at], 'entries have no gaps');
     const { kind, data } = entry;
     const command = kind === 'command' ? (known(entry) ?? decodeToApply(codec, data, tree)) : undefined;

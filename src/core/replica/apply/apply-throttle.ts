@@ -4,7 +4,7 @@ import { deadlineOf } from '../../machine/root/run-machine.ts';
 import type { Ready } from '../../raft/ready.ts';
 import type { Now } from '../shared/input.ts';
 import type { ReplicaReply } from '../shared/output.ts';
-import type { AppliedState, AppliedStateDependencies } from './applied-state.ts';
+import { type AppliedState, type AppliedStateDependencies, READ_AHEAD_ENTRIES } from './applied-state.ts';
 import type { TimedApply } from './overruns/timed-apply.ts';
 
 interface ApplyThrottleDependencies extends AppliedStateDependencies {
@@ -17,8 +17,7 @@ interface ApplyThrottleDependencies extends AppliedStateDependencies {
 const SLICE_ENTRIES = 8;
 /** Work (see `AppliedAt.addWork`) after which a turn applies no further slice. */
 const TURN_WORK_MAX = 4_096;
-/** With custom state machines, slices double up to this size, and none starts once the turn has applied for this long. */
-const CUSTOM_SLICE_ENTRIES_MAX = 128;
+/** With custom state machines, no slice starts once the turn has applied for this long. */
 const CUSTOM_TURN_MS_MAX = 50;
 
 /**
@@ -58,15 +57,18 @@ export class ApplyThrottle {
     stages.ended('commit', sinceMs);
     const appliesMs = stages.nowMs();
     const workEnd = state.tree.work + TURN_WORK_MAX;
-    const endMs = (limit?.nowMs() ?? 0) + CUSTOM_TURN_MS_MAX;
+    const startMs = limit?.nowMs() ?? 0;
+    let applied = 0;
     let bytesLeft = config.raft.committedBytesMax;
     for (let slice = ready.committed; ; slice = raft.takeCommitted(bytesLeft, entriesMax)) {
       proposals.committed(slice.at(-1)?.index ?? 0);
       (timed ?? state).applyAll(slice, now, replies);
       if (slice.length < entriesMax || isWaiting()) break;
       for (const { data } of slice) bytesLeft -= data.length;
-      if (bytesLeft <= 0 || state.tree.work >= workEnd || (limit?.nowMs() ?? 0) > endMs) break;
-      if (!isSlow) entriesMax = Math.min(2 * entriesMax, CUSTOM_SLICE_ENTRIES_MAX);
+      const spentMs = (limit?.nowMs() ?? 0) - startMs;
+      if (bytesLeft <= 0 || state.tree.work >= workEnd || spentMs > CUSTOM_TURN_MS_MAX) break;
+      applied += slice.length;
+      if (!isSlow) entriesMax = nextCustomSlice(applied, spentMs);
     }
     stages.ended('apply', appliesMs);
     return ready;
@@ -105,4 +107,11 @@ export class ApplyThrottle {
     const { committedEntries, logBytes, logEntries } = this.#parts.raft;
     return (committedEntries * logBytes) / Math.max(1, logEntries);
   }
+}
+
+/** Returns how many entries fit into the rest of a turn at its rate so far. Each slice costs a run of the watchdog. */
+function nextCustomSlice(applied: number, spentMs: number): number {
+  if (spentMs <= 0) return READ_AHEAD_ENTRIES;
+  const fitting = Math.floor((applied * (CUSTOM_TURN_MS_MAX - spentMs)) / spentMs);
+  return Math.min(Math.max(fitting, SLICE_ENTRIES), READ_AHEAD_ENTRIES);
 }

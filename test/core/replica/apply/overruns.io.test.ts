@@ -21,6 +21,8 @@ class Parcels {
   readonly pauses = new Map<NodeId, number>();
   /** Whether any node runs code under its watchdog. */
   isWatched = false;
+  /** Number of runs of the watchdog, by node. Each starts a thread. */
+  readonly runs = new Map<NodeId, number>();
   /** Time that each `split` takes on the watchdog's clock. */
   splitMs = 0;
   #nowMs = 0;
@@ -44,6 +46,7 @@ class Parcels {
       new TimeLimit(2, {
         run: (timeoutMs, work) => {
           this.#timeoutMs = timeoutMs;
+          this.runs.set(id, (this.runs.get(id) ?? 0) + 1);
           this.isWatched = true;
           const isDone = vm.run(this.hanging.has(id) ? 200 : 600_000, work);
           this.isWatched = false;
@@ -420,6 +423,27 @@ test('a burst of slow commands is checked and applied in several turns', () => {
   );
   parcels.expectHealthy(100);
   expect(Math.max(...applied)).toBe(8);
+});
+
+test('fast commands share runs of the watchdog, also while log time moves', () => {
+  const parcels = new Parcels();
+  const { cluster } = parcels;
+  const { leader } = cluster;
+  const follower = members.find((id) => id !== idOf(leader))!;
+  cluster.cut.add(follower);
+  for (let caller = -1; caller >= -120; caller -= 12) {
+    const splits = Array.from({ length: 12 }, (_, at) =>
+      parcels.input(caller - at, 'parcels', { kind: 'split' }),
+    );
+    cluster.give(leader, ...splits);
+    cluster.tick(1);
+  }
+  parcels.runs.clear();
+  cluster.cut.delete(follower);
+  cluster.tick(20);
+  parcels.expectHealthy(120);
+  // There are ten batches, each with its own log time.
+  expect(parcels.runs.get(follower)).toBeLessThan(10);
 });
 
 test('an entry whose access to a record outlasts the limit is applied after a few reloads', () => {

@@ -24,7 +24,7 @@ export interface TimedMachines {
   readonly limit: TimeLimit;
   /** Returns whether applying an entry may call a custom function. It calls none itself. */
   mayCall(tree: RecordTree, logged: LoggedCommand): boolean;
-  /** Returns whether an entry is one custom command, before which nothing expires. */
+  /** Returns whether an entry is one custom command, before which no built-in state machine has anything to expire. */
   isOnlyCustom(tree: RecordTree, logged: LoggedCommand): boolean;
   /** Parses the requests that need the watchdog in one run of it. The next `parseCommand` and `parseQuery` calls use that. */
   parseAhead(requests: readonly UnparsedRequest[]): void;
@@ -66,6 +66,7 @@ export function createTimedRoot(
   const withDeadlines = expiring.filter((each) =>
     chainOf(each).some(({ nextDeadlineMs }) => nextDeadlineMs !== undefined),
   );
+  const builtInExpiring = [...root.builtIn.values()].filter(({ expire }) => expire !== undefined);
   let ahead: WeakMap<object, ParseResult> | undefined;
   const parse = (name: string, body: unknown, read: Root['parseCommand']): ParseResult =>
     isParseBounded(root, name, body, 0)
@@ -89,8 +90,11 @@ export function createTimedRoot(
         logged.machine === CLOCK ||
         hasCustomCommand(logged) ||
         expiring.some((machine) => mayExpire(activeMachine(machine, tree), tree, logged)),
-      isOnlyCustom: (tree, { machine, timeMs }) =>
-        machine !== CLOCK && !isBuiltIn(machine) && timeMs === readRootState(tree).timeMs,
+      isOnlyCustom: (tree, logged) =>
+        logged.machine !== CLOCK &&
+        !isBuiltIn(logged.machine) &&
+        (logged.timeMs === readRootState(tree).timeMs ||
+          !builtInExpiring.some((machine) => isDue(machine, tree, logged))),
       parseAhead: (requests) => {
         ahead = parseTogether(root, limit, requests);
       },
