@@ -26,23 +26,18 @@ const OTHERS_BAR = { figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot
 export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
   besidePostgres('collections', 100_000),
   besidePostgres('collections-million', MILLION),
-  {
+  backfill({
     name: 'backfill',
     asks: 'a new index over 1,000,000 documents, and the puts of another client meanwhile',
     bars: [OTHERS_BAR],
-    rounds: 1,
-    begin: async (bench) => {
-      const store = await startKvorum(bench);
-      await load(store, bench.isQuick ? TICKETS_QUICK : MILLION, bench);
-      let round = 0;
-      return [
-        {
-          name: 'kvorum',
-          measure: () => besideOthers(store, 'backfill', () => store.addIndex(`byDate${++round}`)),
-        },
-      ];
-    },
-  },
+    measure: (store, addIndex) => besideOthers(store, 'backfill', addIndex),
+  }),
+  backfill({
+    name: 'idle-backfill',
+    asks: 'a new index over 1,000,000 documents, on an idle cluster',
+    bars: [{ figure: 'backfillSeconds', wants: 'at most', bar: 40, moonshot: 10, unit: 's' }],
+    measure: async (_, addIndex) => ({ backfillSeconds: await secondsOf(addIndex) }),
+  }),
   {
     name: 'delete-many',
     asks: 'deleting 500,000 documents, and the puts of another client meanwhile',
@@ -55,6 +50,25 @@ export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
     },
   },
 ];
+
+interface Backfill extends Pick<Benchmark, 'name' | 'asks' | 'bars'> {
+  readonly measure: (store: KvorumTickets, addIndex: () => Promise<void>) => Promise<Measurements>;
+}
+
+function backfill({ measure: measureIndex, ...described }: Backfill): Benchmark {
+  return {
+    ...described,
+    rounds: 1,
+    begin: async (bench) => {
+      const store = await startKvorum(bench);
+      await load(store, bench.isQuick ? TICKETS_QUICK : MILLION, bench);
+      let round = 0;
+      return [
+        { name: 'kvorum', measure: () => measureIndex(store, () => store.addIndex(`byDate${++round}`)) },
+      ];
+    },
+  };
+}
 
 /**
  * Each insert is its own call and its own commit, as in an application's request handlers. CPU time covers the servers
@@ -158,9 +172,7 @@ async function besideOthers(
 ): Promise<Measurements> {
   let seconds = 0;
   const others = await besidePacedPuts(store.servers.cluster.endpoints, OTHERS_PER_SECOND, async () => {
-    const startMs = performance.now();
-    await act();
-    seconds = (performance.now() - startMs) / 1000;
+    seconds = await secondsOf(act);
   });
   return {
     [`${name}Seconds`]: seconds,
@@ -168,4 +180,10 @@ async function besideOthers(
     othersP99Ms: others.p99Ms,
     othersMaxMs: others.maxMs,
   };
+}
+
+async function secondsOf(act: () => Promise<void>): Promise<number> {
+  const startMs = performance.now();
+  await act();
+  return (performance.now() - startMs) / 1000;
 }

@@ -30,7 +30,7 @@ export interface BulkWrite extends FilterOptions<never> {
 }
 
 /** Maximum number of documents in one step, and of them and their index entries together. A step blocks the nodes for a few ms. */
-const STEP = { documents: 200, work: 1_000 } as const;
+const STEP = { documents: 100, work: 1_000 } as const;
 
 /** Writes each selected document once, and returns their number. An error that it throws has that number as `count`. */
 export async function writeMany(channel: CollectionChannel, bulk: BulkWrite): Promise<number> {
