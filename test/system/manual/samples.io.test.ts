@@ -95,7 +95,8 @@ test.each(SAMPLES.map((sample) => [sample.name, sample] as const))(
     const { status, stdout, stderr } = await program.ended;
     // Node reports no exit status for a process killed by Ctrl-C.
     expect({ status, stderr }).toEqual({ status: sample.kind === 'watches' ? null : 0, stderr: '' });
-    expect(linesOf(stdout)).toEqual(expect.arrayContaining([...sample.output]));
+    const printed = linesOf(Buffer.from(stdout, 'latin1').toString());
+    expect(printed).toEqual(expect.arrayContaining([...sample.output]));
   },
 );
 
