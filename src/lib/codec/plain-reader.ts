@@ -1,3 +1,4 @@
+import { isAscii } from 'node:buffer';
 import type { ByteRange } from '../base/byte-range.ts';
 import type { Slab } from '../base/slab.ts';
 import type { KnownShape } from './known-shape.ts';
@@ -103,6 +104,8 @@ export class PlainReader {
         return this.#uint(2) * 0x1_0000 + this.#uint(2);
       case 0xd9:
         return this.#text(this.#uint(1));
+      case 0xda:
+        return this.#longText(this.#uint(2));
       case 0xdc:
         return this.#items(this.#uint(2), depth);
       case 0xde:
@@ -198,7 +201,7 @@ export class PlainReader {
     return String.fromCharCode(...codes);
   }
 
-  /** Reads a string if it is ASCII, where each byte is one character. */
+  /** Reads a string of at most 255 bytes, if it is a binary string. */
   #text(length: number): unknown {
     const bytes = this.#bytes;
     const from = this.#at;
@@ -207,14 +210,29 @@ export class PlainReader {
     const known = this.#texts.find(bytes, from, end);
     if (known !== undefined) return known;
     if (end > bytes.length) return RARE;
+    let characters = 0;
     for (let at = from; at < end; at++) {
-      const character = bytes[at] ?? 0;
-      if (character > 0x7f) return RARE;
-      CHARACTERS[at - from] = character;
+      let character = bytes[at] ?? 0;
+      if (character > 0x7f) {
+        // UTF-8 has `1100001x 10xxxxxx` for the characters from 0x80 to 0xff.
+        const second = ++at < end ? (bytes[at] ?? 0) : 0;
+        if (character >> 1 !== 0b110_0001 || second >> 6 !== 0b10) return RARE;
+        character = ((character & 0b11) << 6) | (second & 0x3f);
+      }
+      CHARACTERS[characters++] = character;
     }
-    const text = CHARACTERS.toString('latin1', 0, length);
-    this.#texts.note(bytes, from, end, text);
+    const text = CHARACTERS.toString('latin1', 0, characters);
+    if (characters === length) this.#texts.note(bytes, from, end, text);
     return text;
+  }
+
+  /** Reads a longer string, if it is ASCII. */
+  #longText(length: number): unknown {
+    const from = this.#at;
+    this.#at = from + length;
+    if (this.#at > this.#bytes.length) return RARE;
+    const bytes = Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + from, length);
+    return isAscii(bytes) ? bytes.toString('latin1') : RARE;
   }
 
   #view(length: number): unknown {

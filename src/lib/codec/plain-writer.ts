@@ -8,10 +8,12 @@ const SCRATCH_BYTES = 4 * 1024 * 1024;
 /** Maximum size of a value's header: a type, and a number of up to eight bytes. */
 const HEADER_BYTES_MAX = 9;
 const DEPTH_MAX = 16;
-const TEXT_LENGTH_MAX = 255;
+/** Maximum lengths in bytes of a text whose length is stored in its type byte, in one more byte, and in two. */
+const TEXT_BYTES_MAX = { fixed: 0x1f, short: 0xff, long: 0xffff } as const;
 const UNKNOWN = -1;
 
 const scratch: Uint8Array = new Uint8Array(SCRATCH_BYTES);
+const texts: Buffer = Buffer.from(scratch.buffer);
 const double: DataView = new DataView(scratch.buffer);
 
 /**
@@ -85,14 +87,10 @@ function writeRareNumber(number: number, at: number): number {
 
 function writeText(text: string, from: number): number {
   const { length } = text;
-  if (length > TEXT_LENGTH_MAX || from + HEADER_BYTES_MAX + length > SCRATCH_BYTES) return UNKNOWN;
+  if (length > TEXT_BYTES_MAX.long || from + HEADER_BYTES_MAX + 3 * length > SCRATCH_BYTES) return UNKNOWN;
+  if (length > TEXT_BYTES_MAX.fixed) return writeLongText(text, from);
   let at = from;
-  if (length < 0x20) {
-    scratch[at++] = 0xa0 | length;
-  } else {
-    scratch[at++] = 0xd9;
-    scratch[at++] = length;
-  }
+  scratch[at++] = 0xa0 | length;
   for (let character = 0; character < length; character++) {
     const code = text.charCodeAt(character);
     if (code > 0x7f) return writeTwoByteText(text, from);
@@ -101,7 +99,21 @@ function writeText(text: string, from: number): number {
   return at;
 }
 
-/** Writes a text whose characters take at most two bytes each in UTF-8, as those of a binary string do. */
+/** Uses a native call, which is faster than a loop for such a text. */
+function writeLongText(text: string, from: number): number {
+  const isShort = text.length <= TEXT_BYTES_MAX.short;
+  const at = from + (isShort ? 2 : 3);
+  const length = texts.write(text, at, 3 * text.length);
+  if (length > (isShort ? TEXT_BYTES_MAX.short : TEXT_BYTES_MAX.long)) return UNKNOWN;
+  // How msgpackr encodes a lone surrogate depends on the length of the text.
+  if (length > text.length && !text.isWellFormed()) return UNKNOWN;
+  scratch[from] = isShort ? 0xd9 : 0xda;
+  scratch[from + 1] = length >>> 8;
+  scratch[at - 1] = length;
+  return at + length;
+}
+
+/** Writes a short text whose characters take at most two bytes each in UTF-8, as those of a binary string do. */
 function writeTwoByteText(text: string, from: number): number {
   let length = text.length;
   for (let character = 0; character < text.length; character++) {
@@ -109,10 +121,9 @@ function writeTwoByteText(text: string, from: number): number {
     if (code > 0x7ff) return UNKNOWN;
     if (code > 0x7f) length++;
   }
-  if (length > TEXT_LENGTH_MAX || from + HEADER_BYTES_MAX + length > SCRATCH_BYTES) return UNKNOWN;
   let at = from;
-  if (length >= 0x20) scratch[at++] = 0xd9;
-  scratch[at++] = length < 0x20 ? 0xa0 | length : length;
+  if (length > TEXT_BYTES_MAX.fixed) scratch[at++] = 0xd9;
+  scratch[at++] = length > TEXT_BYTES_MAX.fixed ? length : 0xa0 | length;
   for (let character = 0; character < text.length; character++) {
     const code = text.charCodeAt(character);
     if (code > 0x7f) scratch[at++] = 0xc0 | (code >> 6);

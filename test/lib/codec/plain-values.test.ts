@@ -34,13 +34,14 @@ const common = fc.letrec<{ value: unknown }>((tie) => ({
     { maxDepth: 4 },
     fc.constantFrom(null, true, false, ...edges),
     fc.nat(),
-    ascii(255),
+    ascii(600),
+    fc.string({ unit: fc.nat(0xff).map((code) => String.fromCharCode(code)), maxLength: 127, size: 'max' }),
     fc.uint8Array({ maxLength: 300, size: 'max' }),
     fc.array(tie('value'), { maxLength: 20 }),
     fc.dictionary(ascii(20), tie('value'), { noNullPrototype: true }),
   ),
 })).value;
-const rare = fc.constantFrom(-1, -(2 ** 31), undefined, '€', 'ä'.repeat(128), 'x'.repeat(256));
+const rare = fc.constantFrom(-1, -(2 ** 31), undefined, '€', 'ä'.repeat(128), 'x'.repeat(0x1_0000));
 
 test('common values are encoded exactly as by msgpackr, and both readers decode them', () => {
   fc.assert(
@@ -64,6 +65,28 @@ test('short texts of two-byte characters are encoded exactly as by msgpackr', ()
       expect(Buffer.from(writePlain([text, 1]) ?? []).equals(packr.encode([text, 1]))).toBe(true);
     }),
   );
+});
+
+test('any text is encoded exactly as by msgpackr, or left to it', () => {
+  const units = fc.array(fc.constantFrom('x', 'ä', 'ж', '€', '😀', '\ud800', '\ufeff'), { maxLength: 3 });
+  const length = fc
+    .constantFrom(0, 27, 60, 250, 0xffff - 6)
+    .chain((least) => fc.nat(8).map((more) => least + more));
+  fc.assert(
+    fc.property(units, length, (start, filled) => {
+      const value = [start.join('') + 'x'.repeat(filled), 1];
+      const [written, encoded] = [writePlain(value), packr.encode(value)];
+      expect(written === undefined || encoded.equals(written)).toBe(true);
+      expect(viewing.read(encoded) ?? packr.decode(encoded)).toEqual(packr.decode(encoded));
+    }),
+    { numRuns: cases(1_000) },
+  );
+});
+
+test('a text with invalid UTF-8 is left to msgpackr', () => {
+  const texts = [[0xc3], [0xc3, 0x41], [0xc1, 0x81], [0xa4], [0xc3, 0xc3]];
+  for (const bytes of texts)
+    expect(viewing.read(Uint8Array.of(0x92, 0xa0 | bytes.length, ...bytes, 0xa0))).toBeUndefined();
 });
 
 test('rare values are left to msgpackr', () => {
