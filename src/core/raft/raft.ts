@@ -15,7 +15,14 @@ import { memberStatuses, type RaftMemberStatus } from './member-status.ts';
 import type { Message } from './message.ts';
 import type { RaftConfig } from './raft-config.ts';
 import { requestReadIndex, type ReadAccepted } from './read-index.ts';
-import { committedEntries, hasReady, type Ready, takeCommitted, takeReady } from './ready.ts';
+import {
+  committedEntries,
+  hasReady,
+  type Ready,
+  returnCommitted,
+  takeCommitted,
+  takeReady,
+} from './ready.ts';
 import { type ChangeResult, changeMembers, endJoint, recordConfiguration } from './reconfiguration.ts';
 import { tickRepair } from './repair.ts';
 import { hasCommitNotice, reachedByFollowers } from './replication.ts';
@@ -365,6 +372,11 @@ export class Raft {
   /** Returns the next committed entries, up to about this many bytes, after those of the last `ready`. */
   takeCommitted(bytesMax: number, entriesMax: number = Infinity): readonly Entry[] {
     return takeCommitted(this.#state, bytesMax, entriesMax);
+  }
+
+  /** Takes back the last committed entries, which the caller has not applied, and returns them again in the next `ready`. */
+  returnCommitted(count: number): void {
+    returnCommitted(this.#state, count);
   }
 
   /** Returns a view of this node for checkers and tests. */

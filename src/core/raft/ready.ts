@@ -111,6 +111,13 @@ export function takeCommitted(state: RaftState, bytesMax: number, entriesMax: nu
   return committed;
 }
 
+/** Takes back the last `count` committed entries that were returned to the caller. The next `Ready` has them again. */
+export function returnCommitted(state: RaftState, count: number): void {
+  state.appliedIndex -= count;
+  state.heldTo = 0;
+  state.isHandingOut = true;
+}
+
 function takeConfiguration(state: RaftState): Configuration | undefined {
   const { configuration } = state.configuration;
   if (configuration === state.announcedConfiguration) return undefined;

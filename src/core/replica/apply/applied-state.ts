@@ -36,7 +36,7 @@ export interface AppliedStateDependencies extends ReplicaContext {
 }
 
 /** Number of entries that are decoded in advance. */
-export const READ_AHEAD_ENTRIES = 128;
+const READ_AHEAD_ENTRIES = 64;
 
 /** The state that results from applying the log, and its log position. Entries change it, and a snapshot replaces it. */
 export class AppliedState {
@@ -212,9 +212,10 @@ export function readAhead(
   entries: readonly Entry[],
   from: number,
   known: (entry: Entry) => LoggedCommand | undefined,
+  entriesMax: number = READ_AHEAD_ENTRIES,
 ): readonly (LoggedCommand | undefined)[] {
   const commands: (LoggedCommand | undefined)[] = [];
-  for (let at = from; at < entries.length && commands.length < READ_AHEAD_ENTRIES; at++) {
+  for (let at = from; at < entries.length && commands.length < entriesMax; at++) {
     const entry = present(entries[at], 'entries have no gaps');
     const { kind, data } = entry;
     const command = kind === 'command' ? (known(entry) ?? decodeToApply(codec, data, tree)) : undefined;

@@ -4,7 +4,7 @@ import { deadlineOf } from '../../machine/root/run-machine.ts';
 import type { Ready } from '../../raft/ready.ts';
 import type { Now } from '../shared/input.ts';
 import type { ReplicaReply } from '../shared/output.ts';
-import { type AppliedState, type AppliedStateDependencies, READ_AHEAD_ENTRIES } from './applied-state.ts';
+import type { AppliedState, AppliedStateDependencies } from './applied-state.ts';
 import type { TimedApply } from './overruns/timed-apply.ts';
 
 interface ApplyThrottleDependencies extends AppliedStateDependencies {
@@ -17,7 +17,7 @@ interface ApplyThrottleDependencies extends AppliedStateDependencies {
 const SLICE_ENTRIES = 8;
 /** Work (see `AppliedAt.addWork`) after which a turn applies no further slice. */
 const TURN_WORK_MAX = 4_096;
-/** With custom state machines, no slice starts once the turn has applied for this long. */
+/** No custom command starts a run of the watchdog once the turn has applied for this long. */
 const CUSTOM_TURN_MS_MAX = 50;
 
 /**
@@ -50,25 +50,22 @@ export class ApplyThrottle {
     const isWaiting = (): boolean => timed?.isWaiting === true;
     const sinceMs = stages.nowMs();
     const limit = root.timed?.limit;
-    const isSlow = this.#slow.some(this.#hasRecords);
-    let entriesMax = isSlow || limit !== undefined ? SLICE_ENTRIES : Infinity;
+    const entriesMax = this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
     const ready = raft.ready({ holdsCommitted: isWaiting() || this.#canWait(), entriesMax });
     if (ready.committed.length === 0 && !isWaiting()) return ready;
     stages.ended('commit', sinceMs);
     const appliesMs = stages.nowMs();
     const workEnd = state.tree.work + TURN_WORK_MAX;
-    const startMs = limit?.nowMs() ?? 0;
-    let applied = 0;
+    const endMs = (limit?.nowMs() ?? 0) + CUSTOM_TURN_MS_MAX;
     let bytesLeft = config.raft.committedBytesMax;
     for (let slice = ready.committed; ; slice = raft.takeCommitted(bytesLeft, entriesMax)) {
       proposals.committed(slice.at(-1)?.index ?? 0);
-      (timed ?? state).applyAll(slice, now, replies);
-      if (slice.length < entriesMax || isWaiting()) break;
+      if (timed === undefined) state.applyAll(slice, now, replies);
+      const left = timed?.applyAll(slice, now, replies, endMs) ?? 0;
+      if (left > 0) raft.returnCommitted(left);
+      if (left > 0 || slice.length < entriesMax || isWaiting()) break;
       for (const { data } of slice) bytesLeft -= data.length;
-      const spentMs = (limit?.nowMs() ?? 0) - startMs;
-      if (bytesLeft <= 0 || state.tree.work >= workEnd || spentMs > CUSTOM_TURN_MS_MAX) break;
-      applied += slice.length;
-      if (!isSlow) entriesMax = nextCustomSlice(applied, spentMs);
+      if (bytesLeft <= 0 || state.tree.work >= workEnd || (limit?.nowMs() ?? 0) > endMs) break;
     }
     stages.ended('apply', appliesMs);
     return ready;
@@ -107,11 +104,4 @@ export class ApplyThrottle {
     const { committedEntries, logBytes, logEntries } = this.#parts.raft;
     return (committedEntries * logBytes) / Math.max(1, logEntries);
   }
-}
-
-/** Returns how many entries fit into the rest of a turn at its rate so far. Each slice costs a run of the watchdog. */
-function nextCustomSlice(applied: number, spentMs: number): number {
-  if (spentMs <= 0) return READ_AHEAD_ENTRIES;
-  const fitting = Math.floor((applied * (CUSTOM_TURN_MS_MAX - spentMs)) / spentMs);
-  return Math.min(Math.max(fitting, SLICE_ENTRIES), READ_AHEAD_ENTRIES);
 }

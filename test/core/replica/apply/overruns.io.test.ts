@@ -403,27 +403,31 @@ test('a transaction whose custom command overruns is undone, and finishes later'
   parcels.expectHealthy(1);
 });
 
-test('a burst of slow commands is checked and applied in several turns', () => {
-  const parcels = new Parcels();
-  const { cluster } = parcels;
-  const { replica } = cluster.leader;
-  const splitsOf = (): number => Number(replica.records.get('parcels/splits') ?? 0);
-  const applied: number[] = [];
-  const turn = replica.turn.bind(replica);
-  vi.spyOn(replica, 'turn').mockImplementation((...given) => {
-    const before = splitsOf();
-    const output = turn(...given);
-    applied.push(splitsOf() - before);
-    return output;
-  });
-  parcels.splitMs = 10;
-  cluster.give(
-    cluster.leader,
-    ...Array.from({ length: 100 }, (_, at) => parcels.input(-1 - at, 'parcels', { kind: 'split' })),
-  );
-  parcels.expectHealthy(100);
-  expect(Math.max(...applied)).toBe(8);
-});
+test.each([0, 20])(
+  'a burst of slow commands after %i fast ones is checked and applied in several turns',
+  (fast) => {
+    const parcels = new Parcels();
+    const { cluster } = parcels;
+    const { replica } = cluster.leader;
+    const splitsOf = (): number => Number(replica.records.get('parcels/splits') ?? 0);
+    const applied: number[] = [];
+    const turn = replica.turn.bind(replica);
+    vi.spyOn(replica, 'turn').mockImplementation((...given) => {
+      const before = splitsOf();
+      const output = turn(...given);
+      applied.push(splitsOf() - before);
+      return output;
+    });
+    parcels.splitMs = 10;
+    cluster.give(
+      cluster.leader,
+      ...Array.from({ length: fast }, (_, at) => parcels.input(-101 - at, 'kv', put(`k${at}`))),
+      ...Array.from({ length: 100 - fast }, (_, at) => parcels.input(-1 - at, 'parcels', { kind: 'split' })),
+    );
+    parcels.expectHealthy(100 - fast);
+    expect(Math.max(...applied)).toBe(6);
+  },
+);
 
 test('fast commands share runs of the watchdog, also while log time moves', () => {
   const parcels = new Parcels();

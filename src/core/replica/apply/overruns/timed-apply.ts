@@ -57,6 +57,8 @@ export interface TimedApplyOptions {
   readonly lastRestored: Index;
 }
 
+/** Number of entries that are decoded in advance. Only such entries can share a run of the watchdog. */
+const READ_AHEAD_ENTRIES = 512;
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 60_000;
 /** The limit of a retry, as a multiple of `machineTimeMs`. It is low, so that the node stays reachable. */
@@ -144,26 +146,33 @@ export class TimedApply {
   /**
    * Applies the waiting entries and the given ones, as far as possible.
    *
+   * @param endMs - time of the watchdog's clock after which no further entry with custom code begins, except the first
+   * @returns the number of last entries that were left for lack of time; the caller must pass them again
    * @throws StateInterruptedError
    */
-  applyAll(entries: readonly Entry[], now: Now, replies: ReplicaReply[]): void {
+  applyAll(entries: readonly Entry[], now: Now, replies: ReplicaReply[], endMs: number = Infinity): number {
     if (entries.length > 0) {
       this.#entries = this.isWaiting ? [...this.#entries.slice(this.#at), ...entries] : entries;
       this.#at = 0;
     }
     const { timed, state } = this.#options;
-    while (this.#mayContinue()) {
+    const before = state.applied.index;
+    let left = 0;
+    while (left === 0 && this.#mayContinue()) {
       const logged = this.#next();
       if (!state.hasCodeFor(logged)) break;
-      const isTimed =
-        this.#progress !== undefined || (logged !== undefined && timed.mayCall(state.tree, logged));
-      if (isTimed || this.#isSpecial) this.#applyInTime(now, replies);
-      else this.#applyNext(undefined, now, replies);
+      if (this.#progress !== undefined || this.#isSpecial) this.#applyInTime(now, replies);
+      else if (logged === undefined || !timed.mayCall(state.tree, logged))
+        this.#applyNext(undefined, now, replies);
+      else if (timed.limit.nowMs() <= endMs || state.applied.index === before)
+        this.#applyInTime(now, replies);
+      else left = this.#entries.length - this.#at;
     }
-    if (this.isWaiting && state.mayApply) return;
+    if (left === 0 && this.isWaiting && state.mayApply) return 0;
     this.#entries = [];
     this.#at = 0;
     this.#decoded = [];
+    return left;
   }
 
   get #index(): Index {
@@ -192,7 +201,7 @@ export class TimedApply {
   #next(): LoggedCommand | undefined {
     if (this.#decoded.length === 0) {
       const { codec, known, state } = this.#options;
-      const commands = readAhead(codec, state.tree, this.#entries, this.#at, known);
+      const commands = readAhead(codec, state.tree, this.#entries, this.#at, known, READ_AHEAD_ENTRIES);
       state.lookAhead(commands);
       this.#decoded = commands.toReversed();
     }
