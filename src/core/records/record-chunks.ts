@@ -1,5 +1,5 @@
 import { binaryText } from '../../lib/base/binary-string.ts';
-import { type ByteRange, lengthOf } from '../../lib/base/byte-range.ts';
+import { type ByteRange, copyInto, lengthOf } from '../../lib/base/byte-range.ts';
 import type { KeyNumbers } from './key-numbers.ts';
 import { type Handle, RecordArena } from './record-arena.ts';
 
@@ -49,12 +49,8 @@ export class RecordChunks {
   storeBytes(key: ByteRange, value: ByteRange): Handle {
     const handle = this.#take(lengthOf(key), lengthOf(value));
     const page = this.#seek(handle);
-    if (key.bytes === value.bytes && key.to === value.from) {
-      page.set(key.bytes.subarray(key.from, value.to), this.#keyFrom);
-    } else {
-      page.set(key.bytes.subarray(key.from, key.to), this.#keyFrom);
-      page.set(value.bytes.subarray(value.from, value.to), this.#keyTo);
-    }
+    copyInto(page, this.#keyFrom, key);
+    copyInto(page, this.#keyTo, value);
     return handle;
   }
 

@@ -55,7 +55,7 @@ export class RecordOrder {
   add(row: Row): void {
     this.#table.mark(row, IN_ORDER);
     if (this.#tree.size > 0) {
-      this.#tree.add(row);
+      this.#tree.append(row);
       return;
     }
     if (row >= this.#loaded.length) this.#growLoaded(row);

@@ -84,8 +84,7 @@ export class RecordTable {
     this.#expected = powerOfTwo(rows);
   }
 
-  find(key: string): Row {
-    const hash = hashOf(key);
+  find(key: string, hash: number = hashOf(key)): Row {
     const slots = this.#slots;
     for (let slot = homeOf(hash, slots); ; slot = nextSlot(slot, slots)) {
       const row = (slots[slot] ?? 0) - 1;

@@ -42,9 +42,9 @@ export class RowLeaf {
     return leaf;
   }
 
-  /** Returns the number of rows before a key. */
-  rank(key: string, table: RecordTable): number {
-    if (this.size === 0) return 0;
+  /** Returns the number of rows before a key. An undefined key is the end. */
+  rank(key: string | undefined, table: RecordTable): number {
+    if (key === undefined || this.size === 0) return this.size;
     const prefix = this.#prefix ?? this.#abbreviate(table);
     if (!startsWith(key, prefix)) return key < prefix ? 0 : this.size;
     const head = headOf(key, prefix.length);
@@ -58,7 +58,8 @@ export class RowLeaf {
     return low;
   }
 
-  insert(place: number, row: Row, key: string): void {
+  /** @param key - the row's key, if the caller has it */
+  insert(place: number, row: Row, key: string | undefined): void {
     const cells = this.#cells;
     const size = this.size++;
     if (place < size) {
@@ -66,7 +67,7 @@ export class RowLeaf {
       cells.copyWithin(LEAF_ROWS + place + 1, LEAF_ROWS + place, LEAF_ROWS + size);
     }
     cells[LEAF_ROWS + place] = row;
-    if (this.#prefix !== undefined && startsWith(key, this.#prefix))
+    if (key !== undefined && this.#prefix !== undefined && startsWith(key, this.#prefix))
       cells[place] = headOf(key, this.#prefix.length);
     else this.#prefix = undefined;
   }
@@ -91,10 +92,18 @@ export class RowLeaf {
   /** Moves the rows from a place on to a new leaf. */
   split(place: number): RowLeaf {
     const right = new RowLeaf(this.owner, this.rows.subarray(place));
+    // Fewer keys may share a longer prefix, but finding it reads them all. That pays off only once heads are equal.
+    if (this.#hasEqualHeads) this.#prefix = undefined;
+    right.#cells.set(this.#cells.subarray(place, this.size));
+    right.#prefix = this.#prefix;
     this.size = place;
-    // Fewer keys may share a longer prefix.
-    this.#prefix = undefined;
     return right;
+  }
+
+  get #hasEqualHeads(): boolean {
+    for (let place = 1; place < this.size; place++)
+      if (this.#cells[place] === this.#cells[place - 1]) return true;
+    return false;
   }
 
   #abbreviate(table: RecordTable): string {

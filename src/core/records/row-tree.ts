@@ -31,8 +31,9 @@ class Branch {
     return present(this.children[place], 'a branch has this child');
   }
 
-  /** Returns the place of the child that has a key, or would have it. */
-  placeOf(key: string): number {
+  /** Returns the place of the child that has a key, or would have it. An undefined key is the end. */
+  placeOf(key: string | undefined): number {
+    if (key === undefined) return this.separators.length;
     let low = 0;
     for (let high = this.separators.length; low < high;) {
       const middle = (low + high) >>> 1;
@@ -104,10 +105,15 @@ export class RowTree {
 
   /** Adds a row that is not in the tree. */
   add(row: Row): void {
-    this.version++;
-    const root = this.#own(this.#root);
-    const split = this.#add(root, row, this.#table.keyOf(row));
-    this.#root = split === undefined ? root : new Branch(this.#owner, [split.separator], [root, split.right]);
+    this.#addAt(row, this.#table.keyOf(row));
+  }
+
+  /** Like `add`, but needs no search for a row that follows all others, as those of a snapshot do. */
+  append(row: Row): void {
+    let node = this.#root;
+    while (node instanceof Branch) node = node.childAt(node.separators.length);
+    const isLast = node.size > 0 && this.#table.compare(node.rowAt(node.size - 1), row) < 0;
+    this.#addAt(row, isLast ? undefined : this.#table.keyOf(row));
   }
 
   /** Removes a row that is in the tree. */
@@ -145,11 +151,11 @@ export class RowTree {
     const path: PathStep[] = [];
     let node = this.#root;
     while (node instanceof Branch) {
-      const place = key === undefined ? node.separators.length : node.placeOf(key);
+      const place = node.placeOf(key);
       path.push({ branch: node, place });
       node = node.childAt(place);
     }
-    const place = key === undefined ? node.size : node.rank(key, this.#table);
+    const place = node.rank(key, this.#table);
     return new Cursor(path, node, step === 1 ? place : place - 1, step);
   }
 
@@ -165,7 +171,15 @@ export class RowTree {
     return before + node.rank(key, this.#table);
   }
 
-  #add(node: TreeNode, row: Row, key: string): Split | undefined {
+  /** @param key - the row's key; undefined if the row follows all others */
+  #addAt(row: Row, key: string | undefined): void {
+    this.version++;
+    const root = this.#own(this.#root);
+    const split = this.#add(root, row, key);
+    this.#root = split === undefined ? root : new Branch(this.#owner, [split.separator], [root, split.right]);
+  }
+
+  #add(node: TreeNode, row: Row, key: string | undefined): Split | undefined {
     if (node instanceof RowLeaf) return this.#addToLeaf(node, row, key);
     const { children, separators } = node;
     const place = node.placeOf(key);
@@ -181,7 +195,7 @@ export class RowTree {
     return { separator: present(separators.pop(), 'a full branch has separators'), right };
   }
 
-  #addToLeaf(leaf: RowLeaf, row: Row, key: string): Split | undefined {
+  #addToLeaf(leaf: RowLeaf, row: Row, key: string | undefined): Split | undefined {
     const place = leaf.rank(key, this.#table);
     if (leaf.size < LEAF_ROWS) {
       leaf.insert(place, row, key);

@@ -54,14 +54,21 @@ export class SpacePersistence {
    * Loads a record in the codec's encoding, as storage will contain it. It replaces any record under the key.
    *
    * Only allowed while changes are not tracked. Keys may come in any order. Keeps no reference to the buffers passed in.
+   *
+   * @returns the version stamp of the replaced record; 0 if there was none
    */
-  load(key: ByteRange, encoded: ByteRange, bytes: number, stamp: number, viewed?: unknown): void {
+  load(key: ByteRange, encoded: ByteRange, bytes: number, stamp: number, viewed?: unknown): number {
     const hash = hashOfBytes(key.bytes, key.from, key.to);
     const row = this.#findLoading(key, hash);
     const held = this.#values.holdEncoded(key, encoded, bytes, viewed);
-    if (row === NO_ROW) return this.#loadedNew(key, hash, held, stamp);
+    if (row === NO_ROW) {
+      this.#loadedNew(key, hash, held, stamp);
+      return 0;
+    }
+    const stampBefore = this.#table.stampOf(row);
     this.#journal.deferred.release(this.#table.pieceOf(row));
     this.#loaded(row, held, stamp);
+    return stampBefore;
   }
 
   /**

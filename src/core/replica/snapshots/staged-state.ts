@@ -85,9 +85,8 @@ export class StagedState {
     }
     for (const [at, [key, encoded]] of records.entries()) {
       const { bytes, viewed } = present(values[at], 'each record has a value');
-      const stampBefore = this.tree.stampOf(key);
       const stamp = stampOf(0, this.#changes++);
-      this.tree.load(key, encoded, bytes, stamp, viewed);
+      const stampBefore = this.tree.load(key, encoded, bytes, stamp, viewed);
       changes.push({ key, encoded, bytes, stamp, stampBefore, viewed });
     }
     this.#advance(range);

@@ -1,7 +1,7 @@
 import type { RecordTree } from '../../../core/records/record-tree.ts';
 import { present } from '../../../lib/base/assert.ts';
 import { binaryBytes } from '../../../lib/base/binary-string.ts';
-import { allOf, type ByteRange, lengthOf } from '../../../lib/base/byte-range.ts';
+import { allOf, type ByteRange, copyInto, lengthOf } from '../../../lib/base/byte-range.ts';
 import { hashOfBytes } from '../../../lib/base/hash.ts';
 import { Scratch } from '../../../lib/base/scratch.ts';
 import type { Tally } from './state-mark.ts';
@@ -124,16 +124,6 @@ export class BlockWriter {
 }
 
 const NO_BLOCK = new Uint8Array();
-/** Maximum length for a byte-by-byte copy, which for short ranges is cheaper than creating a subarray. */
-const LOOP_BYTES_MAX = 32;
-
-function copyInto(block: Uint8Array, at: number, { bytes, from, to }: ByteRange): void {
-  if (to - from > LOOP_BYTES_MAX) {
-    block.set(bytes.subarray(from, to), at);
-    return;
-  }
-  for (let next = from; next < to; next++) block[at + next - from] = bytes[next] ?? 0;
-}
 
 function writeText(block: Uint8Array, from: number, text: string): number {
   for (let at = 0; at < text.length; at++) block[from + at] = text.charCodeAt(at);

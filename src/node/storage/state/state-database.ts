@@ -58,6 +58,8 @@ export class StateDatabase {
   #lastBlock = 0;
   /** Keys of the records that are stored in individual rows. */
   readonly #rows = new Set<string>();
+  /** Spaces that have had such a record. For the others, no key needs to be looked up. */
+  readonly #spacesWithRows = new Set<string>();
   /** Bytes staged since large values were last synced. */
   #stagedBytes = 0;
 
@@ -191,7 +193,7 @@ export class StateDatabase {
         const record = { space, key, value, bytes, stamp };
         if (!blocks.fits(record)) yield this.#putBlock(batch, blocks.take());
         blocks.add(record);
-        if (this.#rows.size > 0) this.#deleteRow(batch, change.key);
+        if (this.#spacesWithRows.has(space)) this.#deleteRow(batch, change.key);
       } else if (change.stamp !== change.stampBefore) {
         const { packed } = change;
         const cut = packed === undefined ? this.#cut(change.value) : { rest: packed, parts: [] };
@@ -219,7 +221,7 @@ export class StateDatabase {
           const record = blockRecord(change, encoded ?? EMPTY_BYTES);
           if (!blocks.fits(record)) await this.#putBlock(batch, blocks.take());
           blocks.add(record);
-          this.#deleteRow(batch, change.key);
+          if (this.#spacesWithRows.has(record.space)) this.#deleteRow(batch, change.key);
         }
         this.#stagedBytes += encoded?.length ?? 0;
       }
@@ -291,7 +293,7 @@ export class StateDatabase {
   async #list(): Promise<void> {
     for (const key of await this.#level.keys(ENCODINGS).all()) {
       if (key.startsWith(BLOCK_PREFIX)) this.#blocks.push(blockNumber(key));
-      else if (key.startsWith(RECORD_PREFIX)) this.#rows.add(key);
+      else if (key.startsWith(RECORD_PREFIX)) this.#addRow(key);
     }
     this.#lastBlock = this.#blocks.at(-1) ?? 0;
   }
@@ -349,10 +351,15 @@ export class StateDatabase {
     const parts: LocatedPart[] = [];
     const { rest, parts: cuts } = withoutLongRest(cut);
     for (const { at, bytes: part } of cuts) parts.push({ at, ...(await this.#large.add(part)) });
-    this.#rows.add(row);
+    this.#addRow(row);
     this.#large.put(row, parts);
     if (cuts.length === 0) batch.put(row, sealValue(row, { value: rest, bytes, stamp }));
     else batch.put(row, sealSplit(row, { rest, parts, bytes, stamp }));
+  }
+
+  #addRow(row: string): void {
+    this.#rows.add(row);
+    this.#spacesWithRows.add(row.slice(RECORD_PREFIX.length, row.indexOf('/', RECORD_PREFIX.length)));
   }
 
   #deleteRow(batch: LevelBatch, key: string): void {
