@@ -1,4 +1,3 @@
-import { present } from '../../../lib/base/assert.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import { PACKED_BYTES_MAX } from '../../records/record-arena.ts';
 import type { Packing } from '../../records/record-packer.ts';
@@ -14,6 +13,13 @@ import {
   type ChunkRange,
   keyAfter,
 } from './snapshot-chunk.ts';
+
+/** A received record, which gets its version stamps when it is loaded. */
+interface DecodedRecord extends StagedChange {
+  readonly encoded: Uint8Array;
+  stamp: number;
+  stampBefore: number;
+}
 
 /** Maximum number of already received ranges that one acknowledgement reports to the leader. */
 const HELD_RANGES_MAX = 64;
@@ -72,8 +78,8 @@ export class StagedState {
 
   /** Replaces the next range with these records. Returns undefined, and changes nothing, if a value does not decode. */
   replace(range: DigestedRange, records: readonly EncodedRecord[]): readonly StagedChange[] | undefined {
-    const values = this.#decode(records);
-    if (values === undefined) return undefined;
+    const decoded = this.#decode(records);
+    if (decoded === undefined) return undefined;
     const changes: StagedChange[] = [];
     const before = this.#keysIn(range);
     const after = new Set(before.length === 0 ? [] : records.map(([key]) => key));
@@ -83,11 +89,16 @@ export class StagedState {
       this.tree.delete(key);
       changes.push({ key, encoded: undefined, bytes: 0, stamp: 0, stampBefore });
     }
-    for (const [at, [key, encoded]] of records.entries()) {
-      const { bytes, viewed } = present(values[at], 'each record has a value');
-      const stamp = stampOf(0, this.#changes++);
-      const stampBefore = this.tree.load(key, encoded, bytes, stamp, viewed);
-      changes.push({ key, encoded, bytes, stamp, stampBefore, viewed });
+    for (const record of decoded) {
+      record.stamp = stampOf(0, this.#changes++);
+      record.stampBefore = this.tree.load(
+        record.key,
+        record.encoded,
+        record.bytes,
+        record.stamp,
+        record.viewed,
+      );
+      changes.push(record);
     }
     this.#advance(range);
     return changes;
@@ -129,11 +140,12 @@ export class StagedState {
   }
 
   /** Returns the size of each record, and the value of a large one; undefined if a value does not decode to a plain value. */
-  #decode(records: readonly EncodedRecord[]): readonly Pick<StagedChange, 'bytes' | 'viewed'>[] | undefined {
+  #decode(records: readonly EncodedRecord[]): readonly DecodedRecord[] | undefined {
     try {
-      return records.map(([, encoded]) => {
+      return records.map(([key, encoded]) => {
         const value = this.#codec.view(encoded);
-        return { bytes: sizeOfRecord(value), viewed: encoded.length > PACKED_BYTES_MAX ? value : undefined };
+        const viewed = encoded.length > PACKED_BYTES_MAX ? value : undefined;
+        return { key, encoded, bytes: sizeOfRecord(value), stamp: 0, stampBefore: 0, viewed };
       });
     } catch {
       return undefined;
