@@ -1,4 +1,4 @@
-import type { RunRecord, RunStep } from '../queue/run-record.ts';
+import { type RunRecord, type RunStep, withCancelledWaits } from '../queue/run-record.ts';
 
 /** Describes what a job has done, such as `charge (undone)`, oldest entry first. Omits waits without an outcome. */
 export function describeSteps(steps: readonly RunStep[] = []): readonly string[] {
@@ -11,8 +11,11 @@ export function describeSteps(steps: readonly RunStep[] = []): readonly string[]
 export function shownSteps({
   state,
   steps = [],
-}: Partial<Pick<RunRecord, 'state' | 'steps'>>): readonly RunStep[] {
-  return steps.map((step) => (state === 'failed' && step.state === 'retrying' ? { ...step, state } : step));
+  endedWallMs,
+}: Partial<Pick<RunRecord, 'state' | 'steps' | 'endedWallMs'>>): readonly RunStep[] {
+  return withCancelledWaits(steps, endedWallMs).map((step) =>
+    state === 'failed' && step.state === 'retrying' ? { ...step, state } : step,
+  );
 }
 
 /** Returns the signal that a job waits for; undefined if there is none. */

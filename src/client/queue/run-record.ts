@@ -70,11 +70,10 @@ export async function findRun(
 }
 
 export function toRunRecord({ steps, body, result, ...run }: StoredRun): RunRecord {
-  const gaveUp = steps.find(({ state }) => state === 'gave-up');
-  const isUndoing = run.state === 'deleted' || gaveUp !== undefined;
+  const isUndoing = run.state === 'deleted' || steps.some(({ state }) => state === 'gave-up');
   return {
     ...run,
-    steps: steps.map((step) => toRunStep(step, gaveUp?.wallMs ?? run.endedWallMs)),
+    steps: withCancelledWaits(steps.map(toRunStep), run.endedWallMs),
     notUndone: steps
       .filter((step) => step.hasActed === true || (isUndoing && needsUndo(step)))
       .map(({ name }) => name),
@@ -82,10 +81,21 @@ export function toRunRecord({ steps, body, result, ...run }: StoredRun): RunReco
   };
 }
 
-/** @param stoppedWallMs - when the run gave up or ended; undefined if it continues */
-function toRunStep({ value, dueMs, ...step }: StoredStep, stoppedWallMs: number | undefined): RunStep {
-  if (step.state === 'waiting' && stoppedWallMs !== undefined)
-    return { name: step.name, state: 'cancelled', startedWallMs: step.wallMs, wallMs: stoppedWallMs };
+/** Marks the waits as cancelled once the run has given up or ended. */
+export function withCancelledWaits(
+  steps: readonly RunStep[],
+  endedWallMs: number | undefined,
+): readonly RunStep[] {
+  const wallMs = steps.find(({ state }) => state === 'gave-up')?.wallMs ?? endedWallMs;
+  if (wallMs === undefined) return steps;
+  return steps.map((step) =>
+    step.state === 'waiting'
+      ? { name: step.name, state: 'cancelled', startedWallMs: step.wallMs, wallMs }
+      : step,
+  );
+}
+
+function toRunStep({ value, dueMs, ...step }: StoredStep): RunStep {
   if (value === undefined || value.length === 0) return step;
   if (step.state !== 'failed' && step.state !== 'retrying') return { ...step, result: bytesText(value) };
   const { error } = new ErrorClasses().decode(value);

@@ -194,7 +194,7 @@ export async function showQueue(
   else printQueues([summary], { isLong: true });
 }
 
-export function stepsJson(steps: readonly ShownStep[] | undefined): readonly object[] | undefined {
+export function stepsJson(steps: readonly RunStep[] | undefined): readonly object[] | undefined {
   return steps?.map(({ name, state, wallMs, untilWallMs, startedWallMs, attempts, result, error }) => ({
     name,
     state,
@@ -229,6 +229,3 @@ export function printColumns<Item>(
     items.map((item) => columns.map(([, cell]) => cell(item) ?? '-')),
   );
 }
-
-/** A step as commands show it. */
-export type ShownStep = Omit<RunStep, 'state'> & { readonly state: RunStep['state'] | 'cancelled' };

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import { binaryText } from '../../../../src/client/bytes.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { describeSteps, shownSteps } from '../../../../src/client/jobs/describe-steps.ts';
-import type { JobId, RunRecord } from '../../../../src/client/queue/run-record.ts';
+import type { JobId, RunRecord, RunStep } from '../../../../src/client/queue/run-record.ts';
 import { needsUndo, RUN_OUTCOMES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import type { RunOutcome } from '../../../../src/core/machine/features/queue/run-types.ts';
@@ -25,15 +25,7 @@ import {
   toLine,
 } from '../../../output/output.ts';
 import { storedCell } from '../../../output/stored-cell.ts';
-import {
-  dateOf,
-  failureJson,
-  formatOptionalTime,
-  printColumns,
-  showQueue,
-  type ShownStep,
-  stepsJson,
-} from './list.ts';
+import { dateOf, failureJson, formatOptionalTime, printColumns, showQueue, stepsJson } from './list.ts';
 
 export const ID_HELP = 'id of the message, or the ID that its sender has chosen';
 
@@ -105,17 +97,6 @@ function withoutResults(job: Job): Job {
 /** What messages and finished runs have in common. */
 type Job = Pick<RunRecord, 'id' | 'state' | 'attempts' | 'sentWallMs'> & Partial<RunRecord>;
 
-/** Returns the steps of a job. A wait is cancelled once the job has ended or given up. */
-function stepsOf(job: Job): readonly ShownStep[] {
-  const steps = shownSteps(job);
-  const wallMs = steps.find(({ state }) => state === 'gave-up')?.wallMs ?? job.endedWallMs;
-  if (wallMs === undefined) return steps;
-  return steps.map((step) => {
-    const { untilWallMs: _, ...wait } = step;
-    return step.state === 'waiting' ? { ...wait, state: 'cancelled', wallMs } : step;
-  });
-}
-
 function runJson(job: Job): object {
   const { id, customId, state, attempts, reason, input, result, notUndone } = job;
   const times = { sentAt: dateOf(job.sentWallMs), endedAt: dateOf(job.endedWallMs) };
@@ -131,7 +112,7 @@ function runJson(job: Job): object {
     reason,
     failure,
     notUndone: notUndone?.length === 0 ? undefined : notUndone,
-    steps: job.steps?.length === 0 ? undefined : stepsJson(job.steps && stepsOf(job)),
+    steps: job.steps?.length === 0 ? undefined : stepsJson(job.steps && shownSteps(job)),
   };
 }
 
@@ -190,12 +171,12 @@ function printJob(job: Job, message: ListedMessage | undefined): void {
     ['FIELD', 'VALUE'],
     rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]])),
   );
-  printSteps(stepsOf(job));
+  printSteps(shownSteps(job));
   const { stack } = job.failure ?? {};
   if (stack !== undefined) print(`\n${stack.split('\n').map(textCell).join('\n')}`);
 }
 
-function printSteps(steps: readonly ShownStep[]): void {
+function printSteps(steps: readonly RunStep[]): void {
   if (steps.length === 0) return;
   print('');
   printColumns(
