@@ -358,8 +358,9 @@ export class Raft {
   }
 
   /**
-   * Returns all pending work, each item only once. The caller must do all of it, in any order. With `holdsCommitted`,
-   * committed entries are left for a later call, except the rest of a batch that the previous call returned in part.
+   * Returns all pending work, each item only once (but see `returnCommitted`). The caller must do all of it, in any
+   * order. With `holdsCommitted`, committed entries are left for a later call, except the rest of a batch that the
+   * previous call returned in part.
    * `entriesMax` limits the number of committed entries.
    */
   ready({

@@ -16,7 +16,7 @@ export interface Ready {
   readonly write: LogWrite | undefined;
   /** Messages that may be sent immediately. The writes that they depend on are already on disk. */
   readonly send: readonly Message[];
-  /** Committed entries in order, each returned exactly once. They are on this node's own disk. */
+  /** Committed entries in order, each returned once unless the caller gives it back. They are on this node's own disk. */
   readonly committed: readonly Entry[];
   /** Reads that may be served once the log is applied up to their index. */
   readonly reads: readonly ReadyRead[];
@@ -69,13 +69,14 @@ export function takeReady(state: RaftState, holdsCommitted: boolean, entriesMax:
     broadcastAppends(state, part);
   }
   const write = writer.take();
+  // These two depend on what is applied, so they must not count the next entries, which the caller may give back.
+  if (part.kind === 'leader') continueTransfer(state, part);
+  const snapshotsWanted = part.kind === 'leader' ? takeSnapshotsWanted(state, part) : [];
   const holds = holdsCommitted && !state.isHandingOut;
   const committed = holds ? [] : takeCommitted(state, state.config.committedBytesMax, entriesMax);
   state.heldTo = holds ? state.appliableIndex : 0;
   state.isHandingOut = !holds && committedEntries(state) > 0;
-  if (part.kind === 'leader') continueTransfer(state, part);
   const send = state.outbox.take(writer.lastIssued, writer.lastWritten);
-  const snapshotsWanted = part.kind === 'leader' ? takeSnapshotsWanted(state, part) : [];
   const { reads, abortedReads, snapshotResponses } = state;
   // Drop chunks that are no longer needed: the log may have caught up with the snapshot since they arrived.
   const snapshotChunks = state.snapshotChunks.filter(({ snapshot }) => state.needsSnapshot(snapshot));

@@ -53,8 +53,8 @@ export function isRecentlyActive({ heard, heardBefore }: Leading, id: NodeId): b
 
 /**
  * Whether `timeout-now` can be sent to the transfer's target, which must have the leader's whole log. Unless its disk
- * is stalled, the leader also waits until all its entries are committed and returned for applying, so that all waiting
- * clients get their responses.
+ * is stalled, the leader also waits until all its entries are committed and applied, so that all waiting clients
+ * get their responses.
  */
 export function isTimeoutNowDue(state: RaftState, { transfer, followers }: Leading): boolean {
   if (transfer === undefined || transfer.isTold) return false;

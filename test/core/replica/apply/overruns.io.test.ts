@@ -429,6 +429,31 @@ test.each([0, 20])(
   },
 );
 
+test('a leader hands over only after it has applied its slow commands', () => {
+  const parcels = new Parcels();
+  const { cluster } = parcels;
+  const { leader } = cluster;
+  const { replica } = leader;
+  const appliedAtHandover: unknown[] = [];
+  const turn = replica.turn.bind(replica);
+  vi.spyOn(replica, 'turn').mockImplementation((...given) => {
+    const output = turn(...given);
+    if (output.send.some(({ kind }) => kind === 'timeout-now'))
+      appliedAtHandover.push(replica.records.get('parcels/splits'));
+    return output;
+  });
+  parcels.splitMs = 10;
+  const splits = Array.from({ length: 40 }, (_, at) => parcels.input(-1 - at, 'parcels', { kind: 'split' }));
+  const to = members.find((id) => id !== idOf(leader))!;
+  const sent = [
+    ...cluster.turn(leader, ...splits),
+    ...cluster.turn(leader, { kind: 'transfer', caller: -99, to }),
+  ];
+  for (const message of sent) cluster.give(cluster.node(message.to), { kind: 'message', message });
+  cluster.tick(4);
+  expect(appliedAtHandover).toEqual([40]);
+});
+
 test('fast commands share runs of the watchdog, also while log time moves', () => {
   const parcels = new Parcels();
   const { cluster } = parcels;
