@@ -150,3 +150,21 @@ test("a late response from before a member's restart does not block a state mach
   cluster.tick(60);
   for (const names of enabled(cluster)) expect(names).toContain('notes');
 });
+
+test('after a snapshot, a node stops at the first command of an enabled state machine that it lacks', () => {
+  const cluster = started();
+  for (const id of members) restart(cluster, id, [plainNotes]);
+  const send = sender(cluster);
+  expect(send('notes', 'x')).toMatchObject({ kind: 'result' });
+  for (let at = 0; at < 200; at++) send('kv', put(`k${at}`));
+  cluster.tick(20);
+  expect(cluster.leader.replica.status().firstIndex).toBeGreaterThan(100);
+  const joined = cluster.join(4);
+  const member = { id: 4, address: 'node-4', incarnation: '' };
+  const change = { changes: [{ kind: 'add-learner', member }], moved: [], transition: 'auto' } as const;
+  cluster.ask(cluster.leader, (caller) => ({ kind: 'change-members', caller, change }));
+  for (let ticks = 0; ticks < 200 && joined.replica.applied.index === 0; ticks++) cluster.tick(1);
+  expect(send('notes', 'y')).toMatchObject({ kind: 'result' });
+  cluster.tick(4);
+  expect(joined.replica.status().outdatedModule).toContain('notes, which this node does not run');
+});
