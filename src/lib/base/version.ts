@@ -5,7 +5,7 @@
  * Builds that have a version in common can form one cluster. The cluster stays on its version (see replica/maintenance/versions.ts)
  * until every member supports a later one.
  */
-export const PROTOCOL_VERSION: number = 14;
+export const PROTOCOL_VERSION: number = 15;
 /** Earliest protocol version that this build still supports. */
 export const PROTOCOL_VERSION_MIN: number = 1;
 /** Protocol version assumed for a cluster that has not recorded a version. */
@@ -127,6 +127,8 @@ export const SINCE = {
   ownRoles: 14,
   verifiedBackups: 14,
   workflowRuns: 14,
+
+  // Version 15 (0.15.0): exact texts, lineages of clusters, and shapes of collections.
 } as const;
 
 /** Protocol versions of the releases. They identify a release's build; features are gated by `SINCE`. */
@@ -135,3 +137,4 @@ export const PROTOCOL_6: number = 6;
 export const PROTOCOL_11: number = 11;
 export const PROTOCOL_12: number = 12;
 export const PROTOCOL_13: number = 13;
+export const PROTOCOL_14: number = 14;

@@ -4,6 +4,7 @@ import {
   PROTOCOL_11,
   PROTOCOL_12,
   PROTOCOL_13,
+  PROTOCOL_14,
 } from '../../../src/lib/base/version.ts';
 
 /** A released commit that users may be running. */
@@ -24,4 +25,5 @@ export const RELEASES: readonly Release[] = [
   { commit: '00bcaf52', number: '0.11.0', protocol: PROTOCOL_11 },
   { commit: '3517d66e', number: '0.12.0', protocol: PROTOCOL_12 },
   { commit: '159d9b45', number: '0.13.0', protocol: PROTOCOL_13 },
+  { commit: '96b59f8d', number: '0.14.0', protocol: PROTOCOL_14 },
 ];
