@@ -8,6 +8,7 @@ import { errorMessage, StoreError } from '../../lib/base/errors.ts';
 import type { Revision } from '../../lib/base/flavor.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { toBinary } from '../bytes.ts';
+import { bytesText } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { hostClock } from '../jobs/host-clock.ts';
@@ -84,7 +85,7 @@ async function callHook<Input>(
   message: ListedMessage,
 ): Promise<boolean> {
   const { id, body, attempts, failure, customId, reason = 'too many attempts' } = message;
-  const parse = async (): Promise<Input> => read(new TextDecoder().decode(body));
+  const parse = async (): Promise<Input> => read(bytesText(body));
   try {
     await hook({
       id,

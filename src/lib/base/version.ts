@@ -129,6 +129,9 @@ export const SINCE = {
   workflowRuns: 14,
 
   // Version 15 (0.15.0): exact texts, lineages of clusters, and shapes of collections.
+  appliedReports: 15,
+  exactTexts: 15,
+  snapshotSizes: 15,
 } as const;
 
 /** Protocol versions of the releases. They identify a release's build; features are gated by `SINCE`. */

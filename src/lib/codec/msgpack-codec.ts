@@ -13,7 +13,7 @@ import { cachedChecksum, cacheChecksum } from './known-checksums.ts';
 import type { KnownShape } from './known-shape.ts';
 import { checkMsgpack } from './msgpack-check.ts';
 import { cutMarks, holdsLarge, joinParts, markLarge, placedParts } from './msgpack-cut.ts';
-import { fillsBuffer, PlainReader } from './plain-reader.ts';
+import { PlainReader } from './plain-reader.ts';
 import { writePlain } from './plain-writer.ts';
 
 /** Maximum number of fields that msgpackr can encode in one object, unless `variableMapSize` is set. */
@@ -47,8 +47,9 @@ export interface MsgpackCodecOptions {
 /**
  * Encodes plain values as msgpack, without records, shared structures or extension classes.
  *
- * Values round-trip unchanged: undefined fields stay undefined, and bytes become plain `Uint8Array`s. There are two
- * exceptions: -0 decodes as 0, and a lone surrogate in a string as U+FFFD.
+ * Values round-trip unchanged: undefined fields stay undefined, and bytes become plain `Uint8Array`s. As in JSON, -0
+ * decodes as 0. Records can hold neither of the other two exceptions (see `sizeOf`): UTF-8 has no lone surrogates, so
+ * U+FFFD replaces them, and a field named `__proto__` becomes `__proto_`, so that it cannot change a prototype.
  *
  * Any other typed array, a `DataView` or an `ArrayBuffer` is encoded as its bytes.
  *
@@ -56,7 +57,6 @@ export interface MsgpackCodecOptions {
  * for any input that is not exactly one whole value.
  */
 export class MsgpackCodec implements Codec {
-  readonly #copies: boolean;
   readonly #packr: Packr = new Packr({ useRecords: false, mapsAsObjects: true, moreTypes: false });
   /** Fallback encoder, only for values with an object of more than 65,535 fields, so other encodings do not change. */
   readonly #wide: Packr = new Packr({
@@ -66,17 +66,15 @@ export class MsgpackCodec implements Codec {
     variableMapSize: true,
   });
   readonly #encoded: Slab = new Slab();
-  /** Slab for decoded bytes. Many of them are record values, which live longer than encoded bytes. */
-  readonly #decoded: Slab = new Slab();
-  readonly #copying: PlainReader;
+  readonly #decoding: PlainReader;
   readonly #viewing: PlainReader;
   readonly #allocate: BufferAllocator;
 
   constructor({ bytes, shapes, room: allocate = allocateBuffer }: MsgpackCodecOptions) {
     this.#allocate = allocate;
-    this.#copies = bytes === 'copied';
-    this.#copying = new PlainReader(this.#decoded, shapes);
     this.#viewing = new PlainReader(undefined, shapes);
+    // Decoded bytes have a slab of their own. Many of them are record values, which live longer than encoded bytes.
+    this.#decoding = bytes === 'copied' ? new PlainReader(new Slab(), shapes) : this.#viewing;
   }
 
   encode(value: unknown): Uint8Array {
@@ -124,24 +122,16 @@ export class MsgpackCodec implements Codec {
   }
 
   decode(bytes: Uint8Array): unknown {
-    if (!this.#copies) return this.view(bytes);
-    const plain = this.#copying.read(bytes);
-    return plain === undefined ? this.#copyViews(this.#any(bytes)) : plain;
+    return this.#decoding.read(bytes);
   }
 
   view(bytes: Uint8Array): unknown {
-    const plain = this.#viewing.read(bytes);
-    return plain === undefined ? this.#any(bytes) : plain;
+    return this.#viewing.read(bytes);
   }
 
   head(bytes: ByteRange, itemsMax: number): readonly unknown[] {
     const plain = this.#viewing.head(bytes, itemsMax);
     return plain ?? firstItems(this.view(bytes.bytes.subarray(bytes.from, bytes.to)), itemsMax);
-  }
-
-  #any(bytes: Uint8Array): unknown {
-    checkMsgpack(bytes);
-    return this.#packr.decode(plainView(bytes));
   }
 
   cut(value: unknown, bytesMin: number): CutBytes {
@@ -179,37 +169,6 @@ export class MsgpackCodec implements Codec {
       return this.#wide.encode(value, RESET_BUFFER_MODE);
     }
   }
-
-  /** Replaces the views in the value with copies, except those for which `fillsBuffer` is true. */
-  #copyViews(value: unknown): unknown {
-    if (value instanceof Uint8Array)
-      return fillsBuffer(value.length, value) ? value : this.#decoded.copy(value);
-    if (Array.isArray(value)) this.#copyItemViews(value);
-    else if (typeof value === 'object' && value !== null)
-      this.#copyFieldViews(value as Record<string, unknown>);
-    return value;
-  }
-
-  #copyItemViews(items: unknown[]): void {
-    // An indexed loop, since this runs for every frame, and an iterator would allocate an array per item.
-    for (let at = 0; at < items.length; at++) {
-      const item = items[at];
-      if (typeof item === 'object' && item !== null) items[at] = this.#copyViews(item);
-    }
-  }
-
-  #copyFieldViews(fields: Record<string, unknown>): void {
-    for (const name in fields) {
-      const field = fields[name];
-      if (typeof field === 'object' && field !== null) fields[name] = this.#copyViews(field);
-    }
-  }
-}
-
-/** Returns a plain `Uint8Array` over the same memory. Given a Buffer, msgpackr would decode byte arrays as Buffers. */
-function plainView(bytes: Uint8Array): Uint8Array {
-  if (!Buffer.isBuffer(bytes)) return bytes;
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /** Codec for entries, records and everything else that is retained: decoded bytes are copies. */

@@ -2,13 +2,13 @@ import { isAscii } from 'node:buffer';
 import type { ByteRange } from '../base/byte-range.ts';
 import type { Slab } from '../base/slab.ts';
 import type { KnownShape } from './known-shape.ts';
+import { checkMsgpack, MSGPACK_DEPTH_MAX } from './msgpack-check.ts';
 
-const DEPTH_MAX = 16;
 const UNCOPIED_BYTES_MIN = 16 * 1024;
 const UNCOPIED_SHARE_MIN = 0.75;
 /** An unused msgpack type byte, which stands in for a byte past the end of the input. */
 const NOTHING = 0xc1;
-const RARE: unique symbol = Symbol('rare');
+const INVALID: unique symbol = Symbol('invalid');
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Size of the message parts that `SharedCopies` copies in one step. */
@@ -23,8 +23,8 @@ const SLOTS = 1024;
 const CACHED_LENGTH_MAX = 16;
 
 /**
- * Fast-path decoder for the msgpack types that make up nearly all messages and records. It validates the input, builds the
- * value and copies its bytes in one pass. Decoding with msgpackr takes three passes, and also checks for all the rare types.
+ * Decodes plain msgpack values (see `checkMsgpack`). It validates the input, builds the value and copies its bytes in one
+ * pass. Decoding with msgpackr takes three passes, and drops a byte order mark from the start of a long text.
  */
 export class PlainReader {
   readonly #copies: SharedCopies | undefined;
@@ -46,10 +46,7 @@ export class PlainReader {
     this.#values = shapes.map(({ names }) => names.map(() => undefined));
   }
 
-  /**
-   * Decodes a value. Returns undefined if the input contains a type that this fast path does not support, or is not
-   * exactly one value. The caller then falls back to msgpackr.
-   */
+  /** Decodes a value. Throws a RangeError unless the input is exactly one plain value. */
   read(bytes: Uint8Array): unknown {
     this.#bytes = bytes;
     this.#at = 0;
@@ -57,12 +54,15 @@ export class PlainReader {
     // Do not retain the message, which may be large.
     this.#bytes = NO_BYTES;
     this.#copies?.end();
-    return value === RARE || this.#at !== bytes.length ? undefined : value;
+    if (value !== INVALID && this.#at === bytes.length) return value;
+    // This names the reason.
+    checkMsgpack(bytes);
+    throw new RangeError('msgpack: the value is not plain');
   }
 
   /**
-   * Decodes the first items of an array, at most `itemsMax`. Returns undefined if the value is not an array, or if one
-   * of these items contains a type that this fast path does not support.
+   * Decodes the first items of an array, at most `itemsMax`. Returns undefined unless the value is a valid array of at
+   * most 65,535 items.
    */
   head({ bytes, from }: ByteRange, itemsMax: number): readonly unknown[] | undefined {
     this.#bytes = bytes;
@@ -72,9 +72,9 @@ export class PlainReader {
     const items =
       isShort || token === 0xdc
         ? this.#items(Math.min(itemsMax, isShort ? token & 0x0f : this.#uint(2)), 0)
-        : RARE;
+        : INVALID;
     this.#bytes = NO_BYTES;
-    return items === RARE ? undefined : (items as readonly unknown[]);
+    return items === INVALID ? undefined : (items as readonly unknown[]);
   }
 
   #value(depth: number): unknown {
@@ -101,7 +101,7 @@ export class PlainReader {
       case 0xcd:
         return this.#uint(2);
       case 0xce:
-        return this.#uint(2) * 0x1_0000 + this.#uint(2);
+        return this.#uint32();
       case 0xd9:
         return this.#text(this.#uint(1));
       case 0xda:
@@ -111,14 +111,44 @@ export class PlainReader {
       case 0xde:
         return this.#fields(this.#uint(2), depth);
       default:
-        return RARE;
+        return this.#rareValue(token, depth);
     }
   }
 
-  /** Reads a big-endian unsigned integer. Past the end it reads zeros; `read` detects the overrun and returns undefined. */
+  #rareValue(token: number, depth: number): unknown {
+    if (token >= 0xe0) return token - 0x100;
+    switch (token) {
+      case 0xc6:
+        return this.#view(this.#uint32());
+      case 0xca:
+        return new Float32Array(Uint32Array.of(this.#uint32()).buffer)[0];
+      case 0xd0:
+        return (this.#uint(1) << 24) >> 24;
+      case 0xd1:
+        return (this.#uint(2) << 16) >> 16;
+      case 0xd2:
+        return this.#uint32() | 0;
+      case 0xd4:
+        return this.#uint(2) === 0 ? undefined : INVALID;
+      case 0xdb:
+        return this.#longText(this.#uint32());
+      case 0xdd:
+        return this.#items(this.#uint32(), depth);
+      case 0xdf:
+        return this.#fields(this.#uint32(), depth);
+      default:
+        return INVALID;
+    }
+  }
+
+  /** Reads a big-endian unsigned integer. Past the end it reads zeros; `read` detects the overrun. */
   #uint(width: 1 | 2): number {
     const first = this.#bytes[this.#at++] ?? 0;
     return width === 1 ? first : (first << 8) | (this.#bytes[this.#at++] ?? 0);
+  }
+
+  #uint32(): number {
+    return this.#uint(2) * 0x1_0000 + this.#uint(2);
   }
 
   #double(): number {
@@ -129,18 +159,18 @@ export class PlainReader {
   }
 
   #items(count: number, depth: number): unknown {
-    if (depth === DEPTH_MAX) return RARE;
+    if (depth === MSGPACK_DEPTH_MAX) return INVALID;
     const items: unknown[] = [];
     for (let left = count; left > 0; left--) {
       const item = this.#value(depth + 1);
-      if (item === RARE) return RARE;
+      if (item === INVALID) return INVALID;
       items.push(item);
     }
     return items;
   }
 
   #fields(count: number, depth: number): unknown {
-    if (depth === DEPTH_MAX) return RARE;
+    if (depth === MSGPACK_DEPTH_MAX) return INVALID;
     // Skip known shapes inside an object of a known shape: the inner object would overwrite the outer one's values.
     for (let at = 0; at < this.#shapes.length && !this.#isInShape; at++) {
       const shape = this.#shapes[at];
@@ -154,11 +184,11 @@ export class PlainReader {
     }
     const fields: Record<string, unknown> = {};
     for (let left = count; left > 0; left--) {
-      const name = this.#value(depth);
-      if (typeof name !== 'string' || name === '__proto__') return RARE;
+      const name = this.#value(depth + 1);
+      if (typeof name !== 'string') return INVALID;
       const field = this.#value(depth + 1);
-      if (field === RARE) return RARE;
-      fields[name] = field;
+      if (field === INVALID) return INVALID;
+      fields[name === '__proto__' ? '__proto_' : name] = field;
     }
     return fields;
   }
@@ -170,7 +200,7 @@ export class PlainReader {
       const token = this.#bytes[this.#at] ?? NOTHING;
       // Bypass the string cache: the strings in a list differ from each other, so a lookup would not help.
       const value = token >= 0xa0 && token < 0xc0 ? this.#newText() : this.#value(depth + 1);
-      if (value === RARE) return RARE;
+      if (value === INVALID) return INVALID;
       values[field] = value;
     }
     return make(values);
@@ -185,23 +215,23 @@ export class PlainReader {
     return true;
   }
 
-  /** Reads a short string, starting at its type byte, without the string cache. Returns `RARE` unless it is ASCII. */
+  /** Reads a short string, starting at its type byte, without the string cache. */
   #newText(): unknown {
     const bytes = this.#bytes;
     const length = (bytes[this.#at++] ?? 0) & 0x1f;
     const from = this.#at;
     this.#at = from + length;
-    if (this.#at > bytes.length) return RARE;
+    if (this.#at > bytes.length) return INVALID;
     const codes = CODES[length] ?? [];
     for (let at = 0; at < length; at++) {
       const character = bytes[from + at] ?? 0;
-      if (character > 0x7f) return RARE;
+      if (character > 0x7f) return this.#utf8(from);
       codes[at] = character;
     }
     return String.fromCharCode(...codes);
   }
 
-  /** Reads a string of at most 255 bytes, if it is a binary string. */
+  /** Reads a string of at most 255 bytes. Binary strings are the fastest. */
   #text(length: number): unknown {
     const bytes = this.#bytes;
     const from = this.#at;
@@ -209,14 +239,14 @@ export class PlainReader {
     this.#at = end;
     const known = this.#texts.find(bytes, from, end);
     if (known !== undefined) return known;
-    if (end > bytes.length) return RARE;
+    if (end > bytes.length) return INVALID;
     let characters = 0;
     for (let at = from; at < end; at++) {
       let character = bytes[at] ?? 0;
       if (character > 0x7f) {
         // UTF-8 has `1100001x 10xxxxxx` for the characters from 0x80 to 0xff.
         const second = ++at < end ? (bytes[at] ?? 0) : 0;
-        if (character >> 1 !== 0b110_0001 || second >> 6 !== 0b10) return RARE;
+        if (character >> 1 !== 0b110_0001 || second >> 6 !== 0b10) return this.#utf8(from);
         character = ((character & 0b11) << 6) | (second & 0x3f);
       }
       CHARACTERS[characters++] = character;
@@ -226,19 +256,22 @@ export class PlainReader {
     return text;
   }
 
-  /** Reads a longer string, if it is ASCII. */
   #longText(length: number): unknown {
     const from = this.#at;
     this.#at = from + length;
-    if (this.#at > this.#bytes.length) return RARE;
-    const bytes = Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + from, length);
-    return isAscii(bytes) ? bytes.toString('latin1') : RARE;
+    return this.#at > this.#bytes.length ? INVALID : this.#utf8(from);
+  }
+
+  /** Decodes the bytes from `from` up to the read position. Unlike a `TextDecoder`, this keeps a byte order mark. */
+  #utf8(from: number): string {
+    const bytes = Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset + from, this.#at - from);
+    return bytes.toString(isAscii(bytes) ? 'latin1' : 'utf8');
   }
 
   #view(length: number): unknown {
     const from = this.#at;
     this.#at = from + length;
-    if (this.#at > this.#bytes.length) return RARE;
+    if (this.#at > this.#bytes.length) return INVALID;
     if (this.#copies !== undefined && !fillsBuffer(length, this.#bytes))
       return this.#copies.copy(this.#bytes, from, this.#at);
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + from, length);
@@ -246,7 +279,7 @@ export class PlainReader {
 }
 
 /** Whether `length` bytes are many, and fill nearly all of the view's buffer. Copying them would save little memory. */
-export function fillsBuffer(length: number, view: Uint8Array): boolean {
+function fillsBuffer(length: number, view: Uint8Array): boolean {
   return length >= UNCOPIED_BYTES_MIN && length >= UNCOPIED_SHARE_MIN * view.buffer.byteLength;
 }
 

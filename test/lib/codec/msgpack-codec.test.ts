@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { EncodedValue } from '../../../src/lib/base/codec.ts';
 import { MSGPACK_DEPTH_MAX } from '../../../src/lib/codec/msgpack-check.ts';
 import { msgpackCodec, msgpackViewCodec } from '../../../src/lib/codec/msgpack-codec.ts';
+import { awkwardTexts } from '../../support/awkward-texts.ts';
 import { expectSame } from '../../wire/expect-same.ts';
 
 const plainValue = fc.letrec<{ value: unknown }>((tie) => ({
@@ -12,10 +13,11 @@ const plainValue = fc.letrec<{ value: unknown }>((tie) => ({
     fc.double({ noNaN: false }).map((number) => (Object.is(number, -0) ? 0 : number)),
     fc.maxSafeInteger(),
     fc.string({ unit: 'binary', maxLength: 100 }),
+    awkwardTexts,
     fc.uint8Array({ maxLength: 3000 }),
     fc.array(tie('value'), { maxLength: 20 }),
     fc.dictionary(
-      fc.string().filter((key) => key !== '__proto__'),
+      fc.oneof(fc.string(), awkwardTexts).filter((key) => key !== '__proto__'),
       tie('value'),
       { noNullPrototype: true },
     ),
@@ -31,6 +33,15 @@ test('every plain value survives encoding and decoding', () => {
     { examples: [[{ constructor: [1] }]] },
   );
 });
+
+test.each([61, 62, 252, 253, 0xffff - 3, 0xffff - 2])(
+  'a byte order mark before %i bytes survives',
+  (length) => {
+    const text = `\ufeff${'x'.repeat(length)}`;
+    const value = { [text]: [text, -1] };
+    expect(msgpackCodec.decode(msgpackCodec.encode(value))).toStrictEqual(value);
+  },
+);
 
 test('a pre-encoded part gives the same bytes, whatever surrounds it', () => {
   const besides = fc.constantFrom<readonly unknown[]>([], ['ä', -1], [new Uint8Array(70_000)]);

@@ -1,7 +1,10 @@
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
+import { Unpackr } from 'msgpackr/unpack-no-eval';
 import { expect, test } from 'vitest';
+import { dropByteOrderMarks } from '../../../src/core/records/drop-byte-order-marks.ts';
 import { Slab } from '../../../src/lib/base/slab.ts';
+import { checkMsgpack } from '../../../src/lib/codec/msgpack-check.ts';
 import { msgpackCodec, msgpackViewCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { PlainReader } from '../../../src/lib/codec/plain-reader.ts';
 import { writePlain } from '../../../src/lib/codec/plain-writer.ts';
@@ -9,6 +12,8 @@ import { cases } from '../../support/cases.ts';
 import { expectSame } from '../../wire/expect-same.ts';
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, moreTypes: false });
+/** The decoder of earlier releases. This build of msgpackr never uses its native addon, which they did not ship. */
+const earlier = new Unpackr({ useRecords: false, mapsAsObjects: true });
 const copying = new PlainReader(new Slab());
 const viewing = new PlainReader(undefined);
 
@@ -77,19 +82,37 @@ test('any text is encoded exactly as by msgpackr, or left to it', () => {
       const value = [start.join('') + 'x'.repeat(filled), 1];
       const [written, encoded] = [writePlain(value), packr.encode(value)];
       expect(written === undefined || encoded.equals(written)).toBe(true);
-      expect(viewing.read(encoded) ?? packr.decode(encoded)).toEqual(packr.decode(encoded));
+      if (start.join('').isWellFormed()) expect(viewing.read(encoded)).toEqual(value);
     }),
     { numRuns: cases(1_000) },
   );
 });
 
-test('a text with invalid UTF-8 is left to msgpackr', () => {
-  const texts = [[0xc3], [0xc3, 0x41], [0xc1, 0x81], [0xa4], [0xc3, 0xc3]];
-  for (const bytes of texts)
-    expect(viewing.read(Uint8Array.of(0x92, 0xa0 | bytes.length, ...bytes, 0xa0))).toBeUndefined();
+test('earlier releases decoded any bytes of a text as today, except for a byte order mark', () => {
+  const odd = fc.constantFrom(
+    [0xef, 0xbb, 0xbf],
+    [0xc3],
+    [0xc1, 0x81],
+    [0xed, 0xa0, 0x80],
+    [0xf0, 0x9f],
+    [0xa4],
+  );
+  const start = fc.array(fc.oneof(odd, fc.array(fc.nat(0xff), { maxLength: 2 })), { maxLength: 4 });
+  fc.assert(
+    fc.property(start, fc.nat(80), (parts, filled) => {
+      const text = [...parts.flat(), ...Buffer.alloc(filled, 'x')];
+      const encoded = Uint8Array.of(0x81, 0xd9, text.length, ...text, 0xd9, text.length, ...text);
+      const decoded = viewing.read(encoded);
+      // A command is encoded again before it enters the log, and is then valid.
+      const logged = msgpackCodec.encode(decoded);
+      expect(dropByteOrderMarks(viewing.read(logged))).toEqual(earlier.decode(logged));
+      if (text[0] !== 0xef) expect(decoded).toEqual(earlier.decode(encoded));
+    }),
+    { numRuns: cases(3_000) },
+  );
 });
 
-test('rare values are left to msgpackr', () => {
+test('rare values are encoded by msgpackr, and decode to themselves', () => {
   fc.assert(
     fc.property(fc.array(common, { maxLength: 5 }), rare, fc.nat(5), (items, item, at) => {
       for (const value of [items.toSpliced(at, 0, item), { items, item }]) {
@@ -117,18 +140,23 @@ test('incomplete values and extra bytes are not decoded', () => {
     fc.property(common, fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 3 }), (value, cut, more) => {
       const encoded = packr.encode(value);
       const short = encoded.subarray(0, cut % encoded.length);
-      expect(viewing.read(short)).toBeUndefined();
+      expect(() => viewing.read(short)).toThrow(RangeError);
       expect(() => msgpackCodec.decode(short)).toThrow(Error);
-      expect(viewing.read(Buffer.concat([encoded, more]))).toBeUndefined();
+      expect(() => viewing.read(Buffer.concat([encoded, more]))).toThrow('trailing bytes');
     }),
   );
 });
 
-test('random bytes are decoded as by msgpackr, or not at all', () => {
+test('random bytes are decoded as by msgpackr if they are a plain value, and otherwise refused', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
-      const value = viewing.read(bytes);
-      if (value !== undefined) expect(packr.decode(bytes)).toEqual(value);
+      try {
+        checkMsgpack(bytes);
+      } catch {
+        expect(() => viewing.read(bytes)).toThrow(RangeError);
+        return;
+      }
+      expect(viewing.read(bytes)).toEqual(packr.decode(bytes));
     }),
     { numRuns: cases(20_000) },
   );

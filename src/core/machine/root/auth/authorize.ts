@@ -71,7 +71,7 @@ function describeKeys(machine: string, from: string, to: string | undefined): st
     : `${machine} from ${quoted(from)} to ${quoted(to)}`;
 }
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Quotes a key for display. Keys are bytes, but usually contain text. */
 function quoted(key: string): string {
