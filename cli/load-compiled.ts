@@ -18,15 +18,18 @@ const DIGEST_BYTES = 32;
 
 /** Loads the file and returns its exports. Other modules that require the file get the same exports. */
 export function loadCompiled(file: string): unknown {
+  const bytes = readFileSync(file);
+  // An upgrade may replace the file while this process runs, so the cache is keyed by what is compiled here.
+  const compiled = createHash('sha256').update(bytes).digest();
   // The build output is pure ASCII, and latin1 is the fastest encoding to read.
-  const source = `(function (exports, require, module, __filename, __dirname, __import) {${readFileSync(file, 'latin1')}\n})`;
-  const cachedData = readCodeCache(file);
+  const source = `(function (exports, require, module, __filename, __dirname, __import) {${bytes.toString('latin1')}\n})`;
+  const cachedData = readCodeCache(file, compiled);
   const script = new Script(source, { filename: file, ...(cachedData && { cachedData }) });
   if (cachedData === undefined || script.cachedDataRejected === true) {
     // Writes the cache at exit, when V8 has compiled every function that was called. Skips this after a failed run,
     // which would leave some functions uncompiled.
     process.once('exit', (status) => {
-      if (status === 0) writeCodeCache(file, script);
+      if (status === 0) writeCodeCache(file, compiled, script);
     });
   }
   const require = createRequire(file);
@@ -39,20 +42,20 @@ export function loadCompiled(file: string): unknown {
   return module.exports;
 }
 
-function readCodeCache(file: string): Buffer | undefined {
+function readCodeCache(file: string, compiled: Uint8Array): Buffer | undefined {
   try {
     const path = codeCachePath(file);
     if (!isOwnedByUser(path)) return undefined;
     const cached = readFileSync(path);
     const code = cached.subarray(DIGEST_BYTES);
-    return digestOf(file, code).equals(cached.subarray(0, DIGEST_BYTES)) ? code : undefined;
+    return digestOf(compiled, code).equals(cached.subarray(0, DIGEST_BYTES)) ? code : undefined;
   } catch {
     return undefined; // There is no cached code yet.
   }
 }
 
 /** Caches the code for the next start. Failures, such as a full disk, are ignored, since the cache is optional. */
-function writeCodeCache(file: string, script: Script): void {
+function writeCodeCache(file: string, compiled: Uint8Array, script: Script): void {
   try {
     // Skips the cache under `sudo`: it would create a directory owned by root in another user's home, and that user
     // could not write to it.
@@ -64,7 +67,7 @@ function writeCodeCache(file: string, script: Script): void {
     const draft = `${path}.${process.pid}`;
     try {
       const code = script.createCachedData();
-      writeFileSync(draft, Buffer.concat([digestOf(file, code), code]), { mode: 0o600 });
+      writeFileSync(draft, Buffer.concat([digestOf(compiled, code), code]), { mode: 0o600 });
       renameSync(draft, path);
     } catch {
       rmSync(draft, { force: true });
@@ -79,12 +82,12 @@ function removeIfOld(path: string): void {
 }
 
 /**
- * Detects a changed file, and corrupt cached code, which V8 would run without a check. Uses the ctime, because npm sets
- * the same mtime on all files and cannot set the ctime.
+ * Detects a changed source, of which V8 checks only the length, and corrupt cached code, which V8 would run without a check.
+ *
+ * @param compiled - digest of the source
  */
-function digestOf(file: string, code: Uint8Array): Buffer {
-  const { size, ctimeMs, ino } = statSync(file);
-  return createHash('sha256').update(JSON.stringify({ file, size, ctimeMs, ino })).update(code).digest();
+function digestOf(compiled: Uint8Array, code: Uint8Array): Buffer {
+  return createHash('sha256').update(compiled).update(code).digest();
 }
 
 /** Whether only the current user can write to the file or directory. Code cached by another user must never run. */

@@ -35,6 +35,13 @@ test('compiled code is cached for the next start, until its file changes', () =>
   expect(load()).toBe('42');
 });
 
+test('code that is installed while a process runs is not hidden by the cache that it writes at exit', () => {
+  const source = (answer: number): string => `exports.answer = () => ${answer};`.padEnd(200);
+  const upgrade = `require('node:fs').writeFileSync(__filename, ${JSON.stringify(source(42).trim())}.padEnd(200));`;
+  const { load } = prepare(`exports.answer = () => 41; ${upgrade}`.padEnd(200));
+  expect([load(), load()]).toEqual(['41', '42']);
+});
+
 test('compiled code of packages that are no longer used is removed', () => {
   const { folder, load } = prepare('exports.answer = () => 41;');
   mkdirSync(join(folder, 'kvorum'));
