@@ -32,6 +32,10 @@ export interface GatewayRoute {
   readonly hostHeader?: string;
   /** Whether a `Location` without a host, and the paths of cookies, are mapped to the client's paths. */
   readonly mapsPaths?: boolean;
+  /** See `RouteSettings.mapLocation`. */
+  readonly mapsLocation?: boolean;
+  /** Whether the route's path is `/*`. */
+  readonly isCatchAll?: boolean;
   /** Number of leading segments of a path that decide whether a request is admitted: 0 by default. */
   readonly authorizedSegments?: number;
   /** Whether the route's path contains a `~`. */

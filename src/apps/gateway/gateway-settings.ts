@@ -149,6 +149,11 @@ export interface RouteSettings extends FilterSettings {
    * default, because applications that honour `X-Forwarded-Prefix` do that themselves.
    */
   readonly mapPaths?: boolean;
+  /**
+   * Whether a `Location` is mapped back to the client's paths. By default it is, unless it has the request's host and
+   * another route than `/*` matches its path. `true` maps those too, and `false` maps none.
+   */
+  readonly mapLocation?: boolean;
   /** `Host` header of forwarded requests: by default, the service's `host` decides. */
   readonly hostHeader?: string;
   /** Whether `%2F`, `%5C` and `\` are allowed in the path: false by default. */

@@ -1,4 +1,4 @@
-import { fieldValue, isFieldValue, trimmedValue } from '../../../http/field-names.ts';
+import { headersOf, isFieldValue, trimmedValue } from '../../../http/field-names.ts';
 import type { GatewayRoute, GatewayService, HeaderRules } from '../gateway-route.ts';
 import { searchWithoutTokens } from '../guards/token-locations.ts';
 import type { ProxyContext } from '../proxy/proxy-context.ts';
@@ -79,7 +79,7 @@ function headerValue(
   { call, auth }: ProxyContext,
   source: ReturnType<typeof headerSource>,
 ): string {
-  const lower = name.toLowerCase();
   if (source === undefined) return '';
-  return (source === 'auth' ? fieldValue(auth?.fields ?? [], lower) : call.headers[lower]) ?? '';
+  const headers = source === 'auth' ? headersOf('', auth?.fields ?? []) : call.headers;
+  return headers[name.toLowerCase()] ?? '';
 }

@@ -48,6 +48,7 @@ export function describeRoute(
     strip: route.redirect === undefined ? strip : '',
     rewrite: rewrites.map(({ from, to, query }) => `${from} to ${to}${query && `?${query}`}`).join(', '),
     mapPaths: route.mapsPaths === true ? 'yes' : '',
+    mapLocation: route.mapsLocation === undefined ? '' : route.mapsLocation ? 'always' : 'never',
     hostHeader,
     allowEncodedSlashes: allowsEncodedSlashes ? 'yes' : '',
     keepSlashes: keepsSlashes ? 'yes' : '',

@@ -161,7 +161,15 @@ export class Delivery implements Forwarder<GatewayInstance> {
   #withPublicPaths(fields: Fields, instance: GatewayInstance): Fields {
     const [route, { service }] = [this.#route, this.upstream];
     if (!mayHavePaths(fields, route)) return fields;
-    return withPublicPaths(fields, { visit: this.#visit, route, service, instance, target: this.#target });
+    const { table } = this.#dependencies;
+    return withPublicPaths(fields, {
+      visit: this.#visit,
+      table,
+      route,
+      service,
+      instance,
+      target: this.#target,
+    });
   }
 
   #problemOf({ kind, result = 'broken', reason }: CallFailure): GatewayRefusal {

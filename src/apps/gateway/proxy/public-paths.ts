@@ -3,14 +3,16 @@
 import { fieldValue } from '../../../http/field-names.ts';
 import type { Fields } from '../../../http/message.ts';
 import { formatHostPort } from '../../../lib/text/format-host-port.ts';
-import type { GatewayInstance, GatewayRoute, GatewayService } from '../gateway-route.ts';
+import type { GatewayInstance, GatewayRoute, GatewayService, RouteTable } from '../gateway-route.ts';
 import { clientPathsOf, type ServiceTarget } from '../routes/path-rewrite.ts';
 import type { ProxyContext } from './proxy-context.ts';
+import { readTarget, RequestToRoute } from './request-target.ts';
 import { hostIn } from './response-headers.ts';
 
 /** How a request was forwarded. */
 export interface ForwardedPath {
   readonly visit: ProxyContext;
+  readonly table: Pick<RouteTable, 'find'>;
   readonly route: GatewayRoute;
   readonly service: GatewayService;
   readonly instance: GatewayInstance;
@@ -29,7 +31,8 @@ export function mayHavePaths(fields: Fields, { mapsPaths }: GatewayRoute): boole
 export function withPublicPaths(fields: Fields, forwarded: ForwardedPath): Fields {
   return fields.map((value, at) => {
     const name = at % 2 === 0 ? '' : fields[at - 1]?.toLowerCase();
-    if (name === 'location') return publicLocation(value, forwarded);
+    if (name === 'location')
+      return forwarded.route.mapsLocation === false ? value : publicLocation(value, forwarded);
     return name === 'set-cookie' && forwarded.route.mapsPaths === true
       ? publicCookie(value, forwarded)
       : value;
@@ -51,9 +54,24 @@ function publicLocation(location: string, forwarded: ForwardedPath): string {
       : isPublicHost || namesAny(route.hostHeader ?? service.hostHeader, hostIn(instance), address);
   const mapped = isMapped ? publicPath(path || '/', forwarded) : undefined;
   if (mapped === undefined) return location;
-  if (isPublicHost) return mapped === (path || '/') ? location : `${origin}${mapped}${rest}`;
+  if (isPublicHost) {
+    const isKept = mapped === (path || '/') || isForOtherRoute(`${path || '/'}${rest}`, forwarded);
+    return isKept ? location : `${origin}${mapped}${rest}`;
+  }
   // Clients may be unable to reach the instance. A path that starts with `//` or `/\` would name another host.
   return `${mapped.replace(/^[/\\\t]+/, '/')}${rest}`;
+}
+
+/** Whether the client reaches another route than this one or `/*` if it follows the redirect unchanged. */
+function isForOtherRoute(url: string, { visit, table, route }: ForwardedPath): boolean {
+  if (route.mapsLocation === true) return false;
+  const outerPrefix = visit.facts.forwardedPrefix.replace(/\/$/, '');
+  const [own = ''] = (url.startsWith(`${outerPrefix}/`) ? url.slice(outerPrefix.length) : url).split('#', 1);
+  const target = readTarget(own);
+  if (target.kind === 'bad') return false;
+  const { host, path, query, headers } = new RequestToRoute(visit.call, target);
+  const found = table.find({ method: 'GET', host, path, query, headers });
+  return found !== undefined && found.name !== route.name && found.isCatchAll !== true;
 }
 
 function publicCookie(cookie: string, forwarded: ForwardedPath): string {

@@ -43,6 +43,8 @@ export function compileRoute(
     ...(route.rewrite === undefined ? {} : { rewrites: compileRewrite(route) }),
     ...(route.hostHeader === undefined ? {} : { hostHeader: route.hostHeader }),
     ...(route.mapPaths === true ? { mapsPaths: true } : {}),
+    ...withoutUndefined({ mapsLocation: route.mapLocation }),
+    ...(isPrefix && path === '' ? { isCatchAll: true } : {}),
     authorizedSegments: isPrefix && filters?.forwardAuth === undefined ? segmentCount(path) : Infinity,
     ...(path.includes('~') ? { hasTilde: true } : {}),
     allowsEncodedSlashes: route.allowEncodedSlashes ?? false,

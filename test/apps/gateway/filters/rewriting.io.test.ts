@@ -148,6 +148,10 @@ async function startMapping(): Promise<{ readonly url: string; readonly instance
       { path: '/wiki/*', to: 'whole', strip: true, mapPaths: true },
       { path: '/u/*', to: 'whole', rewrite: [{ from: '/u/{id}', to: '/users/{id}' }] },
       { path: '/t/*', to: 'whole', rewrite: [{ from: '/t/{tenant}/*', to: '/*' }], mapPaths: true },
+      { path: '/always/*', to: 'whole', strip: true, mapLocation: true },
+      { path: '/never/*', to: 'whole', strip: true, mapLocation: false },
+      { path: '/posted', method: 'POST', to: 'whole' },
+      { path: '/*', to: 'whole' },
       { path: '/health', to: 'whole' },
       { path: '/files/*', to: 'whole' },
       { path: '/~ann/*', to: 'whole' },
@@ -183,6 +187,13 @@ test("a Location comes back under the public path, and with mapPaths so does a c
     ['/wiki/a', `${instance}/wiki/b`, '/wiki/b'],
     ['/u/1', 'http://a.example/users/2', 'http://a.example/u/2'],
     ['/files/a', 'http://a.example'],
+    ['/wiki/a', 'http://a.example/files/out?next=/b#c'],
+    ['/wiki/a', 'http://a.example/health#c'],
+    ['/wiki/a', 'http://a.example/posted', 'http://a.example/wiki/posted'],
+    ['/wiki/a', `${instance}/files/out`, '/wiki/files/out'],
+    ['/always/a', 'http://a.example/files/out', 'http://a.example/always/files/out'],
+    ['/never/a', 'http://a.example/b'],
+    ['/never/a', `${instance}/b`],
   ] as const)
     expect(await responseHeader(url, path, 'location', `x-location: ${location}\r\n`)).toBe(expected);
   for (const [path, cookie, expected = cookie] of [

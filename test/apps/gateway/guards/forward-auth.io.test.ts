@@ -54,6 +54,14 @@ function post(url: string, target: string, headers: string): Promise<string> {
     .untilClosed();
 }
 
+test('a derived header has all values of a repeated header', async () => {
+  const { url, served } = await start((_, response) =>
+    response.writeHead(200, { 'Remote-User': ['dev', 'ops'] }).end(),
+  );
+  await post(url, '/secret', '');
+  expect(served[0]?.headers['x-user']).toBe('dev, ops');
+});
+
 test('a 2xx admits the request with the listed headers, which no client can forge or remove', async () => {
   const { url, served } = await start(
     (_, response) =>

@@ -45,6 +45,8 @@ function contradictions(route: RouteSettings): readonly Finding[] {
     findings.push(['to', 'needs a service with a share above 0']);
   if (route.mapPaths === true && redirect !== undefined)
     findings.push(['mapPaths', 'cannot be combined with `redirect`']);
+  if (route.mapLocation !== undefined && redirect !== undefined)
+    findings.push(['mapLocation', 'cannot be combined with `redirect`']);
   if (strip === true && !path.endsWith('/*'))
     findings.push(['strip', 'needs a path that ends with `/*`: the prefix before it is stripped']);
   if (

@@ -120,6 +120,7 @@ const route = {
     description: 'a path such as `/v2/*`, or a list of rules with `from` and `to`',
   }),
   mapPaths: flag,
+  mapLocation: flag,
   hostHeader: form.hostHeader,
   allowEncodedSlashes: flag,
   keepSlashes: flag,
