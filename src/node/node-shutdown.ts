@@ -113,7 +113,7 @@ export class NodeShutdown {
       if (replica.leader !== self || !this.#hasSuccessor(replica)) return;
       const answer: { reply?: ReplicaReply } = {};
       void hub.requests
-        .ask((caller) => ({ kind: 'transfer', caller, to: undefined }))
+        .ask((caller) => ({ kind: 'transfer', caller, to: undefined, isForced: true }))
         .then((reply) => (answer.reply = reply));
       while (answer.reply === undefined && !this.isOver && this.#hasSuccessor(replica)) await pause();
       const { reply } = answer;

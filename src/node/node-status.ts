@@ -2,7 +2,7 @@ import { QUEUES } from '../core/machine/features/queue/queue-requests.ts';
 import { STORE_FULL_SHARE } from '../core/machine/framework/limits.ts';
 import type { FailedMigration } from '../core/machine/root/versions/machines-requests.ts';
 import { describeDivergence } from '../core/replica/audits/state-audit.ts';
-import type { RaftStatus, ReplicaStatus } from '../core/replica/shared/status.ts';
+import type { RaftStatus, ReplicaStatus, SnapshotRefusal } from '../core/replica/shared/status.ts';
 import type { Index, NodeId } from '../lib/base/flavor.ts';
 import { PROTOCOL_VERSION } from '../lib/base/version.ts';
 import { sizeText } from '../lib/text/size.ts';
@@ -102,6 +102,9 @@ const ALARMS = [
 /** Alarm threshold for queue messages, as a fraction of the storage that they may use. */
 const MESSAGES_ALARM = 0.8;
 
+/** Number of refusals of a snapshot that raises an alarm. A single one may be due to a damaged message. */
+const SNAPSHOT_REFUSALS_ALARM = 3;
+
 /** Maximum number of characters of a key in an alarm. */
 const KEY_SHOWN_MAX = 200;
 
@@ -120,8 +123,11 @@ function alarmsOf(replica: ReplicaStatus | undefined): readonly Alarm[] {
   // Only the leader reports these, since all nodes have the same ones.
   if (replica?.role === 'leader')
     for (const message of replica.timerFailures) alarms.push({ code: 'MACHINE_FAILED', message });
-  for (const { node, matchIndex } of replica?.stragglers ?? []) {
-    const message = `node ${node} is not catching up: its log ends at entry ${matchIndex}, the leader's at entry ${replica?.lastIndex}`;
+  for (const { node, behind } of replica?.stragglers ?? [])
+    alarms.push({ code: 'LEARNER_BEHIND', message: `node ${node} is not catching up: it ${behind}` });
+  const refusal = replica?.snapshotRefusal;
+  if (refusal !== undefined && refusal.count >= SNAPSHOT_REFUSALS_ALARM) {
+    const message = `node ${replica?.id} has refused the leader's snapshot ${refusal.count} times: ${refusal.reason}`;
     alarms.push({ code: 'LEARNER_BEHIND', message });
   }
   return [...alarms, ...(replica?.failedMigrations ?? []).map(migrationAlarm)];
@@ -181,8 +187,8 @@ const WARNINGS = [
 const WARNING_CLEARED_SHARE = 0.75;
 
 /**
- * Monitors a replica on every tick. Logs changes of role or leader, the repair of the log, and a store that is filling
- * up. Also detects that there has been no leader for a long time.
+ * Monitors a replica on every tick. Logs changes of role or leader, the repair of the log, refused snapshots, and a store
+ * that is filling up. Also detects that there has been no leader for a long time.
  */
 export class StatusMonitor {
   readonly #log: EventLog;
@@ -191,6 +197,8 @@ export class StatusMonitor {
   #leader: NodeId | undefined;
   #leaderlessTicks = 0;
   #damagedTo: Index | undefined;
+  /** Number of refusals of a snapshot at the last log line. */
+  #loggedRefusals = 0;
   /** Threshold of the last warning, as a fraction of `stateBytesMax`; 0 if there is no warning. */
   #warnedShare = 0;
 
@@ -199,8 +207,9 @@ export class StatusMonitor {
     this.#leaderlessTicksMax = leaderlessTicksMax;
   }
 
-  tick(status: RaftStatus, stateShare: number): void {
+  tick(status: RaftStatus, stateShare: number, refusal?: SnapshotRefusal): void {
     this.#logCapacity(stateShare);
+    this.#logRefusal(refusal);
     const { role, leader, term, lastIndex, commitIndex } = status;
     if (role !== this.#role || leader !== this.#leader) {
       this.#log.info('role', { role, term, leader, lastIndex, commitIndex });
@@ -212,6 +221,13 @@ export class StatusMonitor {
     }
     this.#damagedTo = status.damagedTo;
     this.#leaderlessTicks = leader === undefined ? this.#leaderlessTicks + 1 : 0;
+  }
+
+  /** Logs the first refusal, and then whenever the number has doubled, since a leader retries at once. */
+  #logRefusal(refusal: SnapshotRefusal | undefined): void {
+    if (refusal !== undefined && refusal.count < 2 * this.#loggedRefusals) return;
+    this.#loggedRefusals = refusal?.count ?? 0;
+    if (refusal !== undefined) this.#log.warn('snapshot refused', { ...refusal });
   }
 
   #logCapacity(stateShare: number): void {

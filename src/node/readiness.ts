@@ -3,8 +3,8 @@ import type { PendingPromotion } from './running-node.ts';
 
 /**
  * Readiness check: decides whether a node should get traffic. A node is not ready while it awaits promotion to voter,
- * or until it has caught up after a period without a leader. The reason: once this node is ready, an operator may stop
- * the next one.
+ * while it is far behind, or until it has caught up after a period without a leader. The reason: once this node is ready, an
+ * operator may stop the next one.
  */
 export class Readiness {
   readonly #readLatest: () => Promise<boolean>;
@@ -33,7 +33,8 @@ export class Readiness {
     if (status.damagedTo !== undefined) return `the log is being repaired up to entry ${status.damagedTo}`;
     if (status.role === 'leader')
       return status.serving ? undefined : 'the leader has not applied its first entry yet';
-    if (!this.#hasCaughtUp) return `this node is catching up: it has applied entry ${status.appliedIndex}`;
+    if (!this.#hasCaughtUp || status.isFarBehind)
+      return `this node is catching up: it has applied entry ${status.appliedIndex}`;
     return promotion === undefined ? undefined : 'this node is not a voter yet';
   }
 }

@@ -43,7 +43,7 @@ export class Ticker {
     if (core === undefined) return;
     core.loop.push({ kind: 'tick' });
     const status = core.replica.raftStatus();
-    this.#monitor.tick(status, core.replica.stateShare);
+    this.#monitor.tick(status, core.replica.stateShare, core.replica.snapshotRefusal);
     readiness.tick(status);
     if (this.#monitor.leaderless) hub.endWatches('NO_LEADER', 'this node knows no leader: try another one');
   }

@@ -155,7 +155,8 @@ function readReport(fields: FieldReader): MemberReport {
 
 function progressRow(progress: MemberProgress): FrameFields {
   const { state, matchIndex, recentlyActive, entriesBehind, bytesBehind, snapshotPercent } = progress;
-  return [state, matchIndex, recentlyActive, entriesBehind, bytesBehind, snapshotPercent ?? null];
+  const row = [state, matchIndex, recentlyActive, entriesBehind, bytesBehind, snapshotPercent ?? null];
+  return progress.caughtUp === undefined ? row : [...row, progress.caughtUp];
 }
 
 function readProgress(fields: FieldReader): MemberProgress {
@@ -166,5 +167,6 @@ function readProgress(fields: FieldReader): MemberProgress {
     entriesBehind: fields.integer('entriesBehind'),
     bytesBehind: fields.integer('bytesBehind'),
     snapshotPercent: fields.optionalInteger('snapshotPercent', 0, 100),
+    ...(!fields.isAtEnd && { caughtUp: fields.flag('caughtUp') }),
   };
 }

@@ -62,7 +62,10 @@ export interface MemberProgress {
   readonly matchIndex: number;
   /** Whether the member responded within the current or the previous election timeout. */
   readonly recentlyActive: boolean;
+  /** Number of the leader's entries that the member has not applied. Before 0.15, those that it has not stored. */
   readonly entriesBehind: number;
+  /** Whether the member has caught up, so that it can be promoted or take over. Absent if the leader runs 0.14 or earlier. */
+  readonly caughtUp?: boolean;
   /** Approximate size of the data that the member lacks: log entries, or the state if it needs a snapshot. */
   readonly bytesBehind: number;
   /** Percentage of the snapshot that has arrived; undefined while no snapshot is being sent. */

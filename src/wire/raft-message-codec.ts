@@ -36,6 +36,8 @@ export const MESSAGE_KINDS: Readonly<Record<Message['kind'], number>> = {
   overrun: 24,
   'space-request': 20,
   'wall-clock': 21,
+  'applied-request': 25,
+  'applied-report': 26,
 };
 
 const MESSAGE_KIND_OF: ReadonlyMap<unknown, Message['kind']> = new Map(
@@ -78,6 +80,8 @@ const PLAIN_FIELDS: {
   'read-index-request': { id: 'integer', lease: 'flag' },
   'read-index-response': { id: 'integer', index: 'optional-integer' },
   'timeout-now': {},
+  'applied-request': { index: 'integer' },
+  'applied-report': { index: 'integer' },
   'repair-request': { first: 'index', last: 'index' },
   'state-hash': { index: 'integer', hash: 'bytes' },
   memory: { bytes: 'integer', asks: 'flag' },

@@ -58,6 +58,8 @@ test('the kind numbers of all frames and entries are fixed', () => {
         "append-accepted": 6,
         "append-rejected": 7,
         "append-request": 5,
+        "applied-report": 26,
+        "applied-request": 25,
         "heartbeat-request": 8,
         "heartbeat-response": 9,
         "machines": 18,

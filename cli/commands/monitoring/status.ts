@@ -5,6 +5,7 @@ import {
   type ClusterState,
   type EvaluatedNode,
   hasFailed,
+  isCatchingUp,
   PROBLEMS,
 } from '../../../src/client/cluster/cluster-state.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
@@ -209,13 +210,18 @@ function recoverableNotes(counts: Readonly<Record<string, number>> = {}): readon
   return [`point-in-time restore: ${formatRecoverable({ from, to }, { isVerified })}`];
 }
 
-function noteOn({ endpoint, name = '', status, condition, error }: EvaluatedNode): readonly string[] {
+function noteOn({ endpoint, name = '', status, condition, member, error }: EvaluatedNode): readonly string[] {
   const problem = `it ${PROBLEMS[condition]}`;
   if (condition === 'unknown') return [`${endpoint}: ${error?.message}; no member has this address`];
   if (condition === 'out-of-reach') return [`${endpoint}: ${error?.message}; ${problem}`];
   if (status === undefined) return [`${endpoint}: ${error?.message}`];
   const alarms = status.alarms.map(({ code, message }) => `${message} (${code})`);
-  const all = condition === 'cut-off' ? [problem, ...alarms] : alarms;
+  const behind = `it is catching up, and ${plural(member?.progress?.entriesBehind ?? 0, 'entry', 'entries')} behind`;
+  const all = [
+    ...(condition === 'cut-off' ? [problem] : []),
+    ...(isCatchingUp(member ?? {}) ? [behind] : []),
+    ...alarms,
+  ];
   return all.map((text) => `node ${name.slice(1)}: ${text}`);
 }
 

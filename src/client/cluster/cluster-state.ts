@@ -77,6 +77,11 @@ export function hasFailed({ condition }: EvaluatedNode): boolean {
   return condition === 'silent' || condition === 'hanging' || condition === 'cut-off';
 }
 
+/** Whether the leader hears from a member, but has found that it has not caught up. */
+export function isCatchingUp({ progress }: Pick<Member, 'progress'>): boolean {
+  return progress?.recentlyActive === true && !(progress.caughtUp ?? progress.state === 'replicate');
+}
+
 export interface Leader {
   readonly id: NodeId;
   readonly term: number;

@@ -156,6 +156,7 @@ export function onHeartbeatRequest(state: RaftState, request: HeartbeatRequest):
   if (commitIndex > state.commitIndex) state.commitTo(commitIndex);
   if (state.isStateLost) requestSnapshot(state, request.from);
   respondToHeartbeat(state, request);
+  state.applying.heartbeatReceived(request.from);
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
 import type { Configuration } from './configuration.ts';
 import type { Entry, Position } from './entry.ts';
 import { holdsLease } from './read-index.ts';
-import type { RaftState } from './state.ts';
+import type { RaftState, Transfer } from './state.ts';
 
 /** Role of a node in the current term. */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
@@ -98,6 +98,12 @@ export class Inspection {
   matchOf(follower: NodeId): Index | undefined {
     const { part } = this.#state;
     return part.kind === 'leader' ? part.followers.get(follower)?.matchIndex : undefined;
+  }
+
+  /** The leadership transfer that this node has begun, if any. */
+  get transfer(): Readonly<Transfer> | undefined {
+    const { part } = this.#state;
+    return part.kind === 'leader' ? part.transfer : undefined;
   }
 
   /** Configuration in use: the newest in the log. */

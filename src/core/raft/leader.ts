@@ -1,5 +1,6 @@
 import { assert } from '../../lib/base/assert.ts';
 import type { Index } from '../../lib/base/flavor.ts';
+import { tickCatchUp } from './catch-up.ts';
 import { appendAsLeader } from './leader-entries.ts';
 import { Lease } from './lease.ts';
 import { bytesOf } from './log.ts';
@@ -32,6 +33,7 @@ export function becomeLeader(state: RaftState, { kind, votes }: Campaigning): vo
     lease: new Lease(config, state.clock.nowMs),
     heard: new Set(),
     heardBefore: new Set(votes.keys()),
+    appliedAtTicks: [state.applying.index],
     transfer: undefined,
     hasHandedOver: false,
     ticksSinceRemoval: 0,
@@ -64,6 +66,7 @@ export function tickLeader(state: RaftState, leading: Leading): void {
     leading.heard = new Set();
   }
   if (leading.ticksSinceHeartbeat >= state.config.heartbeatTicks) leading.isHeartbeatDue = true;
+  tickCatchUp(state, leading);
   tickRemoved(state, leading);
   tickTransfer(state, leading);
 }

@@ -138,12 +138,12 @@ export class Log {
   }
 
   /**
-   * Returns how many entries a follower that has caught up may lack: `entriesMax`, or fewer if the entries are large on
-   * average, as batches are.
+   * Returns by how many entries a follower may lag: `entriesMax`, or fewer if that many entries of average size exceed
+   * `bytesMax`, as batches do.
    */
-  lagLimit(entriesMax: number): number {
+  lagLimit(entriesMax: number, bytesMax: number = LAG_BYTES_MAX): number {
     if (this.#bytes === 0) return entriesMax;
-    return Math.min(entriesMax, Math.ceil((LAG_BYTES_MAX * this.length) / this.#bytes));
+    return Math.min(entriesMax, Math.ceil((bytesMax * this.length) / this.#bytes));
   }
 
   /** Returns the entries from `from` to `to`, both included, or only the first ones if a limit is reached. */

@@ -1,8 +1,8 @@
 import type { Index } from '../../lib/base/flavor.ts';
+import { isRecentlyActive, whyBehind } from './catch-up.ts';
 import { type Member, type MemberRole, roleOf } from './configuration.ts';
 import type { ProgressKind } from './progress.ts';
 import type { Leading, RaftState } from './state.ts';
-import { isRecentlyActive } from './transfer.ts';
 
 /** A member as this node sees it. Only the leader sets the optional fields, since only it knows the members' progress. */
 export interface RaftMemberStatus extends Member {
@@ -12,6 +12,21 @@ export interface RaftMemberStatus extends Member {
   readonly state?: ProgressKind;
   /** Whether the member responded within the last one or two election timeouts. */
   readonly recentlyActive?: boolean;
+  /** The last entry that a follower has reported as applied; absent if its release does not report that. */
+  readonly appliedIndex?: Index;
+  /** Why a follower has not caught up: see `whyBehind`. */
+  readonly behind?: string;
+}
+
+/** Whether the leader knows that this member has caught up. */
+export function hasCaughtUp({ matchIndex, behind }: RaftMemberStatus): boolean {
+  return matchIndex !== undefined && behind === undefined;
+}
+
+/** Returns how many entries of the leader's log a member has not applied; if it does not report that, not stored. */
+export function entriesBehind(member: RaftMemberStatus, lastIndex: Index): number {
+  const { matchIndex = 0, appliedIndex = matchIndex } = member;
+  return Math.max(0, lastIndex - appliedIndex);
 }
 
 /** Returns the status of every member, in ascending order of the ids. */
@@ -32,6 +47,13 @@ function progressOf(state: RaftState, leading: Leading, { id }: Member): Partial
   }
   const progress = leading.followers.get(id);
   if (progress === undefined) return {};
-  const { matchIndex, kind } = progress;
-  return { matchIndex, state: kind, recentlyActive: isRecentlyActive(leading, id) };
+  const { matchIndex, kind, appliedIndex } = progress;
+  const behind = whyBehind(state, leading, id);
+  return {
+    matchIndex,
+    state: kind,
+    recentlyActive: isRecentlyActive(leading, id),
+    ...(appliedIndex !== undefined && { appliedIndex }),
+    ...(behind !== undefined && { behind }),
+  };
 }

@@ -124,6 +124,18 @@ export interface TimeoutNow extends Envelope {
   readonly kind: 'timeout-now';
 }
 
+/** Leader to follower: apply the log up to `index` without delay, and then report (see catch-up.ts). */
+export interface AppliedRequest extends Envelope {
+  readonly kind: 'applied-request';
+  readonly index: Index;
+}
+
+/** Follower to leader: my state machines have applied the log up to `index`. */
+export interface AppliedReport extends Envelope {
+  readonly kind: 'applied-report';
+  readonly index: Index;
+}
+
 /** Hash of the sender's state as of the entry at `index`. The replica handles this message; the Raft core ignores it. */
 export interface StateHashMessage extends Envelope {
   readonly kind: 'state-hash';
@@ -254,6 +266,8 @@ export type Message =
   | ReadIndexRequest
   | ReadIndexResponse
   | TimeoutNow
+  | AppliedRequest
+  | AppliedReport
   | RepairRequest
   | StateHashMessage
   | MachinesMessage

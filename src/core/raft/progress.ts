@@ -47,6 +47,10 @@ export class Progress {
   nudge = false;
   /** Newest ReadIndex round that this follower has confirmed. */
   readRound = 0;
+  /** The last entry that the follower has reported as applied; undefined if its release does not report that. */
+  appliedIndex: Index | undefined;
+  /** Whether the follower has more entries to apply than `RaftConfig.unappliedEntriesMax`, and so gets no further ones. */
+  isBacklogFull = false;
 
   constructor(nextIndex: Index, windowMax: number) {
     this.#nextIndex = nextIndex;
@@ -76,7 +80,7 @@ export class Progress {
       case 'probe':
         return this.#probing;
       case 'replicate':
-        return this.#inflight.length >= this.#windowMax;
+        return this.#inflight.length >= this.#windowMax || this.isBacklogFull;
       case 'snapshot':
         return true;
     }

@@ -49,8 +49,15 @@ export interface RaftConfig {
   readonly pendingReadsMax: number;
   /** Read timeout in ticks: a follower or learner aborts a read if the leader has not responded within this time. */
   readonly readTicksMax: number;
-  /** A learner that lacks more entries than this, or more than about 16 MiB, is not promoted (thesis, section 4.2.1). */
+  /**
+   * A member that lacks more entries than this, or more than about 16 MiB, has not caught up. It is neither promoted (thesis,
+   * section 4.2.1) nor asked to lead.
+   */
   readonly promoteLagEntriesMax: number;
+  /** Backpressure: a follower gets no further entries while it has stored more than this many that it has not applied. */
+  readonly unappliedEntriesMax: number;
+  /** Like `unappliedEntriesMax`, for the approximate size of those entries in bytes. */
+  readonly unappliedBytesMax: number;
   /**
    * Disk stall timeout: the disk counts as stalled if a write is in progress and none completes for this many ticks.
    * A stalled leader transfers its leadership, and any other stalled node does not campaign. 0 disables the check.
@@ -86,4 +93,6 @@ export const RAFT_LIMITS: RaftLimits = {
   pendingReadsMax: 65_536,
   readTicksMax: 150,
   promoteLagEntriesMax: 1_000,
+  unappliedEntriesMax: 262_144,
+  unappliedBytesMax: 256 * MIB,
 };

@@ -1,7 +1,9 @@
 import { assert } from '../../lib/base/assert.ts';
 import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
 import type { Random } from '../../lib/base/random.ts';
+import type { AppliedReports } from './applied-reports.ts';
 import { campaign, onCandidateWritten } from './candidate.ts';
+import { renewApplied } from './catch-up.ts';
 import { type Configuration, type ConfigurationChange, isJoint } from './configuration.ts';
 import { type Contradiction, contradictionOf } from './contradiction.ts';
 import type { Entry, HardState, Position } from './entry.ts';
@@ -28,7 +30,7 @@ import { tickRepair } from './repair.ts';
 import { hasCommitNotice, reachedByFollowers } from './replication.ts';
 import { RaftState } from './state.ts';
 import { step } from './step.ts';
-import { type TransferResult, transferLeadership } from './transfer.ts';
+import { type TransferOptions, type TransferResult, transferLeadership } from './transfer.ts';
 
 /** Log and state that a node found on its disk. */
 export interface RestoredLog {
@@ -69,6 +71,7 @@ export type Proposed =
  * - entry.ts and message.ts: the vocabulary.
  * - step.ts, follower.ts, candidate.ts, leader.ts, leader-entries.ts, replication.ts and read-index.ts: the rules.
  * - configuration.ts, reconfiguration.ts and transfer.ts: membership changes and leadership transfer.
+ * - catch-up.ts and applied-reports.ts: when a follower has caught up.
  * - membership.ts, quorum.ts, progress.ts and read-rounds.ts: how responses are counted.
  * - log.ts, log-writer.ts and outbox.ts: what is in memory, what is on disk, and what may be sent.
  */
@@ -112,11 +115,6 @@ export class Raft {
 
   get lastIndex(): Index {
     return this.#state.log.lastIndex;
-  }
-
-  /** See `Log.lagLimit`. */
-  lagLimit(entriesMax: number): number {
-    return this.#state.log.lagLimit(entriesMax);
   }
 
   /** Number of entries that are not compacted. */
@@ -200,6 +198,7 @@ export class Raft {
     const state = this.#state;
     state.clock.tick();
     state.watchDisk();
+    state.applying.tick();
     state.abortedReads.push(...state.forwardedReads.tick());
     if (state.part.kind === 'leader') {
       tickLeader(state, state.part);
@@ -251,10 +250,10 @@ export class Raft {
     if (part.kind === 'leader') recordConfiguration(this.#state, part);
   }
 
-  /** Starts a leadership transfer, to the most up-to-date voter if `to` is undefined. */
-  transferLeadership(to?: NodeId): TransferResult {
+  /** Starts a leadership transfer, to the voter that has applied most if `to` is undefined. */
+  transferLeadership(to?: NodeId, options: TransferOptions = {}): TransferResult {
     const { part } = this.#state;
-    return part.kind === 'leader' ? transferLeadership(this.#state, part, to) : notLeader();
+    return part.kind === 'leader' ? transferLeadership(this.#state, part, to, options) : notLeader();
   }
 
   /**
@@ -328,6 +327,20 @@ export class Raft {
   /** Reports that the connection to a peer broke. */
   peerLost(peer: NodeId): void {
     onPeerLost(this.#state, peer);
+    renewApplied(this.#state, peer);
+  }
+
+  /** Reports that a peer has connected, and whether it and this node exchange `AppliedReports`. */
+  peerStarted(peer: NodeId, { reportsApplied }: { readonly reportsApplied: boolean }): void {
+    const { peers } = this.#state.applying;
+    if (reportsApplied) peers.add(peer);
+    else peers.delete(peer);
+    renewApplied(this.#state, peer);
+  }
+
+  /** How far the caller has applied the log. The caller must report that to `applied` after each turn. */
+  get applying(): Pick<AppliedReports, 'applied' | 'isRequested' | 'isFarBehind'> {
+    return this.#state.applying;
   }
 
   /** Campaigns now, without waiting for the election timeout. */

@@ -1,4 +1,5 @@
 import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
+import { renewApplied, isRecentlyActive, whyBehind } from './catch-up.ts';
 import { encodeConfiguration } from './configuration-codec.ts';
 import {
   applyChange,
@@ -12,7 +13,7 @@ import { appendAsLeader, hasCommittedInCurrentTerm } from './leader-entries.ts';
 import { Membership } from './membership.ts';
 import { Progress } from './progress.ts';
 import type { Leading, RaftState } from './state.ts';
-import { handOver, isRecentlyActive } from './transfer.ts';
+import { handOver } from './transfer.ts';
 
 /**
  * Membership changes on the leader, with joint consensus (thesis, chapter 4).
@@ -47,7 +48,7 @@ export function changeMembers(state: RaftState, leading: Leading, change: Config
   for (const step of change.changes) {
     if (step.kind !== 'promote') continue;
     const behind = whyBehind(state, leading, step.id);
-    if (behind !== undefined) return refused('LEARNER_BEHIND', behind);
+    if (behind !== undefined) return refused('LEARNER_BEHIND', `learner ${step.id} ${behind}`);
   }
   if (!isQuorumResponsive(state, leading, configuration, next)) {
     const message = `of the voters ${next.voters.join(', ')} no majority has responded recently`;
@@ -91,6 +92,7 @@ export function trackMembers(state: RaftState, leading: Leading): void {
   for (const id of state.membership.peersOf(state.id)) {
     if (leading.followers.has(id)) continue;
     leading.followers.set(id, new Progress(state.log.lastIndex + 1, state.config.inflightAppendsMax));
+    renewApplied(state, id);
   }
 }
 
@@ -123,14 +125,6 @@ function whyBusy(state: RaftState, leading: Leading): string | undefined {
   if (!hasCommittedInCurrentTerm(state)) return 'the leader has not committed an entry of its own term yet';
   if (!state.isConfigurationCommitted) return 'another change of the members is under way';
   return undefined;
-}
-
-function whyBehind(state: RaftState, leading: Leading, id: NodeId): string | undefined {
-  const lag = state.log.lastIndex - (leading.followers.get(id)?.matchIndex ?? 0);
-  if (!isRecentlyActive(leading, id)) return `learner ${id} has not responded recently`;
-  const lagMax = state.log.lagLimit(state.config.promoteLagEntriesMax);
-  if (lag <= lagMax) return undefined;
-  return `learner ${id} lacks ${lag} entries; it is promoted with at most ${lagMax}`;
 }
 
 /** Whether a majority of the voters in `after` has responded recently. Always true if the voters do not change. */

@@ -30,7 +30,9 @@ export function isAppendDue(state: RaftState, leading: Leading, id: NodeId, prog
   if (progress.kind === 'probe' || progress.nudge) return true;
   const { lastIndex } = state.log;
   if (progress.nextIndex <= lastIndex && progress.skippedTo < lastIndex) return true;
-  return (leading.isCommitNoticeDue || !state.config.holdsCommitNotice) && lacksCommitNotice(state, progress);
+  const isAwaited = leading.transfer?.to === id && state.applying.peers.has(id);
+  const isNoticeDue = leading.isCommitNoticeDue || isAwaited || !state.config.holdsCommitNotice;
+  return isNoticeDue && lacksCommitNotice(state, progress);
 }
 
 /** Whether some follower has not yet been sent the newest commit index or entries, and could be sent them now. */

@@ -1,6 +1,7 @@
 import { assert } from '../../lib/base/assert.ts';
 import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
 import type { Random } from '../../lib/base/random.ts';
+import { AppliedReports } from './applied-reports.ts';
 import type { Configuration } from './configuration.ts';
 import { Configurations, type IndexedConfiguration } from './configurations.ts';
 import type { Entry, HardState, Position } from './entry.ts';
@@ -36,6 +37,8 @@ export interface Transfer {
   readonly to: NodeId;
   /** Ticks until the transfer times out and this leader accepts proposals again. */
   ticksLeft: number;
+  /** See `TransferOptions.isForced`. */
+  readonly isForced: boolean;
   /** Whether `timeout-now` has already been sent to the target. */
   isTold: boolean;
 }
@@ -51,6 +54,8 @@ export interface Leading {
   heard: Set<NodeId>;
   /** Nodes that responded between the last two quorum checks. Initially, the nodes that responded in the election. */
   heardBefore: ReadonlySet<NodeId>;
+  /** This node's applied index at each recent tick, oldest first: see catch-up.ts. */
+  readonly appliedAtTicks: Index[];
   /** Leadership transfer in progress, during which no proposals are accepted. */
   transfer: Transfer | undefined;
   /** Whether another node was asked to campaign. That node may then become leader at any time until the term ends. */
@@ -104,6 +109,7 @@ export class RaftState {
   readonly clock: Clock;
   readonly voteLock: VoteLock;
   readonly forwardedReads: ForwardedReads;
+  readonly applying: AppliedReports;
 
   part: RoleState = { kind: 'follower', leader: undefined };
   /** Index up to which entries never change (Raft paper, section 5.3). */
@@ -170,6 +176,7 @@ export class RaftState {
       firstId: () => random.integer(1, 2 ** 31),
     });
     this.appliedIndex = restored.appliedIndex;
+    this.applying = new AppliedReports(this, restored.appliedIndex);
     this.isStateLost = restored.appliedIndex < restored.log.base.index;
     this.commitIndex = Math.max(restored.log.base.index, restored.appliedIndex);
     assert(this.commitIndex <= this.log.lastIndex, 'the state reflects no more than the log holds');

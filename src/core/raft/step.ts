@@ -1,5 +1,6 @@
 import { unreachable } from '../../lib/base/assert.ts';
 import { onPreVoteResponse, onTimeoutNow, onVoteResponse } from './candidate.ts';
+import { onAppliedReport } from './catch-up.ts';
 import {
   isLeaderAlive,
   onAppendRequest,
@@ -11,6 +12,7 @@ import {
 import type {
   AppendAccepted,
   AppendRejected,
+  AppliedReport,
   HeartbeatResponse,
   Message,
   PreVoteResponse,
@@ -147,6 +149,9 @@ function handle(state: RaftState, message: TermMessage): void {
     case 'timeout-now':
       onTimeoutNow(state);
       return;
+    case 'applied-request':
+      state.applying.requested(message);
+      return;
     case 'pre-vote-response':
     case 'vote-response':
       onVote(state, message);
@@ -163,7 +168,12 @@ function onVote(state: RaftState, message: PreVoteResponse | VoteResponse): void
   else onVoteResponse(state, part, message);
 }
 
-type FollowerResponse = AppendAccepted | AppendRejected | HeartbeatResponse | SnapshotResponse;
+type FollowerResponse =
+  | AppendAccepted
+  | AppendRejected
+  | HeartbeatResponse
+  | SnapshotResponse
+  | AppliedReport;
 
 function onFollowerResponse(state: RaftState, message: FollowerResponse): void {
   const { part } = state;
@@ -181,6 +191,9 @@ function onFollowerResponse(state: RaftState, message: FollowerResponse): void {
       return;
     case 'snapshot-response':
       state.snapshotResponses.push(message);
+      return;
+    case 'applied-report':
+      onAppliedReport(state, part, message);
       return;
     default:
       unreachable(message);

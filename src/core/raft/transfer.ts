@@ -1,6 +1,7 @@
 import { assert, present } from '../../lib/base/assert.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import type { Leading, RaftState } from './state.ts';
+import { isRecentlyActive, requestApplied, whyBehind } from './catch-up.ts';
+import type { Leading, RaftState, Transfer } from './state.ts';
 
 /**
  * Leadership transfer (thesis, section 3.10). The leader stops accepting proposals, brings one voter (the target) up to
@@ -8,9 +9,11 @@ import type { Leading, RaftState } from './state.ts';
  * one round of votes. Its vote requests have the `transfer` flag, so voters accept them even though the leader is alive or
  * holds a lease.
  *
- * If the transfer takes longer than an election timeout, the old leader continues.
+ * The target must have caught up, and gets `timeout-now` only once it has applied the whole log, so that it can serve at
+ * once. If that takes longer than an election timeout, the old leader continues.
  *
- * Users can request a transfer. A leader starts one automatically if it is no longer a voter, or if its disk is stalled.
+ * A leader that cannot continue forces the transfer, and does not wait for the target to apply anything. It does so if it is
+ * no longer a voter, or if its disk is stalled.
  */
 
 /** Why a transfer of leadership is refused. */
@@ -24,10 +27,26 @@ export type TransferRefusal =
 /** Result of `Raft.transferLeadership`. */
 export type TransferResult =
   | { readonly kind: 'accepted'; readonly to: NodeId }
-  | { readonly kind: 'refused'; readonly code: TransferRefusal; readonly message: string };
+  | {
+      readonly kind: 'refused';
+      readonly code: TransferRefusal;
+      readonly message: string;
+      /** Whether the target only has to catch up. */
+      readonly isBehind?: true;
+    };
 
-/** Begins a transfer, to the most up-to-date voter if `named` is undefined. */
-export function transferLeadership(state: RaftState, leading: Leading, named?: NodeId): TransferResult {
+export interface TransferOptions {
+  /** Whether this node cannot continue to lead, so that a target that has not caught up is better than none. */
+  readonly isForced?: boolean | undefined;
+}
+
+/** Begins a transfer, to the voter that has applied most if `named` is undefined. */
+export function transferLeadership(
+  state: RaftState,
+  leading: Leading,
+  named: NodeId | undefined,
+  { isForced = false }: TransferOptions,
+): TransferResult {
   const { transfer } = leading;
   if (transfer !== undefined && (named === undefined || named === transfer.to)) {
     return { kind: 'accepted', to: transfer.to };
@@ -42,13 +61,13 @@ export function transferLeadership(state: RaftState, leading: Leading, named?: N
   if (!isRecentlyActive(leading, to)) {
     return refused('TRANSFER_FAILED', `node ${to} has not responded recently, so it cannot take over`);
   }
-  begin(state, leading, to);
+  const behind = awaitsApplied(state, { to, isForced }) ? whyBehind(state, leading, to) : undefined;
+  if (behind !== undefined) {
+    const message = `node ${to} has not caught up: it ${behind}`;
+    return { kind: 'refused', code: 'TRANSFER_FAILED', message, isBehind: true };
+  }
+  begin(state, leading, { to, isForced });
   return { kind: 'accepted', to };
-}
-
-/** Whether the node responded within the last one or two election timeouts. */
-export function isRecentlyActive({ heard, heardBefore }: Leading, id: NodeId): boolean {
-  return heard.has(id) || heardBefore.has(id);
 }
 
 /**
@@ -59,8 +78,11 @@ export function isRecentlyActive({ heard, heardBefore }: Leading, id: NodeId): b
 export function isTimeoutNowDue(state: RaftState, { transfer, followers }: Leading): boolean {
   if (transfer === undefined || transfer.isTold) return false;
   const { lastIndex } = state.log;
-  if (!isSuccessor(state, transfer.to) || followers.get(transfer.to)?.matchIndex !== lastIndex) return false;
-  return state.isDiskStalled || (state.commitIndex === lastIndex && state.appliedIndex === lastIndex);
+  const target = followers.get(transfer.to);
+  if (!isSuccessor(state, transfer.to) || target?.matchIndex !== lastIndex) return false;
+  if (state.isDiskStalled) return true;
+  if (awaitsApplied(state, transfer) && (target.appliedIndex ?? 0) < lastIndex) return false;
+  return state.commitIndex === lastIndex && state.appliedIndex === lastIndex;
 }
 
 /** Sends `timeout-now` to the target, if it is due. */
@@ -84,7 +106,7 @@ export function tickTransfer(state: RaftState, leading: Leading): void {
     return;
   }
   transfer.ticksLeft -= 1;
-  if (transfer.ticksLeft > 0 && isSuccessor(state, transfer.to)) return;
+  if (transfer.ticksLeft > 0 && isSuccessor(state, transfer.to)) return requestWholeLog(state, transfer);
   leading.transfer = undefined;
   if (mustStepDown(state)) state.follow(undefined);
 }
@@ -93,7 +115,7 @@ export function tickTransfer(state: RaftState, leading: Leading): void {
 export function handOver(state: RaftState, leading: Leading): void {
   if (leading.transfer !== undefined) return;
   const to = bestSuccessor(state, leading);
-  if (to !== undefined) begin(state, leading, to);
+  if (to !== undefined) begin(state, leading, { to, isForced: true });
   else if (!state.membership.isVoter(state.id)) state.follow(undefined);
 }
 
@@ -103,12 +125,28 @@ function mustStepDown(state: RaftState): boolean {
   return isOut || state.isDiskStalled;
 }
 
-function begin(state: RaftState, leading: Leading, to: NodeId): void {
+function begin(
+  state: RaftState,
+  leading: Leading,
+  { to, isForced }: Pick<Transfer, 'to' | 'isForced'>,
+): void {
   assert(leading.transfer === undefined, 'one transfer at a time');
-  leading.transfer = { to, ticksLeft: state.config.electionTicksMin, isTold: false };
+  leading.transfer = { to, isForced, ticksLeft: state.config.electionTicksMin, isTold: false };
+  requestWholeLog(state, leading.transfer);
   // Stop withholding entries from the target (thrifty replication): it needs the whole log, and during a transfer no
   // new entries are appended that would trigger sending the withheld ones.
   present(leading.followers.get(to), 'a successor is followed').skippedTo = 0;
+}
+
+/** Asks the target to apply the whole log. Each tick repeats this, since the request or the report may be lost. */
+function requestWholeLog(state: RaftState, transfer: Transfer): void {
+  if (awaitsApplied(state, transfer) && !transfer.isTold)
+    requestApplied(state, transfer.to, state.log.lastIndex);
+}
+
+/** Whether a transfer depends on what its target has applied. A target of an earlier release does not report that. */
+function awaitsApplied(state: RaftState, { to, isForced }: Pick<Transfer, 'to' | 'isForced'>): boolean {
+  return !isForced && state.applying.peers.has(to);
 }
 
 /** Whether the node may take over as leader: it is another voter, and remains a voter after any joint phase. */
@@ -116,16 +154,13 @@ function isSuccessor(state: RaftState, id: NodeId): boolean {
   return id !== state.id && state.membership.configuration.voters.includes(id);
 }
 
-/** Returns the successor that lacks the fewest entries, among those that responded recently. */
+/** Returns the successor that has applied most, and then stored most, among those that responded recently. */
 function bestSuccessor(state: RaftState, leading: Leading): NodeId | undefined {
-  let best: NodeId | undefined;
-  let bestMatch = -1;
-  for (const [id, { matchIndex }] of leading.followers) {
-    if (!isSuccessor(state, id) || !isRecentlyActive(leading, id) || matchIndex <= bestMatch) continue;
-    best = id;
-    bestMatch = matchIndex;
-  }
-  return best;
+  const [best] = [...leading.followers]
+    .filter(([id]) => isSuccessor(state, id) && isRecentlyActive(leading, id))
+    .map(([id, { matchIndex, appliedIndex = matchIndex }]) => ({ id, matchIndex, appliedIndex }))
+    .sort((one, other) => other.appliedIndex - one.appliedIndex || other.matchIndex - one.matchIndex);
+  return best?.id;
 }
 
 function refused(code: TransferRefusal, message: string): TransferResult {

@@ -53,6 +53,8 @@ export interface Journal {
   undo: SpaceChange[] | undefined;
   /** Size limits for each record that is put until the savepoint ends; undefined if there are no limits. */
   limits: ValueLimits | undefined;
+  /** Whether packed values are read as before cluster version 15: see `dropByteOrderMarks`. */
+  dropsByteOrderMarks: boolean;
   readonly pieces: RecordChunks;
   /** Packs values, that is, encodes them to bytes. If undefined, all values are held decoded. */
   readonly packer: RecordPacker | undefined;

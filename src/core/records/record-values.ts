@@ -1,5 +1,6 @@
 import { allOf, type ByteRange, copyOf, lengthOf } from '../../lib/base/byte-range.ts';
 import { firstItems } from '../../lib/base/first-items.ts';
+import { dropByteOrderMarks } from './drop-byte-order-marks.ts';
 import { PACKED_BYTES_MAX } from './record-arena.ts';
 import type { RecordChunks } from './record-chunks.ts';
 import type { HeldValue } from './record-journal.ts';
@@ -39,6 +40,10 @@ export class RecordValues {
 
   /** Returns a row's value, and caches the decoded value because the caller may read it again soon. */
   get(row: Row): unknown {
+    return this.#asRead(row, this.#get(row));
+  }
+
+  #get(row: Row): unknown {
     const value = this.#table.valueOf(row);
     if (value !== undefined) {
       this.#table.mark(row, RECENTLY_READ);
@@ -57,15 +62,23 @@ export class RecordValues {
   /** Returns a value without affecting the cache of decoded values. */
   read(row: Row): unknown {
     const value = this.#table.valueOf(row);
-    if (value !== undefined) return opened(value);
-    return this.#table.isThere(row) ? this.#packer?.value(this.#table.pieceOf(row)) : undefined;
+    if (value !== undefined) return this.#asRead(row, opened(value));
+    if (!this.#table.isThere(row)) return undefined;
+    return this.#asRead(row, this.#packer?.value(this.#table.pieceOf(row)));
   }
 
   /** Like `read`, for the first items of an array. Byte arrays among them are valid until a value is packed or released. */
   head(row: Row, itemsMax: number): readonly unknown[] | undefined {
     const value = this.#table.valueOf(row);
-    if (value !== undefined) return firstItems(opened(value), itemsMax);
-    return this.#table.isThere(row) ? this.#packer?.head(this.#table.pieceOf(row), itemsMax) : undefined;
+    if (value !== undefined) return this.#asRead(row, firstItems(opened(value), itemsMax));
+    if (!this.#table.isThere(row)) return undefined;
+    return this.#asRead(row, this.#packer?.head(this.#table.pieceOf(row), itemsMax));
+  }
+
+  /** See `Journal.dropsByteOrderMarks`. A value that is held decoded has kept its marks in every release. */
+  #asRead<Value>(row: Row, value: Value): Value {
+    if (!this.#journal.dropsByteOrderMarks || this.peekPacked(row) === undefined) return value;
+    return dropByteOrderMarks(value);
   }
 
   /** Returns the content of a row. Its chunk stays valid until it is released. */

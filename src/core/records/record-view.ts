@@ -3,6 +3,9 @@ import type { CountedRecords, RecordRangeOptions, ReadRecords, RecordEntry } fro
 import type { SpaceView } from './space-view.ts';
 import { rangeOverSpaces, type ReadSpaces, sizeOfAll, spacesWithin, split } from './spaces.ts';
 
+/** A record with its value in the codec's encoding, and the size at which the tree counts that value. */
+export type SizedRecord = readonly [key: string, encoded: Uint8Array, bytes: number];
+
 /** An immutable snapshot of a tree. It is cheap to create, and stays the same until it is closed. */
 export class RecordView implements ReadRecords, ReadSpaces {
   readonly #spaces: ReadonlyMap<string, SpaceView>;
@@ -29,10 +32,10 @@ export class RecordView implements ReadRecords, ReadSpaces {
   }
 
   /** Returns the records from the key `from` on, with values in the codec's encoding. */
-  *encoded(from: string, codec: Codec): Generator<RecordEntry<Uint8Array>, void, undefined> {
+  *encoded(from: string, codec: Codec): Generator<SizedRecord, void, undefined> {
     for (const { name, first } of spacesWithin(this.#spaces, from)) {
       const records = this.#spaces.get(name)?.encoded(first, codec) ?? [];
-      for (const [key, encoded] of records) yield [`${name}/${key}`, encoded];
+      for (const [key, [encoded, bytes]] of records) yield [`${name}/${key}`, encoded, bytes];
     }
   }
 

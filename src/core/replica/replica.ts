@@ -1,6 +1,7 @@
 import { unreachable } from '../../lib/base/assert.ts';
 import type { Digest } from '../../lib/base/digest.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
+import { SINCE } from '../../lib/base/version.ts';
 import { NO_STAGES, type StageClock } from '../../lib/metrics/stages.ts';
 import { readRootState } from '../machine/framework/root-records.ts';
 import type { ChangeObserver } from '../machine/root/applied-change.ts';
@@ -32,7 +33,7 @@ import type { Contradicted, Output, ReplicaReply, StateWrite } from './shared/ou
 import { Permissions } from './shared/permissions.ts';
 import { NO_TIMER, type QueryTimer } from './shared/query-timer.ts';
 import { lastRestored, type Restored, restoredLog } from './shared/restored.ts';
-import type { MemberStatus, RaftStatus, ReplicaStatus } from './shared/status.ts';
+import type { MemberStatus, RaftStatus, ReplicaStatus, SnapshotRefusal } from './shared/status.ts';
 import { receivedBytesMax, SnapshotReceiver } from './snapshots/snapshot-receiver.ts';
 import { SnapshotTraffic, type SnapshotHost } from './snapshots/snapshot-traffic.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
@@ -83,7 +84,7 @@ export class Replica {
   readonly #disk: Persistence;
   readonly #history: HistorySource;
   readonly #applyThrottle: ApplyThrottle;
-  readonly #stragglers: Stragglers;
+  readonly #stragglers: Stragglers = new Stragglers();
   readonly permissions: Permissions = new Permissions();
   readonly #state: AppliedState;
   readonly #overruns: Overruns | undefined;
@@ -109,7 +110,9 @@ export class Replica {
     this.#proposals = new Proposals({ ...context, maintenance });
     this.#reads = new Reads(config, raft, this.permissions, queryTimer);
     this.#watches = new WatchHub(config, root.builtIn);
-    this.#snapshots = new Snapshots(config, codec, digest);
+    this.#snapshots = new Snapshots(config, codec, digest, (id) =>
+      maintenance.versions.isShared(id, SINCE.snapshotSizes),
+    );
     const packing = { codec, openRecordsMax: config.stateOpenRecordsMax };
     this.#receiver = new SnapshotReceiver({ packing, digest, bytesMax: receivedBytesMax(config) });
     this.#traffic = new SnapshotTraffic(raft, this.#snapshots, this.#receiver);
@@ -142,7 +145,6 @@ export class Replica {
     this.#overruns = root.timed && new Overruns(root.timed, { ...applying, ...restart });
     this.#history = historySource(tree, this.permissions);
     this.#applyThrottle = new ApplyThrottle({ ...applying, timed: this.#overruns?.apply });
-    this.#stragglers = new Stragglers(() => this.#raft.lagLimit(config.logEntriesKept));
   }
 
   /**
@@ -174,6 +176,7 @@ export class Replica {
     const revision = (): number => readRootState(this.#state.tree).revision;
     this.#replies.push(...this.#changes.takeTransferred(revision, this.#state.applied.index));
     this.#discardStateForSnapshot();
+    this.#raft.applying.applied(this.#state.applied.index);
     return this.#output(ready);
   }
 
@@ -231,6 +234,8 @@ export class Replica {
       stateLimit: { bytes: this.#maintenance.stateLimit.bytes, member: this.#maintenance.stateLimit.member },
       serving: this.#leadership.isServing,
       receiving: this.#receiver.progress,
+      snapshotRefusal: this.snapshotRefusal,
+      isFarBehind: this.#raft.applying.isFarBehind,
       members: this.#members,
       stragglers: this.#stragglers.found,
       ...this.raftStatus(),
@@ -240,6 +245,10 @@ export class Replica {
   /** Fraction of `stateBytesMax` that the records use, excluding the event history. Above 1, the store is full. */
   get stateShare(): number {
     return this.#maintenance.spaceReclaimer.share(this.#state.tree);
+  }
+
+  get snapshotRefusal(): SnapshotRefusal | undefined {
+    return this.#receiver.refusal;
   }
 
   /** The part of the status that Raft knows. It costs less than `status`. */
@@ -324,7 +333,7 @@ export class Replica {
           this.#changes.change(input.caller, input.kind === 'leave-joint' ? undefined : input.change),
         );
       case 'transfer':
-        return this.#replyNow(this.#changes.transfer(input.caller, input.to));
+        return this.#replyNow(this.#changes.transfer(input));
       case 'skip':
         return this.#replyNow(
           this.#overruns === undefined ? nothingToSkip(input) : this.#overruns.vote.take(input),
@@ -385,7 +394,7 @@ export class Replica {
     this.#proposals.tick();
     this.#send.push(...this.#maintenance.tick(this.#state.tree), ...(this.#overruns?.vote.tick() ?? []));
     this.#raft.tick();
-    this.#changes.tick();
+    this.#replies.push(...this.#changes.tick());
     this.#leadership.tick();
     this.#disk.tick();
     if (this.#maintenance.audits.divergences.length > 0) this.#disk.logCompactor.preventReplay();

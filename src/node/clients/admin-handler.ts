@@ -3,12 +3,14 @@ import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { AuthCommand, AuthResult } from '../../core/machine/store/auth/auth-types.ts';
 import type { SessionsCommand, SessionsResult } from '../../core/machine/store/sessions/sessions.ts';
 import type { Configuration, MemberChange } from '../../core/raft/configuration.ts';
+import { entriesBehind, hasCaughtUp } from '../../core/raft/member-status.ts';
 import type { CallerId, Input } from '../../core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../core/replica/shared/output.ts';
 import type { MemberStatus, ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { unreachable } from '../../lib/base/assert.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
+import { FIRST_VERSION, SINCE } from '../../lib/base/version.ts';
 import type {
   AdminFrame,
   JoinFrame,
@@ -70,7 +72,7 @@ export class AdminHandler {
   ): Promise<ServerFrame> {
     switch (frame.kind) {
       case 'member-list':
-        return this.#list(frame.request);
+        return this.#list(frame.request, protocol);
       case 'member-change':
         return this.#change(frame.request, frame.changes);
       case 'leader-transfer':
@@ -89,7 +91,7 @@ export class AdminHandler {
     }
   }
 
-  #list(request: RequestId): ServerFrame {
+  #list(request: RequestId, protocol: number): ServerFrame {
     const { status, active, committed } = this.#options.cluster();
     const { term, leader } = status;
     return {
@@ -99,7 +101,7 @@ export class AdminHandler {
       term,
       leader,
       settled: isSame(active, committed),
-      members: this.#reports(),
+      members: this.#reports(protocol),
     };
   }
 
@@ -169,10 +171,15 @@ export class AdminHandler {
     return { kind: 'placed', request: join.request, clusterId: this.#options.clusterId, nodeId, members };
   }
 
-  #reports(): readonly MemberReport[] {
+  /** @param protocol - the client's version; by default, the reports suit any client */
+  #reports(protocol: number = FIRST_VERSION): readonly MemberReport[] {
     const { status, members } = this.#options.cluster();
     const addresses = new Map(members.map(({ id, address }) => [id, address]));
-    return status.members.map((member) => reportOf(status, member, addresses.get(member.id)));
+    return status.members.map((member) => {
+      const { id, address, incarnation, role } = member;
+      const progress = progressOf(status, member, protocol);
+      return { id, address: addresses.get(id) ?? address, incarnation, role, progress };
+    });
   }
 
   #proposeChanges(changes: readonly MemberChange[]): Promise<ReplicaReply> {
@@ -218,22 +225,22 @@ function addressError(address: string): string | undefined {
   }
 }
 
-function reportOf(status: ReplicaStatus, member: MemberStatus, address: string | undefined): MemberReport {
-  const { id, incarnation, role } = member;
-  return { id, address: address ?? member.address, incarnation, role, progress: progressOf(status, member) };
-}
-
-function progressOf(status: ReplicaStatus, member: MemberStatus): MemberProgress | undefined {
+function progressOf(
+  status: ReplicaStatus,
+  member: MemberStatus,
+  protocol: number,
+): MemberProgress | undefined {
   const { matchIndex, state, recentlyActive } = member;
   if (matchIndex === undefined || state === undefined || recentlyActive === undefined) return undefined;
-  const entriesBehind = Math.max(0, status.lastIndex - matchIndex);
+  const entries = entriesBehind(member, status.lastIndex);
   return {
     state,
     matchIndex,
     recentlyActive,
-    entriesBehind,
-    bytesBehind: bytesBehind(status, member, entriesBehind),
+    entriesBehind: entries,
+    bytesBehind: bytesBehind(status, member, entries),
     snapshotPercent: snapshotPercent(member),
+    ...(protocol >= SINCE.appliedReports && { caughtUp: hasCaughtUp(member) }),
   };
 }
 
@@ -241,12 +248,12 @@ function progressOf(status: ReplicaStatus, member: MemberStatus): MemberProgress
 function bytesBehind(
   { firstIndex, lastIndex, logBytes, stateBytes }: ReplicaStatus,
   { state, snapshot }: MemberStatus,
-  entriesBehind: number,
+  behind: number,
 ): number {
   const entries = Math.max(1, lastIndex - firstIndex + 1);
-  const ofLog = Math.round((logBytes / entries) * Math.min(entriesBehind, entries));
+  const ofLog = Math.round((logBytes / entries) * Math.min(behind, entries));
   if (snapshot !== undefined) return ofLog + Math.max(0, snapshot.total.bytes - snapshot.done.bytes);
-  return state === 'snapshot' || entriesBehind > entries ? ofLog + stateBytes : ofLog;
+  return state === 'snapshot' || behind > entries ? ofLog + stateBytes : ofLog;
 }
 
 function snapshotPercent({ snapshot }: MemberStatus): number | undefined {

@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import type { Parsed } from '../../core/machine/framework/machine.ts';
+import { readVersion } from '../../core/machine/framework/root-records.ts';
 import { refuseWrites, wholeRefusal } from '../../core/machine/root/batch/admit-batch.ts';
 import {
   type Batch,
@@ -11,6 +12,7 @@ import {
 import { isBatch } from '../../core/machine/root/built-in-requests.ts';
 import type { UnknownMachine } from '../../core/machine/root/root.ts';
 import type { TimedRoot } from '../../core/machine/root/time-limit/timed-root.ts';
+import { dropByteOrderMarks } from '../../core/records/drop-byte-order-marks.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { CallerId, Input } from '../../core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../core/replica/shared/output.ts';
@@ -131,16 +133,20 @@ export class ClientRequests {
   /** Counts a request against its user's quotas, and parses its body. */
   #admit(connection: ClientConnection, frame: CommandFrame | QueryFrame, nowMs: number): Admitted {
     const { root } = this.#options;
-    const { kind, machine, body } = frame;
+    const { kind, machine } = frame;
+    // While the log drops byte order marks, so must requests, or a read would miss the key that a write has stored.
+    const records = this.#options.records();
+    const isExact = records === undefined || readVersion(records) >= SINCE.exactTexts;
+    const body = isExact ? frame.body : dropByteOrderMarks(frame.body);
     const { user } = connection.client.principal;
-    if (kind === 'command' && isBatch(machine, body)) return this.#admitBatch(user, frame, nowMs);
+    if (kind === 'command' && isBatch(machine, body)) return this.#admitBatch(user, machine, body, nowMs);
     const early = this.#quotas.take(user, frame, nowMs);
     if (early !== undefined) return { code: 'TOO_BUSY', ...early };
     return bodyOf(kind === 'command' ? root.parseCommand(machine, body) : root.parseQuery(machine, body));
   }
 
   /** Parses a batch, and counts each of its writes against the user's quotas. */
-  #admitBatch(user: string, { machine, body }: CommandFrame, nowMs: number): Admitted {
+  #admitBatch(user: string, machine: string, body: unknown, nowMs: number): Admitted {
     const parsed = bodyOf(this.#options.root.parseCommand(machine, body));
     if (!('value' in parsed)) return parsed;
     let batch = parsed.value as Batch;

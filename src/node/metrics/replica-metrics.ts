@@ -1,3 +1,4 @@
+import { entriesBehind } from '../../core/raft/member-status.ts';
 import type { ReplicaStatus } from '../../core/replica/shared/status.ts';
 import { type Metric, single } from '../../lib/metrics/metrics-text.ts';
 import { quotaMetrics } from '../quota-report.ts';
@@ -40,10 +41,10 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
     {
       kind: 'gauge',
       name: 'kvorum_follower_lag_entries',
-      help: 'Entries that a follower has not stored yet, as seen by its leader.',
-      samples: followers.map(({ id: follower, matchIndex = 0 }) => ({
-        labels: { follower },
-        value: lastIndex - matchIndex,
+      help: 'Entries that a follower has not applied yet, as seen by its leader.',
+      samples: followers.map((member) => ({
+        labels: { follower: member.id },
+        value: entriesBehind(member, lastIndex),
       })),
     },
     {

@@ -41,7 +41,7 @@ test('a learner can be promoted only when it is active and has nearly caught up'
   for (let n = 0; n < 6; n++) play.propose(1);
   expect(play.change([{ kind: 'promote', id }])).toMatchObject({
     code: 'LEARNER_BEHIND',
-    message: 'learner 4 lacks 6 entries; it is promoted with at most 5',
+    message: 'learner 4 lacks 6 entries, and may lack at most 5',
   });
   play.heal();
   play.tick(3);
@@ -68,7 +68,7 @@ test('a learner that lacks few entries is not promoted if they are large', () =>
   play.settle();
   expect(play.change([{ kind: 'promote', id }])).toMatchObject({
     code: 'LEARNER_BEHIND',
-    message: 'learner 4 lacks 200 entries; it is promoted with at most 173',
+    message: 'learner 4 lacks 200 entries, and may lack at most 173',
   });
 });
 

@@ -48,8 +48,8 @@ export class ScriptedCluster {
   > {
     const raft = this.raft(id).inspect();
     const { role, term, vote, leader, commitIndex, appliedIndex, stableIndex } = raft;
-    const { base, holdsLease, configuration, configurationIndex } = raft;
-    const place = { commitIndex, appliedIndex, stableIndex, base };
+    const { base, holdsLease, configuration, configurationIndex, transfer } = raft;
+    const place = { commitIndex, appliedIndex, stableIndex, base, transfer };
     return { id, role, term, vote, leader, ...place, holdsLease, configuration, configurationIndex };
   }
 

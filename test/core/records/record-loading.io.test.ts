@@ -231,6 +231,7 @@ test('deleting loaded records releases all their memory', () => {
         expected: 0,
         undo: undefined,
         limits: undefined,
+        dropsByteOrderMarks: false,
         pieces,
         packer: new RecordPacker({ codec: msgpackCodec, openRecordsMax: 2 }, pieces),
         deferred: new DeferredReleases((piece) => pieces.release(piece)),

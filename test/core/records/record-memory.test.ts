@@ -17,7 +17,7 @@ test.each([
   loaded.load('a/k', encoded, sizeOf(value), 1);
   for (const tree of [put, loaded]) {
     const view = tree.space('a').view();
-    const [[, held] = []] = view.encoded('', { encode: () => new Uint8Array() } as never);
+    const [[, [held] = []] = []] = view.encoded('', { encode: () => new Uint8Array() } as never);
     view.close();
     expect(Buffer.compare(held ?? new Uint8Array(), encoded)).toBe(0);
     expect(Buffer.compare(msgpackCodec.encode(tree.get('a/k')), encoded)).toBe(0);

@@ -58,6 +58,8 @@ function configOf(id: NodeId, protocol: number, applyEntriesMin: number): Replic
       pendingReadsMax: 100,
       readTicksMax: 40,
       promoteLagEntriesMax: 10,
+      unappliedEntriesMax: 1_000,
+      unappliedBytesMax: 1_000_000,
       diskStallTicks: 10,
     },
     protocol,

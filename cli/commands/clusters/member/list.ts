@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
 import type { MemberList } from '../../../../src/client/members-client.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -80,7 +81,8 @@ function stateOf({ incarnation, role, progress }: MemberReport): string {
   if (progress === undefined) return '-';
   if (!progress.recentlyActive) return 'no answer';
   if (progress.state === 'snapshot') return `snapshot ${describeSnapshotProgress(progress)}`;
-  return progress.state === 'replicate' ? 'up' : 'being probed';
+  if (progress.state === 'probe') return 'being probed';
+  return isCatchingUp({ progress }) ? 'catching up' : 'up';
 }
 
 function behind({ progress }: MemberReport): string {

@@ -1,4 +1,5 @@
 import type { NodeReport } from '../../../../src/client/client.ts';
+import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
 import { formatTime } from '../../../output/output.ts';
@@ -35,8 +36,8 @@ function checkMembers(statuses: readonly NodeStatus[], members: readonly MemberR
   const check = 'members';
   const problems = members.flatMap(({ id, progress }) => {
     if (!statuses.some(({ nodeId }) => nodeId === id)) return [`node ${id} does not respond`];
-    const isBehind = progress !== undefined && progress.state !== 'replicate';
-    return isBehind ? [`node ${id} is catching up`] : [];
+    if (progress?.recentlyActive === false) return [`the leader does not hear from node ${id}`];
+    return isCatchingUp({ progress }) ? [`node ${id} is catching up`] : [];
   });
   if (problems.length > 0) return { check, state: 'wait', detail: problems.join('; ') };
   return { check, state: 'ready', detail: `all ${members.length} respond and have caught up` };

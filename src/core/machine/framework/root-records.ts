@@ -1,7 +1,7 @@
 /** The records that the root state machine stores in its own space: its state, the cluster version, and the members. */
 
 import type { Index, NodeId, Revision } from '../../../lib/base/flavor.ts';
-import { FIRST_VERSION } from '../../../lib/base/version.ts';
+import { FIRST_VERSION, SINCE } from '../../../lib/base/version.ts';
 import type { Draft } from '../../records/draft.ts';
 import { RecordSpace } from '../../records/record-space.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
@@ -80,6 +80,12 @@ export function readVersion(tree: RecordTree): number {
 
 export function writeVersion(tree: RecordTree, version: number): void {
   tree.space(SPACE).put(VERSION, version);
+  followVersion(tree);
+}
+
+/** Makes the tree read its records as the cluster version requires. */
+export function followVersion(tree: RecordTree): void {
+  tree.dropsByteOrderMarks = readVersion(tree) < SINCE.exactTexts;
 }
 
 export function writeClusterNumber(tree: RecordTree, number: number): void {

@@ -11,7 +11,7 @@ import { CLOCK, type Command, type CommandOutcome, type LoggedCommand } from '..
 import { decodeInternal } from '../framework/internal-command.ts';
 import { type MachineMonitor, NO_MONITOR } from '../framework/machine-monitor.ts';
 import type { AnyMachine, Parsed, Tracker } from '../framework/machine.ts';
-import { readRootState, type RootState, writeRootState } from '../framework/root-records.ts';
+import { followVersion, readRootState, type RootState, writeRootState } from '../framework/root-records.ts';
 import { DEFAULT_HISTORY_LIMITS, type EventHistoryLimits } from '../store/history/history.ts';
 import { sessions } from '../store/sessions/sessions.ts';
 import type { ChangeObserver } from './applied-change.ts';
@@ -251,6 +251,7 @@ function keyOf(machine: AnyMachine, body: unknown): string | undefined {
 
 function applyEntry(entry: AppliedEntry): CommandOutcome {
   const { tree, logged, place, progress } = entry;
+  followVersion(tree);
   const before = readRootState(tree);
   assert(place.index > before.index, 'an entry is applied once');
   assert(logged.timeMs >= before.timeMs, 'log time never goes back');

@@ -218,7 +218,7 @@ export function readAhead(
   for (let at = from; at < entries.length && commands.length < entriesMax; at++) {
     const entry = present(entries[at], 'entries have no gaps');
     const { kind, data } = entry;
-    const command = kind === 'command' ? (known(entry) ?? decodeToApply(codec, data, tree)) : undefined;
+    const command = kind === 'command' ? decodeToApply(codec, data, tree, known(entry)) : undefined;
     commands.push(command);
     if (command?.machine === CLOCK || kind === 'configuration') break;
   }

@@ -77,6 +77,7 @@ export class ApplyThrottle {
     const canWait =
       this.#ticks < config.raft.heartbeatTicks &&
       raft.role !== 'leader' &&
+      !raft.applying.isRequested &&
       raft.committedEntries < config.applyEntriesMin &&
       this.#committedBytes < config.raft.committedBytesMax &&
       !reads.hasWaitingQueries &&

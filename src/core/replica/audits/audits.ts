@@ -151,7 +151,7 @@ export class Audits {
     this.#waitedTicks = this.#isSearching || this.isDiverged ? this.#waitedTicks + 1 : 0;
     if (search === undefined || !this.#isSearching) return [];
     if (this.isDiverged && this.#raft.role === 'leader' && !this.#raft.isTransferring)
-      this.#raft.transferLeadership();
+      this.#raft.transferLeadership(undefined, { isForced: true });
     const { index } = search;
     if (search.isWalking) {
       this.#waitedTicks = 0;

@@ -2,7 +2,7 @@ import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { hashOf } from '../../../lib/base/hash.ts';
 import type { RecordEntry } from '../../records/records.ts';
-import type { SpaceView } from '../../records/space-view.ts';
+import type { EncodedRow, SpaceView } from '../../records/space-view.ts';
 import type { AuditPayload } from './audit-payload.ts';
 
 /** What one peer has sent for a search. */
@@ -30,7 +30,7 @@ export class KeySearch {
   readonly #view: SpaceView;
   readonly #codec: Codec;
   /** The records that are not hashed yet; undefined once all are. */
-  #rest: Iterator<RecordEntry<Uint8Array>> | undefined;
+  #rest: Iterator<RecordEntry<EncodedRow>> | undefined;
   #count = 0;
   readonly #firstKeys: string[] = [];
   readonly #hashes: number[] = [];
@@ -58,7 +58,7 @@ export class KeySearch {
         this.#rest = undefined;
         return { kind: 'blocks', hashes: this.#hashes };
       }
-      const [key, encoded] = next.value;
+      const [key, [encoded]] = next.value;
       const block = Math.floor(this.#count++ / BLOCK_RECORDS);
       this.#firstKeys[block] ??= key;
       this.#hashes[block] = (Math.imul(this.#hashes[block] ?? 0, 31) + this.#hash(key, encoded)) | 0;
@@ -97,7 +97,7 @@ export class KeySearch {
     const keys: string[] = [];
     const hashes: number[] = [];
     const first = this.#firstKeys[block];
-    for (const [key, encoded] of first === undefined ? [] : this.#view.encoded(first, this.#codec)) {
+    for (const [key, [encoded]] of first === undefined ? [] : this.#view.encoded(first, this.#codec)) {
       keys.push(key.slice(0, KEY_LENGTH_MAX));
       if (hashes.push(this.#hash(key, encoded)) === BLOCK_RECORDS) break;
     }

@@ -84,6 +84,7 @@ export class ClusterMaintenance {
     this.stateLimit.changed(peer);
     this.clock.peerStarted();
     this.versions.setPeerVersion(peer, version);
+    this.#raft.peerStarted(peer, { reportsApplied: this.versions.isShared(peer, SINCE.appliedReports) });
   }
 
   /** Handles a message from a peer. Returns the response if the sender requests one. */
@@ -112,7 +113,7 @@ export class ClusterMaintenance {
     const { leader, term } = this.#raft;
     if (historyBytesMax === undefined || leader === undefined) return [];
     if (leader === this.#id) this.spaceReclaimer.request(historyBytesMax);
-    else if ([this.#id, leader].every((id) => this.versions.supports(id, SINCE.spaceRequests)))
+    else if (this.versions.isShared(leader, SINCE.spaceRequests))
       return [{ kind: 'space-request', from: this.#id, to: leader, term, historyBytesMax }];
     return [];
   }

@@ -6,7 +6,7 @@ import {
 } from '../../machine/features/leader/leader-preference.ts';
 import { LEADER } from '../../machine/features/leader/leader-requests.ts';
 import { membersInMaintenance } from '../../machine/features/maintenance/maintenance-records.ts';
-import type { RaftMemberStatus } from '../../raft/member-status.ts';
+import { hasCaughtUp, type RaftMemberStatus } from '../../raft/member-status.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../shared/config.ts';
@@ -50,10 +50,9 @@ export class PreferredLeaders {
     const isSatisfied = preference.members.length === 0 || preference.members.includes(id);
     if (isSatisfied || this.#term !== this.#raft.term || !this.#raft.areMembersSettled) return this.#reset();
     const inMaintenance = membersInMaintenance(tree, wallMs);
-    const healthy = this.#raft.members.filter(
-      (member) =>
-        preference.members.includes(member.id) && !inMaintenance.has(member.id) && this.#isHealthy(member),
-    );
+    const healthy = this.#raft.members
+      .filter((member) => member.role === 'voter' && hasCaughtUp(member))
+      .filter((member) => preference.members.includes(member.id) && !inMaintenance.has(member.id));
     this.#healthyTicks = new Map(healthy.map((each) => [each.id, this.#healthyTicks.get(each.id) ?? 1]));
     if (this.#announcedIndex > 0) return this.#awaitTarget(healthy, applied);
     const delayMs = takeoverDelayMs(preference, wallMs);
@@ -87,11 +86,6 @@ export class PreferredLeaders {
     if (target === undefined) return this.#reset();
     this.#isTransferDue = Math.min(applied, target.matchIndex ?? 0) >= this.#announcedIndex;
     return undefined;
-  }
-
-  #isHealthy({ role, recentlyActive, state, matchIndex = 0 }: RaftMemberStatus): boolean {
-    if (role !== 'voter' || recentlyActive !== true || state !== 'replicate') return false;
-    return this.#raft.lastIndex - matchIndex <= this.#raft.lagLimit(this.#config.raft.promoteLagEntriesMax);
   }
 
   #reset(): undefined {

@@ -85,11 +85,7 @@ export class SpareMonitor {
     const records = tree.space(SPARES);
     if (records.size === 0 || this.#versions.cluster < SINCE.spares) return undefined;
     const state = readSpares(records);
-    const view: MemberView = {
-      members: this.#raft.members,
-      lastIndex: this.#raft.lastIndex,
-      lagMax: this.#raft.lagLimit(this.#config.raft.promoteLagEntriesMax),
-    };
+    const view: MemberView = { members: this.#raft.members };
     const silent = this.#count(state, view, passedMs);
     const ready = this.#readySpares(state, view, passedMs);
     // Wait while a new leader has not had time to hear from all voters, or its last observation is not applied yet.

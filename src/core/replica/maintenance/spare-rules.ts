@@ -1,14 +1,11 @@
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { Replacement, Spare, SpareState } from '../../machine/features/spare/spare-requests.ts';
-import type { RaftMemberStatus } from '../../raft/member-status.ts';
+import { hasCaughtUp, type RaftMemberStatus } from '../../raft/member-status.ts';
 import { majority } from '../../raft/quorum.ts';
 
 /** Members and their progress, as the leader knows them. */
 export interface MemberView {
   readonly members: readonly RaftMemberStatus[];
-  readonly lastIndex: number;
-  /** A spare that lacks more entries than this has not caught up. */
-  readonly lagMax: number;
 }
 
 /** A voter, and the time for which it has been unresponsive. */
@@ -69,10 +66,8 @@ function compareSpares(one: Spare, other: Spare): number {
 }
 
 /** Whether the spare can be promoted now: it is a learner that responds and has caught up. */
-export function isReady(spare: NodeId, { members, lastIndex, lagMax }: MemberView): boolean {
-  const found = members.find(({ id }) => id === spare);
-  if (found?.role !== 'learner' || found.recentlyActive !== true || found.state !== 'replicate') return false;
-  return lastIndex - (found.matchIndex ?? 0) <= lagMax;
+export function isReady(spare: NodeId, { members }: MemberView): boolean {
+  return members.some((member) => member.id === spare && member.role === 'learner' && hasCaughtUp(member));
 }
 
 /**

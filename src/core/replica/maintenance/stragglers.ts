@@ -1,9 +1,10 @@
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
+import { entriesBehind } from '../../raft/member-status.ts';
 import type { MemberStatus, Straggler } from '../shared/status.ts';
 
 /** A lagging follower, with the best progress that it has reached since it fell behind. */
 interface LaggingFollower extends Straggler {
-  /** Smallest number of entries that the follower lacked. */
+  /** Smallest number of entries by which the follower was behind. */
   readonly lacked: number;
   /** Highest number of snapshot bytes that were sent to the follower in one transfer. */
   readonly sentBytes: number;
@@ -17,17 +18,11 @@ const STALLED_POLLS_MAX = 30;
 
 /**
  * Detects followers that cannot catch up, for the leader's alarms. Such a follower is sent one snapshot after another,
- * or receives entries more slowly than clients write them. It then adds no redundancy for new writes.
+ * or stores or applies entries more slowly than clients write them. It then cannot take over without a pause.
  */
 export class Stragglers {
-  readonly #lagMax: () => number;
   #ticks = 0;
   #behind: ReadonlyMap<NodeId, LaggingFollower> = new Map();
-
-  /** @param lagMax - returns how many entries a follower that has caught up may lack */
-  constructor(lagMax: () => number) {
-    this.#lagMax = lagMax;
-  }
 
   /**
    * Counts one tick. Every `POLL_INTERVAL_TICKS`, compares the followers' progress with the previous poll.
@@ -45,22 +40,22 @@ export class Stragglers {
   }
 
   #poll(members: readonly MemberStatus[], lastIndex: Index): void {
-    const behind = new Map<NodeId, LaggingFollower>();
-    for (const { id: node, matchIndex, recentlyActive, snapshot } of members) {
-      if (matchIndex === undefined || recentlyActive !== true) continue;
-      const lacked = lastIndex - matchIndex;
-      if (lacked <= this.#lagMax()) continue;
+    const lagging = new Map<NodeId, LaggingFollower>();
+    for (const member of members) {
+      const { id: node, behind, recentlyActive, snapshot } = member;
+      if (behind === undefined || recentlyActive !== true) continue;
+      const lacked = entriesBehind(member, lastIndex);
       const best = this.#behind.get(node) ?? { lacked: Infinity, sentBytes: -1, looks: 0 };
       const sentBytes = snapshot?.done.bytes ?? 0;
       const isBetter = lacked < best.lacked || sentBytes > best.sentBytes;
-      behind.set(node, {
+      lagging.set(node, {
         node,
-        matchIndex,
+        behind,
         lacked: Math.min(lacked, best.lacked),
         sentBytes: Math.max(sentBytes, best.sentBytes),
         looks: isBetter ? 0 : best.looks + 1,
       });
     }
-    this.#behind = behind;
+    this.#behind = lagging;
   }
 }

@@ -108,6 +108,11 @@ export class Versions {
     return (this.#of(id) ?? FIRST_VERSION) >= version;
   }
 
+  /** Whether both this node and a peer support `version`, so that they may exchange its messages. */
+  isShared(peer: NodeId, version: number): boolean {
+    return this.#local >= version && this.supports(peer, version);
+  }
+
   #of(id: NodeId): number | undefined {
     return id === this.#self ? this.#local : this.#peers.get(id);
   }

@@ -5,6 +5,7 @@ import type { Command } from '../../machine/framework/command.ts';
 import type { Principal } from '../../machine/framework/requests.ts';
 import type { ConfigurationChange } from '../../raft/configuration.ts';
 import type { Message } from '../../raft/message.ts';
+import type { TransferOptions } from '../../raft/transfer.ts';
 
 /** Identifies a request in its reply. The I/O layer assigns it and never reuses it. */
 export type CallerId = number;
@@ -135,10 +136,10 @@ export interface LeaveJointInput {
 }
 
 /** Transfers leadership. The reply is sent once another node leads, and its result is that node's id. */
-export interface TransferInput {
+export interface TransferInput extends TransferOptions {
   readonly kind: 'transfer';
   readonly caller: CallerId;
-  /** Target of the transfer. If undefined, the most up-to-date voter. */
+  /** Target of the transfer. If undefined, the voter that has applied most. */
   readonly to: NodeId | undefined;
 }
 

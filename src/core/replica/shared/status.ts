@@ -33,6 +33,15 @@ export interface SnapshotProgress {
   readonly total: StateSize;
 }
 
+/** Why a node has refused a snapshot, or a chunk of one. */
+export interface SnapshotRefusal {
+  /** The last entry that the snapshot reflects. */
+  readonly index: Index;
+  readonly reason: string;
+  /** Number of refusals since the node began to need a snapshot. */
+  readonly count: number;
+}
+
 /** Status of a member, for operators. */
 export interface MemberStatus extends RaftMemberStatus {
   /** Progress of the snapshot that the leader is sending to this member. Only on the leader. */
@@ -42,8 +51,8 @@ export interface MemberStatus extends RaftMemberStatus {
 /** A follower that responds, but does not catch up with the leader. */
 export interface Straggler {
   readonly node: NodeId;
-  /** Last index at which the follower's log is known to match the leader's. */
-  readonly matchIndex: Index;
+  /** How far it is behind: see `whyBehind`. */
+  readonly behind: string;
 }
 
 /** The part of a node's status that Raft knows. */
@@ -103,6 +112,9 @@ export interface ReplicaStatus extends RaftStatus {
   readonly serving: boolean;
   /** Progress of the snapshot that this node is receiving; undefined if there is none. */
   readonly receiving: SnapshotProgress | undefined;
+  readonly snapshotRefusal: SnapshotRefusal | undefined;
+  /** See `AppliedReports.isFarBehind`. */
+  readonly isFarBehind: boolean;
   /** Members of the cluster, as far as this node knows. Only the leader knows their progress. */
   readonly members: readonly MemberStatus[];
   /** Followers that do not catch up. Only the leader knows them. */

@@ -2,16 +2,9 @@ import { assert } from '../../../lib/base/assert.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Digest } from '../../../lib/base/digest.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
-import type { RecordView } from '../../records/record-view.ts';
+import type { RecordView, SizedRecord } from '../../records/record-view.ts';
 import type { StateSize } from '../shared/status.ts';
-import {
-  type DigestedRange,
-  digestRange,
-  type EncodedRecord,
-  encodeRecords,
-  isBeyond,
-  keyAfter,
-} from './snapshot-chunk.ts';
+import { type DigestedRange, digestRange, encodeRecords, isBeyond, keyAfter } from './snapshot-chunk.ts';
 
 export interface RangeReaderOptions {
   /** The records to read. The view stays the same while the state changes. */
@@ -25,6 +18,8 @@ export interface ReadRange {
   readonly range: DigestedRange;
   /** The encoded records of the range. */
   readonly data: Uint8Array;
+  /** The size of each record's value. */
+  readonly sizes: readonly number[];
   /** Whether the follower already has this range with the same digest, so that its records need not be sent. */
   readonly isHeld: boolean;
 }
@@ -36,8 +31,8 @@ export interface ReadRange {
  */
 export class RangeReader {
   readonly #options: RangeReaderOptions;
-  #records: Iterator<EncodedRecord>;
-  #ahead: IteratorResult<EncodedRecord>;
+  #records: Iterator<SizedRecord>;
+  #ahead: IteratorResult<SizedRecord>;
   #after = '';
   #atEnd = false;
   /** Ranges that the follower already has, and that end after the read position `#after`. */
@@ -92,7 +87,7 @@ export class RangeReader {
     this.#after = upTo ?? this.#after;
     this.#held = this.#held.filter((each) => !this.#isAlreadyRead(each));
     this.#read = { records: this.#read.records + records.length, bytes: this.#read.bytes + data.length };
-    return { range, data, isHeld };
+    return { range, data, sizes: records.map(([, , bytes]) => bytes), isHeld };
   }
 
   /** Next key at which a range of the follower begins or ends. */
@@ -105,9 +100,9 @@ export class RangeReader {
    * Reads records up to the key `cut`, or until they reach `chunkBytes × times` bytes. `times` is above 1 for a range
    * that the follower already has, so that a range that has grown is not split before the bound that both nodes share.
    */
-  #take(cut: string | undefined, times: number): readonly EncodedRecord[] {
+  #take(cut: string | undefined, times: number): readonly SizedRecord[] {
     const { chunkBytes } = this.#options;
-    const records: EncodedRecord[] = [];
+    const records: SizedRecord[] = [];
     let bytes = 0;
     while (this.#ahead.done !== true && bytes < chunkBytes * times) {
       const [key, encoded] = this.#ahead.value;
@@ -119,7 +114,7 @@ export class RangeReader {
     return records;
   }
 
-  #upTo(cut: string | undefined, records: readonly EncodedRecord[]): string {
+  #upTo(cut: string | undefined, records: readonly SizedRecord[]): string {
     const next = this.#ahead.done === true ? undefined : this.#ahead.value[0];
     if (cut !== undefined && next !== undefined && next > cut) return cut;
     const last = records.at(-1);

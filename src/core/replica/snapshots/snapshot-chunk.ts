@@ -15,7 +15,7 @@ export interface DigestedRange extends ChunkRange {
   readonly digest: Uint8Array;
 }
 
-export type EncodedRecord = readonly [key: string, value: Uint8Array];
+export type EncodedRecord = readonly [key: string, value: Uint8Array, bytes?: number];
 
 /**
  * One part of a snapshot, as it is sent to a follower.
@@ -38,6 +38,11 @@ export type SnapshotChunk =
       readonly range: DigestedRange;
       /** The encoded records of the range; undefined if the follower already has this range unchanged. */
       readonly data: Uint8Array | undefined;
+      /**
+       * The size at which the leader counts each value of `data`; only for a follower that supports `SINCE.snapshotSizes`.
+       * Where an earlier release has dropped a byte order mark, the size cannot be computed from the value.
+       */
+      readonly sizes?: readonly number[] | undefined;
       /** Digest over all ranges; only in the last chunk. */
       readonly whole: Uint8Array | undefined;
     };
@@ -71,8 +76,9 @@ export function encodeChunk(codec: Codec, chunk: SnapshotChunk): Uint8Array {
   if (chunk.kind === 'offer') {
     return codec.encode([OFFER, chunk.stream, chunk.total.records, chunk.total.bytes]);
   }
-  const { stream, range, data = null, whole = null } = chunk;
-  return codec.encode([RANGE, stream, range.after, range.upTo ?? null, range.digest, data, whole]);
+  const { stream, range, data = null, whole = null, sizes } = chunk;
+  const fields = [RANGE, stream, range.after, range.upTo ?? null, range.digest, data, whole];
+  return codec.encode(sizes === undefined ? fields : [...fields, sizes]);
 }
 
 /** Decodes a chunk, whose data shares the memory of `bytes`. Returns undefined if the bytes are not a valid chunk. */
@@ -85,11 +91,12 @@ export function decodeChunk(codec: Codec, bytes: Uint8Array): SnapshotChunk | un
     if (!isCount(records) || !isCount(total)) return undefined;
     return { kind: 'offer', stream, total: { records, bytes: total } };
   }
-  const [, , after, upTo, digest, data, whole] = fields;
+  const [, , after, upTo, digest, data, whole, sizes] = fields;
   const range = rangeOf(after, upTo, digest);
   if (kind !== RANGE || range === undefined || !isOptional(data, isBytes)) return undefined;
   if (!isOptional(whole, isDigest) || (whole === null) !== (range.upTo !== undefined)) return undefined;
-  return { kind: 'range', stream, range, data: data ?? undefined, whole: whole ?? undefined };
+  if (sizes !== undefined && !isSizes(sizes)) return undefined;
+  return { kind: 'range', stream, range, data: data ?? undefined, whole: whole ?? undefined, sizes };
 }
 
 /** Encodes an acknowledgement as the data of a `SnapshotResponse`. */
@@ -117,7 +124,9 @@ export function decodeAck(codec: Codec, bytes: Uint8Array): SnapshotAck | undefi
 
 /** Encodes the records of a range as the data of its chunk. */
 export function encodeRecords(codec: Codec, records: readonly EncodedRecord[]): Uint8Array {
-  return codec.encode(records.flat());
+  const flat: (string | Uint8Array)[] = [];
+  for (const [key, value] of records) flat.push(key, value);
+  return codec.encode(flat);
 }
 
 /** Decodes records whose values share the memory of `data`. Returns undefined unless they are valid, sorted and in range. */
@@ -192,6 +201,10 @@ function decodeList(codec: Codec, bytes: Uint8Array): readonly unknown[] | undef
 /** Whether the value is a non-negative safe integer. */
 export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isSizes(value: unknown): value is readonly number[] {
+  return Array.isArray(value) && value.every((size) => isCount(size) && size > 0 && size < 2 ** 31);
 }
 
 function isBytes(value: unknown): value is Uint8Array {

@@ -8,7 +8,7 @@ import type { Packing } from '../../records/record-packer.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../shared/config.ts';
 import type { StagedChange, StageStep } from '../shared/output.ts';
-import type { SnapshotProgress, StateSize } from '../shared/status.ts';
+import type { SnapshotProgress, SnapshotRefusal, StateSize } from '../shared/status.ts';
 import {
   chainDigest,
   decodeChunk,
@@ -84,6 +84,7 @@ export class SnapshotReceiver {
   #staged: StagedState | undefined;
   readonly #storing: Storing[] = [];
   #lastWrite = 0;
+  #refusal: SnapshotRefusal | undefined;
 
   constructor(options: SnapshotReceiverOptions) {
     this.#options = options;
@@ -97,10 +98,18 @@ export class SnapshotReceiver {
     return { position, total, done: { records: tree.size, bytes: tree.bytes } };
   }
 
+  /** The latest refusal; undefined once this node has a snapshot, or no longer needs one. */
+  get refusal(): SnapshotRefusal | undefined {
+    return this.#refusal;
+  }
+
   receive(request: SnapshotRequest): Received {
     const chunk = decodeChunk(this.#options.packing.codec, request.data);
     // Treat an undecodable chunk as lost: the leader will resend it.
-    if (chunk === undefined) return NOTHING;
+    if (chunk === undefined) {
+      this.#refused(request.snapshot, `chunk ${request.chunk} cannot be decoded`);
+      return NOTHING;
+    }
     const age = this.#ageOf(request, chunk.stream);
     if (age === 'older') return NOTHING;
     if (chunk.kind === 'offer') {
@@ -134,6 +143,7 @@ export class SnapshotReceiver {
   /** Discards the partly received (staged) snapshot. Call when it is no longer needed. */
   drop(): readonly StageStep[] {
     this.#stream = undefined;
+    this.#refusal = undefined;
     if (this.#staged === undefined) return [];
     this.#staged = undefined;
     return [{ kind: 'discard' }];
@@ -160,28 +170,32 @@ export class SnapshotReceiver {
   #begin(request: SnapshotRequest, { stream: number, total }: Offer): void {
     const { from, to, term, snapshot: position } = request;
     const isDead = total.bytes > this.#options.bytesMax;
+    if (isDead) this.#refused(position, this.#tooLarge(total.bytes));
     const start = { nextChunk: 1, storedChunk: 1, chain: EMPTY_CHAIN, isDead };
     this.#stream = { from, to, term, number, position, total, ...start };
     this.#staged ??= new StagedState(this.#options.packing, total.records);
     this.#staged.rewind();
   }
 
-  #take(request: SnapshotRequest, stream: Stream, { range, data, whole }: Range): Received {
+  #take(request: SnapshotRequest, stream: Stream, { range, data, sizes, whole }: Range): Received {
     const { packing, digest, bytesMax } = this.#options;
     const { codec } = packing;
     const staged = this.#staged;
-    if (staged === undefined || range.after !== staged.reached) return this.#abort(stream);
+    if (staged === undefined || range.after !== staged.reached)
+      return this.#abort(stream, `chunk ${request.chunk} does not continue the previous one`);
     let changes: readonly StagedChange[] | undefined = [];
     if (data === undefined) {
-      if (!staged.holds(range)) return this.#abort(stream);
+      if (!staged.holds(range)) return this.#abort(stream, `chunk ${request.chunk} lacks its records`);
       staged.reuse(range);
     } else {
       if (!equalBytes(digestRange(codec, digest, range, data), range.digest)) {
+        this.#refused(stream.position, `chunk ${request.chunk} does not match its digest`);
         return { ...NOTHING, response: this.#response(stream, 'again', stream.nextChunk) };
       }
       const records = decodeRecords(codec, range, data);
-      changes = records === undefined ? undefined : staged.replace(range, records);
-      if (changes === undefined || staged.tree.bytes > bytesMax) return this.#abort(stream);
+      changes = records && staged.replace(range, records, sizes);
+      if (changes === undefined) return this.#abort(stream, `chunk ${request.chunk} has an invalid record`);
+      if (staged.tree.bytes > bytesMax) return this.#abort(stream, this.#tooLarge(staged.tree.bytes));
     }
     stream.chain = chainDigest(digest, stream.chain, range);
     stream.nextChunk++;
@@ -196,14 +210,19 @@ export class SnapshotReceiver {
   #finish(stream: Stream, staged: StagedState, whole: Uint8Array, steps: readonly StageStep[]): Received {
     const { tree } = staged;
     const { total, position } = stream;
-    const isWhole = tree.size === total.records && tree.bytes === total.bytes;
-    if (!isWhole || !equalBytes(stream.chain, whole)) return this.#abort(stream);
+    if (tree.size !== total.records || tree.bytes !== total.bytes) {
+      const counted = `the leader counts ${total.records} records of ${total.bytes} bytes`;
+      return this.#abort(stream, `${counted}, and this node ${tree.size} of ${tree.bytes}`);
+    }
+    if (!equalBytes(stream.chain, whole)) return this.#abort(stream, 'its chunks do not match its digest');
     this.#staged = undefined;
+    this.#refusal = undefined;
     return { response: undefined, steps, complete: { tree, position } };
   }
 
   /** Aborts an inconsistent stream, and discards the staged state, which may be wrong too. */
-  #abort(stream: Stream): Received {
+  #abort(stream: Stream, reason: string): Received {
+    this.#refused(stream.position, reason);
     stream.isDead = true;
     const isStaged = this.#staged !== undefined;
     this.#staged = undefined;
@@ -212,6 +231,15 @@ export class SnapshotReceiver {
       steps: isStaged ? [{ kind: 'discard' }] : [],
       complete: undefined,
     };
+  }
+
+  #refused({ index }: Position, reason: string): void {
+    this.#refusal = { index, reason, count: (this.#refusal?.count ?? 0) + 1 };
+  }
+
+  #tooLarge(bytes: number): string {
+    const advice = "give this node the other members' memory and stateBytesMax";
+    return `it has ${bytes} bytes, and this node accepts at most ${this.#options.bytesMax}: ${advice}`;
   }
 
   #respond(

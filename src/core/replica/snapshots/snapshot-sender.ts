@@ -14,6 +14,8 @@ export interface SnapshotSenderOptions extends RangeReaderOptions {
   readonly stream: number;
   /** The last entry that the records reflect. */
   readonly position: Position;
+  /** Whether the follower supports `SINCE.snapshotSizes`. */
+  readonly sendsSizes: boolean;
   readonly windowChunks: number;
   readonly retryTicks: number;
 }
@@ -180,8 +182,8 @@ export class SnapshotSender {
 
   /** Builds the next chunk. Returns the number of bytes that were read for it. */
   #make(): number {
-    const { stream, codec, digest } = this.#options;
-    const { range, data, isHeld } = this.#reader.next();
+    const { stream, codec, digest, sendsSizes } = this.#options;
+    const { range, data, sizes, isHeld } = this.#reader.next();
     this.#chain = chainDigest(digest, this.#chain, range);
     const last = this.#reader.atEnd;
     const chunk = encodeChunk(codec, {
@@ -189,6 +191,7 @@ export class SnapshotSender {
       stream,
       range,
       data: isHeld ? undefined : data,
+      sizes: isHeld || !sendsSizes ? undefined : sizes,
       whole: last ? this.#chain : undefined,
     });
     const bytes = isHeld ? 0 : data.length;

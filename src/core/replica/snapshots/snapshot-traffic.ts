@@ -52,7 +52,7 @@ export class SnapshotTraffic {
       this.#send.push(...this.#snapshots.take(nowMs, this.#raft, () => host.isLogHalfFull()));
     }
     for (const chunk of ready.snapshotChunks) this.#receive(chunk, host);
-    const staged = this.#receiver.position;
+    const staged = this.#receiver.position ?? this.#receiver.refusal;
     const isNeedless =
       this.#raft.role === 'leader' || (staged?.index ?? Infinity) <= host.state().applied.index;
     if (staged !== undefined && isNeedless) this.#stage.push(...this.#receiver.drop());

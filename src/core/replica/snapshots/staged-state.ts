@@ -76,9 +76,17 @@ export class StagedState {
     this.#advance(range);
   }
 
-  /** Replaces the next range with these records. Returns undefined, and changes nothing, if a value does not decode. */
-  replace(range: DigestedRange, records: readonly EncodedRecord[]): readonly StagedChange[] | undefined {
-    const decoded = this.#decode(records);
+  /**
+   * Replaces the next range with these records. Returns undefined, and changes nothing, if a value does not decode.
+   *
+   * @param sizes - the leader's size of each value; by default, computed from the value
+   */
+  replace(
+    range: DigestedRange,
+    records: readonly EncodedRecord[],
+    sizes: readonly number[] = [],
+  ): readonly StagedChange[] | undefined {
+    const decoded = this.#decode(records, sizes);
     if (decoded === undefined) return undefined;
     const changes: StagedChange[] = [];
     const before = this.#keysIn(range);
@@ -140,12 +148,13 @@ export class StagedState {
   }
 
   /** Returns the size of each record, and the value of a large one; undefined if a value does not decode to a plain value. */
-  #decode(records: readonly EncodedRecord[]): readonly DecodedRecord[] | undefined {
+  #decode(records: readonly EncodedRecord[], sizes: readonly number[]): readonly DecodedRecord[] | undefined {
     try {
-      return records.map(([key, encoded]) => {
+      return records.map(([key, encoded], at) => {
         const value = this.#codec.view(encoded);
         const viewed = encoded.length > PACKED_BYTES_MAX ? value : undefined;
-        return { key, encoded, bytes: sizeOfRecord(value), stamp: 0, stampBefore: 0, viewed };
+        const computed = sizeOfRecord(value);
+        return { key, encoded, bytes: sizes[at] ?? computed, stamp: 0, stampBefore: 0, viewed };
       });
     } catch {
       return undefined;

@@ -2,7 +2,7 @@ import type { Index, NodeId, Revision, Term } from '../../../lib/base/flavor.ts'
 import { type Configuration, type ConfigurationChange, isJoint } from '../../raft/configuration.ts';
 import type { Entry } from '../../raft/entry.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { CallerId } from '../shared/input.ts';
+import type { CallerId, TransferInput } from '../shared/input.ts';
 import { leadershipLost, notLeader, type ReplicaReply } from '../shared/output.ts';
 
 interface WaitingChange {
@@ -29,8 +29,10 @@ export class PendingChanges {
   /** Pending changes, in order. A change can start once the previous one is committed, even if not yet applied here. */
   #changes: WaitingChange[] = [];
   #transfers: WaitingTransfer[] = [];
+  /** Transfers that have not begun, because their target has not caught up. The leader accepts commands meanwhile. */
+  readonly #deferred: { readonly input: TransferInput; readonly ticksLeft: number }[] = [];
 
-  /** @param transferTicks - ticks to wait for the new leader */
+  /** @param transferTicks - ticks to wait for the target to catch up, and then for the new leader */
   constructor(raft: Raft, transferTicks: number) {
     this.#raft = raft;
     this.#transferTicks = transferTicks;
@@ -45,15 +47,22 @@ export class PendingChanges {
     return undefined;
   }
 
-  transfer(caller: CallerId, to: NodeId | undefined): ReplicaReply | undefined {
-    const answer = this.#raft.transferLeadership(to);
-    if (answer.kind === 'refused') return this.#refused(caller, answer);
-    this.#transfers.push({ caller, to: answer.to, ticksLeft: this.#transferTicks });
+  transfer(input: TransferInput, ticksLeft: number = this.#transferTicks): ReplicaReply | undefined {
+    const { caller, to } = input;
+    const answer = this.#raft.transferLeadership(to, input);
+    if (answer.kind === 'accepted')
+      this.#transfers.push({ caller, to: answer.to, ticksLeft: this.#transferTicks });
+    else if (answer.isBehind === true && ticksLeft > 0) this.#deferred.push({ input, ticksLeft });
+    else return this.#refused(caller, answer);
     return undefined;
   }
 
-  tick(): void {
+  /** Counts a tick, and tries the deferred transfers again. Returns the replies to those that are refused. */
+  tick(): readonly ReplicaReply[] {
     for (const transfer of this.#transfers) transfer.ticksLeft -= 1;
+    return this.#deferred
+      .splice(0)
+      .flatMap(({ input, ticksLeft }) => this.transfer(input, ticksLeft - 1) ?? []);
   }
 
   /** Handles a configuration that is committed and applied. Returns the replies to the callers that wait for it. */

@@ -35,6 +35,8 @@ export const RAFT_CONFIG: Omit<RaftConfig, 'id'> = {
   pendingReadsMax: 10,
   readTicksMax: 30,
   promoteLagEntriesMax: 5,
+  unappliedEntriesMax: 1_000,
+  unappliedBytesMax: 1_000_000,
   diskStallTicks: 10,
 };
 

@@ -11,6 +11,8 @@ const KINDS: Readonly<Record<Message['kind'], true>> = {
   'vote-request': true,
   'vote-response': true,
   'timeout-now': true,
+  'applied-request': true,
+  'applied-report': true,
   'append-request': true,
   'append-accepted': true,
   'append-rejected': true,
@@ -105,6 +107,8 @@ function detailsOf(message: Message): string {
     case 'read-index-response':
       return ` id=${message.id} ${message.index === undefined ? 'refused' : `index=${message.index}`}`;
     case 'state-hash':
+    case 'applied-request':
+    case 'applied-report':
       return ` index=${message.index}`;
     case 'machines':
       return ` names=${message.names.join(',')}${message.asks ? ' asks' : ''}`;

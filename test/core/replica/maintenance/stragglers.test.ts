@@ -8,8 +8,13 @@ interface Seen {
   readonly recentlyActive?: boolean;
 }
 
-function follower({ matchIndex, sentBytes, recentlyActive = true }: Seen): MemberStatus {
-  const member = { id: 2, address: '', incarnation: '', role: 'voter', matchIndex, recentlyActive } as const;
+function follower({ matchIndex, sentBytes, recentlyActive = true }: Seen, lastIndex: number): MemberStatus {
+  const progress = {
+    matchIndex,
+    recentlyActive,
+    ...(lastIndex - matchIndex > 100 && { behind: `ends at ${matchIndex}` }),
+  };
+  const member = { id: 2, address: '', incarnation: '', role: 'voter', ...progress } as const;
   if (sentBytes === undefined) return member;
   const position = { index: 1, term: 1 };
   const snapshot = { position, done: { records: 1, bytes: sentBytes }, total: { records: 9, bytes: 900 } };
@@ -18,17 +23,17 @@ function follower({ matchIndex, sentBytes, recentlyActive = true }: Seen): Membe
 
 /** Returns the stragglers after 5000 ticks. The log grows by 10 entries in every 50 ticks. */
 function after100Polls(seen: (look: number) => Seen): readonly unknown[] {
-  const stragglers = new Stragglers(() => 100);
+  const stragglers = new Stragglers();
   for (let tick = 0; tick < 5000; tick++) {
     const look = Math.floor(tick / 50);
-    stragglers.tick(() => [follower(seen(look))], 1000 + 10 * look);
+    stragglers.tick(() => [follower(seen(look), 1000 + 10 * look)], 1000 + 10 * look);
   }
   return stragglers.found;
 }
 
 test('a follower that needs one snapshot after another is a straggler', () => {
   const found = after100Polls((look) => ({ matchIndex: 5 * look, sentBytes: 100 * (look % 9) }));
-  expect(found).toMatchObject([{ node: 2, matchIndex: 495 }]);
+  expect(found).toMatchObject([{ node: 2, behind: 'ends at 495' }]);
 });
 
 test('a follower that falls further behind is a straggler', () => {

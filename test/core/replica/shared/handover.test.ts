@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { Message } from '../../../../src/core/raft/message.ts';
 import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../../../src/core/replica/shared/output.ts';
 import { put, started, type ReplicaCluster, type TestNode } from '../replica-cluster.ts';
@@ -19,6 +20,16 @@ function ask(
     caller,
     command: { machine: 'kv', session: { id: session, sequence, ackedBelow: 1 }, body: put('a') },
   }));
+}
+
+/** Delivers messages and their responses, until one is `timeout-now`. Returns that one. */
+function untilTimeoutNow(cluster: ReplicaCluster, messages: readonly Message[]): Message | undefined {
+  const call = messages.find(({ kind }) => kind === 'timeout-now');
+  if (call !== undefined || messages.length === 0) return call;
+  const next = messages.flatMap((message) =>
+    cluster.turn(cluster.node(message.to), { kind: 'message', message }),
+  );
+  return untilTimeoutNow(cluster, next);
 }
 
 test('a leader transfers the leadership on request, and replies with the next leader', () => {
@@ -77,13 +88,10 @@ test('no command fails in a transfer, since each is applied or safely sent to th
   });
   const first = cluster.turn(old, command(901, 1));
   const begun = cluster.turn(old, { kind: 'transfer', caller: 902, to: idOf(to) }, command(903, 2));
-  expect(begun).toEqual([]);
+  expect(begun).toMatchObject([{ kind: 'applied-request', to: idOf(to) }]);
   // The target gets no `timeout-now` until the first command is committed and has its reply.
-  const sent = first
-    .flatMap((message) => cluster.turn(cluster.node(message.to), { kind: 'message', message }))
-    .flatMap((message) => cluster.turn(old, { kind: 'message', message }));
+  const call = untilTimeoutNow(cluster, [...first, ...begun]);
   expect(old.replies.filter(({ caller }) => caller > 900)).toMatchObject([{ kind: 'result', caller: 901 }]);
-  const [call] = sent.filter(({ kind }) => kind === 'timeout-now');
   expect(call).toMatchObject({ to: idOf(to) });
   // During the election, the old leader votes and briefly knows no leader. A command that arrives then has to wait.
   const requests = cluster.turn(to, { kind: 'message', message: call! });
@@ -113,7 +121,7 @@ test('commands that wait after a failed transfer get an error in time', () => {
   const old = cluster.leader;
   const to = successorOf(cluster);
   const sent = cluster.turn(old, { kind: 'transfer', caller: 901, to: idOf(to) });
-  const [call] = sent.filter(({ kind }) => kind === 'timeout-now');
+  const call = untilTimeoutNow(cluster, sent);
   const requests = cluster.turn(to, { kind: 'message', message: call! });
   // The target dies before it learns that it is elected.
   for (const message of requests) cluster.turn(cluster.node(message.to), { kind: 'message', message });

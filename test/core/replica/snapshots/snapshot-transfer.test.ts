@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { SnapshotRequest, SnapshotResponse } from '../../../../src/core/raft/message.ts';
 import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { RecordEntry } from '../../../../src/core/records/records.ts';
+import { sizeOf } from '../../../../src/core/records/size-of.ts';
 import type { StageStep } from '../../../../src/core/replica/shared/output.ts';
 import {
   decodeAck,
@@ -25,9 +26,13 @@ interface SenderSettings {
   readonly index?: number;
   readonly chunkBytes?: number;
   readonly windowChunks?: number;
+  readonly sendsSizes?: boolean;
 }
 
-function sender(records: Iterable<RecordEntry<unknown>>, settings: SenderSettings = {}): SnapshotSender {
+function sender(
+  records: Iterable<RecordEntry<unknown>> | RecordTree,
+  settings: SenderSettings = {},
+): SnapshotSender {
   const { from = 1, term = 3, stream = 1, index = 7, chunkBytes = 40, windowChunks = 4 } = settings;
   return new SnapshotSender({
     ...parts,
@@ -36,9 +41,10 @@ function sender(records: Iterable<RecordEntry<unknown>>, settings: SenderSetting
     term,
     stream,
     position: { index, term: 2 },
-    view: new RecordTree(records).view(),
+    view: (records instanceof RecordTree ? records : new RecordTree(records)).view(),
     chunkBytes,
     windowChunks,
+    sendsSizes: settings.sendsSizes ?? true,
     retryTicks: 3,
   });
 }
@@ -55,6 +61,10 @@ class Follower {
 
   get progress(): SnapshotReceiver['progress'] {
     return this.#receiver.progress;
+  }
+
+  get refusal(): SnapshotReceiver['refusal'] {
+    return this.#receiver.refusal;
   }
 
   take(request: SnapshotRequest): SnapshotResponse[] {
@@ -311,6 +321,21 @@ test("a state beyond the follower's limit is refused before its first chunk", ()
   const to = new Follower(100);
   expect(stream(from, to)).toHaveLength(1);
   expect([from.failed, to.staged.size]).toEqual([true, 0]);
+  expect(to.refusal).toMatchObject({ count: 1, reason: expect.stringContaining('accepts at most 100') });
+});
+
+test("a follower takes the leader's sizes, also of a record that has lost a byte order mark", () => {
+  const tree = new RecordTree(numbered(5), PACKING);
+  tree.space('m').putSized('text', 'abc', sizeOf('\ufeffabc'));
+  const to = new Follower();
+  for (const number of [1, 2]) stream(sender(tree, { sendsSizes: false, stream: number }), to);
+  expect(to.refusal).toEqual({
+    index: 7,
+    count: 2,
+    reason: 'the leader counts 6 records of 90 bytes, and this node 6 of 89',
+  });
+  stream(sender(tree, { stream: 3 }), to);
+  expect([to.complete?.tree.bytes, to.refusal]).toEqual([tree.bytes, undefined]);
 });
 
 test('the sender gives up if the follower has lost its received chunks', () => {

@@ -25,7 +25,7 @@ const tree = new RecordTree(
  * bytes that were sent.
  */
 function sentInOneSecond(commitMs: number, mustHurry = false): number {
-  const snapshots = new Snapshots(config, msgpackCodec, sha256Digest);
+  const snapshots = new Snapshots(config, msgpackCodec, sha256Digest, () => true);
   let index = 1;
   const take = (nowMs: number, everyMs: number): readonly Message[] => {
     const isDone = nowMs % everyMs === 0;

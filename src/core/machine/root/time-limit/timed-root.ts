@@ -6,6 +6,7 @@ import { CLOCK, type Command, type LoggedCommand } from '../../framework/command
 import type { MachineMonitor } from '../../framework/machine-monitor.ts';
 import type { AnyMachine, Parsed } from '../../framework/machine.ts';
 import { readRootState } from '../../framework/root-records.ts';
+import type { EventHistoryLimits } from '../../store/history/history.ts';
 import type { EntryPosition } from '../applied-entry.ts';
 import { isBuiltIn } from '../built-in-requests.ts';
 import { recordLimits } from '../custom-value-limits.ts';
@@ -40,7 +41,7 @@ interface UnparsedRequest {
 
 /** A root whose custom state machines have a time limit. */
 export interface TimedRoot extends Root {
-  /** Absent if there is no time limit, as in the simulator, or no custom state machine. */
+  /** Absent if there is no time limit, or no custom state machine. */
   readonly timed?: TimedMachines;
 }
 
@@ -56,10 +57,11 @@ export function createTimedRoot(
   machines: readonly AnyMachine[],
   createLimit: () => TimeLimit,
   monitor?: MachineMonitor,
+  history?: EventHistoryLimits,
 ): TimedRoot {
-  if (machines.every(({ name }) => isBuiltIn(name))) return createRoot(machines);
+  if (machines.every(({ name }) => isBuiltIn(name))) return createRoot(machines, history);
   const limit = createLimit();
-  const root = createRoot(machines, undefined, monitor, trackerOf(limit));
+  const root = createRoot(machines, history, monitor, trackerOf(limit));
   const expiring = root.customMachines.filter((each) =>
     chainOf(each).some(({ expire }) => expire !== undefined),
   );

@@ -9,10 +9,13 @@
 import { assert } from '../../../../lib/base/assert.ts';
 import { orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { Codec } from '../../../../lib/base/codec.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
+import { dropByteOrderMarks } from '../../../records/drop-byte-order-marks.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import type { LoggedCommand } from '../../framework/command.ts';
 import type { TxnChunk } from '../../framework/internal-command.ts';
 import { decodeLogged } from '../../framework/logged-command.ts';
+import { readVersion } from '../../framework/root-records.ts';
 import { TXN } from './txn-requests.ts';
 
 /** The body of a clock command that only discards the staged chunks. */
@@ -32,8 +35,19 @@ export function hasStagedChunks(tree: RecordTree): boolean {
  * Decodes a command in order to apply it. The last chunk of a transaction becomes the whole transaction.
  *
  * @param tree - the state after all earlier clock commands
+ * @param known - the decoded command, if the caller has it
  */
-export function decodeToApply(codec: Codec, bytes: Uint8Array, tree: RecordTree): LoggedCommand {
+export function decodeToApply(
+  codec: Codec,
+  bytes: Uint8Array,
+  tree: RecordTree,
+  known?: LoggedCommand,
+): LoggedCommand {
+  const logged = known ?? decodeWhole(codec, bytes, tree);
+  return readVersion(tree) < SINCE.exactTexts ? dropByteOrderMarks(logged) : logged;
+}
+
+function decodeWhole(codec: Codec, bytes: Uint8Array, tree: RecordTree): LoggedCommand {
   const logged = decodeLogged(codec, bytes);
   if (logged.machine !== TXN || !isChunk(logged.body)) return logged;
   const { chunk, offset } = logged.body;

@@ -119,7 +119,8 @@ export class SkipVote {
     if (answer !== 'applied' || apply.stall?.index !== index || step !== stepOf(apply.stall.overrun))
       return undefined;
     // A leader that alone is too slow lets a member lead that can serve.
-    if (vote === undefined && apply.stall.appliedBy === undefined) raft.transferLeadership(from);
+    if (vote === undefined && apply.stall.appliedBy === undefined)
+      raft.transferLeadership(from, { isForced: true });
     apply.appliedBy(from);
     return undefined;
   }
