@@ -2,7 +2,8 @@ import { decodeInternal } from '../../core/machine/framework/internal-command.ts
 import { MVCC_BYTES_MAX } from '../../core/machine/framework/limits.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { isBuiltIn } from '../../core/machine/root/built-in-requests.ts';
-import { createRoot } from '../../core/machine/root/root.ts';
+import { createRoot, type Root } from '../../core/machine/root/root.ts';
+import { createTimedRoot } from '../../core/machine/root/time-limit/timed-root.ts';
 import type { BatchTxnDone, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import { DEFAULT_HISTORY_LIMITS } from '../../core/machine/store/history/history.ts';
 import { MVCC } from '../../core/machine/store/history/mvcc-requests.ts';
@@ -17,6 +18,7 @@ import { checkExactlyOnce } from './checkers/exactly-once.ts';
 import { checkLogOrder, type IndexedOperation } from './checkers/log-order.ts';
 import { checkLogTime } from './checkers/log-time.ts';
 import { checkRestoredLog } from './checkers/restored-log.ts';
+import { checkRestoredState } from './checkers/restored-state.ts';
 import { checkRolloutHistory } from './checkers/rollout-history.ts';
 import { checkSessionsLive } from './checkers/sessions-live.ts';
 import { checkShopRecords } from './checkers/shop-records.ts';
@@ -188,16 +190,21 @@ export function buildWorld(seed: number, swarm: Swarm, { machines, upgradeFrom }
   const past = { ageMs: revisionsMax * AGE_MS_PER_REVISION, bytesMax: MVCC_BYTES_MAX };
   const history = { ...DEFAULT_HISTORY_LIMITS, revisionsMax, past };
   const builtIn = machines.filter(({ name }) => isBuiltIn(name));
-  const bareRoot = createRoot(builtIn, history);
   const old = upgradeFrom?.filter(({ name }) => !isBuiltIn(name));
-  const oldRoot = old && createRoot([...builtIn, ...old], history);
+  const machinesOf = new Map<Root, readonly AnyMachine[]>();
+  const rootOf = (own: readonly AnyMachine[]): Root => {
+    const root = createRoot(own, history);
+    machinesOf.set(root, own);
+    return root;
+  };
   return new World({
     seed,
     swarm,
-    root: createRoot(machines, history),
-    bareRoot,
-    oldRoot,
+    root: rootOf(machines),
+    bareRoot: rootOf(builtIn),
+    oldRoot: old && rootOf([...builtIn, ...old]),
     codec: msgpackCodec,
+    timed: (root, limit) => createTimedRoot(machinesOf.get(root) ?? [], () => limit, undefined, history),
   });
 }
 
@@ -325,6 +332,7 @@ function checkHistory(world: World, { workloads }: Subject, revision: Revision):
   checkLogTime(calls, reference);
   checkSessionsLive(reference);
   checkRolloutHistory(reference);
+  checkRestoredState(reference.tree);
   checkRestoredLog(world.root, new SeededRandom(reference.index), reference);
   for (const watcher of watchers) {
     for (const record of watcher.records(revision)) checkWatch(record, reference.events);

@@ -24,6 +24,7 @@ import { Nemesis } from './faults/nemesis.ts';
 import { drawRollout, NO_ROLLOUT, type Rollout } from './faults/rollout.ts';
 import type { Swarm } from './faults/swarm.ts';
 import { EventRate } from './monitors/event-rate.ts';
+import { HandoverPause } from './monitors/handover-pause.ts';
 import { ReadGuarantees } from './monitors/read-guarantees.ts';
 import { Safety } from './monitors/safety.ts';
 import { afterReplacement } from './monitors/spare-replacement-checker.ts';
@@ -33,6 +34,7 @@ import { type SimulatedNodeDependencies, type Release, SimulatedNode } from './n
 import type { ClusterView } from './properties/property.ts';
 import { CoverageMarks } from './reports/coverage-marks.ts';
 import { Trace } from './reports/trace.ts';
+import { drawKey } from './workloads/awkward-text.ts';
 
 export interface WorldOptions {
   readonly seed: number;
@@ -43,6 +45,7 @@ export interface WorldOptions {
   /** The state machines that nodes start with, if the run upgrades them. */
   readonly oldRoot: Root | undefined;
   readonly codec: Codec;
+  readonly timed: SimulatedNodeDependencies['timed'];
 }
 
 /** Mutation testing: a deliberate bug for people to find. Its hooks alter what nodes restore, receive and send. */
@@ -99,6 +102,7 @@ export class World {
   /** Configuration with which the cluster started. */
   readonly #formed: Configuration;
   readonly #nemesis: Nemesis;
+  readonly #handoverPause: HandoverPause;
   readonly #readGuarantees: ReadGuarantees;
   /** Whether this run has an upgrade: some nodes start with an old protocol version, and restart with the newest. */
   readonly #isUpgraded: boolean;
@@ -108,7 +112,7 @@ export class World {
   #calmed = false;
   plant: Mutant = {};
 
-  constructor({ seed, swarm, root, bareRoot, oldRoot, codec }: WorldOptions) {
+  constructor({ seed, swarm, root, bareRoot, oldRoot, codec, timed }: WorldOptions) {
     this.swarm = swarm;
     this.root = root;
     this.#bareRoot = bareRoot;
@@ -130,10 +134,12 @@ export class World {
       swarm,
       marks,
       codec,
+      timed,
       started: (node: SimulatedNode): void => this.#started(node),
       turned: (node: SimulatedNode, inputs: readonly Input[], output: Output): void =>
         this.#turned(node, inputs, output),
-      failed: (node: SimulatedNode): void => this.#failed(node),
+      failed: (node: SimulatedNode): void => this.#failed(node, 'node stopped by a disk error'),
+      interrupted: (node: SimulatedNode): void => this.#failed(node, 'node stopped by the time limit'),
       lost: (node: SimulatedNode): void => this.retire(node),
       found: (restored: Restored): Restored => this.plant.found?.(restored) ?? restored,
       say: (node: SimulatedNode, output: Output): void => this.#deliverOutput(node, output),
@@ -159,6 +165,7 @@ export class World {
       inflightAppendsMax,
       areClocksBound,
     });
+    this.#handoverPause = new HandoverPause(this.nodes, marks, swarm.heartbeatTicks * swarm.tickMs);
     this.requests = new Requests(this, this.#random, this.#readGuarantees);
     this.clients = this.#makeClients();
     this.watchers = this.#makeWatchers();
@@ -302,6 +309,7 @@ export class World {
       if (node.up && this.#lacksMachines(node)) this.#stop(node);
       node.resume({ bunched: false });
       node.slowDisk(1);
+      node.cpu.slow(undefined);
       node.setCapacity('ample');
       node.disk.heal();
       this.drift(node, 1);
@@ -333,6 +341,7 @@ export class World {
   #turned(node: SimulatedNode, inputs: readonly Input[], output: Output): void {
     this.trace.turn(this.events.nowUs, node, inputs, output);
     this.safety.turned(node, inputs, output);
+    this.#handoverPause.turned(node, output);
   }
 
   #deliverOutput(node: SimulatedNode, output: Output): void {
@@ -350,8 +359,8 @@ export class World {
   }
 
   /** Crashes the node and restarts it later, as a process supervisor would. */
-  #failed(node: SimulatedNode): void {
-    this.marks.count('node stopped by a disk error');
+  #failed(node: SimulatedNode, mark: string): void {
+    this.marks.count(mark);
     this.#stop(node);
     const { life } = node;
     this.events.after(this.#random.integer(1, 2_000_000), () => {
@@ -431,7 +440,7 @@ export class World {
     return Array.from({ length: watches }, (_, at) => {
       // Picks from only a few keys and prefixes, so that some watches are identical: nodes serve those together.
       const prefix = this.#random.chance(0.7);
-      const key = prefix ? this.#random.pick(['', 'k']) : `k${this.#random.integer(1, keys)}`;
+      const key = prefix ? this.#random.pick(['', 'k']) : drawKey(this.#random, keys);
       const selection = { machine: 'kv', key, prefix };
       return new Watcher(`watch ${at + 1}`, selection, around, this.#random.fork());
     });

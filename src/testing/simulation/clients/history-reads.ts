@@ -1,5 +1,6 @@
 import type { KvQuery } from '../../../core/machine/store/keys/kv-types.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
+import { drawKey } from '../workloads/awkward-text.ts';
 import { drawReadKind } from '../workloads/workload.ts';
 import type { World } from '../world.ts';
 
@@ -30,7 +31,7 @@ export function driveHistoryReads(world: World, random: SeededRandom): void {
 }
 
 function drawHistoryQuery(random: SeededRandom, revision: number, keys: number): KvQuery {
-  const key = `k${random.integer(1, keys)}`;
+  const key = drawKey(random, keys);
   const choice = random.integer(1, 4);
   if (choice === 1) return { kind: 'get', key, revision };
   if (choice === 2) return { kind: 'changes', key, before: revision, limit: random.integer(1, 20) };

@@ -99,6 +99,8 @@ export type FaultAction =
       readonly lastsMs: number;
     }
   | { readonly kind: 'slow-disk'; readonly target: Target; readonly times: number; readonly lastsMs: number }
+  /** Each run of a custom state machine's code takes `runMs`, and some exceed their time limit. */
+  | { readonly kind: 'slow-cpu'; readonly target: Target; readonly runMs: number; readonly lastsMs: number }
   /** The disk handles no requests for a while. */
   | { readonly kind: 'stalled-disk'; readonly target: Target; readonly lastsMs: number }
   | {
@@ -125,6 +127,8 @@ export type FaultAction =
   | { readonly kind: 'client-crash'; readonly client: number };
 
 const ROT_CHANCE = 0.1;
+/** A slow run stays within the time limit of custom state machines. */
+const SLOW_RUN_MS_MAX = 900;
 
 /**
  * Picks the next fault at random. Returns undefined if no enabled fault kind needs an action (`drop`, for example,
@@ -202,6 +206,12 @@ const MAKERS: Partial<Record<FaultKind, Maker>> = {
     target: target(random, swarm),
     times: random.pick([10, 100]),
     lastsMs: lasts(random, swarm),
+  }),
+  'slow-cpu': (random, swarm) => ({
+    kind: 'slow-cpu',
+    target: target(random, swarm),
+    runMs: Math.min(SLOW_RUN_MS_MAX, random.pick([0.1, 0.5]) * swarm.electionTicksMin * swarm.tickMs),
+    lastsMs: 4 * lasts(random, swarm),
   }),
   'stalled-disk': (random, swarm) => ({
     kind: 'stalled-disk',

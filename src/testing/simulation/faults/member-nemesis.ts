@@ -5,6 +5,7 @@ import {
   isJoint,
   type MemberChange,
 } from '../../../core/raft/configuration.ts';
+import type { TransferOptions } from '../../../core/raft/transfer.ts';
 import type { CallerId, Input } from '../../../core/replica/shared/input.ts';
 import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
@@ -96,10 +97,10 @@ export class MemberNemesis {
   }
 
   /** Transfers leadership to node `to`. If it is undefined, the leader chooses a node. */
-  transfer(leader: SimulatedNode, to: NodeId | undefined): void {
+  transfer(leader: SimulatedNode, to: NodeId | undefined, options: TransferOptions = {}): void {
     this.#dependencies.administer(
       leader.id,
-      (caller) => ({ kind: 'transfer', caller, to }),
+      (caller) => ({ kind: 'transfer', caller, to, ...options }),
       (reply) => {
         this.#dependencies.marks.count(
           reply.kind === 'result' ? 'leadership transferred' : 'leader transfer failed',

@@ -70,6 +70,12 @@ export class Nemesis {
           node.slowDisk(1),
         );
       }
+      case 'slow-cpu': {
+        const slow = ({ cpu }: SimulatedNode): void => cpu.slow(action.runMs);
+        return this.#during(action.lastsMs, this.#resolveTarget(action.target), slow, ({ cpu }) =>
+          cpu.slow(undefined),
+        );
+      }
       case 'stalled-disk':
         return this.#resolveTarget(action.target).stallDisk(action.lastsMs);
       case 'full-disk': {
@@ -212,7 +218,7 @@ export class Nemesis {
     for (const [at, node] of nodes.entries()) {
       events.after(at * stepMs * 1000, () => {
         if (this.#dependencies.calmed || !node.up) return;
-        if (node === this.#dependencies.leader) this.#members.transfer(node, undefined);
+        if (node === this.#dependencies.leader) this.#members.transfer(node, undefined, { isForced: true });
         events.after((stepMs / 2) * 1000, () => {
           if (!this.#dependencies.calmed)
             this.#crash(node, downMs, { losesState: false, keepsWrites: false });

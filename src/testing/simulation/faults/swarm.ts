@@ -26,6 +26,7 @@ export const FAULT_KINDS = [
   'transfer',
   'rolling-restart',
   'wipe',
+  'slow-cpu',
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

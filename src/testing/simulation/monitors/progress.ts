@@ -116,8 +116,8 @@ export class ProgressChecker {
     return ids.every((from) => ids.every((to) => from === to || !network.isCut(from, to)));
   }
 
-  #isHealthy({ replica, paused, clock, isDiskSlow }: SimulatedNode): boolean {
-    if (replica === undefined || paused || isDiskSlow) return false;
+  #isHealthy({ replica, paused, clock, cpu, isDiskSlow }: SimulatedNode): boolean {
+    if (replica === undefined || paused || isDiskSlow || cpu.isSlow) return false;
     if (clock.rate > RATE_MAX || clock.rate < 1 / RATE_MAX) return false;
     const raft = replica.inspect();
     // A node whose log ends before another node's log begins may need a snapshot, which can take arbitrarily long.

@@ -62,7 +62,7 @@ function observe(raft: RaftInspection): ObservedTurn {
 }
 
 function isHeartbeat({ kind }: Message): boolean {
-  return kind === 'heartbeat-request' || kind === 'heartbeat-response';
+  return kind === 'heartbeat-request' || kind === 'heartbeat-response' || kind === 'applied-report';
 }
 
 /** Whether the node stored nothing and replied to no client. It may have sent messages. */
@@ -84,5 +84,8 @@ function changesNothing(input: Input, role: Role): boolean {
   if (input.kind !== 'message') return false;
   // On a leader, any message other than a plain heartbeat response may change what it knows of a follower's log.
   if (role !== 'leader') return true;
-  return input.message.kind === 'heartbeat-response' && input.message.readRound === 0;
+  const { message } = input;
+  return (
+    message.kind === 'applied-report' || (message.kind === 'heartbeat-response' && message.readRound === 0)
+  );
 }

@@ -1,7 +1,7 @@
 import type { Root } from '../../../core/machine/root/root.ts';
 import type { RaftInspection } from '../../../core/raft/inspection.ts';
 import type { AppendRequest, Message, SnapshotRequest } from '../../../core/raft/message.ts';
-import type { RecordEntry } from '../../../core/records/records.ts';
+import type { SizedRecord } from '../../../core/records/record-view.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
 import type { Input } from '../../../core/replica/shared/input.ts';
 import type { Output, ReplicaReply } from '../../../core/replica/shared/output.ts';
@@ -226,7 +226,7 @@ export class Safety {
  * Yields a replica's encoded records. Reads them lazily, because reading forces the replica to perform its
  * deferred record writes.
  */
-function* encodedRecords(replica: Replica, codec: Codec): Generator<RecordEntry<Uint8Array>> {
+function* encodedRecords(replica: Replica, codec: Codec): Generator<SizedRecord> {
   const view = replica.records.view();
   yield* view.encoded('', codec);
   view.close();

@@ -7,6 +7,8 @@ import type { Swarm } from '../faults/swarm.ts';
 const AUDIT_TICKS = 50;
 /** Number of records that an audit reads per tick. The value is small so that writes interleave with the audit. */
 const AUDIT_RECORDS_PER_TICK = 64;
+/** The value is small so that slow followers reach it. */
+const UNAPPLIED_ENTRIES_MAX = 40;
 /** Number of decoded records that each state machine caches in memory. Most runs have more records than this. */
 export const OPEN_RECORDS_MAX = 32;
 
@@ -32,6 +34,8 @@ export function nodeConfig(id: NodeId, swarm: Swarm, protocol: number = PROTOCOL
       pendingReadsMax: limits.queues.pendingReadsMax,
       readTicksMax: 2 * swarm.electionTicksMax,
       promoteLagEntriesMax: 10,
+      unappliedEntriesMax: UNAPPLIED_ENTRIES_MAX,
+      unappliedBytesMax: 1_000_000,
       diskStallTicks: swarm.electionTicksMin,
     },
     protocol,

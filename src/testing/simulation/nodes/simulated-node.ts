@@ -2,8 +2,11 @@ import { messagesShare } from '../../../core/machine/features/queue/message-budg
 import { QUEUES } from '../../../core/machine/features/queue/queue-requests.ts';
 import { STORE_RESERVE_SHARE } from '../../../core/machine/framework/limits.ts';
 import type { Root } from '../../../core/machine/root/root.ts';
+import { StateInterruptedError, TimeLimit } from '../../../core/machine/root/time-limit/time-limit.ts';
+import type { TimedRoot } from '../../../core/machine/root/time-limit/timed-root.ts';
 import type { Configuration } from '../../../core/raft/configuration.ts';
 import type { LogWrite } from '../../../core/raft/log-writer.ts';
+import type { OverrunNote } from '../../../core/replica/apply/overruns/timed-apply.ts';
 import { Replica } from '../../../core/replica/replica.ts';
 import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
 import type { DiskCapacity, Input } from '../../../core/replica/shared/input.ts';
@@ -30,6 +33,7 @@ import type { CoverageMarks } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
 import { NodeClock } from './node-clock.ts';
 import { OPEN_RECORDS_MAX } from './node-config.ts';
+import { NodeCpu } from './node-cpu.ts';
 
 /** Functions and settings that the simulator provides to a node. */
 export interface SimulatedNodeDependencies {
@@ -37,9 +41,13 @@ export interface SimulatedNodeDependencies {
   readonly swarm: Swarm;
   readonly marks: CoverageMarks;
   readonly codec: Codec;
+  /** Returns the state machines of a root, under a time limit. */
+  timed(root: Root, limit: TimeLimit): TimedRoot;
   started(node: SimulatedNode): void;
   /** Called when a write failed. The node stops, and may be restarted. */
   failed(node: SimulatedNode): void;
+  /** Called when the time limit has left the replica unusable. The node must be restarted. */
+  interrupted(node: SimulatedNode): void;
   /** Called when the node cannot be restarted. */
   lost(node: SimulatedNode): void;
   /** Called after each call of `Replica.turn`, before its output is processed. */
@@ -65,11 +73,12 @@ const EXTRA_TURNS_MAX = 10_000;
 /** Maximum time until a node resumes its work after being interrupted by other inputs. */
 const INTERRUPTION_MAX_US = 20_000;
 
-/** One node of a simulated cluster: the real replica, with a clock, a disk and an inbox. */
+/** One node of a simulated cluster: the real replica, with a clock, a CPU, a disk and an inbox. */
 export class SimulatedNode {
   readonly id: NodeId;
   readonly disk: SimulatedDisk;
   readonly clock: NodeClock;
+  readonly cpu: NodeCpu;
   readonly #release: (start: number) => Release;
   readonly #dependencies: SimulatedNodeDependencies;
   readonly #random: SeededRandom;
@@ -87,6 +96,9 @@ export class SimulatedNode {
   #inbox: Input[] = [];
   #turnScheduled = false;
   #isTurning = false;
+  /** Virtual time at which the last turn ends. Its output is delivered when it begins. */
+  #busyUntilUs = 0;
+  #overrunNote: OverrunNote | undefined;
   #isCommitNoticeScheduled = false;
   /** Log writes that are held back until a snapshot has replaced the stored state, or until the disk has free space. */
   #heldWrites: LogWrite[] = [];
@@ -115,6 +127,7 @@ export class SimulatedNode {
     this.lies = around.swarm.disk.lies;
     this.disk = new SimulatedDisk(around.swarm.disk.segmentEntries, realLog(around.swarm.disk, random));
     this.clock = new NodeClock(random.integer(0, 1_000_000), 1.8e12 + random.integer(-60_000, 60_000));
+    this.cpu = new NodeCpu(random.fork(), () => around.events.nowUs / 1000);
   }
 
   /** Latest protocol version that the node supports. */
@@ -183,8 +196,11 @@ export class SimulatedNode {
     const { codec } = this.#dependencies;
     this.#life++;
     this.#lowDisk = new LowDiskCheck(restored.applied.index);
+    const { config, root } = this.#release(++this.#starts);
     this.#replica = new Replica({
-      ...this.#release(++this.#starts),
+      config,
+      root: this.#dependencies.timed(root, new TimeLimit(config.machineTimeMs, this.cpu)),
+      overrunNotes: { restored: this.#overrunNote, save: (note) => (this.#overrunNote = note) },
       codec,
       digest: sha256Digest,
       random: new SeededRandom(this.#random.integer(0, 2 ** 31)),
@@ -207,6 +223,7 @@ export class SimulatedNode {
     this.#missedTicks = 0;
     this.#inbox = [];
     this.#turnScheduled = false;
+    this.#busyUntilUs = 0;
     this.#isCommitNoticeScheduled = false;
     this.#heldWrites = [];
     this.#replacing = 0;
@@ -281,12 +298,12 @@ export class SimulatedNode {
 
   #scheduleTurn(): void {
     const { turnDelayUs } = this.#dependencies.swarm;
-    if (turnDelayUs === 0) {
+    if (turnDelayUs === 0 && this.#busyUs === 0) {
       this.#turn();
       return;
     }
     this.#turnScheduled = true;
-    this.#later(this.#random.integer(0, turnDelayUs), () => {
+    this.#later(this.#busyUs + this.#random.integer(0, turnDelayUs), () => {
       this.#turnScheduled = false;
       if (!this.#paused) this.#turn();
     });
@@ -298,6 +315,7 @@ export class SimulatedNode {
    */
   #turn(): void {
     if (this.#isTurning) return;
+    if (this.#busyUs > 0) return this.#turnScheduled ? undefined : this.#scheduleTurn();
     this.#isTurning = true;
     this.#processInbox();
     this.#isTurning = false;
@@ -310,10 +328,15 @@ export class SimulatedNode {
     this.#oneTurn(inputs);
     for (let extra = 0; this.#replica?.hasMore === true; extra++) {
       claim(extra < EXTRA_TURNS_MAX, 'turns end', () => `node ${this.id} always has more to do`);
+      if (this.#busyUs > 0) return this.#turnScheduled ? undefined : this.#scheduleTurn();
       if (this.#random.chance(this.#dependencies.swarm.interruptChance)) return this.#continueLater();
       this.#oneTurn([]);
     }
     if (this.#replica?.hasCommitNotice === true) this.#scheduleCommitNotice();
+  }
+
+  get #busyUs(): number {
+    return Math.max(0, this.#busyUntilUs - this.#dependencies.events.nowUs);
   }
 
   #continueLater(): void {
@@ -336,13 +359,27 @@ export class SimulatedNode {
     const replica = this.#replica;
     if (replica === undefined) return;
     const space = this.#spaceFor(replica, inputs);
-    const output = replica.turn(inputs, this.clock.now(this.#dependencies.events.nowUs));
+    const output = this.#timedTurn(replica, inputs);
+    if (output === undefined) return this.#dependencies.interrupted(this);
     if (space !== undefined) checkSpace(inputs, output, space);
     this.#lowDisk.afterTurn(inputs, output, replica, this.#dependencies.swarm.limits);
     if (space?.isFull === true) this.#dependencies.marks.count('command for a full store');
     this.#dependencies.turned(this, inputs, output);
     this.#store(output);
     this.#dependencies.say(this, output);
+  }
+
+  /** Runs a turn, and keeps the node busy for its duration. Returns undefined if the time limit has interrupted the store. */
+  #timedTurn(replica: Replica, inputs: readonly Input[]): Output | undefined {
+    const { nowUs } = this.#dependencies.events;
+    try {
+      return replica.turn(inputs, this.clock.now(nowUs));
+    } catch (error) {
+      if (error instanceof StateInterruptedError) return undefined;
+      throw error;
+    } finally {
+      this.#busyUntilUs = nowUs + Math.round(this.cpu.endTurn() * 1000);
+    }
   }
 
   /**

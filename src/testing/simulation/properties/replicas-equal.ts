@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../../core/records/records.ts';
+import type { EncodedRecord } from '../../../core/replica/snapshots/snapshot-chunk.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { groupBy } from '../../../lib/base/group-by.ts';
 import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
@@ -10,10 +10,10 @@ export interface ReplicaState {
   readonly id: NodeId;
   readonly appliedIndex: Index;
   /** Records in the order of their keys. Values are as the codec encodes them. */
-  readonly records: Iterable<RecordEntry<Uint8Array>>;
+  readonly records: Iterable<EncodedRecord>;
 }
 
-type Encoded = RecordEntry<Uint8Array> | undefined;
+type Encoded = EncodedRecord | undefined;
 
 const NAME = 'replicas are equal';
 
@@ -46,9 +46,9 @@ function compare([first, ...others]: readonly [ReplicaState, ...ReplicaState[]])
   }
 }
 
-/** Whether both records have the same key and value. Different bytes can encode the same value. */
-function isSame(a: RecordEntry<Uint8Array>, b: Encoded): boolean {
-  if (b === undefined || a[0] !== b[0]) return false;
+/** Whether both records have the same key, value and size. Different bytes can encode the same value. */
+function isSame(a: EncodedRecord, b: Encoded): boolean {
+  if (b === undefined || a[0] !== b[0] || a[2] !== b[2]) return false;
   return sameBytes(a[1], b[1]) || deepEqual(msgpackCodec.decode(a[1]), msgpackCodec.decode(b[1]));
 }
 
@@ -62,5 +62,7 @@ function describeDifference(
 }
 
 function describeRecord(record: Encoded): string {
-  return record === undefined ? 'nothing' : JSON.stringify([record[0], msgpackCodec.decode(record[1])]);
+  return record === undefined
+    ? 'nothing'
+    : JSON.stringify([record[0], msgpackCodec.decode(record[1]), ...record.slice(2)]);
 }

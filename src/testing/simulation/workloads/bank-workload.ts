@@ -9,7 +9,7 @@ import { claim } from '../violation.ts';
 import { type BankTransfer, checkBankRecords, checkGained, OPENING_BALANCE } from './bank.ts';
 import { drawReadKind, type Submit, type Workload } from './workload.ts';
 
-const ACCOUNTS = ['a', 'b', 'c'] as const;
+const ACCOUNTS = ['a', 'b', 'c', '\xef\xbb\xbf\0'] as const;
 const NAME = 'bank model';
 
 /**

@@ -6,6 +6,7 @@ import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkKvHistory } from '../checkers/kv-history.ts';
 import type { ClientSwarm } from '../faults/swarm.ts';
 import { claim } from '../violation.ts';
+import { awkwardText, drawKey } from './awkward-text.ts';
 import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
 
 export type KvWorkloadOptions = Pick<ClientSwarm, 'keys' | 'readShare' | 'valueBytesMax'>;
@@ -31,7 +32,7 @@ export class KvWorkload implements Workload {
   }
 
   next(random: Random, submit: Submit): void {
-    const key = `k${random.integer(1, this.#options.keys)}`;
+    const key = drawKey(random, this.#options.keys);
     if (random.chance(this.#options.readShare)) this.#read(random, submit, key);
     else this.#write(random, submit, key);
   }
@@ -82,7 +83,7 @@ export class KvWorkload implements Workload {
 
   #batch(random: Random, submit: Submit): void {
     const writes = Array.from({ length: random.integer(2, BATCH_WRITES_MAX) }, (): BatchWrite => {
-      const key = `k${random.integer(1, this.#options.keys)}`;
+      const key = drawKey(random, this.#options.keys);
       return random.chance(0.2) ? { kind: 'delete', key } : { kind: 'put', key, value: this.#value(random) };
     });
     this.#put(submit, packBatch(writes));
@@ -111,7 +112,7 @@ export class KvWorkload implements Workload {
 
   /** Returns a unique value, so that a read reveals which write it observed. */
   #value(random: Random): Uint8Array {
-    const name = `v${++this.#values}`;
+    const name = awkwardText(random, `v${++this.#values}`, this.#options.valueBytesMax);
     const bytesMax = random.integer(0, this.#options.valueBytesMax);
     const length = Math.max(name.length, random.integer(0, bytesMax));
     this.#lastValue = new TextEncoder().encode(name.padEnd(length, '.'));

@@ -1,5 +1,6 @@
 import type { Random } from '../../../lib/base/random.ts';
 import { checkLeaseHistory, LEASED_KEYS } from '../checkers/lease-history.ts';
+import { awkwardKey } from './awkward-text.ts';
 import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
 
 /** Some TTLs are short enough to expire during the idle phase at the end of a run. Others outlast most faults. */
@@ -13,7 +14,7 @@ export class LeaseWorkload implements Workload {
   #generatedIds: readonly string[] = [];
 
   next(random: Random, submit: Submit): void {
-    const key = `${LEASED_KEYS}${random.integer(1, 4)}`;
+    const key = awkwardKey(LEASED_KEYS, random.integer(1, 4));
     const choice = random.integer(1, 12);
     if (choice <= 2) this.#grant(random, submit);
     else if (choice <= 4)

@@ -8,6 +8,7 @@ import type { Random } from '../../../lib/base/random.ts';
 import { checkLockHistory } from '../checkers/lock-history.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
+import { awkwardKey } from './awkward-text.ts';
 import type { FinishedRun, Submit, Workload } from './workload.ts';
 
 const LEASES: readonly string[] = ['\0lease-1', '\0lease-2', '\0lease-3'];
@@ -37,7 +38,8 @@ export class LockWorkload implements Workload {
     } else if (choice === 5 && random.chance(0.3)) {
       submit({ kind: 'command', machine: 'kvorum-lease', body: { kind: 'revoke', id: lease } });
     } else if (choice <= 8) this.#lock(random, submit, this.#request(lease, 'a', 1));
-    else this.#lock(random, submit, this.#request(lease, 'b', random.pick([1, 2, HOLDERS_MAX])));
+    else
+      this.#lock(random, submit, this.#request(lease, awkwardKey('b', 5), random.pick([1, 2, HOLDERS_MAX])));
   }
 
   check({ reference }: FinishedRun): void {

@@ -4,10 +4,11 @@ import type { AuthCommand } from '../../../core/machine/store/auth/auth-types.ts
 import type { Random } from '../../../lib/base/random.ts';
 import { checkPermissionsHistory, SECRETS } from '../checkers/permissions-history.ts';
 import { userOf } from '../clients/simulated-client.ts';
+import { awkwardKey } from './awkward-text.ts';
 import { PASSWORD_HASH } from './shop/login-traffic.ts';
 import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
 
-const KEYS: readonly string[] = [`${SECRETS.from}1`, `${SECRETS.from}2`];
+const KEYS: readonly string[] = [awkwardKey(SECRETS.from, 1), awkwardKey(SECRETS.from, 2)];
 const value = new Uint8Array(1);
 const secret = new Uint8Array(32);
 

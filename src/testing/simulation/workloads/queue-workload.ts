@@ -9,9 +9,10 @@ import type { Random } from '../../../lib/base/random.ts';
 import { checkQueueHistory } from '../checkers/queue-history.ts';
 import { machineRecords } from '../machine-records.ts';
 import { claim } from '../violation.ts';
+import { awkwardBytes, awkwardKey } from './awkward-text.ts';
 import type { FinishedRun, Submit, Workload } from './workload.ts';
 
-const QUEUE = 'q';
+const QUEUE = awkwardKey('q', 2);
 /**
  * Prefix of the keys that mark processed messages. A consumer writes such a key in the same transaction in which it
  * acknowledges the message.
@@ -37,8 +38,8 @@ export class QueueWorkload implements Workload {
       send(submit, {
         kind: 'send',
         queue: QUEUE,
-        body: new TextEncoder().encode(`m${++this.#sent}`),
-        ...(random.chance(0.5) && { group: random.pick(['g', 'h']) }),
+        body: awkwardBytes(random, `m${++this.#sent}`),
+        ...(random.chance(0.5) && { group: awkwardKey('g', random.pick([1, 3])) }),
         ...(random.chance(0.3) && { delayMs }),
         ...(random.chance(0.3) && { delayMs: delayMs * 10, dueWallMs: this.#wallMs + delayMs * 10 }),
         ...(random.chance(0.5) && { attempts: random.integer(1, 3) }),

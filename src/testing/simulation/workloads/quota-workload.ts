@@ -3,9 +3,10 @@ import { QUOTA_USAGE } from '../../../core/machine/store/quota/quota-requests.ts
 import type { RecordTree } from '../../../core/records/record-tree.ts';
 import type { Random } from '../../../lib/base/random.ts';
 import { claim } from '../violation.ts';
+import { awkwardKey } from './awkward-text.ts';
 import type { Submit, Workload } from './workload.ts';
 
-const PREFIXES: readonly string[] = ['', 'k', 'k1', 't', 'ttl/'];
+const PREFIXES: readonly string[] = ['', 'k', 'k1', awkwardKey('k', 2), 't', 'ttl/'];
 const NAME = 'quotas count what is there';
 
 /**

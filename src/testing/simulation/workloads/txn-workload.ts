@@ -11,6 +11,7 @@ import type { CallRecord } from '../calls.ts';
 import { checkTxnHistory } from '../checkers/txn-history.ts';
 import type { CommittedHistory } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
+import { awkwardBytes, awkwardKey } from './awkward-text.ts';
 import { drawReadKind, type Submit, type Workload } from './workload.ts';
 
 const KEYS = 6;
@@ -86,7 +87,7 @@ function drawTxn(random: Random, depth: number): Txn {
 function drawAtomicBatch(random: Random): Txn {
   const first = random.integer(1, KEYS);
   const puts = Array.from({ length: random.integer(1, KEYS) }, (_, at): KvPut => {
-    const key = `t/${((first + at) % KEYS) + 1}`;
+    const key = awkwardKey('t/', ((first + at) % KEYS) + 1);
     return { kind: 'put', key, value: bytes(String(random.integer(0, 99))) };
   });
   const compare = random.chance(0.5) ? [drawComparison(random)] : [];
@@ -98,7 +99,12 @@ function drawOperation(random: Random, depth: number): TxnOperation {
   const choice = random.integer(1, 20);
   if (choice <= 8) return { kind: 'put', key, value: bytes(String(random.integer(0, 99))) };
   if (choice === 9)
-    return { kind: 'put', key, value: bytes('expected'), expect: { version: random.integer(0, 3) } };
+    return {
+      kind: 'put',
+      key,
+      value: awkwardBytes(random, 'expected'),
+      expect: { version: random.integer(0, 3) },
+    };
   if (choice <= 12) return { kind: 'delete', key };
   if (choice === 13) return { kind: 'delete-range', from: key, to: `${key}\0` };
   if (choice <= 15)
@@ -118,7 +124,7 @@ function drawComparison(random: Random): TxnComparison {
 }
 
 function drawKey(random: Random): string {
-  return `t/${random.integer(1, KEYS)}`;
+  return awkwardKey('t/', random.integer(1, KEYS));
 }
 
 function txn(

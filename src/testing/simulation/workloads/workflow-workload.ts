@@ -15,6 +15,7 @@ import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';
 import { machineRecords } from '../machine-records.ts';
 import { claim } from '../violation.ts';
 import type { World } from '../world.ts';
+import { awkwardKey } from './awkward-text.ts';
 import type { FinishedRun, Submit, Workload } from './workload.ts';
 
 const NAME = 'workflows';
@@ -53,7 +54,7 @@ export class WorkflowWorkload implements Workload {
   next(random: Random, submit: Submit): void {
     if (!random.chance(0.1)) return;
     if (this.#named < WORKFLOWS_MAX && random.chance(0.4))
-      return this.#send(`order-${++this.#named}`, submit);
+      return this.#send(awkwardKey('order-', ++this.#named).slice(0, 100), submit);
     if (this.#ids.size === 0) return;
     const [customId, id] = random.pick([...this.#ids].slice(-3));
     const address = random.chance(0.5) ? { queue: QUEUE, id } : { queue: QUEUE, customId };

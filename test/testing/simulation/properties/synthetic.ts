@@ -38,6 +38,7 @@ export function raft(id: number, changes: Partial<RaftInspection> = {}): RaftIns
     isStateLost: false,
     stableIndex: base.index + entries.length,
     matchOf: () => undefined,
+    transfer: undefined,
     holdsLease: false,
     holdsLeaseAt: () => false,
     configuration: THREE,

@@ -10,6 +10,7 @@ import {
   taskKey,
 } from '../../../../core/machine/features/collection/collection-records.ts';
 import { prefixEnd, type ReadRecords, type RecordEntry } from '../../../../core/records/records.ts';
+import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
 import { claim } from '../../violation.ts';
 import type { Ticket } from '../../workloads/collection/tickets.ts';
 import { areDuplicates, compareEntries, entriesOf, type ModelDocument } from './collection-model.ts';
@@ -68,7 +69,7 @@ function readDocuments(records: ReadRecords, collection: CollectionRecord): Stor
     documentPrefix(collection),
   )) {
     documents.set(key.slice(PREFIX_LENGTH), { ticket: JSON.parse(text) as Ticket, revision, expiresMs });
-    bytes += text.length;
+    bytes += utf8Bytes(text);
     const isScheduled = expiresMs === undefined || records.get(taskKey(expiresMs, key)) !== undefined;
     claim(isScheduled, NAME, () => `no task expires ${text}`);
   }

@@ -14,12 +14,14 @@ import type {
   TxnResult,
 } from '../../../../core/machine/root/txn/txn-requests.ts';
 import type { Random } from '../../../../lib/base/random.ts';
+import { SeededRandom } from '../../../../lib/base/seeded-random.ts';
 import type { CallRecord, SimulatedAnswer, SimulatedCall } from '../../calls.ts';
 import { checkCollectionHistory } from '../../checkers/collection/collection-history.ts';
 import { checkCollectionReads, type ViewRead } from '../../checkers/collection/collection-reads.ts';
 import { checkRacingInserts } from '../../checkers/collection/racing-inserts.ts';
 import type { CommittedHistory } from '../../monitors/reference.ts';
 import { CoverageMarks } from '../../reports/coverage-marks.ts';
+import { awkwardJsonText } from '../awkward-text.ts';
 import { drawReadKind, type Submit, type Workload } from '../workload.ts';
 import {
   ACCOUNTS,
@@ -286,7 +288,13 @@ function drawTicket(random: Random, id: number): Ticket {
     id,
     status: random.pick(['open', 'done', 'new']),
     rank: random.chance(0.05) ? null : random.integer(-10, 10) / 2,
-    ...(random.chance(0.4) && { owner: random.pick([{ name: 'ann' }, { name: 'anna' }, { team: 1 }]) }),
+    ...(random.chance(0.4) && {
+      owner: random.pick([
+        { name: 'ann' },
+        { name: awkwardJsonText(new SeededRandom(id), `anna ${1000 + id}`) },
+        { team: 1 },
+      ]),
+    }),
     ...(random.chance(0.3) && { tags: random.pick([[], ['a'], ['b', 'a'], ['a', 'c', 'a']]) }),
     ...(random.chance(0.5) && { due: random.pick([null, 1, 2, 3]) }),
     ...(random.chance(0.2) && { hidden: random.pick([true, null]) }),

@@ -4,6 +4,7 @@ import type {
   WantedLine,
 } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
+import { awkwardText } from '../awkward-text.ts';
 import type { Submit } from '../workload.ts';
 import { reportPayment } from './paying.ts';
 import type { ShopChannel } from './shop-channel.ts';
@@ -67,7 +68,7 @@ function drawLine({ products }: ShopChannel, random: Random): WantedLine {
 /** Draws checkout details. Many reservations are short, so that they expire during the run. */
 function drawDetails(channel: ShopChannel, random: Random): CheckoutDetails {
   return {
-    ...(random.chance(0.5) && { address: { street: `${channel.fresh()} Main Street` } }),
+    ...(random.chance(0.5) && { address: { street: awkwardText(random, `${channel.fresh()} Main Street`) } }),
     ...(random.chance(0.3) && { shippingMinor: random.integer(0, 500) }),
     ...(random.chance(0.3) && { taxMinor: random.integer(0, 500) }),
     ...(random.chance(0.7) && { reserveMs: random.pick([1000, 1000, 3000, 20_000]) }),

@@ -1,5 +1,6 @@
 import type { ShopCommand, User } from '../../../../core/machine/features/shop/shop-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
+import { awkwardText } from '../awkward-text.ts';
 import type { Submit } from '../workload.ts';
 import { PASSWORD_HASH } from './login-traffic.ts';
 import type { ShopChannel } from './shop-channel.ts';
@@ -35,7 +36,9 @@ export class RegistrationTraffic {
 
   #registerAs(random: Random, submit: Submit, named: Named): void {
     const passwordHash = PASSWORD_HASH;
-    const displayName = random.chance(0.2) ? { displayName: `Person ${this.#channel.fresh()}` } : {};
+    const displayName = random.chance(0.4)
+      ? { displayName: awkwardText(random, `Person ${this.#channel.fresh()}`, 100) }
+      : {};
     const command: ShopCommand = { kind: 'register-user', ...named, passwordHash, ...displayName };
     this.#channel.send(random, submit, command, (result) => {
       if (result.kind !== 'user') return;

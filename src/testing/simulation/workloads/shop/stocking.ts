@@ -1,15 +1,16 @@
 import type { Random } from '../../../../lib/base/random.ts';
+import { awkwardText } from '../awkward-text.ts';
 import type { Submit } from '../workload.ts';
 import { drawSku } from './buying.ts';
 import type { ShopChannel } from './shop-channel.ts';
 
 /** Adds a product with a few units of stock. */
 export function addProduct(channel: ShopChannel, random: Random, submit: Submit): void {
-  const name = `product ${channel.fresh()}`;
+  const name = awkwardText(random, `product ${channel.fresh()}`, 100);
   const stock = random.integer(0, 10);
   const priceMinor = drawPrice(random);
   const sku = random.chance(0.5) ? { sku: drawSku(random) } : {};
-  const product = { name, description: '', priceMinor, stock, ...sku };
+  const product = { name, description: awkwardText(random, ''), priceMinor, stock, ...sku };
   channel.send(random, submit, { kind: 'add-product', ...product }, (result) => {
     if (result.kind === 'product') channel.products.push(result.product.productId);
   });
