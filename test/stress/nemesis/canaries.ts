@@ -189,6 +189,11 @@ export const CANARIES: readonly Canary[] = [
     lie: (evidence) =>
       changed(evidence, ok('transfer', 'balances'), () => ({ output: { sum: 5, moves: Infinity } })),
   },
+  {
+    tells: 'a page with a document that nobody inserted',
+    check: 'transactions on documents are serializable, without phantoms',
+    lie: (evidence) => changed(evidence, ok('documents', 'teams'), () => ({ output: [['phantom'], []] })),
+  },
 ];
 
 /**

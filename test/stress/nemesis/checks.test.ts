@@ -124,6 +124,7 @@ function good(): Evidence {
       call({ workload: 'lease', op: 'look', key: 'lease/a.0', output: 'there' }),
       call({ workload: 'rights', op: 'try-allowed', key: 'rights/a/key', output: 'done' }),
       call({ workload: 'rights', op: 'try-forbidden', key: 'rights/a/key', output: 'denied' }),
+      call({ workload: 'documents', op: 'teams', key: 'documents/', output: [[], []] }),
       call({ workload: 'lock', op: 'raise', key: 'lock/1', output: 1 }),
       call({ workload: 'lock', op: 'raise', key: 'lock/1', output: 2 }),
       call({ workload: 'queue', op: 'send', key: 'done/a.0', value: { group: 'a' }, output: 1 }),

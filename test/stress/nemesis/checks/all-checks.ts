@@ -1,4 +1,5 @@
 import { checkAppends } from './appends.ts';
+import { checkDocuments } from './documents.ts';
 import type { Check } from './evidence.ts';
 import { checkJobs } from './jobs.ts';
 import { checkLeases } from './leases.ts';
@@ -32,4 +33,5 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   'users did what their rights allowed, and no more': checkPermissions,
   'the shop lost no piece and no order': checkShop,
   'transfers took effect as a whole, once or not at all': checkTransfers,
+  'transactions on documents are serializable, without phantoms': checkDocuments,
 };

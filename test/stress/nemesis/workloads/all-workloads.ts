@@ -1,5 +1,6 @@
 import { appendWorkload } from './append.ts';
 import { counterWorkload } from './counter.ts';
+import { documentsWorkload } from './documents.ts';
 import { jobsWorkload } from './jobs.ts';
 import { leaseWorkload } from './lease.ts';
 import { lockWorkload } from './lock.ts';
@@ -26,4 +27,5 @@ export const WORKLOADS: Readonly<Record<string, () => Workload>> = {
   jobs: () => jobsWorkload(1),
   rights: () => permissionsWorkload(3),
   transfer: () => transferWorkload(3),
+  documents: () => documentsWorkload(2),
 };
