@@ -21,6 +21,7 @@ import { GatewayProcess } from '../processes/gateway/gateway-process.ts';
 const RELEASED = [
   { commit: '3517d66e', pages: 'src/apps/gateway/*README.md', timeoutFlags: [] },
   { commit: '159d9b45', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
+  { commit: '96b59f8d', pages: 'src/docs/gateway/*.md', timeoutFlags: [] },
 ];
 
 function examplesIn(commit: string, pages: string): readonly string[] {

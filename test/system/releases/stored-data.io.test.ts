@@ -95,6 +95,7 @@ test.each([
   ['00bcaf52', []],
   ['3517d66e', []],
   ['159d9b45', [{ queue: 'order', counts: { delayed: 1 } }]],
+  ['96b59f8d', [{ queue: 'order', counts: { delayed: 1 } }]],
 ])('a node opens the data of every state machine that %s stored', async (commit, workflows) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -170,22 +171,25 @@ async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   expect(await until('the end of the workflow', () => results)).toEqual(['receipt 17', 995]);
 }
 
-test('a node continues with the batches, collections and workflows that 159d9b45 stored', async () => {
-  const settings = { id: 1, clusterId: 'release', directory: unpack('159d9b45') };
-  const members = [{ id: 1, address: '127.0.0.1:1' }];
-  const limits = { logSegmentBytes: 1 << 20 };
-  const node = await startNode(nodeConfig({ ...settings, members, limits, listen: '127.0.0.1:0' }));
-  onTestFinished(() => node.stop());
-  await using client = connect(node.address, { timeoutMs: 60_000 });
-  await expectRecordsOfProtocol13(client);
-});
+test.each(['159d9b45', '96b59f8d'])(
+  'a node continues with the batches, collections and workflows that %s stored',
+  async (commit) => {
+    const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
+    const members = [{ id: 1, address: '127.0.0.1:1' }];
+    const limits = { logSegmentBytes: 1 << 20 };
+    const node = await startNode(nodeConfig({ ...settings, members, limits, listen: '127.0.0.1:0' }));
+    onTestFinished(() => node.stop());
+    await using client = connect(node.address, { timeoutMs: 60_000 });
+    await expectRecordsOfProtocol13(client);
+  },
+);
 
-test('a restore replays the log segments that 159d9b45 shipped', async () => {
+test.each(['159d9b45', '96b59f8d'])('a restore replays the log segments that %s shipped', async (commit) => {
   const directory = join(temporaryDirectory(), 'data');
   const restored = await run([
     'backup',
     'restore',
-    unpack('159d9b45-backups'),
+    unpack(`${commit}-backups`),
     directory,
     '--latest',
     '--json',

@@ -1,0 +1,120 @@
+/** The current code must apply the previous release's logs as that release did, or replicas diverge during an upgrade. */
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import fc from 'fast-check';
+import { build } from 'rolldown';
+import { beforeAll, expect, test } from 'vitest';
+import { builtCommit } from '../../../bench/targets/built-commit.ts';
+import { awkwardTexts } from '../../support/awkward-texts.ts';
+import { cases } from '../../support/cases.ts';
+import { RELEASES } from './releases.ts';
+import * as current from './replay-parts.ts';
+
+type Parts = typeof current;
+type Subject = ReturnType<Parts['builtInSubject']>;
+type World = ReturnType<Parts['buildWorld']>;
+
+const PREVIOUS = RELEASES.at(-1)!;
+const SEED = Number(process.env['SEED'] ?? 1);
+let previous: Parts;
+
+beforeAll(async () => {
+  const root = join(dirname((await builtCommit(PREVIOUS.commit)).library), '../..');
+  // The same list of exports, resolved in the previous release's source.
+  const input = join(root, 'test/system/releases/replay-parts.ts');
+  writeFileSync(input, readFileSync(new URL('replay-parts.ts', import.meta.url)));
+  const file = join(root, 'dist/replay-parts.js');
+  await build({ input, platform: 'node', external: [/^(level|@node-rs)/], output: { file } });
+  previous = (await import(file)) as Parts;
+});
+
+/** Applies commands to an empty store. Returns each outcome, and then the size and bytes of the records. */
+function replay(
+  parts: Parts,
+  root: World['root'],
+  log: readonly { index: number; term: number; data: Uint8Array }[],
+): readonly unknown[] {
+  const codec = parts.msgpackCodec;
+  const tree = new parts.RecordTree([], { codec, openRecordsMax: 4 });
+  const outcomes = log.map(({ index, term, data }) => {
+    const outcome = root.apply(tree, parts.decodeToApply(codec, data, tree), { index, term });
+    return [index, Buffer.from(codec.encode(outcome)).toString('latin1')];
+  });
+  const records = Array.from(tree.view().encoded('', codec), ([key, bytes]) => [
+    key,
+    Buffer.from(bytes).toString('latin1'),
+  ]);
+  return [...outcomes, tree.bytes, ...records];
+}
+
+test.each(Array.from({ length: cases(30) }, (_, at) => at))(
+  'log %i of its simulator gives the same results and records',
+  (at) => {
+    const seed = SEED + at;
+    let world: World | undefined;
+    const run = previous.runSeed({ seed, seconds: 40 }, (swarm): Subject => {
+      const subject = previous.builtInSubject(swarm, seed);
+      const drive: Subject['drive'] = (driven, random) => {
+        world = driven;
+        subject.drive?.(driven, random);
+      };
+      return { ...subject, drive };
+    });
+    const { swarm, safety } = world!;
+    const log = Array.from(
+      { length: safety.ledger.lastIndex },
+      (_, before) => safety.ledger.at(before + 1)!.entry,
+    ).filter(({ kind }) => kind === 'command');
+    expect(log.length, run.failure?.detail).toBeGreaterThan(0);
+    const [before, now] = [previous, current].map((parts) =>
+      replay(parts, parts.buildWorld(seed, swarm, parts.builtInSubject(swarm, seed)).root, log),
+    );
+    expect(now).toEqual(before);
+  },
+);
+
+/** A state machine whose results and records depend on how texts are read. */
+const notes: Subject['machines'][number] = {
+  name: 'notes',
+  parseCommand: (value) => ({ kind: 'parsed', value }),
+  parseQuery: (value) => ({ kind: 'parsed', value }),
+  query: () => null,
+  apply: (records, command) => {
+    const { key, texts } = command as { key: string; texts: string[] };
+    const before = records.get<object>(key) ?? {};
+    records.put(key, { ...before, ...Object.fromEntries(texts.map((text) => [text, text])) });
+    return {
+      result: [before, [...records.range('', undefined)]],
+      events: [{ kind: 'noted', key, value: texts }],
+    };
+  },
+};
+
+test('texts with byte order marks give the same results and records', () => {
+  const text = fc.tuple(fc.nat(4), awkwardTexts).map(([marks, rest]) => '\ufeff'.repeat(marks) + rest);
+  const command = fc.record({ key: fc.constantFrom('a', 'b'), texts: fc.array(text, { maxLength: 2 }) });
+  fc.assert(
+    fc.property(fc.array(command, { minLength: 1, maxLength: 40 }), (commands) => {
+      const bodies = [
+        ['clock', { raiseTo: PREVIOUS.protocol }],
+        ['sessions', { kind: 'open', ttlMs: 60_000 }],
+        ...commands.flatMap((body, at) => [['notes', body], ...(at % 5 === 0 ? [['clock', null]] : [])]),
+      ] as [string, unknown][];
+      const log = bodies.map(([machine, body], at) => {
+        const session = machine === 'notes' ? { id: 2, sequence: at, ackedBelow: at } : undefined;
+        const data = current.encodeLogged(current.msgpackCodec, {
+          machine,
+          body,
+          session,
+          timeMs: at,
+          wallMs: at,
+        });
+        return { index: at + 1, term: 1, data };
+      });
+      const [before, now] = [previous, current].map((parts) => replay(parts, parts.createRoot([notes]), log));
+      expect(before).toContainEqual([expect.stringMatching(/^notes\//), expect.anything()]);
+      expect(now).toEqual(before);
+    }),
+  );
+});
