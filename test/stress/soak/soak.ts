@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -69,6 +69,7 @@ try {
 async function soak(minutes: number): Promise<boolean> {
   await using client = connect(endpoints, { timeoutMs: MINUTE_MS });
   await client.past.keep({ ageMs: MINUTE_MS });
+  mkdirSync(join(folder, 'backup'), { mode: 0o700 });
   const to = ['--to', join(folder, 'backup'), '--endpoints', endpoints.join(',')];
   processes.set('backup', start(['backup', 'run', ...to, ...BACKUP_FLAGS]));
   const load = new SoakLoad(endpoints);
@@ -97,7 +98,7 @@ async function soak(minutes: number): Promise<boolean> {
 }
 
 function start(words: readonly string[]): ChildProcess {
-  return spawn(process.execPath, [programPath(), ...words], { stdio: 'ignore' });
+  return spawn(process.execPath, [programPath(), ...words], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
 function processCurves(name: string, pid: number): readonly Curve[] {
