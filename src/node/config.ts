@@ -65,6 +65,8 @@ export interface NodeConfig extends Timing {
   readonly clockDriftMax: number;
   /** Lets `POST /faults` cut the traffic to other nodes; only for tests. */
   readonly allowFaults: boolean;
+  /** @internal The latest cluster version that this node proposes; only for tests of upgrades. */
+  readonly protocol?: number;
   /** Moves the stored state out of the way at startup, and rebuilds it from the log or from the other nodes. */
   readonly rebuild: boolean;
   /** Origins whose web pages may connect. */
@@ -173,7 +175,7 @@ export function nodeConfig(settings: NodeSettings): NodeConfig {
 export function replicaConfig(config: NodeConfig): ReplicaConfig {
   const { id, limits, clockDriftMax, tickMs, heartbeatTicks, electionTicksMin, electionTicksMax } = config;
   const timing = { tickMs, heartbeatTicks, electionTicksMin, electionTicksMax };
-  const protocol = PROTOCOL_VERSION;
+  const { protocol = PROTOCOL_VERSION } = config;
   return {
     ...limits,
     protocol,

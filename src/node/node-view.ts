@@ -1,5 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { backupAges, type BackupAges } from '../core/machine/features/backup/backup-records.ts';
+import { BACKUPS } from '../core/machine/features/backup/backup-requests.ts';
+import { lineageIn } from '../core/machine/features/backup/lineage-records.ts';
 import { membersInMaintenance } from '../core/machine/features/maintenance/maintenance-records.ts';
 import { authMode } from '../core/machine/root/auth/authorize.ts';
 import { isExpirySuspended } from '../core/machine/root/time-limit/entry-progress.ts';
@@ -112,6 +114,7 @@ export class NodeView {
       position: replica.applied,
       // A follower's clock may be slightly behind, but a backup must not seem older than its contents.
       takenMs: Math.max(this.#clusterWallMs, lastCommandWallMs(replica)),
+      ...lineageIn(replica.records.space(BACKUPS)),
     };
     return { header, view: replica.records.view() };
   }

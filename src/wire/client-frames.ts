@@ -198,7 +198,8 @@ export interface NodeStatus {
    * - `backupAgeMs`: age of the last successful backup; absent if there is none
    * - `backupLogAgeMs`, `backupLogGaps`: age of the last shipped log segment, and number of gaps; absent without continuous backup
    * - `recoverableFromMs`, `recoverableToMs`, `recoverableFromRevision`, `recoverableToRevision`: the current range of point-in-time restore
-   * - `recoverableVerified`: 1 if that range was verified at its destination, and 0 if the destination is a command
+   * - `recoverableVerified`: 1 if the last check of that range's files succeeded, and 0 if it failed or there was none
+   * - `verifiedToMs`, `verifiedToRevision`: how far that check has verified the range
    * - `earlierClients`: connections from clients of earlier releases
    * - `wallMs`, `clusterWallMs`: the node's wall clock, and the cluster's
    * - `slowLogSyncs`: number of `logSyncs` that took more than 100 ms

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SecureContextOptions } from 'node:tls';
-import { type NodeLimits, nodeConfig, type NodeSettings } from '../../src/node/config.ts';
+import { type NodeConfig, type NodeLimits, nodeConfig, type NodeSettings } from '../../src/node/config.ts';
 import type { EventLog, LogFields } from '../../src/node/event-log.ts';
 import { startNode } from '../../src/node/node.ts';
 import type { RunningNode } from '../../src/node/running-node.ts';
@@ -52,7 +52,10 @@ export class InProcessCluster implements AsyncDisposable {
     return cluster;
   }
 
-  async startNode(id: number, settings: Partial<NodeSettings> = {}): Promise<RunningNode> {
+  async startNode(
+    id: number,
+    { protocol, ...settings }: Partial<NodeSettings> & Pick<NodeConfig, 'protocol'> = {},
+  ): Promise<RunningNode> {
     mkdirSync(join(this.#folder, String(id)), { recursive: true });
     const directory = this.directories.get(id) ?? new MemoryDirectory();
     this.directories.set(id, directory);
@@ -68,7 +71,10 @@ export class InProcessCluster implements AsyncDisposable {
       limits: { redialMsMax, machineTimeMs: MACHINE_TIME_MS, ...this.#limits },
       ...settings,
     });
-    const node = await startNode(config, { log: this.#log(), openStorages: directory.open });
+    const node = await startNode(
+      { ...config, ...(protocol !== undefined && { protocol }) },
+      { log: this.#log(), openStorages: directory.open },
+    );
     this.nodes.set(id, node);
     return node;
   }

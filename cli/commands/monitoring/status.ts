@@ -206,8 +206,9 @@ function recoverableNotes(counts: Readonly<Record<string, number>> = {}): readon
     return 'backupLogAgeMs' in counts ? ['point-in-time restore: not before the next full backup'] : [];
   const from = { wallMs: recoverableFromMs, revision: recoverableFromRevision };
   const to = { wallMs: recoverableToMs, revision: recoverableToRevision };
-  const isVerified = counts['recoverableVerified'] !== 0;
-  return [`point-in-time restore: ${formatRecoverable({ from, to }, { isVerified })}`];
+  const { verifiedToMs: wallMs = 0, verifiedToRevision: revision } = counts;
+  const verified = revision === undefined ? undefined : { revision, wallMs };
+  return [`point-in-time restore: ${formatRecoverable({ from, to }, verified)}`];
 }
 
 function noteOn({ endpoint, name = '', status, condition, member, error }: EvaluatedNode): readonly string[] {

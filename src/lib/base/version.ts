@@ -132,6 +132,8 @@ export const SINCE = {
   appliedReports: 15,
   exactTexts: 15,
   snapshotSizes: 15,
+  backupChecks: 15,
+  lineages: 15,
 } as const;
 
 /** Protocol versions of the releases. They identify a release's build; features are gated by `SINCE`. */

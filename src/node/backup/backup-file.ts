@@ -1,5 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 import { setImmediate as nextRound } from 'node:timers/promises';
+import type { Lineage } from '../../core/machine/features/backup/backup-requests.ts';
 import type { Position } from '../../core/raft/entry.ts';
 import type { RecordView } from '../../core/records/record-view.ts';
 import { sizeOf } from '../../core/records/size-of.ts';
@@ -13,7 +14,7 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { snapshotPadding } from '../../lib/files/snapshot-padding.ts';
 
 /** Origin of a backup. */
-export interface BackupHeader {
+export interface BackupHeader extends Lineage {
   readonly clusterId: string;
   /** Number that distinguishes clusters with the same id. Absent before cluster version 12. */
   readonly clusterNumber?: number;
@@ -58,7 +59,7 @@ export function isBackup(start: Uint8Array): boolean {
   return Buffer.from(start.subarray(0, MAGIC.length)).equals(Buffer.from(MAGIC));
 }
 
-const HEADER_BYTES_MAX = 4096;
+const HEADER_BYTES_MAX = 65_536;
 /** Magic bytes of a gzip file. */
 const GZIP: Buffer = Buffer.from([0x1f, 0x8b]);
 const LENGTH_BYTES = 4;
@@ -135,7 +136,13 @@ function isHeader(value: unknown): value is BackupHeader {
   const { clusterId, revision, position, takenMs } = value;
   if (!isObject(position)) return false;
   const { index, term } = position;
-  return typeof clusterId === 'string' && [revision, takenMs, index, term].every(isCount);
+  const { ancestors = [], former = [] } = value;
+  const hasLineage =
+    Array.isArray(former) &&
+    former.every(isObject) &&
+    Array.isArray(ancestors) &&
+    ancestors.every((each) => isObject(each) && isObject(each['fork']) && isObject(each['resumed']));
+  return typeof clusterId === 'string' && [revision, takenMs, index, term].every(isCount) && hasLineage;
 }
 
 async function* readRecords(source: ByteSource): AsyncGenerator<readonly BackupRecord[], void, undefined> {

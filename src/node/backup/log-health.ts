@@ -3,6 +3,7 @@ import {
   isVerifiable,
   type LogRange,
   recoverable,
+  verifiedTo,
 } from '../../core/machine/features/backup/backup-requests.ts';
 import { logRangesIn } from '../../core/machine/features/backup/log-ranges.ts';
 import { readRootState } from '../../core/machine/framework/root-records.ts';
@@ -18,6 +19,8 @@ export interface LogHealth {
 
 /** An alarm is raised after this many ms without a new segment. An idle cluster gets one every 30 s. */
 const LOG_LATE_MS = 120_000;
+/** An alarm is raised after this many consecutive checks of the destination have failed. */
+const CHECK_FAILURES_MAX = 2;
 
 /** Returns what the current destinations can restore, and the alarms. Both are empty unless a plan ships the log. */
 export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
@@ -31,10 +34,15 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
   const [newest] = open
     .flatMap((range) => {
       const points = recoverable(range);
-      return points === undefined ? [] : [{ ...points, isVerified: isVerifiable(range) }];
+      return points === undefined
+        ? []
+        : [{ ...points, verified: verifiedTo(range), isVerifiable: isVerifiable(range) }];
     })
     .toSorted(
-      (one, other) => Number(other.isVerified) - Number(one.isVerified) || other.to.wallMs - one.to.wallMs,
+      (one, other) =>
+        Number(other.verified !== undefined) - Number(one.verified !== undefined) ||
+        Number(other.isVerifiable) - Number(one.isVerifiable) ||
+        other.to.wallMs - one.to.wallMs,
     );
   const counts = {
     backupLogAgeMs: Math.max(...open.map(ageOf)),
@@ -44,7 +52,11 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
       recoverableToMs: newest.to.wallMs,
       recoverableFromRevision: newest.from.revision,
       recoverableToRevision: newest.to.revision,
-      recoverableVerified: Number(newest.isVerified),
+      recoverableVerified: Number(newest.verified !== undefined),
+    }),
+    ...(newest?.verified !== undefined && {
+      verifiedToMs: newest.verified.wallMs,
+      verifiedToRevision: newest.verified.revision,
     }),
   };
   const alarms = open.flatMap((range): readonly Alarm[] => {
@@ -56,17 +68,20 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
   return { counts, alarms };
 }
 
-function problemOf({ from, followsGap }: LogRange, ageMs: number): string | undefined {
+function problemOf({ from, followsGap, check }: LogRange, ageMs: number): string | undefined {
   if (ageMs > LOG_LATE_MS) {
     const minutes = Math.floor(ageMs / 60_000);
     return `has stored no segment for ${minutes} minutes: check \`npx kvorum backup run --continuous\` and its destination`;
   }
+  if (check !== undefined && check.failures >= CHECK_FAILURES_MAX)
+    return `cannot be verified: ${check.fault?.replace(/\.$/, '')}`;
   return from === undefined && followsGap ? 'has a gap, and waits for a new full backup' : undefined;
 }
 
 function describeRange(range: LogRange): string {
   const points = recoverable(range);
-  if (points === undefined) return '`npx kvorum backup list` shows what can be restored';
+  if (points === undefined || (range.check?.failures ?? 0) > 0)
+    return '`npx kvorum backup list` shows what can be restored';
   const { from, to } = points;
   return `It can restore ${timestampText(from.wallMs)} to ${timestampText(to.wallMs)} UTC (revision ${to.revision})`;
 }

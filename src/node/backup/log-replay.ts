@@ -137,6 +137,15 @@ export class LogReplay {
     );
   }
 
+  /** Returns the wanted events after a revision; undefined if the state's history no longer has them all. */
+  eventsAfter(before: Revision, observer: Pick<ReplayObserver, 'wants'>): readonly StoreEvent[] | undefined {
+    const { revision, compactedRevision } = readRootState(this.#tree);
+    if (revision === before) return [];
+    if (compactedRevision > before) return undefined;
+    return readEvents(this.#tree, before + 1, Infinity, (machine, key) => observer.wants(machine, key))
+      .events;
+  }
+
   /** Encodes the current state as a full backup. May be called several times. */
   encode(): AsyncIterable<Uint8Array> {
     return encodeBackup(() => ({ header: this.header, view: this.#tree.view() }));
@@ -168,13 +177,7 @@ export class LogReplay {
   }
 
   #report(observer: ReplayObserver, before: Revision, wallMs: number): void {
-    const { revision, compactedRevision } = readRootState(this.#tree);
-    if (revision === before) return observer.applied([], revision, wallMs);
-    if (compactedRevision > before) return observer.applied(undefined, revision, wallMs);
-    const { events } = readEvents(this.#tree, before + 1, Infinity, (machine, key) =>
-      observer.wants(machine, key),
-    );
-    observer.applied(events, revision, wallMs);
+    observer.applied(this.eventsAfter(before, observer), readRootState(this.#tree).revision, wallMs);
   }
 
   /** Every enabled state machine is needed, even if no command names it, because its timers change the state too. */

@@ -10,7 +10,7 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { onlyMember } from '../disk/force-new-cluster.ts';
 import { newClusterId } from '../disk/recover-directory.ts';
 import { generateIncarnation, type Identity } from '../storage/identity.ts';
-import type { BackupRecord } from './backup-file.ts';
+import type { BackupHeader, BackupRecord } from './backup-file.ts';
 
 const TRUSTS: ReadonlySet<string> = new Set(TRUST_STORE_KEYS.map((place) => `kv/${place}`));
 
@@ -46,9 +46,9 @@ export class NewCluster {
   }
 
   /** Returns the node's identity. Call this after all records have passed through `recordsFrom`. */
-  identity(oldClusterId: string): Identity {
+  identity({ clusterId, takenMs }: BackupHeader): Identity {
     return {
-      clusterId: newClusterId(oldClusterId),
+      clusterId: newClusterId(clusterId),
       nodeId: this.#nodeId,
       address: '',
       incarnation: this.#incarnation,
@@ -56,6 +56,7 @@ export class NewCluster {
       joined: undefined,
       removed: false,
       beginsAlone: true,
+      parent: { clusterId, wallMs: takenMs },
     };
   }
 

@@ -134,7 +134,7 @@ async function fill(
   } finally {
     await Promise.allSettled([log.close(), state.close()]);
   }
-  const identity = cluster.identity(header.clusterId);
+  const identity = cluster.identity(header);
   await writeIdentity(directory, identity);
   return { header, clusterId: identity.clusterId, nodeId: identity.nodeId };
 }

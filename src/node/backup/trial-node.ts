@@ -41,9 +41,10 @@ export class TrialNode {
    *
    * @throws StoreError BACKUP_CORRUPT if it does not become ready
    */
-  async run({ clusterId, position }: BackupHeader): Promise<void> {
+  async run(header: BackupHeader): Promise<void> {
+    const { position } = header;
     this.#tree.endLoading();
-    const identity = this.#cluster.identity(clusterId);
+    const identity = this.#cluster.identity(header);
     const found: Restored = {
       hardState: { term: position.term, vote: undefined },
       base: position,

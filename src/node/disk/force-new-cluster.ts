@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import type { ForkCommand } from '../../core/machine/features/backup/lineage-records.ts';
 import { CLOCK } from '../../core/machine/framework/command.ts';
 import type { Upgrade } from '../../core/machine/framework/internal-command.ts';
 import { REVISIONS_SKIPPED } from '../../core/machine/framework/limits.ts';
@@ -25,8 +26,8 @@ const FLOOR_MAX: number = 2 ** 49;
 
 /**
  * Starts a new single-node cluster if the identity has `beginsAlone`, as after `recover` or a restore from a backup.
- * Appends two log entries: one makes the node the only member, and one skips revisions and IDs. After a crash, both may be
- * appended again, which is harmless, since the node has served nothing yet.
+ * Appends log entries that make the node the only member, record the parent, and skip revisions and IDs. After a crash, they
+ * may be appended again, which is harmless, since the node has served nothing yet.
  *
  * @returns the replica's initial state
  * @throws StoreError LOG_CORRUPT, STATE_CORRUPT, DISK_FULL, DISK_FAILED
@@ -45,7 +46,12 @@ export async function forceNewCluster(
   const members = encodeConfiguration(onlyMember(identity, address, latestConfiguration(restored)));
   const added: readonly Entry[] = [
     { index: last + 1, term, kind: 'configuration', data: members },
-    { index: last + 2, term, kind: 'command', data: newClusterCommand(restored, identity) },
+    ...newClusterCommands(restored, identity).map((data, at): Entry => ({
+      index: last + 2 + at,
+      term,
+      kind: 'command',
+      data,
+    })),
   ];
   const begun = { term, vote: undefined };
   await log.write({ id: 0, hardState: begun, entries: added });
@@ -86,20 +92,29 @@ export function onlyMember(
   return { ...alone, nextId: Math.max(alone.nextId, old.nextId) };
 }
 
-function newClusterCommand({ entries, tree }: Restored, { clusterId }: Identity): Uint8Array {
+function newClusterCommands(
+  { entries, tree }: Restored,
+  { clusterId, parent }: Identity,
+): readonly Uint8Array[] {
   const last = entries.findLast(({ kind }) => kind === 'command');
   const logged = last === undefined ? undefined : decodeLogged(msgpackCodec, last.data);
   const timeMs = Math.max(readRootState(tree).timeMs, logged?.timeMs ?? 0);
-  // The cluster number is taken from the random suffix of the new cluster's id.
+  // A cluster without a number takes the random suffix of its new id.
   const number = numberInId(clusterId);
-  const body: Upgrade = {
-    raiseTo: PROTOCOL_VERSION,
-    // The random part separates two restores of one backup even if the hosts' clocks are far behind.
+  // The random part separates two restores of one backup even if the hosts' clocks are far behind.
+  const revisions = {
     skip: REVISIONS_SKIPPED + randomInt(REVISIONS_SKIPPED),
     floor: numberFloor(Date.now()),
+  };
+  const fork: ForkCommand | undefined = parent && { forkFrom: parent, revisions };
+  const upgrade: Upgrade = {
+    raiseTo: PROTOCOL_VERSION,
+    ...revisions,
     ...(number !== undefined && { number }),
   };
-  return encodeLogged(msgpackCodec, { machine: CLOCK, session: undefined, body, timeMs, wallMs: Date.now() });
+  return (fork === undefined ? [upgrade] : [fork, upgrade]).map((body) =>
+    encodeLogged(msgpackCodec, { machine: CLOCK, session: undefined, body, timeMs, wallMs: Date.now() }),
+  );
 }
 
 /** Returns a number above all that were issued before this time, also by a cluster from another restore of the same backup. */

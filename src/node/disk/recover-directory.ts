@@ -73,6 +73,8 @@ export async function recoverDirectory(
       joined: undefined,
       removed: false,
       beginsAlone: true,
+      // A cluster that has never started has no history of its own.
+      parent: identity.parent ?? { clusterId: identity.clusterId, wallMs: survivor.writtenMs ?? Date.now() },
     });
     return { clusterId, nodeId: survivor.nextId };
   } finally {

@@ -29,6 +29,8 @@ export interface Identity {
   readonly removed: boolean;
   /** Whether the node starts a new cluster at its next start, with the old cluster's records but without its members. */
   readonly beginsAlone?: boolean;
+  /** With `beginsAlone`: the old cluster, and the time of the state that the new one starts from, in ms since the Unix epoch. */
+  readonly parent?: { readonly clusterId: string; readonly wallMs: number };
 }
 
 /** Data of a node that joined a running cluster. */
@@ -58,6 +60,7 @@ interface StoredIdentity {
   readonly joined?: Joining;
   readonly removed?: boolean;
   readonly beginsAlone?: true;
+  readonly parent?: Identity['parent'];
 }
 
 const NAME = 'identity.json';
@@ -135,7 +138,7 @@ export async function writeIdentity(directory: string, identity: Identity): Prom
     peers,
     ...(joined === undefined ? {} : { joined }),
     removed,
-    ...(identity.beginsAlone === true ? { beginsAlone: true } : {}),
+    ...(identity.beginsAlone === true ? { beginsAlone: true, parent: identity.parent } : {}),
   };
   const checksum = crc32(JSON.stringify(body));
   try {
@@ -189,6 +192,7 @@ function parseIdentity(path: string, text: string): Identity {
     joined: joined && { ...joined, replaces: joined.replaces },
     removed,
     ...(sound.beginsAlone === true ? { beginsAlone: true } : {}),
+    ...(sound.parent !== undefined && { parent: sound.parent }),
   };
 }
 

@@ -186,6 +186,8 @@ export const BACKUP_COMMANDS: RequestGenerators<BackupCommand['kind']> = {
   'extend-log': fixedRequest(part('write', 'backup'), { id: 1, lastIndex: 2 }),
   'correct-log': fixedRequest(part('write', 'backup'), { id: 1 }),
   retain: fixedRequest(part('write', 'backup'), { plan: 'main', retention: DEFAULT_RETENTION }),
+  'check-log': fixedRequest(part('write', 'backup'), { id: 1 }),
+  adopt: fixedRequest(part('write', 'backup'), { clusterId: 'c', clusterNumber: 1 }),
   'end-log': fixedRequest(part('write', 'backup'), { plan: 'main' }),
   'prune-log': fixedRequest(part('write', 'backup'), { ...LOG, index: 1, from: { revision: 1, wallMs: 1 } }),
 };

@@ -5,6 +5,7 @@ import type { InternalCommand, Upgrade } from '../framework/internal-command.ts'
 import type { At } from '../framework/machine.ts';
 import {
   enableMachines,
+  readClusterNumber,
   readIdOffset,
   readVersion,
   type RootState,
@@ -80,7 +81,10 @@ function raiseVersion({ machines }: Rules, tree: RecordTree, { raiseTo = 0, numb
   // Before custom state machines had to be enabled, they could be used directly.
   if (before < SINCE.machineRollout && raiseTo >= SINCE.machineRollout)
     enableMachines(tree, tree.names.filter(isCustomSpace));
-  if (number !== undefined && raiseTo >= SINCE.clusterNumber) writeClusterNumber(tree, number);
+  // Earlier versions replaced the number at each switch, and their logs must replay that way.
+  const keepsNumber = raiseTo >= SINCE.lineages && readClusterNumber(tree) !== undefined;
+  if (number !== undefined && raiseTo >= SINCE.clusterNumber && !keepsNumber)
+    writeClusterNumber(tree, number);
   for (const machine of machines.values())
     activeMachine(machine, tree).upgrade?.(tree.space(machine.name), before, at);
 }

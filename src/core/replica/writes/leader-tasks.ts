@@ -2,7 +2,7 @@ import type { Index, Term } from '../../../lib/base/flavor.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { AnyBuiltInMachine } from '../../machine/framework/built-in-machine.ts';
 import type { SetStateLimit, TxnChunk, Upgrade } from '../../machine/framework/internal-command.ts';
-import { readRootState, readVersion } from '../../machine/framework/root-records.ts';
+import { readClusterNumber, readRootState, readVersion } from '../../machine/framework/root-records.ts';
 import { DISCARD_CHUNKS, hasStagedChunks } from '../../machine/root/txn/txn-chunks.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
@@ -178,10 +178,10 @@ function stepWhileIdle(machine: AnyBuiltInMachine, lacksSpace: (tree: RecordTree
 function raiseVersion({ maintenance, random }: LeaderTasksOptions): LeaderTask<Upgrade> {
   return {
     overlaps: true,
-    due: (_, last) => {
+    due: ({ tree }, last) => {
       const raiseTo = maintenance.versions.due;
       if (raiseTo === undefined || raiseTo <= (last?.body.raiseTo ?? 0)) return undefined;
-      return raiseTo < SINCE.clusterNumber
+      return raiseTo < SINCE.clusterNumber || readClusterNumber(tree) !== undefined
         ? { raiseTo }
         : { raiseTo, number: random.integer(1, 2 ** 32 - 1) };
     },

@@ -213,6 +213,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   init: LOCAL,
   up: SERVER,
   'config check': LOCAL,
+  'config files': LOCAL,
   'config print': LOCAL,
   'config explain': LOCAL,
   'backup save': ['backup.file'],

@@ -3,6 +3,7 @@
  * - `p<plan>`: the plan's schedule
  * - `g<plan>`: the plan's last successful run
  * - `k<plan>`: the plan's retention policy
+ * - `l`: the cluster's lineage, see `lineage-records.ts`
  * - `r<id>`: a run
  * - `s<id>`: a shipped range of the log, see `log-ranges.ts`
  */

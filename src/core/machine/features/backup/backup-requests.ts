@@ -9,6 +9,8 @@ export const BACKUP_PLANS_MAX = 16;
 export const BACKUP_RUNS_MAX = 200;
 /** Maximum number of shipped log ranges retained across all plans. */
 export const LOG_RANGES_MAX = 200;
+/** Maximum number of ancestors, and of former identities, that a cluster remembers. The oldest are evicted. */
+export const LINEAGE_MAX = 32;
 /** Maximum length of a plan's name. */
 export const PLAN_NAME_LENGTH_MAX = 64;
 /** Maximum length of any other text about a backup. */
@@ -101,6 +103,39 @@ export interface RecoveryPoint {
   readonly wallMs: number;
 }
 
+/** What the backups of a cluster are labelled with. The id alone is not unique, because users choose it. */
+export interface ClusterIdentity {
+  readonly clusterId: string;
+  /** Distinguishes clusters with the same id. Undefined or 0 before cluster version 12. */
+  readonly clusterNumber?: number | undefined;
+}
+
+/** A cluster from which another was restored or recovered. */
+export interface Ancestor extends ClusterIdentity {
+  /** The last state that both clusters share. */
+  readonly fork: RecoveryPoint;
+  /** The same state in the new cluster, at its first start. */
+  readonly resumed: RecoveryPoint;
+}
+
+/** The other identities under which parts of a cluster's history were backed up. */
+export interface Lineage {
+  /** Oldest first, so the last one is the parent. Restores before cluster version 15 recorded none. */
+  readonly ancestors?: readonly Ancestor[];
+  /** Identities of the cluster or an ancestor before a switch to version 12, 13 or 14, which drew a new number. */
+  readonly former?: readonly ClusterIdentity[];
+}
+
+/** The result of the latest comparisons of a range with the files at its destination. */
+export interface RangeCheck {
+  /** The last state whose files were found. Absent until a check succeeds. */
+  readonly to?: RecoveryPoint;
+  /** Number of checks that have failed since the last successful one. */
+  readonly failures: number;
+  /** Why the last check failed. */
+  readonly fault?: string;
+}
+
 /** Where continuous backup stores its log segments. */
 export interface LogDestination {
   /** A directory, an S3 address, or `PIPE_PLACE` and the command that receives the segments. */
@@ -133,6 +168,10 @@ export interface LogRange extends LogDestination {
   readonly reportedMs: number;
   /** Wall clock time at which the range began or last grew, ms since 1970. */
   readonly reportedWallMs: number;
+  /** Absent until a process reports a check, which needs cluster version 15. */
+  readonly check?: RangeCheck;
+  /** The indexes at which the segments begin and end that no listing has shown yet. They give the segments' names. */
+  readonly unlisted?: readonly Index[];
 }
 
 /** The earliest and the latest state that can be restored, with every state between them. */
@@ -158,6 +197,15 @@ export function isVerifiable({ place }: Pick<LogDestination, 'place'>): boolean 
   return !place.startsWith(PIPE_PLACE);
 }
 
+/** Returns the last state of a range whose files were found; undefined if its last check failed, or there was none. */
+export function verifiedTo(range: LogRange): RecoveryPoint | undefined {
+  const [points, { check }] = [recoverable(range), range];
+  if (points === undefined || check?.to === undefined || check.failures > 0) return undefined;
+  const { revision, wallMs } = check.to;
+  if (revision < points.from.revision || wallMs < points.from.wallMs) return undefined;
+  return { revision: Math.min(revision, points.to.revision), wallMs: Math.min(wallMs, points.to.wallMs) };
+}
+
 /** Commands of continuous backup. */
 export type LogCommand =
   /** `previousTo` shortens the plan's open range, whose later segments are incomplete. */
@@ -168,6 +216,11 @@ export type LogCommand =
   | ({ readonly kind: 'extend-log' } & Pick<LogRange, 'id' | 'lastIndex' | 'from' | 'to'>)
   /** Corrects what a range can restore, after its files were inspected. Without `from`, it can restore nothing. */
   | ({ readonly kind: 'correct-log' } & Pick<LogRange, 'id' | 'from' | 'to'>)
+  /** Reports a check that has failed, or that has found the files up to `to`, and listed the segments up to `listedIndex`. */
+  | ({ readonly kind: 'check-log'; readonly id: number; readonly listedIndex?: Index } & Pick<
+      RangeCheck,
+      'to' | 'fault'
+    >)
   | { readonly kind: 'end-log'; readonly plan: string }
   /** The segments up to `index` were deleted, and `from` is the oldest full backup that still has its log. */
   | ({ readonly kind: 'prune-log'; readonly index: Index; readonly from: RecoveryPoint } & LogDestination);
@@ -177,13 +230,15 @@ export type BackupCommand =
   /** Stores a schedule, replacing any existing schedule of the same plan. */
   | ({ readonly kind: 'plan' } & BackupSchedule)
   | ({ readonly kind: 'retain' } & PlanRetention)
+  /** Records a former identity of the cluster. */
+  | { readonly kind: 'adopt'; readonly clusterId: string; readonly clusterNumber: number }
   /** Deletes a plan and its retention policy. Its runs are retained. */
   | { readonly kind: 'unplan'; readonly plan: string }
   | ({ readonly kind: 'report' } & BackupReport);
 
 export type BackupResult =
   | { readonly kind: 'planned'; readonly plan: BackupPlan }
-  | { readonly kind: 'retained' }
+  | { readonly kind: 'retained' | 'adopted' }
   | { readonly kind: 'unplanned'; readonly existed: boolean }
   | { readonly kind: 'reported'; readonly id: number }
   /** `range` is the open range that the command has begun or extended. */
@@ -206,6 +261,8 @@ export interface BackupList {
   readonly logRanges?: readonly LogRange[];
   /** Absent if there are none. */
   readonly retentions?: readonly PlanRetention[];
+  /** Absent if the cluster has neither an ancestor nor a former identity. */
+  readonly lineage?: Lineage;
 }
 
 export const BACKUPS = 'kvorum-backup';
@@ -243,6 +300,11 @@ export const BACKUP_REQUESTS: Requests<BackupCommand, BackupResult, BackupQuery,
       needs: part('write', 'backup'),
     },
     retain: { since: SINCE.verifiedBackups, fields: { plan, retention }, needs: part('write', 'backup') },
+    adopt: {
+      since: SINCE.lineages,
+      fields: { clusterId: line({ max: 128 }), clusterNumber: count },
+      needs: part('write', 'backup'),
+    },
     unplan: { fields: { plan }, needs: part('write', 'backup') },
     'begin-log': {
       ...logCommand,
@@ -264,6 +326,16 @@ export const BACKUP_REQUESTS: Requests<BackupCommand, BackupResult, BackupQuery,
       ...logCommand,
       since: SINCE.verifiedBackups,
       fields: { id: count, from: field.optional(point), to: field.optional(point) },
+    },
+    'check-log': {
+      ...logCommand,
+      since: SINCE.backupChecks,
+      fields: {
+        id: count,
+        to: field.optional(point),
+        listedIndex: field.optional(count),
+        fault: field.optional(text),
+      },
     },
     'end-log': { ...logCommand, fields: { plan } },
     'prune-log': { ...logCommand, fields: { place: text, files: text, index: count, from: point } },

@@ -22,8 +22,10 @@ import {
   type BackupSchedule,
   type PlanRetention,
 } from './backup-requests.ts';
+import { addFormerIdentity, lineageIn, recordFork } from './lineage-records.ts';
 import {
   beginLog,
+  checkLog,
   correctLog,
   endLog,
   extendLog,
@@ -42,6 +44,7 @@ export const backup: MachineOf<typeof BACKUP_REQUESTS> = defineBuiltInMachine(BA
   // A full store still accepts these commands: operators need them most then, and the records have their own limits.
   mayGrow: () => false,
   retainsLogAfter: shippedIndex,
+  internalCommands: { forkFrom: recordFork },
 });
 
 function applyBackup(records: Records, command: BackupCommand, at: At): BackupResult {
@@ -50,6 +53,9 @@ function applyBackup(records: Records, command: BackupCommand, at: At): BackupRe
       return plan(records, command, at);
     case 'retain':
       return retain(records, command);
+    case 'adopt':
+      addFormerIdentity(records, command);
+      return { kind: 'adopted' };
     case 'unplan':
       endLog(records, command.plan);
       return { kind: 'unplanned', existed: deletePlan(records, command.plan) };
@@ -65,6 +71,8 @@ function applyBackup(records: Records, command: BackupCommand, at: At): BackupRe
       return extendLog(records, command, at);
     case 'correct-log':
       return correctLog(records, command);
+    case 'check-log':
+      return checkLog(records, command);
     case 'end-log':
       endLog(records, command.plan);
       return { kind: 'logged' };
@@ -101,6 +109,7 @@ function retain(records: Records, command: PlanRetention): BackupResult {
 function listBackups(records: ReadRecords): BackupList {
   const logRanges = logRangesIn(records);
   const retentions = retentionsIn(records);
+  const lineage = lineageIn(records);
   return {
     kind: 'list',
     plans: plansIn(records),
@@ -108,5 +117,6 @@ function listBackups(records: ReadRecords): BackupList {
     runs: runsIn(records),
     ...(logRanges.length > 0 && { logRanges }),
     ...(retentions.length > 0 && { retentions }),
+    ...(lineage !== undefined && { lineage }),
   };
 }

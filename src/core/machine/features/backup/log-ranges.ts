@@ -2,6 +2,7 @@
 
 import { orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
 import type { At } from '../../framework/machine.ts';
@@ -10,6 +11,7 @@ import {
   BACKUP_PLANS_MAX,
   type BackupResult,
   BACKUPS,
+  isVerifiable,
   LOG_RANGES_MAX,
   type LogCommand,
   type LogRange,
@@ -19,6 +21,9 @@ type Command<Kind> = Extract<LogCommand, { readonly kind: Kind }>;
 
 /** Nodes retain unshipped log entries for this many ms after the last report, so that a restart causes no gap. */
 const RETENTION_MS = 600_000;
+
+/** Maximum length of `LogRange.unlisted`: eight minutes of segments. */
+const UNLISTED_MAX = 240;
 
 /** Returns the shipped ranges of all plans, oldest first. */
 export function logRangesIn(records: ReadRecords): readonly LogRange[] {
@@ -61,7 +66,14 @@ export function extendLog(records: Records, command: Command<'extend-log'>, at: 
   const { id, lastIndex, from, to } = command;
   const range = records.get<LogRange>(keyOf({ id }));
   if (range?.isOpen !== true) return { kind: 'logged' };
-  const shipped = { lastIndex, reportedMs: at.timeMs, reportedWallMs: at.wallMs, ...(to && { to }) };
+  const unlisted = [...(range.unlisted ?? [range.lastIndex]), lastIndex].slice(-UNLISTED_MAX);
+  const shipped = {
+    lastIndex,
+    reportedMs: at.timeMs,
+    reportedWallMs: at.wallMs,
+    ...(to && { to }),
+    ...(at.clusterVersion >= SINCE.backupChecks && isVerifiable(range) && { unlisted }),
+  };
   return put(records, { ...(from && { from }), ...range, ...(lastIndex > range.lastIndex && shipped) });
 }
 
@@ -71,6 +83,17 @@ export function correctLog(records: Records, { id, from, to }: Command<'correct-
   if (range === undefined) return { kind: 'logged' };
   const { from: _, ...rest } = range;
   return put(records, { ...rest, ...(from && { from }), ...(to && { to }) });
+}
+
+/** Records a check. One that succeeds without `to` has not listed the segments, and keeps the earlier `to`. */
+export function checkLog(records: Records, command: Command<'check-log'>): BackupResult {
+  const range = records.get<LogRange>(keyOf(command));
+  if (range === undefined) return { kind: 'logged' };
+  const { to = range.check?.to, listedIndex = 0, fault } = command;
+  const failures = fault === undefined ? 0 : (range.check?.failures ?? 0) + 1;
+  const unlisted = range.unlisted?.filter((index) => index >= listedIndex);
+  const check = { ...(to && { to }), failures, ...(fault !== undefined && { fault }) };
+  return put(records, { ...range, check, ...(unlisted && { unlisted }) });
 }
 
 /** Closes the open range of a plan, and returns it; undefined if there is none. */
@@ -92,7 +115,9 @@ export function pruneLog(
       const lastIndex = Math.max(index, range.lastIndex);
       // The gap before a range is history once the range's first full backup is pruned.
       const followsGap = range.followsGap && from.revision <= (range.from?.revision ?? Infinity);
-      put(records, { ...range, afterIndex: index, lastIndex, from, followsGap });
+      // A check may have found that the older backup cannot be read.
+      const isRefuted = range.check !== undefined && from.revision < (range.from?.revision ?? Infinity);
+      put(records, { ...range, afterIndex: index, lastIndex, ...(!isRefuted && { from }), followsGap });
     }
   }
   return { kind: 'logged' };

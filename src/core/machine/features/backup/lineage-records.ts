@@ -1,0 +1,50 @@
+/** The lineage of a cluster, which is the record `l` of the state machine `kvorum-backup`. */
+
+import type { RecordTree } from '../../../records/record-tree.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { At } from '../../framework/machine.ts';
+import { readClusterNumber } from '../../framework/root-records.ts';
+import {
+  type Ancestor,
+  BACKUPS,
+  type ClusterIdentity,
+  type Lineage,
+  LINEAGE_MAX,
+} from './backup-requests.ts';
+
+/** The first command of a restored or recovered cluster. It precedes the `Upgrade` that has these `skip` and `floor`. */
+export interface ForkCommand {
+  /** The parent's id, and the time of the last state that it shares with this cluster. */
+  readonly forkFrom: { readonly clusterId: string; readonly wallMs: number };
+  readonly revisions: { readonly skip: number; readonly floor: number };
+}
+
+const KEY = 'l';
+
+export function lineageIn(records: ReadRecords): Lineage | undefined {
+  return records.get<Lineage>(KEY);
+}
+
+/** Records the parent. After a crash, the command may be applied again, and must then keep the fork that it recorded. */
+export function recordFork(tree: RecordTree, { forkFrom, revisions }: ForkCommand, at: At): void {
+  const records = tree.space(BACKUPS);
+  const { ancestors = [], ...lineage } = lineageIn(records) ?? {};
+  const [{ clusterId, wallMs }, revision] = [forkFrom, at.revision - 1];
+  const recorded = ancestors.find((each) => each.clusterId === clusterId);
+  const parent: Ancestor = {
+    ...(recorded ?? { clusterId, clusterNumber: readClusterNumber(tree) ?? 0, fork: { revision, wallMs } }),
+    resumed: {
+      revision: Math.max(revision + revisions.skip, revisions.floor),
+      // The new host's clock may be behind.
+      wallMs: Math.max(at.wallMs, wallMs + 1),
+    },
+  };
+  const older = ancestors.filter((each) => each !== recorded);
+  records.put(KEY, { ...lineage, ancestors: [...older, parent].slice(-LINEAGE_MAX) });
+}
+
+export function addFormerIdentity(records: Records, { clusterId, clusterNumber }: ClusterIdentity): void {
+  const { former = [], ...lineage } = lineageIn(records) ?? {};
+  if (former.some((each) => each.clusterId === clusterId && each.clusterNumber === clusterNumber)) return;
+  records.put(KEY, { ...lineage, former: [...former, { clusterId, clusterNumber }].slice(-LINEAGE_MAX) });
+}
