@@ -86,6 +86,7 @@ export const OPERATION_STATUS: Readonly<Record<string, ExitStatus>> = {
   NOT_FOUND: EXIT.notFoundOrFalse,
   IDENTITY_MISMATCH: EXIT.denied,
   CHANGED: EXIT.conflict,
+  S3_ARCHIVED: EXIT.denied,
   S3_DENIED: EXIT.denied,
   S3_UNREACHABLE: EXIT.notReachable,
 };

@@ -1,10 +1,15 @@
 import { join, resolve } from 'node:path';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { OperationError } from '../../../lib/base/operation-error.ts';
 import { isS3Address } from '../../../lib/text/s3-address.ts';
+import { S3Error } from './s3-errors.ts';
 
 /** The file system or the S3 service that holds backups. A path is that of a file, or an `s3://` address. */
 export interface BackupStorage {
-  /** Returns the names in a directory, and none if it is missing. */
-  list(directory: string): Promise<readonly string[]>;
+  /** Returns the same storage, whose requests and retries this signal aborts. */
+  withSignal(signal: AbortSignal): BackupStorage;
+  /** Returns the names in a directory, and none if it is missing. Some services list a new file only after a while. */
+  list(directory: string, options?: { readonly skipsArchived: boolean }): Promise<readonly string[]>;
   isDirectory(path: string): Promise<boolean>;
   /** Returns undefined if there is no file at this path. */
   stat(path: string): Promise<FileStatus | undefined>;
@@ -27,11 +32,13 @@ export interface BackupStorage {
 export interface FileStatus {
   readonly bytes: number;
   readonly modifiedMs: number;
+  /** Whether the file is in an archive storage class, from which it must be retrieved before it can be read. */
+  readonly isArchived?: boolean;
 }
 
 export interface WriteOptions {
   readonly signal: AbortSignal;
-  /** Receives what was stored. If it throws, the file does not stay. */
+  /** Receives what was stored. If it throws BACKUP_CORRUPT, the file does not stay. */
   readonly verify?: (stored: AsyncIterable<Uint8Array>) => Promise<void>;
 }
 
@@ -44,4 +51,25 @@ export function placeOf(directory: string): string {
 
 export function childPath(directory: string, name: string): string {
   return isS3Address(directory) ? `${placeOf(directory)}/${name}` : join(directory, name);
+}
+
+/** Whether a file's contents are damaged. */
+export function isDamage(error: unknown): error is StoreError {
+  return error instanceof StoreError && error.code === 'BACKUP_CORRUPT';
+}
+
+/** Whether a storage has failed to read or delete a file, which says nothing about the file's contents. */
+export function isAccessFailure(error: unknown): error is Error {
+  if (error instanceof S3Error) return error.code !== 'NOT_FOUND';
+  return error instanceof Error && 'syscall' in error;
+}
+
+/** Returns a failure with the code and the advice of a storage's failure, and another message. */
+export function accessFailure(cause: Error, message: string, advice = ''): Error {
+  if (cause instanceof OperationError)
+    return new OperationError(cause.code, message, `${cause.advice} ${advice}`.trim());
+  return new StoreError('DISK_FAILED', message, {
+    cause,
+    advice: `Check the file and its permissions. ${advice}`.trim(),
+  });
 }

@@ -16,6 +16,10 @@ export class DiskStorage implements BackupStorage {
   /** Identifies the directory that was last found to be mounted. */
   #mounted: string | undefined;
 
+  withSignal(): BackupStorage {
+    return this;
+  }
+
   async list(directory: string): Promise<readonly string[]> {
     return (await unlessMissing(readdir(directory))) ?? [];
   }

@@ -2,26 +2,27 @@ import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import {
   AbortMultipartUploadCommand,
+  type CompletedPart,
   CompleteMultipartUploadCommand,
   CreateMultipartUploadCommand,
   DeleteObjectCommand,
   GetObjectCommand,
+  type GetObjectCommandInput,
   HeadObjectCommand,
   ListObjectsV2Command,
   PutObjectCommand,
-  S3Client,
-  S3ServiceException,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { errorMessage } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
-import type { BackupStorage, FileStatus, WriteOptions } from './backup-storage.ts';
+import { type BackupStorage, type FileStatus, isDamage, type WriteOptions } from './backup-storage.ts';
+import { type S3Call, S3Connection, type S3Request } from './s3-connection.ts';
+import type { S3Action } from './s3-errors.ts';
 
 /** Size of each part of a multipart upload. S3 allows 10,000 parts, so a file may have 156 GiB. */
 const PART_BYTES: number = 16 * 1024 * 1024;
-/** Attempts for each request. The client backs off between them, and longer if it is throttled. */
-const ATTEMPTS = 6;
-const TIMEOUTS = { connectionTimeout: 5_000, socketTimeout: 30_000 } as const;
+/** Time in ms for aborting a failed multipart upload. */
+const CLEANUP_TIMEOUT_MS = 3_000;
+const ARCHIVE_CLASSES: readonly (string | undefined)[] = ['GLACIER', 'DEEP_ARCHIVE'];
 
 interface ObjectAddress {
   readonly Bucket: string;
@@ -30,51 +31,46 @@ interface ObjectAddress {
 
 /**
  * Backups in Amazon S3 or a compatible service. The AWS SDK finds the credentials, the region and the endpoint.
- * Methods throw OperationError S3_DENIED, S3_UNREACHABLE or CONFIG_INVALID.
+ * Methods throw what `s3Error` returns.
  */
 export class S3Storage implements BackupStorage {
-  readonly #client: S3Client;
+  readonly #connection: S3Connection;
+  readonly #signal: AbortSignal | undefined;
 
-  private constructor(client: S3Client) {
-    this.#client = client;
+  private constructor(connection: S3Connection, signal?: AbortSignal) {
+    this.#connection = connection;
+    this.#signal = signal;
   }
 
   static async open(): Promise<S3Storage> {
-    // The SDK is bundled, so its warning about the Node.js versions of its later releases does not concern users.
-    process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
-    const { config } = new S3Client();
-    const client = new S3Client({
-      region: await configuredRegion(config.region),
-      followRegionRedirects: true,
-      // A custom server seldom has a host name for each bucket.
-      forcePathStyle: (await config.serviceConfiguredEndpoint?.()) !== undefined,
-      // Not every service knows the newer checksums, but all verify `Content-MD5`.
-      requestChecksumCalculation: 'WHEN_REQUIRED',
-      responseChecksumValidation: 'WHEN_REQUIRED',
-      maxAttempts: ATTEMPTS,
-      requestHandler: TIMEOUTS,
-    });
-    return new S3Storage(client);
+    return new S3Storage(await S3Connection.open());
   }
 
-  async list(directory: string): Promise<readonly string[]> {
+  withSignal(signal: AbortSignal): S3Storage {
+    return new S3Storage(this.#connection, signal);
+  }
+
+  async list(directory: string, options?: { readonly skipsArchived: boolean }): Promise<readonly string[]> {
     const names: string[] = [];
     const query = listingOf(directory);
     let next: string | undefined;
     do {
-      const command = new ListObjectsV2Command({ ...query, ContinuationToken: next });
-      const page = await explained(`listing ${directory}`, this.#client.send(command));
-      for (const { Key = '' } of page.Contents ?? []) names.push(Key.slice(query.Prefix.length));
+      const input = { ...query, ContinuationToken: next };
+      const page = await this.#send('listing', directory, (s3, call) =>
+        s3.send(new ListObjectsV2Command(input), call),
+      );
+      for (const { Key = '', StorageClass } of page.Contents ?? [])
+        if (options?.skipsArchived !== true || !ARCHIVE_CLASSES.includes(StorageClass))
+          names.push(Key.slice(query.Prefix.length));
       next = page.NextContinuationToken;
     } while (next !== undefined && next !== '');
     return names;
   }
 
   async isDirectory(path: string): Promise<boolean> {
-    const command = new ListObjectsV2Command({ ...listingOf(path), MaxKeys: 1 });
-    const { Contents = [], CommonPrefixes = [] } = await explained(
-      `listing ${path}`,
-      this.#client.send(command),
+    const input = { ...listingOf(path), MaxKeys: 1 };
+    const { Contents = [], CommonPrefixes = [] } = await this.#send('listing', path, (s3, call) =>
+      s3.send(new ListObjectsV2Command(input), call),
     );
     return Contents.length + CommonPrefixes.length > 0 || addressOf(path).Key === '';
   }
@@ -82,27 +78,54 @@ export class S3Storage implements BackupStorage {
   async stat(path: string): Promise<FileStatus | undefined> {
     const address = addressOf(path);
     if (address.Key === '') return undefined;
-    const found = await explained(
-      `reading ${path}`,
-      unlessMissing(this.#client.send(new HeadObjectCommand(address))),
+    const found = await unlessMissing(
+      this.#send('reading', path, (s3, call) => s3.send(new HeadObjectCommand(address), call)),
     );
-    return found && { bytes: found.ContentLength ?? 0, modifiedMs: found.LastModified?.getTime() ?? 0 };
+    if (found === undefined) return undefined;
+    const { ContentLength: bytes = 0, LastModified, StorageClass, ArchiveStatus, Restore = '' } = found;
+    const isCold = ARCHIVE_CLASSES.includes(StorageClass) || ArchiveStatus !== undefined;
+    const isArchived = isCold && !Restore.includes('ongoing-request="false"');
+    return { bytes, modifiedMs: LastModified?.getTime() ?? 0, isArchived };
   }
 
-  async *read(path: string, signal?: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
-    try {
-      const { Body } = await this.#client.send(new GetObjectCommand(addressOf(path)), abortedBy(signal));
-      yield* Body as AsyncIterable<Uint8Array>;
-    } catch (error) {
-      signal?.throwIfAborted();
-      throw s3Error(`reading ${path}`, error);
+  /** An interrupted download resumes where it stopped. Each piece that arrives renews its retry budget. */
+  async *read(
+    path: string,
+    signal: AbortSignal | undefined = this.#signal,
+  ): AsyncGenerator<Uint8Array, void, undefined> {
+    const [connection, address] = [this.#connection, addressOf(path)];
+    const download: S3Call = { action: 'reading', path, signal };
+    let retries = connection.retries(download);
+    let [offset, size, IfMatch]: [number, number, string | undefined] = [0, Infinity, undefined];
+    while (offset < size) {
+      const input: GetObjectCommandInput = {
+        ...address,
+        ...(offset > 0 && { Range: `bytes=${offset}-`, IfMatch }),
+      };
+      const response = await connection.send(
+        download,
+        (s3, call) => s3.send(new GetObjectCommand(input), call),
+        retries,
+      );
+      if (offset === 0) [size, IfMatch] = [response.ContentLength ?? Infinity, response.ETag];
+      // A service may ignore the range, and send the whole object.
+      let position = response.ContentRange === undefined ? 0 : offset;
+      try {
+        for await (const piece of response.Body as AsyncIterable<Uint8Array>) {
+          position += piece.length;
+          if (position <= offset) continue;
+          yield piece.subarray(offset - position);
+          [offset, retries] = [position, connection.retries(download)];
+        }
+        return;
+      } catch (error) {
+        await retries(error);
+      }
     }
   }
 
   readWhole(path: string): Promise<Buffer | undefined> {
-    const response = this.#client.send(new GetObjectCommand(addressOf(path)));
-    const bytes = response.then(({ Body }) => buffer(Body as AsyncIterable<Uint8Array>));
-    return explained(`reading ${path}`, unlessMissing(bytes));
+    return unlessMissing(buffer(this.read(path)));
   }
 
   async write(
@@ -110,25 +133,26 @@ export class S3Storage implements BackupStorage {
     bytes: AsyncIterable<Uint8Array>,
     { signal, verify }: WriteOptions,
   ): Promise<void> {
+    const storage = this.withSignal(signal);
     const parts = inParts(bytes);
     const { value: first = Buffer.alloc(0) } = await parts.next();
     if (first.length < PART_BYTES) {
-      const command = new PutObjectCommand({ ...addressOf(path), ...bodyOf(first) });
-      await explained(`writing ${path}`, this.#client.send(command, abortedBy(signal)));
-    } else await this.#uploadParts(path, first, parts, signal);
+      const input = { ...addressOf(path), ...this.#connection.settings.encryption, ...bodyOf(first) };
+      await storage.#send('writing', path, (s3, call) => s3.send(new PutObjectCommand(input), call));
+    } else await storage.#uploadParts(path, first, parts);
     try {
-      await verify?.(this.read(path, signal));
+      await verify?.(storage.read(path));
     } catch (error) {
-      // A bucket that forbids deletion keeps the file, and a restore skips it.
-      await this.remove(path).catch(() => undefined);
+      // A file that could not be read back may be good. If the bucket forbids deletion, a restore skips a damaged one.
+      if (isDamage(error)) await storage.remove(path).catch(() => undefined);
       throw error;
     }
   }
 
   async remove(path: string): Promise<void> {
-    await explained(
-      `deleting ${path}`,
-      unlessMissing(this.#client.send(new DeleteObjectCommand(addressOf(path)))),
+    const address = addressOf(path);
+    await unlessMissing(
+      this.#send('deleting', path, (s3, call) => s3.send(new DeleteObjectCommand(address), call)),
     );
   }
 
@@ -137,38 +161,46 @@ export class S3Storage implements BackupStorage {
     if (wasUsed === undefined) await this.isDirectory(directory);
   }
 
-  async #uploadParts(
-    path: string,
-    first: Buffer,
-    rest: AsyncIterator<Buffer, undefined>,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const [client, doing, options] = [this.#client, `writing ${path}`, abortedBy(signal)];
+  async #uploadParts(path: string, first: Buffer, rest: AsyncIterator<Buffer, undefined>): Promise<void> {
     const address = addressOf(path);
-    const { UploadId } = await explained(
-      doing,
-      client.send(new CreateMultipartUploadCommand(address), options),
+    const { UploadId } = await this.#send('writing', path, (s3, call) =>
+      s3.send(
+        new CreateMultipartUploadCommand({ ...address, ...this.#connection.settings.encryption }),
+        call,
+      ),
     );
     const upload = { ...address, UploadId };
     try {
-      const Parts = [];
+      const Parts: CompletedPart[] = [];
+      let bytes = 0;
       for (let part: Buffer | undefined = first; part !== undefined; part = (await rest.next()).value) {
-        const PartNumber: number = Parts.length + 1;
-        const command = new UploadPartCommand({ ...upload, PartNumber, ...bodyOf(part) });
-        Parts.push({ PartNumber, ETag: (await explained(doing, client.send(command, options))).ETag });
+        const input = { ...upload, PartNumber: Parts.length + 1, ...bodyOf(part) };
+        const { ETag } = await this.#send('writing', path, (s3, call) =>
+          s3.send(new UploadPartCommand(input), call),
+        );
+        Parts.push({ PartNumber: input.PartNumber, ETag });
+        bytes += part.length;
       }
-      const command = new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts } });
-      await explained(doing, client.send(command, options));
+      await this.#send('writing', path, (s3, call) =>
+        s3
+          .send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts } }), call)
+          .catch(async (error: unknown) => {
+            // An attempt whose response was lost may have completed the upload.
+            if ((error as Error).name !== 'NoSuchUpload' || (await this.stat(path))?.bytes !== bytes)
+              throw error;
+          }),
+      );
     } catch (error) {
-      await client.send(new AbortMultipartUploadCommand(upload)).catch(() => undefined);
+      await this.withSignal(AbortSignal.timeout(CLEANUP_TIMEOUT_MS))
+        .#send('writing', path, (s3, call) => s3.send(new AbortMultipartUploadCommand(upload), call))
+        .catch(() => undefined);
       throw error;
     }
   }
-}
 
-/** Unlike the AWS CLI, the SDK ignores `AWS_DEFAULT_REGION`, and has no default. A wrong region is redirected. */
-function configuredRegion(configured: () => Promise<string>): Promise<string> {
-  return configured().catch(() => process.env['AWS_DEFAULT_REGION'] ?? 'us-east-1');
+  #send<Result>(action: S3Action, path: string, request: S3Request<Result>): Promise<Result> {
+    return this.#connection.send({ action, path, signal: this.#signal }, request);
+  }
 }
 
 function addressOf(path: string): ObjectAddress {
@@ -191,10 +223,6 @@ function bodyOf(Body: Buffer): { readonly Body: Buffer; readonly ContentMD5: str
   return { Body, ContentMD5: createHash('md5').update(Body).digest('base64') };
 }
 
-function abortedBy(signal: AbortSignal | undefined): { readonly abortSignal?: AbortSignal } {
-  return signal === undefined ? {} : { abortSignal: signal };
-}
-
 /** Yields parts of exactly `PART_BYTES`, as some services require, and then the rest. */
 async function* inParts(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, undefined, undefined> {
   let [pieces, length]: [Uint8Array[], number] = [[], 0];
@@ -211,39 +239,7 @@ async function* inParts(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer
 
 function unlessMissing<Result>(request: Promise<Result>): Promise<Result | undefined> {
   return request.catch((error: unknown) => {
-    if (error instanceof S3ServiceException && ['NoSuchKey', 'NotFound'].includes(error.name))
-      return undefined;
+    if (error instanceof OperationError && error.code === 'NOT_FOUND') return undefined;
     throw error;
   });
-}
-
-function explained<Result>(doing: string, request: Promise<Result>): Promise<Result> {
-  return request.catch((error: unknown) => {
-    throw s3Error(doing, error);
-  });
-}
-
-function s3Error(doing: string, error: unknown): OperationError {
-  if (error instanceof OperationError) return error;
-  const name = error instanceof Error ? error.name : '';
-  const failure = (code: string, advice: string): OperationError =>
-    new OperationError(code, `${doing} failed: ${errorMessage(error) || name}`, advice);
-  if (name === 'CredentialsProviderError')
-    return failure(
-      'CONFIG_INVALID',
-      'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give this host a role.',
-    );
-  if (error instanceof TypeError && 'code' in error && error.code === 'ERR_INVALID_URL')
-    return failure('CONFIG_INVALID', 'AWS_ENDPOINT_URL must start with https:// or http://.');
-  if (name === 'NoSuchBucket')
-    return failure('CONFIG_INVALID', 'Check the name of the bucket, or create it.');
-  const status = error instanceof S3ServiceException ? (error.$metadata.httpStatusCode ?? 500) : 500;
-  if (status === 401 || status === 403)
-    return failure(
-      'S3_DENIED',
-      "Check the credentials and the bucket's policy. If it forbids deletion, expire old files with a lifecycle rule.",
-    );
-  if (status < 500 && status !== 429 && status !== 408)
-    return failure('CONFIG_INVALID', 'Check the address, AWS_REGION and AWS_ENDPOINT_URL.');
-  return failure('S3_UNREACHABLE', 'Check the service and AWS_ENDPOINT_URL, and try again.');
 }
