@@ -8,6 +8,7 @@ import {
   type BackupReport,
   type BackupRun,
   type BackupSchedule,
+  type ClusterIdentity,
   type LogCommand,
   type LogRange,
   type PlanRetention,
@@ -48,6 +49,11 @@ export class BackupsClient {
     return expectKind(result, 'unplanned').existed;
   }
 
+  /** Records a former identity of the cluster. */
+  async adopt({ clusterId, clusterNumber = 0 }: ClusterIdentity, options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'adopt', clusterId, clusterNumber }, options);
+  }
+
   async report(report: BackupReport, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'report', ...report }, options);
   }
@@ -67,6 +73,10 @@ export class BackupsClient {
 
   async correctLog(correction: FieldsOf<'correct-log'>, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'correct-log', ...correction }, options);
+  }
+
+  async checkLog(check: FieldsOf<'check-log'>, options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'check-log', ...check }, options);
   }
 
   /** Switches a plan's continuous backup off, if it is on. Resolves to whether it was. */

@@ -1,9 +1,9 @@
 import type { Client } from '../../client/client.ts';
+import type { ClusterIdentity } from '../../core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { sleep } from '../../lib/process/retry.ts';
-import type { BackupClusterIdentity } from './plan/backup-names.ts';
 
-export interface ClusterDescription extends BackupClusterIdentity {
+export interface ClusterDescription extends ClusterIdentity {
   readonly version: number;
   readonly revision: number;
   /** The cluster's wall-clock time, in ms since the Unix epoch. */

@@ -4,26 +4,28 @@
  */
 
 import type { Client } from '../../client/client.ts';
+import { ifAllowed } from '../../client/if-allowed.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { Erasure } from '../../core/machine/store/history/mvcc-requests.ts';
 import { numberInId } from '../../lib/text/cluster-name.ts';
 import type { BackupHeader } from '../../node/backup/backup-file.ts';
-import type { BackupClusterIdentity } from './plan/backup-names.ts';
-import { type BackupStorage, childPath } from './storage/backup-storage.ts';
+import { BackupsClient } from './backups-client.ts';
+import { type ClusterLineage, generationsOf, lineageOf } from './lineage/lineage.ts';
+import { type BackupStorage, childPath, isAccessFailure } from './storage/backup-storage.ts';
 
 /** What a restore needs to know of an erasure. */
 export type KnownErasure = Pick<Erasure, 'revision' | 'wallMs'>;
 
-type ErasureNote = KnownErasure & BackupClusterIdentity;
+type ErasureNote = KnownErasure & ClusterLineage;
 
 const NOTE_NAME = /^erasure-[0-9a-f]{8}\.json$/;
 
 /** Returns the file that notes a cluster's latest erasure in its backup directory. */
 export function erasureNote(
-  { clusterId, clusterNumber = 0 }: BackupClusterIdentity,
+  { clusterId, clusterNumber = 0, ancestors = [], former = [] }: ClusterLineage,
   { revision, wallMs }: KnownErasure,
 ): { readonly name: string; readonly note: ErasureNote } {
-  const note: ErasureNote = { revision, wallMs, clusterId, clusterNumber };
+  const note: ErasureNote = { revision, wallMs, clusterId, clusterNumber, ancestors, former };
   // A restored cluster must not replace the note of its predecessor, whose number it keeps.
   const name = `erasure-${(numberInId(clusterId) ?? clusterNumber).toString(16).padStart(8, '0')}.json`;
   return { name, note };
@@ -40,7 +42,10 @@ export async function findErasureInCluster(
     .map(({ clusterId, counts }) => ({ clusterId, clusterNumber: counts['clusterNumber'] }));
   if (clusters.length === 0) return undefined;
   const [erasure] = (await client.past.erasures({ ...call, consistency: 'stale' })).erasures;
-  return erasure && clusters.some((cluster) => undoes(header, cluster, erasure)) ? erasure : undefined;
+  if (erasure === undefined) return undefined;
+  const list = await ifAllowed(new BackupsClient(client).list({ ...call, consistency: 'stale' }));
+  const lineages = clusters.map((cluster) => (list === undefined ? cluster : lineageOf(cluster, list)));
+  return lineages.some((lineage) => undoes(header, lineage, erasure)) ? erasure : undefined;
 }
 
 /** Returns a noted erasure that restoring the backup undoes. */
@@ -48,25 +53,31 @@ export async function findNotedErasure(
   storage: BackupStorage,
   directory: string,
   header: BackupHeader,
+  notify: (message: string) => void,
 ): Promise<KnownErasure | undefined> {
   const names = await storage.list(directory).catch(() => []);
   for (const name of names.filter((each) => NOTE_NAME.test(each))) {
     try {
       const note = JSON.parse(String(await storage.readWhole(childPath(directory, name)))) as ErasureNote;
       if (Number.isFinite(note.wallMs) && undoes(header, note, note)) return note;
-    } catch {
+    } catch (error) {
       // A damaged note must not prevent a restore.
+      if (isAccessFailure(error)) notify(`a later erasure may go unnoticed: ${error.message}`);
     }
   }
   return undefined;
 }
 
 /** Whether a backup predates an erasure in its own cluster, or in one that is related to it by a restore or a recovery. */
-function undoes(header: BackupHeader, cluster: BackupClusterIdentity, erasure: KnownErasure): boolean {
+function undoes(header: BackupHeader, cluster: ClusterLineage, erasure: KnownErasure): boolean {
   const isSameId = cluster.clusterId === header.clusterId;
   // A backup from before cluster version 12 has no cluster number.
-  if (header.clusterNumber === undefined ? !isSameId : header.clusterNumber !== cluster.clusterNumber)
-    return false;
+  const isRelated = generationsOf(cluster).some(({ clusterId, numbers }) =>
+    header.clusterNumber === undefined
+      ? clusterId === header.clusterId
+      : numbers.includes(header.clusterNumber),
+  );
+  if (!isRelated) return false;
   // Revisions of different clusters cannot be compared.
   return isSameId ? erasure.revision > header.revision : erasure.wallMs > header.takenMs;
 }

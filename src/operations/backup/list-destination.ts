@@ -1,9 +1,12 @@
 import { basename } from 'node:path';
 import type { RecoveryPoint } from '../../core/machine/features/backup/backup-requests.ts';
+import { systemCode } from '../../lib/files/disk-error.ts';
 import type { Identities } from './age-stream.ts';
+import { historiesOf } from './lineage/histories.ts';
+import { identityText } from './lineage/lineage.ts';
 import { listSegments, unbrokenSpans } from './log/segment-names.ts';
 import type { Inventory } from './plan/inventory.ts';
-import { listBackups } from './read-backup-header.ts';
+import { isReadable, listBackups, type ListedBackup } from './read-backup-header.ts';
 
 /** A full backup at a destination. */
 export interface StoredFile {
@@ -11,7 +14,9 @@ export interface StoredFile {
   readonly bytes: number;
   /** Its state; undefined if it is encrypted and has no label, or is no backup. */
   readonly point: RecoveryPoint | undefined;
-  readonly state: 'readable' | 'encrypted' | 'unreadable';
+  readonly state: 'readable' | 'encrypted' | 'archived' | 'unreadable';
+  /** Its cluster, as `identityText` formats it; undefined if that is unknown. */
+  readonly cluster: string | undefined;
   /** When the last of the segments that follow it without a gap was stored; undefined if none follows. */
   readonly logUntilMs: number | undefined;
 }
@@ -20,17 +25,23 @@ export interface StoredFile {
 export async function listDestination(
   inventory: Inventory,
   identities: Identities,
+  notify: (message: string) => void,
 ): Promise<readonly StoredFile[]> {
   const { storage, place, logPlace } = inventory;
   const segments = await listSegments(storage, place, logPlace);
   const files: StoredFile[] = [];
-  for (const { path, header } of await listBackups(storage, place, identities)) {
+  const listed = await listBackups(storage, place, identities);
+  const histories = historiesOf(listed, []);
+  for (const { path, bytes, header } of listed) {
+    if (header instanceof Error) notify(header.message);
+    const identity = isReadable(header)
+      ? header
+      : histories.find(({ unread }) => unread.some((each) => each.path === path))?.lineage;
     const file = basename(path);
-    const known =
-      typeof header === 'object'
-        ? { index: header.position.index, revision: header.revision, wallMs: header.takenMs }
-        : await inventory.readLabel(file);
-    const label = typeof known === 'object' && header !== undefined ? known : undefined;
+    const known = isReadable(header)
+      ? { index: header.position.index, revision: header.revision, wallMs: header.takenMs }
+      : await inventory.readLabel(file);
+    const label = known instanceof Error || header === undefined ? undefined : known;
     const own = segments.filter((segment) => file.startsWith(segment.files));
     const index = label?.index ?? NaN;
     const span = unbrokenSpans(own).find(
@@ -39,14 +50,21 @@ export async function listDestination(
     const last = own.findLast(({ lastIndex }) => lastIndex === span?.lastIndex);
     files.push({
       file,
-      bytes: (await storage.stat(path))?.bytes ?? 0,
+      bytes,
       point: label && { revision: label.revision, wallMs: label.wallMs },
-      state: typeof header === 'object' ? 'readable' : (header ?? 'unreadable'),
-      logUntilMs: last && (await storage.stat(last.path))?.modifiedMs,
+      state: stateOf(header),
+      cluster: identity && identityText(identity),
+      logUntilMs: last && (await storage.stat(last.path).catch(() => undefined))?.modifiedMs,
     });
   }
   return files.sort(
     (one, other) =>
       (other.point?.wallMs ?? 0) - (one.point?.wallMs ?? 0) || other.file.localeCompare(one.file),
   );
+}
+
+function stateOf(header: ListedBackup['header']): StoredFile['state'] {
+  if (isReadable(header)) return 'readable';
+  if (header === 'encrypted') return header;
+  return systemCode(header) === 'S3_ARCHIVED' ? 'archived' : 'unreadable';
 }

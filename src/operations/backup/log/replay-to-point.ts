@@ -1,4 +1,4 @@
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { formatTimestamp } from '../../../lib/text/timestamp.ts';
@@ -8,9 +8,11 @@ import { loadMachines } from '../../../node/load-machines.ts';
 import { lacksIdentity } from '../age-stream.ts';
 import { type BackupReading, openBackupFile, PROGRESS_INTERVAL_MS } from '../backup-input.ts';
 import { type KnownErasure } from '../erasure-notes.ts';
-import { type BackupClusterIdentity, clusterPrefix } from '../plan/backup-names.ts';
-import { childPath } from '../storage/backup-storage.ts';
-import { findBases, precedes, tooEarly } from './find-bases.ts';
+import { type ChosenHistory, chooseHistory, type LineageChoice } from '../lineage/choose-history.ts';
+import { hasFileName, ownGeneration } from '../lineage/lineage.ts';
+import { Inventory } from '../plan/inventory.ts';
+import type { ListedBackup } from '../read-backup-header.ts';
+import { accessFailure, childPath, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
 import { indexInName, listSegments, LOG_DIRECTORY, type SegmentFile } from './segment-names.ts';
 import { SegmentReader } from './segment-reader.ts';
 
@@ -21,8 +23,8 @@ export interface RestorePoint {
   readonly isLatest: boolean;
   /** Paths of the modules with custom state machines. */
   readonly modules: readonly string[];
-  /** Selects the backups of one cluster. By default, the target decides. */
-  readonly cluster?: BackupClusterIdentity;
+  /** By default, the destination must leave no doubt about the lineage. */
+  readonly cluster?: LineageChoice;
 }
 
 /** A full backup in memory, and the log that may follow it. */
@@ -32,11 +34,27 @@ export interface LoadedBase {
   readonly base: string;
   /** The segments of the backup's cluster, ordered by their first entry. */
   readonly segments: readonly SegmentFile[];
+  /** The cluster's other full backups that could not be read. */
+  readonly skipped: readonly SkippedBackup[];
 }
+
+type SkippedBackup = Pick<ListedBackup, 'path' | 'modifiedMs'> & { readonly error: Error };
 
 export interface Replayed extends LoadedBase {
   /** The latest erasure that the shipped log knows of. */
   readonly erasure: KnownErasure | undefined;
+}
+
+/** The failure for a moment before the oldest backup in a directory, or before a named backup. */
+export class MomentTooEarlyError extends OperationError {
+  readonly earliestRevision: number;
+
+  constructor(source: string, { revision, takenMs }: BackupHeader) {
+    const time = formatTimestamp(Math.ceil(takenMs / 1_000) * 1_000);
+    const message = `the earliest moment that ${source} can restore is revision ${revision}, at ${time}`;
+    super('NOT_FOUND', message, 'Choose a later moment, or an older backup.');
+    this.earliestRevision = revision;
+  }
 }
 
 /** Number of newest segments that are searched for a later erasure, in case some are damaged. */
@@ -47,7 +65,7 @@ const NEWEST_SEGMENTS = 3;
  * segments up to that moment. It reaches exactly that moment, or fails and names the latest one that it can reach.
  *
  * @param source - a backup directory, or the full backup to start from; the segments are beside it or in `log`
- * @throws OperationError NOT_FOUND if the moment is outside the recoverable range
+ * @throws OperationError NOT_FOUND if the moment is outside the recoverable range; AMBIGUOUS_HISTORY
  * @throws StoreError BACKUP_CORRUPT if a segment is damaged or missing; CONFIG_INVALID if a state machine is missing
  */
 export async function replayToPoint(
@@ -60,6 +78,7 @@ export async function replayToPoint(
   const { base, replay, segments } = loaded;
   await replaySegments(replay, segments, options);
   const { header } = replay;
+  if (isLatest && !replay.hasReachedTarget) await requireLatest(loaded, options);
   if (!replay.hasReachedTarget && !isLatest)
     throw new OperationError(
       'NOT_FOUND',
@@ -83,17 +102,38 @@ export async function loadBase(
   options: BackupReading,
 ): Promise<LoadedBase> {
   const { storage } = options;
-  const isDirectory = await storage.isDirectory(source);
-  const bases = isDirectory ? await findBases(source, start, options, point.cluster) : [source];
-  const { base, replay } = await loadFirstIntact(bases, start, point, options);
-  const directory = isDirectory ? source : dirname(source);
-  const all = await listSegments(storage, directory, childPath(directory, LOG_DIRECTORY));
-  const { clusterId, clusterNumber } = replay.header;
-  // A restored cluster keeps its predecessor's number, and reuses its log indexes for other entries.
-  const segments = all.filter(
-    (each) => each.clusterNumber === clusterNumber && each.files.startsWith(clusterPrefix(clusterId)),
-  );
-  return { base, replay, segments };
+  if (await storage.isDirectory(source)) {
+    const history = await chooseHistory(source, start, point.cluster, options);
+    const target = { ...point.target, revision: Math.min(point.target.revision, history.revisionMax) };
+    const before = { ...start, revision: Math.min(start.revision, history.revisionMax) };
+    const unread = history.unread.flatMap(({ header: error, ...file }) =>
+      error instanceof Error ? [{ ...file, error }] : [],
+    );
+    const bases = basesOf(source, history, before);
+    const loaded = await loadFirstIntact(bases, before, { ...point, target }, options);
+    return { ...loaded, segments: history.segments, skipped: [...unread, ...loaded.skipped] };
+  }
+  const loaded = await loadFirstIntact([source], start, point, options);
+  const all = await listSegments(storage, dirname(source), childPath(dirname(source), LOG_DIRECTORY));
+  const generation = ownGeneration({ ...loaded.replay.header, former: [] });
+  return { ...loaded, segments: all.filter(({ files }) => hasFileName(generation, files)) };
+}
+
+/** Returns the paths of the full backups from which a replay can reach a moment, newest first. */
+function basesOf(
+  directory: string,
+  { backups, unread }: ChosenHistory,
+  moment: RecoveryTarget,
+): readonly string[] {
+  const usable = backups.filter((backup) => precedes(backup, moment));
+  if (usable.length > 0)
+    return usable.sort((one, other) => other.position.index - one.position.index).map(({ path }) => path);
+  // Opening a backup that could not be read reports why.
+  const others = unread.filter(({ header }) => header !== undefined).map(({ path }) => path);
+  if (others.length > 0) return others.toSorted();
+  const oldest = backups.at(-1);
+  if (oldest !== undefined) throw new MomentTooEarlyError(directory, oldest);
+  throw new OperationError('NOT_FOUND', `there is no intact backup of that cluster in ${directory}`);
 }
 
 async function loadFirstIntact(
@@ -103,20 +143,48 @@ async function loadFirstIntact(
   options: BackupReading,
 ): Promise<Omit<LoadedBase, 'segments'>> {
   const machines = await loadMachines(modules);
+  const skipped: SkippedBackup[] = [];
   for (let at = 0; ; at++) {
     const path = bases[at] ?? '';
     try {
       const backup = await readBackup(await openBackupFile(path, options));
-      if (!precedes(backup.header, start)) throw tooEarly(path, backup.header);
-      return { base: path, replay: await LogReplay.load(backup, machines, target) };
+      if (!precedes(backup.header, start)) throw new MomentTooEarlyError(path, backup.header);
+      return { base: path, replay: await LogReplay.load(backup, machines, target), skipped };
     } catch (error) {
-      if (!isDamage(error) || at === bases.length - 1) throw error;
-      options.notify(`${path}: ${error.message}; starting from an older backup`);
+      if (!(isDamage(error) || isAccessFailure(error)) || at === bases.length - 1) throw error;
+      if (!isDamage(error)) skipped.push({ path, modifiedMs: undefined, error });
+      options.notify(`${path}: ${(error as Error).message}; starting from an older backup`);
     }
   }
 }
 
-/** Applies segments until the target or their end. Segments may overlap, so another may replace a damaged one. */
+/** Refuses to call a state the latest if a backup that could not be read may have a later one. */
+async function requireLatest(
+  { base, replay, skipped }: LoadedBase,
+  { storage }: BackupReading,
+): Promise<void> {
+  const inventory = new Inventory(storage, dirname(base));
+  const { header } = replay;
+  for (const { path, modifiedMs = Infinity, error } of skipped) {
+    if (stampOf(path) < stampOf(base) || modifiedMs < header.takenMs) continue;
+    const label = await inventory.readLabel(basename(path));
+    if (label !== undefined && !(label instanceof Error) && label.index <= header.position.index) continue;
+    const message = `${error.message}. That backup may be later than the others. ${describeLatest(header)}`;
+    throw accessFailure(error, message, `To restore without it, give ${base} with --latest.`);
+  }
+}
+
+/** Returns the time in a backup's name as a number that sorts; NaN if it has none. */
+function stampOf(path: string): number {
+  return Number(/(\d{8})T(\d{6})Z\.backup/.exec(basename(path))?.slice(1).join(''));
+}
+
+/** Whether a backup contains nothing from after the target. */
+function precedes({ revision, takenMs }: BackupHeader, target: RecoveryTarget): boolean {
+  return revision <= target.revision && takenMs <= target.wallMs;
+}
+
+/** Applies segments until the target or their end. Segments may overlap, so another may replace one that is damaged or unreadable. */
 export async function replaySegments(
   replay: LogReplay,
   segments: readonly SegmentFile[],
@@ -124,8 +192,8 @@ export async function replaySegments(
 ): Promise<void> {
   const reader = new SegmentReader(options);
   const index = (): number => replay.header.position.index;
-  let damage: { readonly lastIndex: number; readonly message: string } | undefined;
-  let missing: string | undefined;
+  let damage: { readonly lastIndex: number; readonly message: string; readonly cause?: Error } | undefined;
+  let missing: typeof damage;
   let reportedMs = performance.now();
   for (const [at, segment] of segments.entries()) {
     const { path, files, afterIndex, lastIndex } = segment;
@@ -133,7 +201,10 @@ export async function replaySegments(
     if (lastIndex <= index()) continue;
     if (afterIndex > index()) {
       const name = `${files}${indexInName(index() + 1)}-${indexInName(afterIndex)}.log`;
-      missing = `log entries ${index() + 1} to ${afterIndex} are missing: no segment covers ${name}`;
+      missing = {
+        lastIndex,
+        message: `log entries ${index() + 1} to ${afterIndex} are missing: no segment covers ${name}`,
+      };
       break;
     }
     try {
@@ -142,8 +213,10 @@ export async function replaySegments(
       if (index() < lastIndex && !replay.hasReachedTarget)
         throw new StoreError('BACKUP_CORRUPT', 'it is truncated');
     } catch (error) {
-      if (!isDamage(error)) throw error;
-      damage = { lastIndex, message: `the log segment ${path} is damaged: ${error.message}` };
+      if (isDamage(error))
+        damage = { lastIndex, message: `the log segment ${path} is damaged: ${error.message}` };
+      else if (isAccessFailure(error)) damage = { lastIndex, message: error.message, cause: error };
+      else throw error;
     }
     if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
     reportedMs = performance.now();
@@ -151,10 +224,12 @@ export async function replaySegments(
       `replaying the log: revision ${replay.header.revision}, ${formatTimestamp(replay.header.takenMs)}`,
     );
   }
-  const problem = damage !== undefined && damage.lastIndex > index() ? damage.message : missing;
+  const problem = damage !== undefined && damage.lastIndex > index() ? damage : missing;
   if (problem === undefined || replay.hasReachedTarget) return;
   const advice = `Restore it with --revision ${replay.header.revision}, or choose a moment after the next full backup.`;
-  throw new StoreError('BACKUP_CORRUPT', `${problem}. ${describeLatest(replay.header)}`, { advice });
+  const message = `${problem.message}. ${describeLatest(replay.header)}`;
+  if (problem.cause !== undefined) throw accessFailure(problem.cause, message);
+  throw new StoreError('BACKUP_CORRUPT', message, { advice });
 }
 
 /** Every chunk names the cluster's latest erasure, so the newest segment shows whether the restore undoes one. */
@@ -168,7 +243,8 @@ async function latestErasureIn(
     try {
       for (const { header } of await reader.read(segment)) erasure = header.erasure ?? erasure;
     } catch (error) {
-      if (!isDamage(error) && !lacksIdentity(error)) throw error;
+      if (isAccessFailure(error)) options.notify(`a later erasure may go unnoticed: ${error.message}`);
+      else if (!isDamage(error) && !lacksIdentity(error)) throw error;
     }
   }
   return erasure;
@@ -176,8 +252,4 @@ async function latestErasureIn(
 
 export function describeLatest({ revision, takenMs }: BackupHeader): string {
   return `The latest moment that can be restored is revision ${revision}, at ${formatTimestamp(takenMs)}`;
-}
-
-export function isDamage(error: unknown): error is StoreError {
-  return error instanceof StoreError && error.code === 'BACKUP_CORRUPT';
 }

@@ -7,7 +7,6 @@ export interface SegmentFile {
   readonly path: string;
   /** Prefix of the name, see `BackupNames.prefix`. */
   readonly files: string;
-  readonly clusterNumber: number;
   /** The segment contains the entries after this index. */
   readonly afterIndex: Index;
   readonly lastIndex: Index;
@@ -16,11 +15,11 @@ export interface SegmentFile {
 /** Subdirectory of `--to` that holds the segments. */
 export const LOG_DIRECTORY = 'log';
 
-const NAME = /^(kvorum-.+-([0-9a-f]{8})-)(\d{16})-(\d{16})\.log(?:\.age)?$/;
+const NAME = /^(kvorum-.+-[0-9a-f]{8}-)(\d{16})-(\d{16})\.log(?:\.age)?$/;
 
 /** Returns a segment's file name, which ends with the indexes of its first and last entry. Names sort in log order. */
 export function segmentName(
-  { files, afterIndex, lastIndex }: Omit<SegmentFile, 'path' | 'clusterNumber'>,
+  { files, afterIndex, lastIndex }: Omit<SegmentFile, 'path'>,
   recipients: Recipients,
 ): string {
   const suffix = recipients.length === 0 ? '' : AGE_SUFFIX;
@@ -36,20 +35,21 @@ export async function listSegments(
   storage: BackupStorage,
   ...directories: readonly string[]
 ): Promise<readonly SegmentFile[]> {
-  const segments: SegmentFile[] = [];
-  for (const directory of directories) {
-    for (const name of await storage.list(directory)) {
-      const [, files, number = '', first, last] = NAME.exec(name) ?? [];
-      if (files === undefined) continue;
-      const indexes = { afterIndex: Number(first) - 1, lastIndex: Number(last) };
-      segments.push({
-        path: childPath(directory, name),
-        files,
-        clusterNumber: Number.parseInt(number, 16),
-        ...indexes,
-      });
-    }
-  }
+  const listings = await Promise.all(
+    directories.map(async (each) => segmentsAmong(each, await storage.list(each))),
+  );
+  return listings.flat().sort((one, other) => one.afterIndex - other.afterIndex);
+}
+
+/** Returns the segments among the names in a directory, ordered by their first entry. */
+export function segmentsAmong(directory: string, names: readonly string[]): readonly SegmentFile[] {
+  const segments = names.flatMap((name) => {
+    const [, files, first, last] = NAME.exec(name) ?? [];
+    if (files === undefined) return [];
+    return [
+      { path: childPath(directory, name), files, afterIndex: Number(first) - 1, lastIndex: Number(last) },
+    ];
+  });
   return segments.sort((one, other) => one.afterIndex - other.afterIndex);
 }
 
