@@ -17,7 +17,14 @@ import { Watchdog } from '../../../src/operations/backup/plan/watchdog.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
-import { backupsIn, createScheduler, keepLast, openCluster, FastForwardClock } from './scheduler-fixture.ts';
+import {
+  backupsIn,
+  createScheduler,
+  keepLast,
+  openCluster,
+  FastForwardClock,
+  readingOf,
+} from './scheduler-fixture.ts';
 
 const START = '2026-03-09T12:00Z';
 const GOOD = { bytes: 5, header: { revision: 1, takenMs: 1 } };
@@ -123,12 +130,12 @@ test('clusters with the same id can share a backup directory, and delete only th
     }
   }
   expect(new Set(backupsIn(folder))).toEqual(new Set([unknown, ...last]));
-  // A drill uses the newest backup, and reports which cluster it belongs to.
-  expect(await findNewestInDirectory(folder)).toEqual({
-    file: join(folder, last[1] ?? ''),
-    cluster: expect.stringMatching(/^test~[0-9a-f]{8}$/),
-    clusters: 3,
+  // A drill does not guess between them.
+  await expect(findNewestInDirectory(folder, readingOf())).rejects.toMatchObject({
+    code: 'AMBIGUOUS_HISTORY',
   });
+  const chosen = `test/${last[0]?.split('-')[3]}`;
+  expect(await findNewestInDirectory(folder, readingOf(), chosen)).toBe(join(folder, last[0] ?? ''));
 });
 
 test('a backup of an earlier release is pruned even after the cluster has dropped its record', async () => {

@@ -7,6 +7,7 @@ import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { TimeZone } from '../../../src/lib/calendar/time-zone.ts';
 import { DESTINATION_MARKER } from '../../../src/lib/files/mounted-disk.ts';
+import type { BackupReading } from '../../../src/operations/backup/backup-input.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import {
   BackupScheduler,
@@ -16,6 +17,7 @@ import {
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
 import { Inventory } from '../../../src/operations/backup/plan/inventory.ts';
 import { StorageTarget } from '../../../src/operations/backup/plan/storage-target.ts';
+import type { BackupStorage } from '../../../src/operations/backup/storage/backup-storage.ts';
 import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 
@@ -33,12 +35,21 @@ export const backupsIn = (folder: string): readonly string[] =>
     .filter((name) => name !== DESTINATION_MARKER)
     .toSorted();
 
+/** Reads from a directory or a storage, and ignores all notes. */
+export function readingOf(
+  storage: BackupStorage = new DiskStorage(),
+  identities: readonly string[] = [],
+): BackupReading {
+  return { storage, identities, notify: () => undefined, onProgress: () => undefined };
+}
+
 export function folderTarget(
   client: Client,
   folder: string,
   recipients: readonly string[] = [],
+  storage: BackupStorage = new DiskStorage(),
 ): StorageTarget {
-  return new StorageTarget(new Inventory(new DiskStorage(), folder), recipients, () =>
+  return new StorageTarget(new Inventory(storage, folder), recipients, () =>
     new BackupsClient(client).list(),
   );
 }

@@ -12,6 +12,7 @@ import type { Client } from '../../../client/client.ts';
 import type { LogRange } from '../../../core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { SINCE } from '../../../lib/base/version.ts';
+import { eitherSignal } from '../../../lib/process/either-signal.ts';
 import { Backoff, sleep } from '../../../lib/process/retry.ts';
 import { BackupsClient } from '../backups-client.ts';
 import { type BackupClock, describeCluster } from '../describe-cluster.ts';
@@ -31,7 +32,7 @@ export type LogShipperEvent =
   /** Shipping has started, or works again after a failure. */
   | { readonly kind: 'shipping'; readonly index: number }
   | { readonly kind: 'gap'; readonly index: number; readonly reason: string }
-  | { readonly kind: 'shipping-failed'; readonly message: string };
+  | { readonly kind: 'shipping-failed' | 'check-failed'; readonly message: string };
 
 export interface LogShipperOptions {
   readonly client: Client;
@@ -78,6 +79,8 @@ export class LogShipper {
   readonly #verifier: RangeVerifier | undefined;
   /** The failure that was last reported; empty while shipping works, and undefined before it starts. */
   #failure: string | undefined;
+  /** Why the last check of the destination failed. */
+  #checkFailure: string | undefined;
   #isActive = false;
   /** Whether the next segment is due even without changes. */
   #isDue = false;
@@ -152,21 +155,29 @@ export class LogShipper {
   }
 
   /** Verifies the destination until the range ends, beside the shipping. Resolves to the first gap; never rejects. */
-  async #verify({ files }: LogRange, ended: AbortSignal): Promise<Gap | undefined> {
+  async #verify({ files }: LogRange, ended: AbortSignal, based: AbortSignal): Promise<Gap | undefined> {
     const { client, plan } = this.#options;
     while (!ended.aborted) {
+      // The range's first full backup is checked at once.
+      const wasBased = based.aborted;
       try {
         const cluster = await describeCluster(client);
         this.#version = Math.max(this.#version, cluster.version);
-        const names = new BackupNames(cluster, plan);
-        const canCorrect = this.#version >= SINCE.verifiedBackups;
-        const gap =
-          names.prefix === files ? await this.#verifier?.verify(names, canCorrect, ended) : undefined;
+        const isSame = new BackupNames(cluster, plan).prefix === files;
+        const gap = isSame ? await this.#verifier?.verify(cluster, plan, ended) : undefined;
+        this.#checkFailure = undefined;
         if (gap !== undefined) return gap;
       } catch (error) {
-        if (!ended.aborted) this.#notifyFailure(error);
+        const message = describeError(error);
+        if (!ended.aborted && message !== this.#checkFailure)
+          this.#options.notify({ kind: 'check-failed', message });
+        this.#checkFailure = message;
       }
-      await this.#clock.sleep(VERIFY_INTERVALS * this.#intervalMs, ended);
+      await this.#clock.sleep(
+        VERIFY_INTERVALS * this.#intervalMs,
+        wasBased ? ended : eitherSignal([ended, based]),
+      );
+      if (based.aborted && !wasBased) this.#verifier?.expedite();
     }
     return undefined;
   }
@@ -197,7 +208,8 @@ export class LogShipper {
     const reports = new RangeReports(this.#backups, range.id, ended);
     let needsBackup = range.from === undefined;
     const verification: { gap?: Gap | undefined } = {};
-    void this.#verify(range, ended).then((gap) => (verification.gap = gap));
+    const based = new AbortController();
+    void this.#verify(range, ended, based.signal).then((gap) => (verification.gap = gap));
     for (let idle = 0; ; idle++) {
       if (verification.gap !== undefined) return verification.gap;
       const [beganMs, isLast] = [this.#clock.nowMs(), stop.aborted];
@@ -213,7 +225,7 @@ export class LogShipper {
         reports.send(segment);
         segment.advance();
         // The full backup waits for the first segment, which shows that the destination works.
-        if (needsBackup) void this.#takeBase(range, ended);
+        if (needsBackup) void this.#takeBase(range, ended).then(() => based.abort());
         needsBackup = false;
       }
       if (isLast || reason !== undefined) await reports.settled();
@@ -298,10 +310,6 @@ export class LogShipper {
   /** @throws StoreError DENIED, which no retry can fix */
   #reportFailure(error: unknown): void {
     if (error instanceof StoreError && error.code === 'DENIED') throw error;
-    this.#notifyFailure(error);
-  }
-
-  #notifyFailure(error: unknown): void {
     const message = describeError(error);
     if (message !== this.#failure) this.#options.notify({ kind: 'shipping-failed', message });
     this.#failure = message;

@@ -1,11 +1,21 @@
 /** Compares the log ranges that the cluster has recorded with the files at their destination. */
 
-import type { LogRange, RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
+import type { CallOptions } from '../../../client/options.ts';
+import {
+  type BackupList,
+  type LogRange,
+  recoverable,
+  type RecoveryPoint,
+} from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import type { BackupsClient } from '../backups-client.ts';
-import type { BackupNames } from '../plan/backup-names.ts';
-import type { Inventory, LogBase } from '../plan/inventory.ts';
-import { sanitizeText } from '../plan/report-text.ts';
+import type { ClusterDescription } from '../describe-cluster.ts';
+import { lineageOf } from '../lineage/lineage.ts';
+import { BackupNames } from '../plan/backup-names.ts';
+import type { Inventory } from '../plan/inventory.ts';
+import { describeError, sanitizeText } from '../plan/report-text.ts';
+import { examineRange, findBases, type Finding, isLater } from './examine-range.ts';
 import { type LogSpan, unbrokenSpans } from './segment-names.ts';
 
 /** Why the log cannot be continued after an index. */
@@ -14,14 +24,6 @@ export interface Gap {
   readonly reason: string;
   /** The state to which the range is shortened, because files are missing. */
   readonly previousTo?: RecoveryPoint;
-}
-
-/** What the files of a range can restore. */
-export interface Finding {
-  /** Undefined if no full backup has its log. */
-  readonly from?: LogBase;
-  /** The first entries that are missing after `from`, and the last full backup before them. */
-  readonly missing?: LogSpan & { readonly intactTo: LogBase };
 }
 
 /** A listing of the segments is followed by a pause of this many times its duration, since there may be very many. */
@@ -33,6 +35,8 @@ export class RangeVerifier {
   readonly #inventory: Inventory;
   readonly #nowMs: () => number;
   #listingDueMs = -Infinity;
+  /** The open range as an earlier check saw it, while a lagging listing does not show all those segments. */
+  #awaited: LogRange | undefined;
 
   /** @param nowMs - a monotonic clock */
   constructor(backups: BackupsClient, inventory: Inventory, nowMs: () => number) {
@@ -41,75 +45,102 @@ export class RangeVerifier {
     this.#nowMs = nowMs;
   }
 
+  /** Makes the next check list the segments, however long the last listing took. */
+  expedite(): void {
+    this.#listingDueMs = -Infinity;
+  }
+
   /**
-   * Returns why the open range cannot be continued, if it cannot. Throws if the destination is unavailable, since it
-   * may come back with its files.
-   *
-   * @param canCorrect - whether the cluster's version has the command `correct-log`
+   * Returns why the open range cannot be continued, if it cannot. Throws if the files could not be checked, since they may
+   * still be there. The cluster learns of either outcome.
    */
-  async verify(names: BackupNames, canCorrect: boolean, signal: AbortSignal): Promise<Gap | undefined> {
-    const call = { timeoutMs: Infinity, signal };
-    const place = sanitizeText(this.#inventory.place);
+  async verify(cluster: ClusterDescription, plan: string, signal: AbortSignal): Promise<Gap | undefined> {
+    const [call, { version }] = [{ timeoutMs: Infinity, signal }, cluster];
     // The cluster records a file after it is stored, and its pruning before it is deleted.
     const before = await this.#backups.list(call);
-    await this.#inventory.check(() => Promise.resolve(before));
-    const bases = await this.#inventory.intact(
-      (await this.#inventory.bases(names)).bases,
-      before.runs.filter(({ fault }) => fault === undefined),
+    const names = new BackupNames(lineageOf(cluster, before), plan);
+    const place = sanitizeText(this.#inventory.place);
+    const ranges = (before.logRanges ?? []).filter(
+      (range) => range.place === place && names.hasPrefix(range.files),
     );
-    const spans = await this.#listSpans(names);
-    await this.#inventory.check(() => Promise.resolve(before));
+    const findings = await this.#examine(ranges, names, before, signal).catch(async (error: unknown) => {
+      for (const range of ranges) await this.#reportFailure(range, error, version, call);
+      throw error;
+    });
     const { logRanges: after = [] } = await this.#backups.list(call);
-    let gap: Gap | undefined;
-    for (const range of before.logRanges ?? []) {
+    let outcome: Gap | Error | undefined;
+    for (const [range, finding] of findings) {
       const { id, from, afterIndex, isOpen } = range;
-      if (range.place !== place || range.files !== names.prefix || from === undefined) continue;
       const now = after.find((each) => each.id === id);
-      if (now?.afterIndex !== afterIndex || now.from?.wallMs !== from.wallMs) continue;
-      const finding = inspectRange(range, bases, spans ?? [range]);
-      const correction = correctionOf(range, finding);
-      if (correction !== undefined && canCorrect) await this.#backups.correctLog({ id, ...correction }, call);
-      if (isOpen) gap = gapOf(range, finding);
+      if (now?.afterIndex !== afterIndex || now.from?.wallMs !== from?.wallMs) continue;
+      if (finding instanceof Error) await this.#reportFailure(range, finding, version, call);
+      else await this.#report(range, finding, version, call);
+      if (isOpen) outcome = finding instanceof Error ? finding : from && gapOf(range, finding);
     }
-    return gap;
+    if (outcome instanceof Error) throw outcome;
+    return outcome;
+  }
+
+  async #examine(
+    ranges: readonly LogRange[],
+    names: BackupNames,
+    list: BackupList,
+    signal: AbortSignal,
+  ): Promise<ReadonlyMap<LogRange, Finding | Error>> {
+    const inventory = this.#inventory.withSignal(signal);
+    const runs = list.runs.filter(
+      ({ fault, place }) => fault === undefined && place === sanitizeText(inventory.place),
+    );
+    await inventory.check(() => Promise.resolve(list));
+    const listed = await inventory.backups(names);
+    const found = await findBases(inventory, listed, runs);
+    const survey = { ...found, inventory, runs, listed, spans: await this.#listSpans(inventory, names) };
+    const findings = new Map<LogRange, Finding | Error>();
+    for (const range of ranges) findings.set(range, await examineRange(range, survey));
+    await inventory.check(() => Promise.resolve(list));
+    return findings;
+  }
+
+  async #report(range: LogRange, finding: Finding, version: number, call: CallOptions): Promise<void> {
+    const { id, from, lastIndex, isOpen, check } = range;
+    const correction = from && correctionOf(range, finding);
+    if (correction !== undefined && version >= SINCE.verifiedBackups)
+      await this.#backups.correctLog({ id, ...correction }, call);
+    // A restore finds its files by listing them, so only listed segments count as verified.
+    const { listedIndex = -1 } = finding;
+    const awaited = this.#awaited?.id === id ? this.#awaited : undefined;
+    const listed =
+      listedIndex >= lastIndex
+        ? range
+        : listedIndex >= (awaited?.lastIndex ?? Infinity)
+          ? awaited
+          : undefined;
+    if (isOpen && (listed !== undefined || awaited === undefined)) this.#awaited = range;
+    const to = listed && recoverable({ ...listed, ...correction })?.to;
+    const isNews = (check?.failures ?? 0) > 0 || (to !== undefined && to.wallMs !== check?.to?.wallMs);
+    if (isNews && version >= SINCE.backupChecks)
+      await this.#backups.checkLog({ id, ...(to && { to, listedIndex }) }, call);
+  }
+
+  async #reportFailure(
+    { id, isOpen, check }: LogRange,
+    error: unknown,
+    version: number,
+    call: CallOptions,
+  ): Promise<void> {
+    this.expedite();
+    if (version >= SINCE.backupChecks && (isOpen || (check?.failures ?? 0) === 0))
+      await this.#backups.checkLog({ id, fault: describeError(error) }, call);
   }
 
   /** Returns undefined if no listing is due. */
-  async #listSpans(names: BackupNames): Promise<readonly LogSpan[] | undefined> {
+  async #listSpans(inventory: Inventory, names: BackupNames): Promise<readonly LogSpan[] | undefined> {
     const beganMs = this.#nowMs();
     if (beganMs < this.#listingDueMs) return undefined;
-    const spans = unbrokenSpans(await this.#inventory.segments(names));
+    const spans = unbrokenSpans(await inventory.segments(names, { skipsArchived: true }));
     this.#listingDueMs = beganMs + (this.#nowMs() - beganMs) * LISTING_PAUSE_FACTOR;
     return spans;
   }
-}
-
-/**
- * Finds what a range can restore. Its oldest files may be gone without a gap, as after a lifecycle rule.
- *
- * @param bases - in log order
- */
-export function inspectRange(range: LogRange, bases: readonly LogBase[], spans: readonly LogSpan[]): Finding {
-  const { afterIndex, lastIndex, isOpen } = range;
-  const startIndex = Math.min(
-    lastIndex,
-    spans.find((span) => span.lastIndex > afterIndex)?.afterIndex ?? lastIndex,
-  );
-  // A range's first full backup may be ahead of its segments.
-  const own = bases.filter(
-    ({ index, revision }) =>
-      index >= Math.max(afterIndex, startIndex) &&
-      (index <= lastIndex || isOpen || revision === range.from?.revision),
-  );
-  const [from] = own;
-  if (from === undefined) return {};
-  const reached =
-    spans.find((span) => span.afterIndex <= from.index && from.index <= span.lastIndex)?.lastIndex ??
-    from.index;
-  if (reached >= lastIndex) return { from };
-  const resumed = spans.find((span) => span.afterIndex > reached)?.afterIndex ?? lastIndex;
-  const intactTo = own.findLast(({ index }) => index <= reached) ?? from;
-  return { from, missing: { afterIndex: reached, lastIndex: resumed, intactTo } };
 }
 
 /** Returns undefined if the range claims no more than was found. */
@@ -131,12 +162,6 @@ function gapOf({ lastIndex, place }: LogRange, { from, missing }: Finding): Gap 
   if (missing === undefined) return undefined;
   const reason = `the log from entry ${missing.afterIndex + 1} to ${missing.lastIndex} is missing from ${place}`;
   return { index: missing.afterIndex, reason, previousTo: pointOf(missing.intactTo) };
-}
-
-function isLater(one: RecoveryPoint | undefined, other: RecoveryPoint | undefined): boolean {
-  return (
-    one !== undefined && other !== undefined && (one.revision > other.revision || one.wallMs > other.wallMs)
-  );
 }
 
 function pointOf({ revision, wallMs }: RecoveryPoint): RecoveryPoint {

@@ -1,38 +1,30 @@
 import { AGE_SUFFIX } from '../age-stream.ts';
+import {
+  type ClusterLineage,
+  clusterPrefix,
+  type Generation,
+  hasFileName,
+  ownGeneration,
+} from '../lineage/lineage.ts';
 
 const STAMP = /^(?:([0-9a-f]{8})-)?(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.backup(?:\.age)?$/;
 
-/** Identifies the cluster that a backup was taken from. `clusterId` alone is not unique, because users choose it. */
-export interface BackupClusterIdentity {
-  readonly clusterId: string;
-  /** Distinguishes clusters with the same id. Undefined before cluster version 12. */
-  readonly clusterNumber?: number | undefined;
-}
-
-/** Whether both are the same cluster. A restored or recovered cluster has a new id, but its predecessor's number. */
-export function isSameCluster(one: BackupClusterIdentity, other: BackupClusterIdentity): boolean {
-  return one.clusterId === other.clusterId && one.clusterNumber === other.clusterNumber;
-}
-
-/** Returns the start of a cluster's file names. The id is sanitized, because names are used in paths and in user commands. */
-export function clusterPrefix(clusterId: string): string {
-  return `kvorum-${clusterId.replaceAll(/[^A-Za-z0-9._~-]/g, '_')}-`;
-}
-
 /** Formats and parses the backup file names of one plan of one cluster. */
 export class BackupNames {
-  readonly cluster: BackupClusterIdentity;
+  readonly cluster: ClusterLineage;
+  readonly generation: Generation;
   readonly #prefix: string;
   readonly #suffix: string;
   readonly #clusterNumberHex: string | undefined;
 
   constructor(
-    cluster: BackupClusterIdentity,
+    cluster: ClusterLineage,
     plan: string,
     { isEncrypted = false }: { readonly isEncrypted?: boolean } = {},
   ) {
     this.#suffix = isEncrypted ? `.backup${AGE_SUFFIX}` : '.backup';
     this.cluster = cluster;
+    this.generation = ownGeneration(cluster);
     this.#prefix = `${clusterPrefix(cluster.clusterId)}${plan}-`;
     this.#clusterNumberHex = cluster.clusterNumber?.toString(16).padStart(8, '0');
   }
@@ -40,6 +32,11 @@ export class BackupNames {
   /** The common start of the names of this plan's backups and log segments. */
   get prefix(): string {
     return this.#clusterNumberHex === undefined ? this.#prefix : `${this.#prefix}${this.#clusterNumberHex}-`;
+  }
+
+  /** Whether this is the start of the plan's names, now or under a former cluster number. */
+  hasPrefix(files: string): boolean {
+    return files.slice(0, -'00000000-'.length) === this.#prefix && hasFileName(this.generation, files);
   }
 
   /** @param slotMs - time at which the backup is due */
@@ -57,7 +54,7 @@ export class BackupNames {
     if (!name.startsWith(this.#prefix)) return undefined;
     const [, mark, year, month = 0, day, hour, minute, second] =
       STAMP.exec(name.slice(this.#prefix.length)) ?? [];
-    if (year === undefined || (mark !== undefined && mark !== this.#clusterNumberHex)) return undefined;
+    if (year === undefined || (mark !== undefined && this.lacksClusterNumber(name))) return undefined;
     return Date.UTC(
       Number(year),
       Number(month) - 1,
@@ -68,10 +65,8 @@ export class BackupNames {
     );
   }
 
-  /** Whether a backup's file name lacks this cluster's number, as the names written by earlier releases do. */
+  /** Whether a backup's file name lacks a number of this cluster, as the names written by earlier releases do. */
   lacksClusterNumber(name: string): boolean {
-    return (
-      this.#clusterNumberHex === undefined || !name.startsWith(`${this.#prefix}${this.#clusterNumberHex}-`)
-    );
+    return this.#clusterNumberHex === undefined || !hasFileName(this.generation, name);
   }
 }

@@ -5,6 +5,7 @@ import type {
   BackupList,
   BackupReport,
   BackupSchedule,
+  ClusterIdentity,
   RetentionPolicy,
 } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Erasure } from '../../../core/machine/store/history/mvcc-requests.ts';
@@ -13,8 +14,14 @@ import { SINCE } from '../../../lib/base/version.ts';
 import { eitherSignal } from '../../../lib/process/either-signal.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 import { BackupsClient, goodRunsOf } from '../backups-client.ts';
-import { type BackupClock, clusterClock, describeCluster } from '../describe-cluster.ts';
+import {
+  type BackupClock,
+  clusterClock,
+  type ClusterDescription,
+  describeCluster,
+} from '../describe-cluster.ts';
 import { erasureNote } from '../erasure-notes.ts';
+import { type ClusterLineage, identityText, lineageOf } from '../lineage/lineage.ts';
 import { childPath } from '../storage/backup-storage.ts';
 import { BackupNames } from './backup-names.ts';
 import type { BackupTarget, StoredBackup } from './backup-target.ts';
@@ -48,6 +55,8 @@ export interface BackupSchedulerOptions {
   readonly target: BackupTarget;
   /** The rules to change in the plan's retention policy. */
   readonly retention: Partial<RetentionPolicy>;
+  /** Former identities of the cluster, which the operator vouches for. */
+  readonly adopted?: readonly ClusterIdentity[] | undefined;
   /** Requests a backup from the cluster. */
   readonly request: (signal: AbortSignal) => Promise<AsyncIterable<Uint8Array>>;
   /** Hook that runs after each good backup and receives its file name. */
@@ -209,17 +218,20 @@ export class BackupScheduler {
     let file = '';
     try {
       const cluster = await describeCluster(client);
-      const names = new BackupNames(cluster, schedule.plan, { isEncrypted: target.recipients.length > 0 });
+      const list = await this.#backups.list({ signal });
+      const lineage = await this.#recordLineage(cluster, list, signal);
+      const names = new BackupNames(lineage, schedule.plan, { isEncrypted: target.recipients.length > 0 });
       file = names.nameAt(slotMs);
-      const { logRanges = [] } = await this.#backups.list({ signal });
-      const shipped = logRanges.find(({ isOpen, plan }) => isOpen && plan === schedule.plan);
+      const shipped = list.logRanges?.find(({ isOpen, plan }) => isOpen && plan === schedule.plan);
+      const hasLog = shipped?.place === sanitizeText(target.place);
+      const onProgress = (): void => watchdog.reportProgress();
       const isBase = (shipped?.fingerprint ?? target.fingerprint) === target.fingerprint;
       const isCompressed = cluster.version >= SINCE.compressedBackups;
       const backup = withProgress(await request(signal), watchdog);
       return {
         names,
         file,
-        ...(await target.store({ backup, names, slotMs, isBase, isCompressed, signal })),
+        ...(await target.store({ backup, names, slotMs, isBase, hasLog, isCompressed, signal, onProgress })),
       };
     } catch (error) {
       if (turn.aborted) throw error;
@@ -227,6 +239,19 @@ export class BackupScheduler {
     } finally {
       watchdog.stop();
     }
+  }
+
+  /** Records the former identities, which the backups' headers then name, before the cluster evicts the runs that show them. */
+  async #recordLineage(
+    cluster: ClusterDescription,
+    list: BackupList,
+    signal: AbortSignal,
+  ): Promise<ClusterLineage> {
+    const lineage = lineageOf(cluster, list, this.#options.adopted);
+    const recorded = new Set(list.lineage?.former?.map(identityText));
+    for (const identity of cluster.version < SINCE.lineages ? [] : (lineage.former ?? []))
+      if (!recorded.has(identityText(identity))) await this.#backups.adopt(identity, { signal });
+    return lineage;
   }
 
   /** Prunes old backups and runs the `after` hook. A failure here does not mark the backup as failed. */
@@ -238,7 +263,7 @@ export class BackupScheduler {
     } = this.#options;
     const steps = [
       () => inventory && this.#noteErasure(inventory, names, turn),
-      () => inventory && this.#prune(inventory, names, turn),
+      () => inventory && this.#prune(inventory.withSignal(turn), names, turn),
       () => after?.(file),
     ];
     for (const step of steps) {

@@ -25,6 +25,10 @@ export interface BackupTask extends StoreTask {
   readonly slotMs: number;
   /** Whether the shipped log may start from this backup. It may not if that log is encrypted to other recipients. */
   readonly isBase: boolean;
+  /** Whether the cluster has recorded a log at this destination. */
+  readonly hasLog: boolean;
+  /** Called while the stored backup is read back. */
+  readonly onProgress: () => void;
 }
 
 /** One log segment to be stored. */

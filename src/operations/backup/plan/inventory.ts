@@ -5,10 +5,11 @@ import type {
   BackupReport,
   RecoveryPoint,
 } from '../../../core/machine/features/backup/backup-requests.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
-import { listSegments, LOG_DIRECTORY, type SegmentFile } from '../log/segment-names.ts';
-import { type BackupStorage, childPath, placeOf } from '../storage/backup-storage.ts';
+import { LOG_DIRECTORY, type SegmentFile, segmentsAmong } from '../log/segment-names.ts';
+import { type BackupStorage, childPath, isAccessFailure, placeOf } from '../storage/backup-storage.ts';
 import type { BackupNames } from './backup-names.ts';
 import { sanitizeText } from './report-text.ts';
 
@@ -20,6 +21,12 @@ export interface BackupLabel extends RecoveryPoint {
 /** A full backup from which the shipped log can be replayed. */
 export interface LogBase extends BackupLabel {
   readonly file: string;
+}
+
+/** A file that could not be examined or deleted. */
+export interface FileFailure {
+  readonly file: string;
+  readonly error: Error;
 }
 
 export const LABEL_SUFFIX = '.label';
@@ -34,6 +41,11 @@ export class Inventory {
     this.storage = storage;
     this.place = placeOf(directory);
     this.logPlace = childPath(this.place, LOG_DIRECTORY);
+  }
+
+  /** Returns the same inventory, whose requests this signal aborts. */
+  withSignal(signal: AbortSignal): Inventory {
+    return new Inventory(this.storage.withSignal(signal), this.place);
   }
 
   /**
@@ -62,58 +74,54 @@ export class Inventory {
     });
   }
 
-  /** Returns a plan's segments, ordered by their first entry. */
-  async segments({ prefix }: BackupNames): Promise<readonly SegmentFile[]> {
-    return (await listSegments(this.storage, this.logPlace)).filter(({ files }) => files === prefix);
+  /** Returns a plan's segments, ordered by their first entry. Those under former cluster numbers count too. */
+  async segments(
+    names: BackupNames,
+    options?: { readonly skipsArchived: boolean },
+  ): Promise<readonly SegmentFile[]> {
+    const listed = await this.storage.list(this.logPlace, options);
+    return segmentsAmong(this.logPlace, listed).filter(({ files }) => names.hasPrefix(files));
   }
 
-  /** Returns a plan's labelled backups in log order, and the paths of the labels that are damaged. */
+  /** Returns the labelled ones of these backups in log order, and those whose label is damaged or cannot be read. */
   async bases(
-    names: BackupNames,
-  ): Promise<{ readonly bases: readonly LogBase[]; readonly damaged: readonly string[] }> {
-    const [bases, damaged]: [LogBase[], string[]] = [[], []];
-    for (const { file } of await this.backups(names)) {
+    backups: readonly { readonly file: string }[],
+  ): Promise<{ readonly bases: readonly LogBase[]; readonly failures: readonly FileFailure[] }> {
+    const [bases, failures]: [LogBase[], FileFailure[]] = [[], []];
+    for (const { file } of backups) {
       const label = await this.readLabel(file);
-      if (label === 'damaged') damaged.push(this.labelPath(file));
+      if (label instanceof Error) failures.push({ file, error: label });
       else if (label !== undefined) bases.push({ ...label, file });
     }
-    return { bases: bases.sort((one, other) => one.index - other.index), damaged };
+    return { bases: bases.sort((one, other) => one.index - other.index), failures };
   }
 
-  /** Returns these backups, except those whose size is not the one that a good run has recorded. */
-  async intact<Backup extends { readonly file: string }>(
-    backups: readonly Backup[],
-    runs: readonly Pick<BackupReport, 'file' | 'bytes'>[],
-  ): Promise<readonly Backup[]> {
-    const intact: Backup[] = [];
-    for (const backup of backups) {
-      const run = runs.find(({ file }) => file === backup.file);
-      if (
-        run === undefined ||
-        run.bytes === (await this.storage.stat(childPath(this.place, backup.file)))?.bytes
-      )
-        intact.push(backup);
-    }
-    return intact;
-  }
-
-  async readLabel(file: string): Promise<BackupLabel | 'damaged' | undefined> {
-    const text = (await this.storage.readWhole(this.labelPath(file)))?.toString();
-    if (text === undefined) return undefined;
-    return /^\{"index":\d+,"revision":\d+,"wallMs":\d+\}\n$/.test(text)
-      ? (JSON.parse(text) as BackupLabel)
-      : 'damaged';
-  }
-
-  /** Records the log position of a full backup, if segments have been stored here. */
-  async label(
+  /** Asks for a backup. It is `broken` if it is missing, or its size is not the one that a good run has recorded. */
+  async examine(
     file: string,
-    { position, revision, takenMs }: BackupHeader,
-    signal: AbortSignal,
-  ): Promise<void> {
+    runs: readonly Pick<BackupReport, 'file' | 'bytes'>[],
+  ): Promise<'intact' | 'archived' | 'broken' | Error> {
+    const status = await this.storage.stat(childPath(this.place, file)).catch(returnAccessFailure);
+    if (status instanceof Error) return status;
+    const run = runs.find((each) => each.file === file);
+    if (status === undefined || status.bytes !== (run ?? status).bytes) return 'broken';
+    return status.isArchived === true ? 'archived' : 'intact';
+  }
+
+  /** Returns the error if the label is damaged or cannot be read. */
+  async readLabel(file: string): Promise<BackupLabel | Error | undefined> {
+    const path = this.labelPath(file);
+    const stored = await this.storage.readWhole(path).catch(returnAccessFailure);
+    if (stored === undefined || stored instanceof Error) return stored;
+    return /^\{"index":\d+,"revision":\d+,"wallMs":\d+\}\n$/.test(stored.toString())
+      ? (JSON.parse(stored.toString()) as BackupLabel)
+      : new StoreError('BACKUP_CORRUPT', `${path} is damaged`, { advice: 'Delete it.' });
+  }
+
+  /** Records the log position of a full backup. */
+  label(file: string, { position, revision, takenMs }: BackupHeader, signal: AbortSignal): Promise<void> {
     const label: BackupLabel = { index: position.index, revision, wallMs: takenMs };
-    if (await this.storage.isDirectory(this.logPlace))
-      await this.writeJson(this.labelPath(file), label, signal);
+    return this.writeJson(this.labelPath(file), label, signal);
   }
 
   labelPath(file: string): string {
@@ -123,4 +131,10 @@ export class Inventory {
   writeJson(path: string, value: object, signal: AbortSignal): Promise<void> {
     return this.storage.write(path, Readable.from([Buffer.from(`${JSON.stringify(value)}\n`)]), { signal });
   }
+}
+
+/** Turns the failure to access one file into a value, and throws any other. */
+export function returnAccessFailure(error: unknown): Error {
+  if (isAccessFailure(error)) return error;
+  throw error;
 }

@@ -6,17 +6,19 @@ import type {
   RecoveryPoint,
   RetentionPolicy,
 } from '../../../core/machine/features/backup/backup-requests.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
-import { OperationError } from '../../../lib/base/operation-error.ts';
+import { systemCode } from '../../../lib/files/disk-error.ts';
 import { recordedRuns } from '../../../node/backup/recorded-runs.ts';
 import { AGE_SUFFIX, lacksIdentity } from '../age-stream.ts';
 import { decodeStream } from '../backup-encoding.ts';
+import { hasIdentity } from '../lineage/lineage.ts';
 import { neededBases, oldestBase } from '../log/needed-bases.ts';
 import type { SegmentFile } from '../log/segment-names.ts';
-import { readBackupHeader } from '../read-backup-header.ts';
-import { childPath } from '../storage/backup-storage.ts';
+import { describeBackup, isReadable } from '../read-backup-header.ts';
+import { accessFailure, childPath, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
 import type { BackupNames } from './backup-names.ts';
-import { type Inventory, LABEL_SUFFIX, type LogBase } from './inventory.ts';
+import { type Inventory, LABEL_SUFFIX, type LogBase, returnAccessFailure } from './inventory.ts';
 import { outdatedBackups } from './retention.ts';
 
 /** File name, size and revision of a backup that the cluster has recorded. */
@@ -38,16 +40,21 @@ export interface Pruning {
   /** Number of full backups that stay. */
   readonly kept: number;
   readonly segments: readonly SegmentFile[];
-  /** Undefined if there is no log. */
-  readonly log: PrunedLog | undefined;
+  /** One for each cluster number that has a log. */
+  readonly logs: readonly PrunedLog[];
+  /** Why files stay that could not be examined. */
+  readonly failures: readonly Error[];
 }
 
 /** Number of concurrent deletions. S3 needs a round trip for each of a day's 43,200 segments. */
 const DELETIONS_AT_ONCE = 32;
+/** Number of files that an error names. */
+const FAILURES_NAMED_MAX = 3;
 
 /**
+ * A backup that cannot be examined stays, and so does whatever it may be needed for.
+ *
  * @param runs - the good backups that the cluster has recorded, newest first
- * @throws OperationError BACKUP_CORRUPT if a label is damaged, so that nothing is deleted by mistake
  */
 export async function planPruning(
   inventory: Inventory,
@@ -56,74 +63,115 @@ export async function planPruning(
   runs: readonly StoredRun[],
 ): Promise<Pruning> {
   const { known, found: all } = await findClusterBackups(inventory, names, runs);
-  const { bases: labelled, damaged } = await inventory.bases(names);
-  // A truncated backup must not take the place of an older one.
-  const [found, bases] = [await inventory.intact(all, runs), await inventory.intact(labelled, runs)];
-  if (damaged.length > 0)
-    throw new OperationError(
-      'BACKUP_CORRUPT',
-      `${damaged.join(', ')} is damaged, so nothing was pruned`,
-      'Delete it.',
-    );
+  const found: (typeof all)[number][] = [];
+  const unknown = new Map<string, Error>();
+  for (const backup of all) {
+    const state = await inventory.examine(backup.file, runs);
+    if (state instanceof Error) unknown.set(backup.file, state);
+    // A truncated backup must not take the place of an older one.
+    else if (state !== 'broken') found.push(backup);
+  }
+  const { bases, failures: labels } = await inventory.bases(found);
+  const base = oldestBase(bases, retention.logMs);
+  // A backup without a known position may be the start of the retained log, unless a later one is old enough for that.
+  const isOldEnough = base !== undefined && base.wallMs <= (bases.at(-1)?.wallMs ?? 0) - retention.logMs;
+  const fromMs = isOldEnough ? (names.slotOf(base.file) ?? 0) : 0;
+  for (const { file, error } of labels) if ((names.slotOf(file) ?? 0) >= fromMs) unknown.set(file, error);
   const segments = await inventory.segments(names);
   const needed = new Set(neededBases(bases, segments, retention.logMs).map(({ file }) => file));
   // The backup that was taken last stays, even if a clock that ran ahead has left files that look newer.
   const newest = runs.find((run) => found.some(({ file }) => file === run.file))?.file;
-  const backups: string[] = [];
-  for (const { file } of outdatedBackups(found, retention))
-    if (file !== newest && !needed.has(file) && (await belongsToCluster(inventory, names, file, known)))
-      backups.push(file);
-  const left = bases.filter(({ file }) => !backups.includes(file));
+  const [backups, failures]: [string[], Error[]] = [[], [...unknown.values()]];
+  for (const { file } of outdatedBackups(found, retention)) {
+    if (file === newest || needed.has(file) || unknown.has(file)) continue;
+    const isOwn = await belongsToCluster(inventory, names, file, known);
+    if (isOwn instanceof Error) failures.push(isOwn);
+    else if (isOwn) backups.push(file);
+  }
+  const left = unknown.size > 0 && !isOldEnough ? [] : bases.filter(({ file }) => !backups.includes(file));
   return {
     backups,
     kept: found.length - backups.length,
-    ...planLogPruning(names, left, segments, retention.logMs),
+    failures,
+    ...planLogPruning(left, segments, retention.logMs),
   };
 }
 
 /**
- * Deletes the outdated files.
+ * Deletes the outdated files. One that cannot be deleted does not stop the others.
  *
  * @param record - tells the cluster what is left of the log, before it could name a moment that is gone
+ * @throws an error with the code of the first file that could not be examined or deleted
  */
 export async function prune(
   inventory: Inventory,
   names: BackupNames,
-  { backups, segments, log }: Pruning,
+  { backups, segments, logs, failures: unexamined }: Pruning,
   record: (log: PrunedLog) => Promise<void>,
 ): Promise<void> {
+  const { storage, place } = inventory;
+  const paths = [...backups.map((file) => childPath(place, file)), ...segments.map(({ path }) => path)];
+  const failures = [...unexamined];
+  let [at, deleted] = [0, 0];
+  const deleteNext = async (count: number): Promise<void> => {
+    const batch = paths.slice(at, (at += count));
+    const results = await Promise.all(batch.map((path) => storage.remove(path).catch(returnAccessFailure)));
+    const failed = results.filter((result) => result instanceof Error);
+    failures.push(...failed);
+    deleted += batch.length - failed.length;
+    // An outage would be waited out for each batch.
+    if (failed.filter((error) => systemCode(error) === 'S3_UNREACHABLE').length === DELETIONS_AT_ONCE)
+      at = Infinity;
+  };
+  // If the destination forbids all deletion, the cluster's record stays true.
+  const hasDeleted = (): boolean => deleted > 0 || paths.length === 0;
+  while (at < paths.length && !hasDeleted()) await deleteNext(at === 0 ? 1 : DELETIONS_AT_ONCE);
+  if (hasDeleted()) for (const log of logs) await record(log);
+  while (at < paths.length) await deleteNext(DELETIONS_AT_ONCE);
+  failures.push(...(await removeUnusedLabels(inventory, names)));
+  const [first] = failures;
+  if (first === undefined) return;
+  const named = failures.slice(0, FAILURES_NAMED_MAX).map(({ message }) => message);
+  const more = failures.length > named.length ? `; and ${failures.length - named.length} more` : '';
+  const message = `${deleted} of ${paths.length} outdated files were deleted: ${named.join('; ')}${more}`;
+  throw isDamage(first)
+    ? new StoreError(first.code, message, { advice: first.advice })
+    : accessFailure(first, message);
+}
+
+/** Deletes the labels of backups that are gone. Returns the failures. */
+async function removeUnusedLabels(inventory: Inventory, names: BackupNames): Promise<readonly Error[]> {
   const { storage, place, logPlace } = inventory;
-  const [first, ...rest] = [
-    ...backups.map((file) => childPath(place, file)),
-    ...segments.map(({ path }) => path),
-  ];
-  // If the destination forbids deletion, this fails, and the cluster's record stays true.
-  if (first !== undefined) await storage.remove(first);
-  if (log !== undefined) await record(log);
-  for (let at = 0; at < rest.length; at += DELETIONS_AT_ONCE)
-    await Promise.all(rest.slice(at, at + DELETIONS_AT_ONCE).map((path) => storage.remove(path)));
-  // A label is written after its backup, so it is listed first.
   const labels = (await storage.list(logPlace)).filter((name) => name.endsWith(LABEL_SUFFIX));
-  const left = new Set(await storage.list(place));
-  for (const file of labels.map((name) => basename(name, LABEL_SUFFIX)))
-    if (names.slotOf(file) !== undefined && !left.has(file)) await storage.remove(inventory.labelPath(file));
+  const listed = new Set(await storage.list(place));
+  const failures: Error[] = [];
+  for (const file of labels.map((name) => basename(name, LABEL_SUFFIX))) {
+    if (names.slotOf(file) === undefined || listed.has(file)) continue;
+    try {
+      if ((await storage.stat(childPath(place, file))) === undefined)
+        await storage.remove(inventory.labelPath(file));
+    } catch (error) {
+      failures.push(returnAccessFailure(error));
+    }
+  }
+  return failures;
 }
 
 /** Selects the segments before the oldest backup that needs its log. */
 function planLogPruning(
-  { prefix }: BackupNames,
   bases: readonly LogBase[],
   all: readonly SegmentFile[],
   keepMs: number,
-): Pick<Pruning, 'segments' | 'log'> {
+): Pick<Pruning, 'segments' | 'logs'> {
   const base = oldestBase(bases, keepMs);
-  if (base === undefined || all.length === 0) return { segments: [], log: undefined };
+  if (base === undefined) return { segments: [], logs: [] };
   // The shipper may not have passed the newest backup yet, and checks that its last segment is still there.
   const last = base === bases.at(-1) ? all.at(-1) : undefined;
   const isOutdated = (segment: SegmentFile): boolean => segment.lastIndex <= base.index && segment !== last;
   const index = Math.min(base.index, all.find((segment) => !isOutdated(segment))?.afterIndex ?? Infinity);
   const from = { revision: base.revision, wallMs: base.wallMs };
-  return { segments: all.filter(isOutdated), log: { files: prefix, index, from } };
+  const logs = Array.from(new Set(all.map(({ files }) => files)), (files) => ({ files, index, from }));
+  return { segments: all.filter(isOutdated), logs };
 }
 
 /**
@@ -147,7 +195,7 @@ async function findClusterBackups(
     const [oldest] = found.toSorted((one, other) => one.slotMs - other.slotMs);
     if (found.length === all.length || oldest === undefined || oldest.file === read) return { known, found };
     read = oldest.file;
-    if (await belongsToCluster(inventory, names, read, known))
+    if ((await belongsToCluster(inventory, names, read, known)) === true)
       known.push(...(await runsInside(inventory, read)));
   }
 }
@@ -157,7 +205,7 @@ async function runsInside({ storage, place }: Inventory, file: string): Promise<
   try {
     return await recordedRuns(decodeStream(stored, [], file));
   } catch (error) {
-    if (lacksIdentity(error)) return [];
+    if (lacksIdentity(error) || isAccessFailure(error)) return [];
     throw error;
   } finally {
     await stored.return();
@@ -166,25 +214,22 @@ async function runsInside({ storage, place }: Inventory, file: string): Promise<
 
 /**
  * Whether a backup belongs to this cluster. A backup without a cluster number qualifies only if this cluster has a
- * record of it, because another cluster with the same id may have written the file. The header of an encrypted backup
- * cannot be read here, so the cluster number in its name decides.
+ * record of it, because another cluster with the same id may have written the file. The header of an encrypted or archived
+ * backup cannot be read here, so the cluster number in its name decides. Returns the error if any other cannot be read.
  */
 async function belongsToCluster(
   { storage, place }: Inventory,
   names: BackupNames,
   name: string,
   runs: readonly StoredRun[],
-): Promise<boolean> {
-  const { clusterId, clusterNumber } = names.cluster;
-  const path = childPath(place, name);
-  const header = await readBackupHeader(storage, path);
-  if (header === 'encrypted') {
-    if (!name.endsWith(AGE_SUFFIX)) return false;
-    if (!names.lacksClusterNumber(name)) return true;
-    const size = (await storage.stat(path))?.bytes;
-    return runs.some(({ file, bytes }) => file === name && bytes === size);
-  }
-  if (header?.clusterId !== clusterId) return false;
-  if (header.clusterNumber !== undefined) return header.clusterNumber === clusterNumber;
+): Promise<boolean | Error> {
+  const { header, bytes: size } = await describeBackup(storage, childPath(place, name));
+  if (header === 'encrypted' && !name.endsWith(AGE_SUFFIX)) return false;
+  if (header === 'encrypted' || systemCode(header) === 'S3_ARCHIVED')
+    return !names.lacksClusterNumber(name) || runs.some(({ file, bytes }) => file === name && bytes === size);
+  if (!isReadable(header)) return header ?? false;
+  if (header.clusterId !== names.cluster.clusterId) return false;
+  if (!names.lacksClusterNumber(name) || header.clusterNumber !== undefined)
+    return hasIdentity(names.generation, header);
   return runs.some(({ file, revision }) => file === name && revision === header.revision);
 }

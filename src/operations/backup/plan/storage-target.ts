@@ -37,7 +37,9 @@ export class StorageTarget implements BackupTarget {
     this.#list = list;
   }
 
-  async store({ backup, names, slotMs, isBase, isCompressed, signal }: BackupTask): Promise<StoredBackup> {
+  async store(task: BackupTask): Promise<StoredBackup> {
+    const { backup, names, slotMs, isBase, hasLog, isCompressed, signal, onProgress } = task;
+    const { storage, logPlace } = this.inventory.withSignal(signal);
     await this.inventory.check(this.#list);
     await this.#removeDrafts(this.place, (name) => {
       const draftMs = names.slotOf(name);
@@ -51,6 +53,7 @@ export class StorageTarget implements BackupTarget {
     async function* counted(stored: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
       for await (const piece of stored) {
         bytes += piece.length;
+        onProgress();
         yield piece;
       }
     }
@@ -59,9 +62,10 @@ export class StorageTarget implements BackupTarget {
       const readBack = decodeStream(counted(stored), encoded.identities, path);
       checked = (await checkBackup(readBack, new TrialNode())).header;
     };
-    await this.inventory.storage.write(path, encoded.bytes, { signal, verify });
+    await storage.write(path, encoded.bytes, { signal, verify });
     const header = present(checked, 'a stored file was verified');
-    if (isBase) await this.inventory.label(file, header, signal);
+    if (isBase && (hasLog || (await storage.isDirectory(logPlace))))
+      await this.inventory.label(file, header, signal);
     return { bytes, header };
   }
 
