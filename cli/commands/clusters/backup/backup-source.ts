@@ -19,6 +19,7 @@ import {
   findNotedErasure,
   type KnownErasure,
 } from '../../../../src/operations/backup/erasure-notes.ts';
+import type { ClusterLineage } from '../../../../src/operations/backup/lineage/lineage.ts';
 import type { Replayed } from '../../../../src/operations/backup/log/replay-to-point.ts';
 import { openStorage } from '../../../../src/operations/backup/storage/open-storage.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
@@ -35,15 +36,19 @@ export interface PointFlags extends DataFlags {
   readonly time?: number;
   readonly revision?: number;
   readonly latest?: boolean;
+  readonly fromCluster?: string | undefined;
   readonly machine?: readonly string[];
 }
 
 type JsonFlag = Pick<DataFlags, 'json'>;
 
+export const FROM_CLUSTER_USAGE =
+  '--from-cluster needs a backup directory, and for a restore --time, --revision or --latest';
+
 /** How long a restore waits for the backup's cluster, which is often gone. */
 const CLUSTER_TIMEOUT_MS = 2_000;
 
-/** Adds `--time`, `--revision`, `--latest` and `--machine`. */
+/** Adds `--time`, `--revision`, `--latest`, `--from-cluster` and `--machine`. */
 export function addPointFlags(command: Command): Command {
   return command
     .addOption(
@@ -60,6 +65,7 @@ export function addPointFlags(command: Command): Command {
         .conflicts('latest'),
     )
     .option('--latest', 'replay all of the shipped log')
+    .option('--from-cluster <cluster>', 'the cluster to restore, if several have backups at the destination')
     .addOption(machineOption());
 }
 
@@ -78,9 +84,13 @@ export class RestoreSource {
   readonly #source: string;
   readonly #flags: PointFlags;
   readonly #identities: Identities;
+  readonly #lineage: ClusterLineage | undefined;
   #replayed: Promise<Replayed> | undefined;
 
-  constructor(source: string, flags: PointFlags, identities: Identities) {
+  /** @param lineage - that of the running cluster which the command works on */
+  constructor(source: string, flags: PointFlags, identities: Identities, lineage?: ClusterLineage) {
+    if (flags.fromCluster !== undefined && !hasPoint(flags)) throw badUsage(FROM_CLUSTER_USAGE);
+    this.#lineage = lineage;
     this.#source = source;
     this.#flags = flags;
     this.#identities = identities;
@@ -101,7 +111,7 @@ export class RestoreSource {
   async warnOfErasure(header: BackupHeader, client?: Client): Promise<void> {
     const { base = this.#source, erasure: logged } = (await this.#replayed) ?? {};
     let erasure = logged !== undefined && logged.revision > header.revision ? logged : undefined;
-    erasure ??= await findNotedErasure(await openStorage(base), dirname(base), header);
+    erasure ??= await findNotedErasure(await openStorage(base), dirname(base), header, note);
     if (client !== undefined || this.#flags.endpoints !== DEFAULT_ENDPOINTS)
       erasure ??= await askCluster(header, this.#flags, client).catch(() => undefined);
     if (erasure !== undefined) warn(erasure);
@@ -112,8 +122,12 @@ export class RestoreSource {
     if (source === '-') throw badUsage('--time, --revision and --latest need a backup directory');
     const { replayToPoint } = await import('../../../../src/operations/backup/log/replay-to-point.ts');
     const target = { revision: flags.revision ?? Infinity, wallMs: flags.time ?? Infinity };
-    const point = { target, isLatest: flags.latest === true, modules: flags.machine ?? [] };
-    const replayed = await replayToPoint(source, point, await readingOf(source, flags, this.#identities));
+    const cluster = flags.fromCluster?.trim() ?? this.#lineage;
+    const point = { target, isLatest: flags.latest === true, modules: flags.machine ?? [], cluster };
+    const reading = await readingOf(source, flags, this.#identities);
+    if (flags.fromCluster !== undefined && !(await reading.storage.isDirectory(source)))
+      throw badUsage(FROM_CLUSTER_USAGE);
+    const replayed = await replayToPoint(source, point, reading);
     const { revision, takenMs, position } = replayed.replay.header;
     const moment = `revision ${revision}, at ${formatTimestamp(takenMs)}`;
     if (point.isLatest && replayed.segments.every(({ lastIndex }) => lastIndex < position.index))

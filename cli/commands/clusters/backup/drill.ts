@@ -4,14 +4,22 @@ import type { DrillCluster } from '../../../../cluster/drill-cluster.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import type { Identities } from '../../../../src/operations/backup/age-stream.ts';
-import { openStorage } from '../../../../src/operations/backup/storage/open-storage.ts';
+import type { ClusterLineage } from '../../../../src/operations/backup/lineage/lineage.ts';
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { reported } from '../../../output/failure.ts';
+import { badUsage, reported } from '../../../output/failure.ts';
 import { formatTime, note, print, printJson, printTable } from '../../../output/output.ts';
-import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
+import {
+  addPointFlags,
+  FROM_CLUSTER_USAGE,
+  hasPoint,
+  type PointFlags,
+  readingOf,
+  RestoreSource,
+} from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
+import { readLineage } from './lineage-flags.ts';
 
 interface DrillFlags extends PointFlags, IdentityFlags {
   readonly to?: string;
@@ -43,61 +51,68 @@ export function addDrillCommand(parent: Command): void {
     .action(
       reported(async (given: string | undefined, flags: DrillFlags) => {
         const identities = await identitiesOf(flags);
-        const file = await (hasPoint(flags) ? findDirectory : findBackup)(given, flags, identities);
-        if (file !== undefined) await drill(file, flags, identities);
+        const found = await findSource(given ?? flags.to, flags, identities);
+        if (found !== undefined) await drill(found, flags, identities);
       }),
     );
 }
 
-/** Finds the source to replay: the argument, `--to`, or that of the newest backup. */
-async function findDirectory(
-  given: string | undefined,
-  flags: DrillFlags,
-  identities: Identities,
-): Promise<string | undefined> {
-  if (given !== undefined || flags.to !== undefined) return given ?? flags.to;
-  const file = await findBackup(undefined, flags, identities);
-  return file === undefined ? undefined : dirname(file);
+interface DrillSource {
+  /** A backup, or a directory to replay. */
+  readonly file: string;
+  /** The lineage of the cluster that has named the directory. */
+  readonly lineage?: ClusterLineage | undefined;
 }
 
-/** Finds the named or else the newest backup. If the cluster cannot name one, reports why and returns undefined. */
-async function findBackup(
+/** Finds the named or else the newest backup, or its directory. If the cluster cannot name one, reports why and returns undefined. */
+async function findSource(
   given: string | undefined,
   flags: DrillFlags,
   identities: Identities,
-): Promise<string | undefined> {
-  if (given !== undefined && !(await (await openStorage(given)).isDirectory(given))) return given;
-  const to = given ?? flags.to;
+): Promise<DrillSource | undefined> {
   const { findNewestInDirectory, findNewestKnownToCluster } =
     await import('../../../../src/operations/backup/find-backup.ts');
-  if (to === undefined) {
-    let found: string | undefined;
-    await withClient(flags, async ({ client, call }) => {
-      found = await findNewestKnownToCluster(client, call);
-    });
-    return found;
-  }
-  const { file, cluster, clusters } = await findNewestInDirectory(to, identities);
-  if (clusters > 1)
-    note(
-      `${to} has backups of ${clusters} clusters. The newest is from ${cluster}; name a file to test another`,
-    );
-  return file;
+  const fromCluster = flags.fromCluster?.trim();
+  if (given !== undefined && hasPoint(flags)) return { file: given };
+  const reading = given === undefined ? undefined : await readingOf(given, flags, identities);
+  if (
+    given !== undefined &&
+    reading !== undefined &&
+    (given === flags.to || (await reading.storage.isDirectory(given)))
+  )
+    return { file: await findNewestInDirectory(given, reading, fromCluster) };
+  if (fromCluster !== undefined && !hasPoint(flags)) throw badUsage(FROM_CLUSTER_USAGE);
+  if (given !== undefined) return { file: given };
+  let found: DrillSource | undefined;
+  await withClient(flags, async (work) => {
+    const file = await findNewestKnownToCluster(work.client, work.call);
+    found = hasPoint(flags) ? { file: dirname(file), lineage: await readLineage(work) } : { file };
+  });
+  return found;
 }
 
-async function drill(file: string, flags: DrillFlags, identities: Identities): Promise<void> {
+async function drill(
+  { file, lineage }: DrillSource,
+  flags: DrillFlags,
+  identities: Identities,
+): Promise<void> {
   const { json = false, check, machine } = flags;
   process.umask(0o077);
   // The new cluster must not inherit production credentials.
   for (const name of Object.keys(context().env))
-    if (name.startsWith('KVORUM_')) Reflect.deleteProperty(context().env, name);
+    if (/^KVORUM_(?!S3_)/.test(name)) Reflect.deleteProperty(context().env, name);
   const stopped = new Promise<void>((resolve) => {
     context().onStopSignal((_, isAgain) => (isAgain ? context().exit(EXIT.interrupted) : resolve()));
   });
   requireNodeJs();
   const { DrillCluster } = await import('../../../../cluster/drill-cluster.ts');
   const beganMs = performance.now();
-  const source = new RestoreSource(file, flags, identities);
+  const source = new RestoreSource(
+    file,
+    hasPoint(flags) ? flags : { ...flags, fromCluster: undefined },
+    identities,
+    lineage,
+  );
   await using cluster = await DrillCluster.start(source.bytes(), machine);
   await source.warnOfErasure(cluster.header);
   const keys = await cluster.check();

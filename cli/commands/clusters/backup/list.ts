@@ -6,6 +6,7 @@ import {
   type LogRange,
   type PlanRetention,
   recoverable,
+  verifiedTo,
 } from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
@@ -88,21 +89,22 @@ async function listRuns({ client, call }: CliContext, flags: ListFlags): Promise
 
 async function listFiles(destination: string, flags: ListFlags): Promise<void> {
   const { listDestination } = await import('../../../../src/operations/backup/list-destination.ts');
-  const all = await listDestination(await openInventory(destination), await identitiesOf(flags));
+  const all = await listDestination(await openInventory(destination), await identitiesOf(flags), note);
   const files = all
     .filter(({ point }) => point === undefined || isWithin(flags, point.wallMs))
     .slice(0, flags.limit);
-  const listed = files.map(({ file, bytes, point, state, logUntilMs }) => ({
+  const listed = files.map(({ file, bytes, point, state, logUntilMs, cluster }) => ({
     taken: point === undefined ? null : formatTimestamp(point.wallMs),
     file,
     bytes,
     revision: point?.revision ?? null,
     state,
     logUntil: logUntilMs === undefined ? null : formatTimestamp(logUntilMs),
+    cluster: cluster ?? null,
   }));
   if (flags.json === true) return printJson({ backups: listed });
   const rows = listed.map((each) => Object.values(each).map((value) => String(value ?? '-')));
-  printTable(['TAKEN', 'FILE', 'BYTES', 'REVISION', 'STATE', 'LOG UNTIL'], rows);
+  printTable(['TAKEN', 'FILE', 'BYTES', 'REVISION', 'STATE', 'LOG UNTIL', 'CLUSTER'], rows);
   if (all.length === 0) note(`There is no backup in ${destination}.`);
 }
 
@@ -137,14 +139,19 @@ function describeLogRange(range: LogRange): string {
   const what =
     points === undefined
       ? 'has no full backup to start from'
-      : `restores ${formatRecoverable(points, { isVerified: isVerifiable(range) })}`;
+      : `restores ${formatRecoverable(points, verifiedTo(range))}${whyUnverified(range)}`;
   return `plan ${plan}: ${followsGap ? 'after a gap, ' : ''}the log at ${place} ${what}${isOpen ? '' : '; ended'}`;
+}
+
+function whyUnverified(range: LogRange): string {
+  if (!isVerifiable(range)) return ' because a --pipe destination cannot be inspected';
+  return range.check?.fault === undefined ? '' : ` (${range.check.fault})`;
 }
 
 function rangeJson(range: LogRange): object {
   const { plan, host, place, files, afterIndex, lastIndex, isOpen, followsGap } = range;
   const points = recoverable(range);
-  const [from, to] = [points?.from, points?.to].map((point) =>
+  const [from, to, checked] = [points?.from, points?.to, verifiedTo(range)].map((point) =>
     point === undefined ? null : { revision: point.revision, time: new Date(point.wallMs).toISOString() },
   );
   return {
@@ -158,7 +165,9 @@ function rangeJson(range: LogRange): object {
     to,
     open: isOpen,
     followsGap,
-    verified: isVerifiable(range),
+    verified: checked !== null,
+    verifiedTo: checked,
+    checkFault: range.check?.fault ?? null,
   };
 }
 

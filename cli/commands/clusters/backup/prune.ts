@@ -3,6 +3,7 @@ import { isVerifiable } from '../../../../src/core/machine/features/backup/backu
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { BackupsClient, goodRunsOf } from '../../../../src/operations/backup/backups-client.ts';
 import { describeCluster } from '../../../../src/operations/backup/describe-cluster.ts';
+import { lineageOf } from '../../../../src/operations/backup/lineage/lineage.ts';
 import { BackupNames } from '../../../../src/operations/backup/plan/backup-names.ts';
 import { sanitizeText } from '../../../../src/operations/backup/plan/report-text.ts';
 import { DEFAULT_RETENTION } from '../../../../src/operations/backup/plan/retention.ts';
@@ -11,10 +12,11 @@ import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../..
 import { badUsage } from '../../../output/failure.ts';
 import { note, printDone } from '../../../output/output.ts';
 import { describeRetention, type KeepFlags, keepOptions, rulesOf } from './keep-flags.ts';
+import { type AdoptFlags, adoptOption } from './lineage-flags.ts';
 import { openInventory } from './open-inventory.ts';
 import { parsePlan } from './run-options.ts';
 
-interface PruneFlags extends DataFlags, ConfirmFlags, KeepFlags {
+interface PruneFlags extends DataFlags, ConfirmFlags, KeepFlags, AdoptFlags {
   readonly to?: string;
   readonly plan: string;
 }
@@ -36,6 +38,7 @@ export function addPruneBackupsCommand(parent: Command): void {
   )
     .option('--to <dir>', "directory or S3 address (default: that of the plan's last backup)")
     .option('--plan <name>', 'name of the plan', parsePlan, 'main')
+    .addOption(adoptOption('for this run'))
     .addHelpText('after', HELP);
   for (const option of keepOptions()) command.addOption(option);
   onCluster(addConfirmFlags(command), (work, given: string | undefined, flags: PruneFlags) =>
@@ -62,7 +65,10 @@ async function pruneBackups(
     );
   const retention = { ...(recorded ?? DEFAULT_RETENTION), ...rules };
   const inventory = await openInventory(destination);
-  const names = new BackupNames(await describeCluster(client), plan);
+  const cluster = await describeCluster(client);
+  const names = new BackupNames(lineageOf(cluster, list, flags.adopt), plan);
+  const { checkAdoption } = await import('../../../../src/operations/backup/lineage/check-adoption.ts');
+  await checkAdoption(inventory, flags.adopt ?? [], cluster.revision);
   const { planPruning, prune } = await import('../../../../src/operations/backup/plan/pruning.ts');
   const pruning = await planPruning(inventory, names, retention, runs);
   const done = { backups: pruning.backups, segments: pruning.segments.length, kept: pruning.kept };
@@ -70,8 +76,11 @@ async function pruneBackups(
   const gone = [...done.backups, ...(done.segments > 0 ? [plural(done.segments, 'log segment')] : [])];
   if (flags.json !== true)
     note(`${inventory.place} ${describeRetention(retention)}: ${plural(done.kept, 'backup')}`);
-  if (gone.length === 0 && flags.dryRun !== true) return printDone(flags, done, 'there is nothing to prune');
-  if (!(await isExplicitlyConfirmed(flags, () => ({ question: `Delete ${what}?`, gone })))) return;
+  const isPreview = gone.length > 0 || flags.dryRun === true;
+  if (!isPreview && pruning.failures.length === 0) return printDone(flags, done, 'there is nothing to prune');
+  if (flags.dryRun === true) for (const { message } of pruning.failures) note(`a backup stays: ${message}`);
+  if (isPreview && !(await isExplicitlyConfirmed(flags, () => ({ question: `Delete ${what}?`, gone }))))
+    return;
   const place = sanitizeText(inventory.place);
   await prune(inventory, names, pruning, (log) => backups.pruneLog({ ...log, place }, call));
   printDone(flags, done, `deleted ${what}`);

@@ -10,8 +10,9 @@ import {
 } from '../../../input/confirm.ts';
 import { badUsage, reported } from '../../../output/failure.ts';
 import { note, printJson } from '../../../output/output.ts';
-import { addPointFlags, type PointFlags, RestoreSource } from './backup-source.ts';
+import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
+import { readLineage } from './lineage-flags.ts';
 
 const HELP = `
 With a directory, the command creates the first node of a new cluster there. Start it with
@@ -97,13 +98,15 @@ async function restorePrefix(
   file: string,
   prefix: string,
   flags: RestoreFlags,
-  { client, call }: CliContext,
+  work: CliContext,
 ): Promise<void> {
+  const { client, call } = work;
   const { overwrite = false, dryRun = false, json = false } = flags;
   const { readBackup } = await import('../../../../src/node/backup/backup-file.ts');
   const { keysAmong } = await import('../../../../src/node/backup/backup-keys.ts');
   if (file === '-') throw badUsage('--prefix needs a file, since the backup is checked first');
-  const source = new RestoreSource(file, flags, await identitiesOf(flags));
+  const lineage = hasPoint(flags) ? await readLineage(work) : undefined;
+  const source = new RestoreSource(file, flags, await identitiesOf(flags), lineage);
   const { BackupCounts } = await import('../../../../src/node/backup/backup-counts.ts');
   const counts = new BackupCounts();
   const counting = { add: counts.add.bind(counts), run: () => Promise.resolve() };

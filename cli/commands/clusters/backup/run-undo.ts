@@ -1,10 +1,15 @@
-import { isVerifiable } from '../../../../src/core/machine/features/backup/backup-requests.ts';
+import {
+  type BackupList,
+  isVerifiable,
+  type LogRange,
+} from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { PROGRESS_INTERVAL_MS } from '../../../../src/operations/backup/backup-input.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import { describeCluster } from '../../../../src/operations/backup/describe-cluster.ts';
+import { isPast, lineageOf } from '../../../../src/operations/backup/lineage/lineage.ts';
 import { DocumentSubject } from '../../../../src/operations/backup/undo/document-subject.ts';
 import { keySubject } from '../../../../src/operations/backup/undo/key-subject.ts';
 import type { UndoSubject } from '../../../../src/operations/backup/undo/undo-subject.ts';
@@ -26,8 +31,9 @@ import { burstsJson, printBursts } from '../../../output/print-bursts.ts';
 import { printable } from '../../../output/printable.ts';
 import { readingOf } from './backup-source.ts';
 import { identitiesOf, type IdentityFlags } from './key-flags.ts';
+import type { AdoptFlags } from './lineage-flags.ts';
 
-export interface UndoFlags extends DataFlags, ConfirmFlags, IdentityFlags {
+export interface UndoFlags extends DataFlags, ConfirmFlags, IdentityFlags, AdoptFlags {
   readonly collection?: string;
   readonly prefix?: string;
   readonly since?: number;
@@ -65,20 +71,43 @@ export async function runUndo(work: CliContext, given: string | undefined, flags
   const [subject, window] = [subjectOf(work, flags), windowOf(flags)];
   const identities = await identitiesOf(flags);
   await work.client.ready(work.call);
-  const cluster = await describeCluster(work.client);
-  const shippedTo = await waitForShipping(work, cluster.revision);
-  const source = given ?? shippedTo;
+  const askedMs = performance.now();
+  const { revision, wallMs, ...identity } = await describeCluster(work.client);
+  const list = await waitForShipping(work, {
+    ...window.upTo,
+    revision: Math.min(revision, window.upTo.revision),
+  });
+  const { logRanges = [] } = list;
+  const cluster = { ...lineageOf(identity, list, flags.adopt), revision };
+  // Log time stops while there is no leader, so the latest known one gives the best estimate.
+  const [latest] = logRanges.toSorted((one, other) => other.reportedMs - one.reportedMs);
+  const currentTimeMs = (timeMs: number, atMs: number): number => {
+    const [knownMs, sinceMs] =
+      latest !== undefined && latest.reportedMs > timeMs
+        ? [latest.reportedMs, latest.reportedWallMs]
+        : [timeMs, atMs];
+    return knownMs + Math.max(0, wallMs + performance.now() - askedMs - sinceMs);
+  };
+  const source = given ?? destinationOf(logRanges, window);
   if (source === undefined)
     throw badUsage('the cluster has no continuous backup in a directory or in S3: name its destination');
   const reading = await readingOf(source, flags, identities);
-  const plan = await planUndo({ source, reading, modules, cluster, subject, window, onlyDeletions });
+  const plan = await planUndo({
+    source,
+    reading,
+    modules,
+    cluster,
+    subject,
+    window,
+    onlyDeletions,
+    currentTimeMs,
+  });
   await checkErasure(work, plan, flags);
-  if (plan.shipped.revision < cluster.revision) warnOfUnshipped(plan);
   const writes = plan.items.filter(({ action }) => WRITING_ACTIONS.includes(action)).length;
   if (!json) printPreview(plan, subject);
   if (dryRun || writes === 0) {
     if (json) return printItems(plan.items, subject, { dryRun, bursts: burstsJson(plan.bursts, ['CHANGE']) });
-    return note(dryRun ? 'This was a dry run: nothing was changed.' : 'There is nothing to undo.');
+    return note(dryRun ? 'This was a dry run: nothing was changed.' : describeNoWrites(plan));
   }
   await isExplicitlyConfirmed(flags, () => ({
     question: `Undo the changes of ${plural(writes, 'item')}?`,
@@ -123,18 +152,31 @@ function windowOf({ since, until, revisions }: UndoFlags): UndoWindow {
   return { after: { revision: Infinity, wallMs: since - 1 }, upTo: { revision: Infinity, wallMs: lastMs } };
 }
 
-/** Waits a little for a revision to be shipped. Returns the latest destination of continuous backup, if it can be read. */
-async function waitForShipping({ client, call }: CliContext, revision: number): Promise<string | undefined> {
+/** Waits a little for the log to be shipped up to a moment. Returns the cluster's records. */
+async function waitForShipping(
+  { client, call }: CliContext,
+  moment: UndoWindow['upTo'],
+): Promise<BackupList> {
   const deadlineMs = performance.now() + SHIPPING_WAIT.timeoutMs;
   for (;;) {
-    const { logRanges = [] } = await new BackupsClient(client).list(call);
-    const isBehind = logRanges.some(({ isOpen, to }) => isOpen && (to?.revision ?? 0) < revision);
-    if (!isBehind || performance.now() > deadlineMs) {
-      const readable = logRanges.filter(isVerifiable);
-      return (readable.findLast(({ isOpen }) => isOpen) ?? readable.at(-1))?.place;
-    }
+    const list = await new BackupsClient(client).list(call);
+    const isBehind = list.logRanges?.some(
+      ({ isOpen, to }) =>
+        isOpen && (to === undefined || (to.revision < moment.revision && to.wallMs <= moment.wallMs)),
+    );
+    if (isBehind !== true || performance.now() > deadlineMs) return list;
     await sleep(SHIPPING_WAIT.intervalMs);
   }
+}
+
+/** Returns the readable destination to which the log was shipped when the window began, or else the latest one. */
+function destinationOf(ranges: readonly LogRange[], { after }: UndoWindow): string | undefined {
+  const readable = ranges.filter(isVerifiable);
+  const begun = readable.filter(
+    ({ from, to }) => from !== undefined && !isPast(from, after) && isPast(to ?? from, after),
+  );
+  const candidates = begun.length > 0 ? begun : readable;
+  return (candidates.findLast(({ isOpen }) => isOpen) ?? candidates.at(-1))?.place;
 }
 
 async function checkErasure(
@@ -150,15 +192,17 @@ async function checkErasure(
   throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, message, advice);
 }
 
-function warnOfUnshipped({ shipped }: UndoPlan): void {
-  printStderr(
-    `warning: the shipped log ends at ${formatTimestamp(shipped.takenMs)}. Later writes are kept, but an item that ` +
-      'was created and deleted again since then comes back.',
-  );
+function describeNoWrites({ firstRevision, hasOtherChanges, items }: UndoPlan): string {
+  if (firstRevision === undefined && !hasOtherChanges) return 'There is nothing to undo.';
+  const skipped = items.filter(({ action }) => action !== 'unchanged').length;
+  return `Nothing was written: of the window's items, ${items.length - skipped} are as before it, and ${skipped} are skipped.`;
 }
 
-function printPreview({ items, bursts }: UndoPlan, subject: UndoSubject): void {
-  if (bursts.count === 0) return note('The window has no such change.');
+function printPreview({ items, bursts, hasOtherChanges }: UndoPlan, subject: UndoSubject): void {
+  note('Jobs, queues and workflows are not undone: those that the window has started still run.');
+  if (hasOtherChanges)
+    note("The window has also changed the collection's definition or indexes, which are not undone.");
+  if (bursts.count === 0) return note('The window has changed no such key or document.');
   printBursts(bursts, ['CHANGE']);
   print('');
   const rows = byAction(items).map(([action, own]) => {

@@ -3,9 +3,13 @@ import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { requestBackup } from '../../../../src/client/cluster/request-backup.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
+import { SINCE } from '../../../../src/lib/base/version.ts';
 import { systemCode } from '../../../../src/lib/files/disk-error.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
+import { describeCluster } from '../../../../src/operations/backup/describe-cluster.ts';
+import { lineageOf } from '../../../../src/operations/backup/lineage/lineage.ts';
 import type { LogShipperEvent } from '../../../../src/operations/backup/log/log-shipper.ts';
 import type {
   BackupScheduler,
@@ -18,9 +22,10 @@ import { accessOf } from '../../../connection/access-flags.ts';
 import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { CommandFailure } from '../../../output/failure.ts';
+import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { formatTime, note, printJson } from '../../../output/output.ts';
 import { recipientsOf } from './key-flags.ts';
+import { type AdoptFlags, adoptOption } from './lineage-flags.ts';
 import {
   addRunOptions,
   checkRunFlags,
@@ -30,7 +35,7 @@ import {
   scheduleOf,
 } from './run-options.ts';
 
-type Flags = DataFlags & RunFlags;
+type Flags = DataFlags & RunFlags & AdoptFlags;
 
 const HELP = `
 Run it on several hosts: one is active at a time, and another takes over if it fails. Each backup is verified, and old
@@ -51,6 +56,7 @@ export function addRunBackupsCommand(parent: Command): void {
   addRunOptions(command);
   command
     .option('--once', 'take one backup now, and exit; ships no log')
+    .addOption(adoptOption('permanently; needs --once'))
     .addHelpText('after', HELP)
     .action((flags: Flags) =>
       serveWithClient(flags, { name: 'kvorum-backup' }, (client) => runBackups(client, flags)),
@@ -62,6 +68,7 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
   process.umask(0o077);
   checkRunFlags(flags);
   const target = await targetOf(client, flags);
+  if (flags.adopt !== undefined) await checkAdopted(client, target, flags);
   const { BackupScheduler } = await import('../../../../src/operations/backup/plan/backup-scheduler.ts');
   const { UserCommand } = await import('../../../../src/operations/backup/plan/user-command.ts');
   const after =
@@ -77,6 +84,7 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
     schedule: scheduleOf(flags),
     cadence: cadenceOf(flags),
     target,
+    adopted: flags.adopt,
     retention: retentionRulesOf(flags),
     request: (signal) =>
       requestBackup({
@@ -94,6 +102,19 @@ async function runBackups(client: Client, flags: Flags): Promise<void> {
   if (report?.fault === undefined && report !== undefined) return;
   const message = report === undefined ? 'the backup was interrupted' : 'there is no new backup';
   throw new CommandFailure('BACKUP_FAILED', EXIT.timedOutOrUnknown, message);
+}
+
+/** A flag in a permanent configuration would outlive the cluster that it was meant for, so it needs `--once`. */
+async function checkAdopted(client: Client, { inventory }: BackupTarget, flags: Flags): Promise<void> {
+  const { adopt = [], once, timeout: timeoutMs } = flags;
+  if (once !== true || inventory === undefined) throw badUsage('--adopt needs --once and --to');
+  const list = await new BackupsClient(client).list({ timeoutMs });
+  const cluster = await describeCluster(client);
+  if (cluster.version < SINCE.lineages)
+    throw new StoreError('VERSION_UNSUPPORTED', `--adopt needs cluster version ${SINCE.lineages}`);
+  lineageOf(cluster, list, adopt);
+  const { checkAdoption } = await import('../../../../src/operations/backup/lineage/check-adoption.ts');
+  await checkAdoption(inventory, adopt, cluster.revision);
 }
 
 interface Serving {
@@ -176,6 +197,8 @@ function printShipperEvent(event: LogShipperEvent, json: boolean): void {
       return note(`shipping the log, from entry ${event.index} on`);
     case 'gap':
       return note(`gap in the log after entry ${event.index}: ${event.reason}. A new full backup follows`);
+    case 'check-failed':
+      return note(`the destination could not be checked, and this is retried: ${event.message}`);
     case 'shipping-failed':
     default:
       return note(`the log is not being shipped, and this is retried: ${event.message}`);

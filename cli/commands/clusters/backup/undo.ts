@@ -4,11 +4,12 @@ import { addConfirmFlags } from '../../../input/confirm.ts';
 import { parseEnd, parseStart } from '../../../input/parsers.ts';
 import { machineOption } from './backup-source.ts';
 import { addIdentityFlag } from './key-flags.ts';
+import { adoptOption } from './lineage-flags.ts';
 import type { UndoFlags } from './run-undo.ts';
 
 const HELP = `
-It reads the continuous backup, and puts back what the window changed, in the running cluster. Whatever was changed after
-the window stays as it is, so you can run it again. It shows a preview and asks; a script needs --yes.
+It reads the continuous backup, and puts back what the window changed, in the running cluster. An item whose current value
+does not come from the window stays as it is. It shows a preview and asks; a script needs --yes.
 \`npx kvorum audit --summary\` and --dry-run show when a mass change began and ended.
 The exit status is 6 if the cluster refused a key or a document, for example as a duplicate.`;
 
@@ -31,6 +32,7 @@ export function addUndoCommand(parent: Command): void {
     )
     .option('--only-deletions', 'only restore what the window deleted, and keep its other changes')
     .option('--restore-erased', 'allow a window before an erasure, which may bring erased data back')
+    .addOption(adoptOption('for this run'))
     .addOption(machineOption())
     .addHelpText('after', HELP);
   onCluster(

@@ -37,6 +37,8 @@ export class DocumentSubject implements UndoSubject {
   /** The definition as it was last seen: before the window, if it existed then. */
   #definition: CollectionDefinition | undefined;
   #wasDropped = false;
+  /** The definition in the running cluster; undefined if the collection does not exist there. */
+  #current: CollectionDefinition | undefined;
   #defined: Promise<unknown> | undefined;
 
   constructor(client: Client, call: CallOptions, name: string) {
@@ -59,6 +61,34 @@ export class DocumentSubject implements UndoSubject {
     return readDocumentVersion(state, this.#name, keyOf(id));
   }
 
+  async isPresent(state: ReadSpaces, { isChanged }: { readonly isChanged: boolean }): Promise<boolean> {
+    const collection = this.#name;
+    this.#current = await this.#client.collections.describe(collection, this.#call);
+    if (this.#current === undefined && !isChanged && readDefinition(state, collection) === undefined)
+      throw collectionError({ kind: 'refused', collection, reason: 'undefined' });
+    return this.#current !== undefined;
+  }
+
+  async readCurrent(id: string, known: ItemVersion | undefined): Promise<ItemVersion | undefined> {
+    if (this.#current === undefined) return undefined;
+    const keyField = (this.#definition ?? this.#current).key;
+    const query = { kind: 'get', collection: this.#name, keyField, key: keyOf(id) } as const;
+    const { result, revision } = await this.#client.machine(COLLECTION_REQUESTS).query(query, this.#call);
+    const { document } = accepted<{ readonly document?: string }>(result);
+    if (document === undefined) return undefined;
+    if (known !== undefined) {
+      const txn = {
+        kind: 'txn',
+        compare: [this.#isUnchanged(id, keyField, known)],
+        success: [],
+        failure: [],
+      } as const;
+      const { result: compared } = await this.#client.machine(TXN_REQUESTS).command(txn, this.#call);
+      if (compared.kind === 'txn' && compared.succeeded) return known;
+    }
+    return { value: Buffer.from(document), revision };
+  }
+
   begin(state: ReadSpaces, { hasLostAll }: { readonly hasLostAll: boolean }): Iterable<string> {
     this.#definition = readDefinition(state, this.#name) ?? this.#definition;
     this.#wasDropped = hasLostAll;
@@ -72,16 +102,8 @@ export class DocumentSubject implements UndoSubject {
   async reverse({ id, current, earlier }: Reversal, ttlMs = 0): Promise<ReversalOutcome> {
     const definition = present(this.#definition, 'a document has its collection');
     const [collection, keyField] = [this.#name, definition.key];
-    if (this.#wasDropped) await (this.#defined ??= this.#define(definition));
-    const [key, from] = [keyOf(id), encodeKey(keyOf(id))];
-    const unchanged: DocumentsComparison = {
-      target: 'documents',
-      collection,
-      index: primaryIndex(keyField),
-      from,
-      to: `${from}\0`,
-      ...(current === undefined ? { count: 0 } : { count: 1, revision: current.revision }),
-    };
+    if (this.#wasDropped && this.#current === undefined) await (this.#defined ??= this.#define(definition));
+    const [key, unchanged] = [keyOf(id), this.#isUnchanged(id, keyField, current)];
     const body: CollectionCommand =
       earlier === undefined
         ? { kind: 'delete', collection, keyField, key }
@@ -100,6 +122,18 @@ export class DocumentSubject implements UndoSubject {
       ? collectionError(result.result).message
       : result.message;
     return { kind: 'refused', reason };
+  }
+
+  #isUnchanged(id: string, keyField: string, version: ItemVersion | undefined): DocumentsComparison {
+    const from = encodeKey(keyOf(id));
+    return {
+      target: 'documents',
+      collection: this.#name,
+      index: primaryIndex(keyField),
+      from,
+      to: `${from}\0`,
+      ...(version === undefined ? { count: 0 } : { count: 1, revision: version.revision }),
+    };
   }
 
   /** Creates a dropped collection again, with its indexes. */

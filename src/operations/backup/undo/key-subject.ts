@@ -14,6 +14,13 @@ export function keySubject(kv: KvClient, call: CallOptions, prefix: string): Und
       machine === 'kv' && key.startsWith(wanted) && !skipped.some((each) => key.startsWith(each)),
     changedBy: ({ key }) => ({ id: key }),
     read: readKeyVersion,
+    async readCurrent(id, known) {
+      const found = await kv.get(Buffer.from(id, 'latin1'), call);
+      if (found === undefined) return undefined;
+      const { value, modRevision: revision, lease } = found;
+      return revision === known?.revision ? known : { value, revision, isLeased: lease !== undefined };
+    },
+    isPresent: () => Promise.resolve(true),
     begin: () => [],
     nameOf: displayText,
     async reverse({ id, current, earlier }, ttlMs) {

@@ -21,6 +21,19 @@ export interface UndoSubject {
   /** Returns the id of the item that an event changes; `all` if it removes all items, and undefined if it changes none. */
   changedBy(event: StoreEvent): { readonly id: string } | 'all' | undefined;
   read(state: ReadSpaces, id: string): ItemVersion | undefined;
+  /**
+   * Reads an item from the running cluster. Its `expiresMs` is unknown there, and its `revision` may be a later one.
+   *
+   * @param known - is returned instead if the item has not been written since that version
+   */
+  readCurrent(id: string, known: ItemVersion | undefined): Promise<ItemVersion | undefined>;
+  /**
+   * Resolves to whether the running cluster can take items.
+   *
+   * @param state - the state at the end of the window
+   * @throws StoreError COLLECTION_UNKNOWN if the subject exists neither there nor now, and the window has not changed it
+   */
+  isPresent(state: ReadSpaces, { isChanged }: { readonly isChanged: boolean }): Promise<boolean>;
   /** Notes what the subject needs from the state before the window. Returns the ids of all items if the window removed all. */
   begin(state: ReadSpaces, { hasLostAll }: { readonly hasLostAll: boolean }): Iterable<string>;
   /** Returns an item's key as the user knows it. */

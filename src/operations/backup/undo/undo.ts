@@ -1,30 +1,20 @@
 /**
  * Undoes the changes of a window in a running cluster. One replay of the shipped log finds the items that the window
- * changed and what became of them, and a second one finds their versions before it. An item that was changed after the
- * window stays as it is, so a second run changes nothing.
+ * changed and how it left them, and a second one finds their versions before it. An item whose current value does not
+ * come from the window stays as it is.
  */
 
 import type { Revision } from '../../../lib/base/flavor.ts';
-import { OperationError } from '../../../lib/base/operation-error.ts';
 import type { ChangeBursts } from '../../../lib/text/change-bursts.ts';
-import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
-import type { BackupReading } from '../backup-input.ts';
-import type { ClusterDescription } from '../describe-cluster.ts';
-import { describeLatest, isDamage, loadBase, replaySegments, replayToPoint } from '../log/replay-to-point.ts';
+import { replayToPoint } from '../log/replay-to-point.ts';
+import { replayWindow, type WindowSource } from './replay-window.ts';
 import type { Reversal, UndoSubject } from './undo-subject.ts';
-import { type UndoWindow, WindowChanges } from './window-changes.ts';
+import { WindowChanges } from './window-changes.ts';
 
-export interface UndoOptions {
-  /** The destination of continuous backup. */
-  readonly source: string;
-  readonly reading: BackupReading;
-  /** Paths of the modules with custom state machines. */
-  readonly modules: readonly string[];
-  /** The running cluster, as it is now. */
-  readonly cluster: ClusterDescription;
-  readonly subject: UndoSubject;
-  readonly window: UndoWindow;
+export interface UndoOptions extends WindowSource {
+  /** Returns the cluster's current log time, in ms, given a log time and the wall-clock time that it has had. */
+  readonly currentTimeMs: (timeMs: number, wallMs: number) => number;
   /** Whether to restore only the items that are missing, each as it was when the window deleted it. */
   readonly onlyDeletions: boolean;
 }
@@ -51,8 +41,8 @@ export interface UndoPlan {
   readonly bursts: ChangeBursts;
   /** Revision of the first change that is undone; undefined if the window has none. */
   readonly firstRevision: Revision | undefined;
-  /** The end of the shipped log. */
-  readonly shipped: BackupHeader;
+  /** Whether the window has changed the subject itself, which is not undone. */
+  readonly hasOtherChanges: boolean;
   /** Returns the cluster's current log time, in ms. */
   readonly timeMs: () => number;
 }
@@ -62,6 +52,11 @@ export const WRITING_ACTIONS: readonly UndoAction[] = ['remove', 'revert', 'rest
 /** Maximum number of concurrent writes, and the size of their values in bytes at which no more are added. */
 const WRITES_MAX = { count: 256, bytes: 4 * 1024 * 1024 } as const;
 
+/** Maximum number of concurrent reads. */
+const READS_AT_ONCE = 256;
+/** How far the cluster's log time may be ahead of its estimate, in ms. */
+const CLOCK_ERROR_MS = 100;
+
 /**
  * Decides on each item that the window changed, and writes nothing.
  *
@@ -69,22 +64,33 @@ const WRITES_MAX = { count: 256, bytes: 4 * 1024 * 1024 } as const;
  */
 export async function planUndo(options: UndoOptions): Promise<UndoPlan> {
   const { source, reading, modules, cluster, subject, onlyDeletions } = options;
-  const startedMs = performance.now();
-  const { changes, current, shipped, shippedTimeMs } = await replayToEnd(options);
-  const timeMs = (): number =>
-    shippedTimeMs + Math.max(0, cluster.wallMs + performance.now() - startedMs - shipped.takenMs);
-  const { firstRevision, bursts, inside, later, lostAll, written } = changes;
-  if (firstRevision === undefined) return { items: [], bursts, firstRevision, shipped, timeMs };
+  const changes = new WindowChanges(subject, options.window.after, { keepsVersions: onlyDeletions });
+  const { left, isPresent, timeMs } = await replayToWindowEnd(options, changes);
+  const { firstRevision, bursts, hasLostAll, hasOtherChanges, written } = changes;
+  const plan = { bursts, firstRevision, hasOtherChanges, timeMs };
+  if (firstRevision === undefined) return { ...plan, items: [] };
   const target = { revision: firstRevision - 1, wallMs: Infinity };
   const { replay } = await replayToPoint(source, { target, isLatest: false, modules, cluster }, reading);
-  const ids = new Set([...inside, ...subject.begin(replay.records, { hasLostAll: lostAll.inside })]);
-  const wanted = [...ids].filter((id) => !onlyDeletions || current.get(id) === undefined);
-  const items = wanted.map((id) => {
-    const earlier = written.get(id) ?? subject.read(replay.records, id);
-    const reversal = { id, current: current.get(id), earlier };
-    return { ...reversal, action: decide(reversal, lostAll.later || later.has(id), timeMs()) };
-  });
-  return { items, bursts, firstRevision, shipped, timeMs };
+  const ids = [...new Set([...changes.ids, ...subject.begin(replay.records, { hasLostAll })])];
+  const isDroppedSince = !isPresent && !hasLostAll;
+  const examine = async (id: string): Promise<UndoItem> => {
+    const [earlier, last] = [written.get(id) ?? subject.read(replay.records, id), left.get(id)];
+    // Values do not show whether a change of the TTL alone is still in effect.
+    const isTtlChange = hasSameValue(earlier, last) && earlier?.expiresMs !== last?.expiresMs;
+    const current = await subject.readCurrent(id, isTtlChange ? last : undefined);
+    // An undo of the window's later part has put back a value that the window wrote earlier.
+    const isFromWindow = current === undefined ? isGoneBy(last, timeMs()) : changes.hasWritten(id, current);
+    const isUnchanged = hasSameValue(current, earlier) && !(isTtlChange && current === last);
+    const reversal = { id, current, earlier };
+    return {
+      ...reversal,
+      action: isUnchanged ? 'unchanged' : decide(reversal, isDroppedSince || !isFromWindow, timeMs()),
+    };
+  };
+  const items: UndoItem[] = [];
+  for (let at = 0; at < ids.length; at += READS_AT_ONCE)
+    items.push(...(await Promise.all(ids.slice(at, at + READS_AT_ONCE).map(examine))));
+  return { ...plan, items: items.filter(({ current }) => !onlyDeletions || current === undefined) };
 }
 
 /** Writes the earlier versions. Returns all items of the plan, with what has happened to them. */
@@ -118,53 +124,37 @@ export async function applyUndo(
   }
 }
 
-interface LogEnd {
-  readonly changes: WindowChanges;
-  /** The latest version of each item that was changed in or after the window. */
-  readonly current: ReadonlyMap<string, ItemVersion | undefined>;
-  readonly shipped: BackupHeader;
-  readonly shippedTimeMs: number;
+interface WindowEnd extends Pick<UndoPlan, 'timeMs'> {
+  /** The version in which the window has left each item that it changed. */
+  readonly left: ReadonlyMap<string, ItemVersion | undefined>;
+  readonly isPresent: boolean;
 }
 
-async function replayToEnd({
-  source,
-  reading,
-  modules,
-  cluster,
-  subject,
-  window,
-  onlyDeletions,
-}: UndoOptions): Promise<LogEnd> {
-  const point = { target: { revision: Infinity, wallMs: Infinity }, isLatest: true, modules, cluster };
-  const { replay, segments } = await loadBase(source, window.after, point, reading);
-  const changes = new WindowChanges(subject, window, onlyDeletions ? replay.records : undefined);
-  replay.observer = changes;
-  const isCovered = (): boolean =>
-    changes.isComplete || replay.header.revision >= Math.min(window.upTo.revision, cluster.revision);
-  await replaySegments(replay, segments, reading).catch((error: unknown) => {
-    if (!isDamage(error) || !isCovered()) throw error;
-  });
-  const shipped = replay.header;
-  if (!isCovered()) {
-    const advice = 'Check that `npx kvorum backup run --continuous` runs, or choose an earlier end.';
-    throw new OperationError(
-      'NOT_FOUND',
-      `the shipped log ends before the window does. ${describeLatest(shipped)}`,
-      advice,
-    );
-  }
-  const ids = changes.lostAll.inside ? [...changes.inside, ...changes.later] : [...changes.inside];
-  const current = new Map(ids.map((id) => [id, subject.read(replay.records, id)]));
-  return { changes, current, shipped, shippedTimeMs: replay.timeMs };
+/** Keeps only what the plan needs, so that the replayed state is released before the next replay. */
+async function replayToWindowEnd(options: UndoOptions, changes: WindowChanges): Promise<WindowEnd> {
+  const { subject, currentTimeMs } = options;
+  const { records, timeMs, header } = await replayWindow(options, changes);
+  const left = new Map(Array.from(changes.ids, (id) => [id, subject.read(records, id)]));
+  const isPresent = await subject.isPresent(records, { isChanged: changes.firstRevision !== undefined });
+  return { left, isPresent, timeMs: currentTimeMs.bind(undefined, timeMs, header.takenMs) };
+}
+
+function hasSameValue(one: ItemVersion | undefined, other: ItemVersion | undefined): boolean {
+  return one === undefined || other === undefined
+    ? one === other
+    : Buffer.compare(one.value, other.value) === 0;
+}
+
+/** Whether an item is missing at this log time without a further write. */
+function isGoneBy(version: ItemVersion | undefined, timeMs: number): boolean {
+  return (
+    version === undefined ||
+    version.isLeased === true ||
+    (version.expiresMs ?? Infinity) <= timeMs + CLOCK_ERROR_MS
+  );
 }
 
 function decide({ current, earlier }: Reversal, isChangedSince: boolean, timeMs: number): UndoAction {
-  const isSameValue =
-    current === undefined || earlier === undefined
-      ? current === earlier
-      : Buffer.compare(current.value, earlier.value) === 0;
-  // An earlier undo has set the expiry time anew, which is not exact.
-  if (isSameValue && (isChangedSince || current?.expiresMs === earlier?.expiresMs)) return 'unchanged';
   if (current?.isLeased === true || earlier?.isLeased === true) return 'leased';
   if ((earlier?.expiresMs ?? Infinity) <= timeMs) return 'expired';
   if (isChangedSince) return 'changed-since';

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { StoreEvent } from '../../../core/machine/framework/command.ts';
 import type { ReadSpaces } from '../../../core/records/spaces.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
@@ -5,6 +6,7 @@ import { OperationError } from '../../../lib/base/operation-error.ts';
 import { ChangeBursts } from '../../../lib/text/change-bursts.ts';
 import type { RecoveryTarget, ReplayObserver } from '../../../node/backup/log-replay.ts';
 import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
+import { isPast } from '../lineage/lineage.ts';
 import type { UndoSubject } from './undo-subject.ts';
 
 /** The changes after one moment, up to and including another. */
@@ -13,73 +15,79 @@ export interface UndoWindow {
   readonly upTo: RecoveryTarget;
 }
 
-/** Follows a replay, and notes which items were changed in a window and which after it. */
-export class WindowChanges implements ReplayObserver {
+/** Follows a replay that stops at the end of a window, and notes what the window has changed. */
+export class WindowChanges {
   readonly #subject: UndoSubject;
-  readonly #window: UndoWindow;
-  readonly #state: ReadSpaces | undefined;
+  readonly #after: RecoveryTarget;
+  readonly #keepsVersions: boolean;
   /** A window is one run of commands, even if the cluster's clock was set back. */
-  #phase: 'before' | 'inside' | 'after' = 'before';
-  readonly inside: Set<string> = new Set();
-  readonly later: Set<string> = new Set();
-  /** Whether all items were removed in the window, and after it. */
-  readonly lostAll: { inside: boolean; later: boolean } = { inside: false, later: false };
+  #hasBegun = false;
+  /** A hash of each value that the window has written, followed by the item's id. */
+  readonly #values = new Set<string>();
+  readonly ids: Set<string> = new Set();
+  hasLostAll = false;
+  /** Whether the window has changed the subject itself, such as the indexes of a collection. */
+  hasOtherChanges = false;
   readonly bursts: ChangeBursts = new ChangeBursts();
-  /** Revision of the subject's first change in the window. */
+  /** Revision of the first change of an item in the window. */
   firstRevision: Revision | undefined;
-  /** The last version that the window wrote of each item, even if it deleted the item afterwards. */
+  /** With `keepsVersions`: the last version that the window wrote of each item, even if it deleted the item afterwards. */
   readonly written: Map<string, ItemVersion> = new Map();
 
-  /** @param state - the state of the replay; without it, `written` stays empty */
-  constructor(subject: UndoSubject, window: UndoWindow, state: ReadSpaces | undefined) {
-    this.#state = state;
+  constructor(
+    subject: UndoSubject,
+    after: RecoveryTarget,
+    { keepsVersions }: { readonly keepsVersions: boolean },
+  ) {
     this.#subject = subject;
-    this.#window = window;
+    this.#after = after;
+    this.#keepsVersions = keepsVersions;
   }
 
-  /** Whether a command after the window was seen. */
-  get isComplete(): boolean {
-    return this.#phase === 'after';
+  /** Returns the observer for the replay of this state. */
+  observerOf(state: ReadSpaces): ReplayObserver {
+    return {
+      wants: (machine, key) => this.#subject.wants(machine, key),
+      applied: (events, revision, wallMs) => {
+        for (const event of events ?? [])
+          if ((this.#hasBegun ||= isPast({ revision: event.revision, wallMs }, this.#after)))
+            this.#note(event, wallMs, state);
+        this.#hasBegun ||= isPast({ revision, wallMs }, this.#after);
+        if (events === undefined && this.#hasBegun) throw unknownChanges(revision);
+      },
+    };
   }
 
-  wants(machine: string, key: string): boolean {
-    return this.#subject.wants(machine, key);
+  hasWritten(id: string, { value }: ItemVersion): boolean {
+    return this.#values.has(valueKey(id, value));
   }
 
-  applied(events: readonly StoreEvent[] | undefined, revision: Revision, wallMs: number): void {
-    for (const event of events ?? []) {
-      this.#advance(event.revision, wallMs);
-      if (this.#phase !== 'before') this.#note(event, wallMs);
-    }
-    this.#advance(revision, wallMs);
-    if (events !== undefined || this.#phase === 'before') return;
-    const advice =
-      'Restore the moment before the window with `npx kvorum backup drill`, and copy the data from there.';
-    throw new OperationError(
-      'CHANGED',
-      `revision ${revision} was too large for the history, so its changes are unknown`,
-      advice,
-    );
-  }
-
-  #advance(revision: Revision, wallMs: number): void {
-    const isPast = (moment: RecoveryTarget): boolean => revision > moment.revision || wallMs > moment.wallMs;
-    if (isPast(this.#window.upTo)) this.#phase = 'after';
-    else if (this.#phase === 'before' && isPast(this.#window.after)) this.#phase = 'inside';
-  }
-
-  #note(event: StoreEvent, wallMs: number): void {
+  #note(event: StoreEvent, wallMs: number, state: ReadSpaces): void {
     const changed = this.#subject.changedBy(event);
-    if (changed === undefined) return;
-    const part = this.#phase === 'inside' ? 'inside' : 'later';
-    if (changed === 'all') this.lostAll[part] = true;
-    else this[part].add(changed.id);
-    if (part === 'later') return;
-    if (changed !== 'all' && this.#state !== undefined) {
-      const version = this.#subject.read(this.#state, changed.id);
-      if (version !== undefined) this.written.set(changed.id, version);
+    if (changed === undefined) {
+      this.hasOtherChanges = true;
+      return;
+    }
+    if (changed === 'all') this.hasLostAll = true;
+    else {
+      const { id } = changed;
+      const version = this.#subject.read(state, id);
+      this.ids.add(id);
+      if (version !== undefined) this.#values.add(valueKey(id, version.value));
+      if (version !== undefined && this.#keepsVersions) this.written.set(id, version);
     }
     this.firstRevision ??= event.revision;
     this.bursts.add([event.kind], event.revision, wallMs);
   }
+}
+
+function valueKey(id: string, value: Uint8Array): string {
+  return createHash('sha256').update(value).digest('base64') + id;
+}
+
+function unknownChanges(revision: Revision): Error {
+  const advice =
+    'Restore the moment before the window with `npx kvorum backup drill`, and copy the data from there.';
+  const message = `revision ${revision} was too large for the history, so its changes are unknown`;
+  return new OperationError('CHANGED', message, advice);
 }

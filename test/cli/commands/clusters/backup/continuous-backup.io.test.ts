@@ -154,7 +154,8 @@ test('a destination that is down delays no write, and a resulting gap is reporte
       .get(1)
       ?.status()
       .alarms.find(({ code }) => code === 'BACKUP_LATE')?.message;
-  expect(await until('the alarm', alarm)).toContain('has a gap');
+  // Until then, the failed checks may have raised the alarm.
+  await until('the alarm for the gap', () => alarm()?.includes('has a gap'));
   await held[Symbol.asyncDispose]();
   await shipping.based(2);
   const after = await shipping.put('after');

@@ -3,6 +3,9 @@ import { dirname, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { findNewestInDirectory } from '../../../../../src/operations/backup/find-backup.ts';
+import { listDestination } from '../../../../../src/operations/backup/list-destination.ts';
+import { Inventory } from '../../../../../src/operations/backup/plan/inventory.ts';
+import { DiskStorage } from '../../../../../src/operations/backup/storage/disk-storage.ts';
 import {
   backupsIn,
   folderTarget,
@@ -10,6 +13,7 @@ import {
   createScheduler,
   FastForwardClock,
   openCluster,
+  readingOf,
 } from '../../../../operations/backup/scheduler-fixture.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { type Ended, PROGRAM, run } from '../../../run-cli.ts';
@@ -84,7 +88,10 @@ test('without a private key, a plan prunes its own backups, encrypted or not, an
   copyFileSync(join(folder, first), join(folder, unrecorded));
   const kept = [await take(own, [PUBLIC]), await take(own, [PUBLIC])];
   expect(new Set(backupsIn(folder))).toEqual(new Set([foreign, noBackup, unrecorded, ...kept]));
-  expect(await findNewestInDirectory(folder, [KEY])).toMatchObject({ file: join(folder, kept[1] ?? '') });
+  const [newest] = await listDestination(new Inventory(new DiskStorage(), folder), [KEY], () => undefined);
+  expect(await findNewestInDirectory(folder, readingOf(undefined, [KEY]), newest?.cluster)).toBe(
+    join(folder, kept[1] ?? ''),
+  );
 });
 
 test('the encryption library is a separate file of the package, and its licences are included', () => {

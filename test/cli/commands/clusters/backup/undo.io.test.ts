@@ -1,8 +1,11 @@
-/** The rule: an undo puts back what the window changed, except for what was changed after the window. */
+/** The rule: an undo puts back what the window changed, except for items whose current value does not come from the window. */
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import type { Client } from '../../../../../src/client/client.ts';
+import { defineCollection } from '../../../../../src/index.ts';
+import { BackupsClient } from '../../../../../src/operations/backup/backups-client.ts';
 import { plainTickets, ticket, tickets } from '../../../../client/collection/fixture.ts';
 import { openCluster } from '../../../../operations/backup/scheduler-fixture.ts';
 import { Shipping } from '../../../../operations/backup/shipping.ts';
@@ -69,15 +72,11 @@ test.each(['prefix', 'collection'] as const)(
     const { client, windowOf, undo } = await open();
     const items = itemsOf(client, kind);
     const model: (number | undefined)[] = Array.from({ length: 5 });
-    /** Returns the keys that were changed. */
-    const apply = async (list: readonly Write[]): Promise<readonly number[]> => {
-      const changed = [];
+    const apply = async (list: readonly Write[]): Promise<void> => {
       for (const [key, value] of list) {
         await items.write([key, value]);
-        if (value !== undefined || model[key] !== undefined) changed.push(key);
         model[key] = value;
       }
-      return changed;
     };
     const property = fc.asyncProperty(
       writes,
@@ -88,12 +87,15 @@ test.each(['prefix', 'collection'] as const)(
         await apply(before);
         const earlier = [...model];
         const window = await windowOf(() => apply(mistake));
-        const changedSince = await apply(later);
-        for (const key of model.keys()) if (!changedSince.includes(key)) model[key] = earlier[key];
-        for (const between of [last, []]) {
+        const left = [...model];
+        const isFromWindow = (key: number): boolean =>
+          model[key] === left[key] ||
+          mistake.some((write) => write[0] === key && write[1] !== undefined && write[1] === model[key]);
+        for (const between of [later, last, []]) {
+          await apply(between);
+          for (const key of model.keys()) if (isFromWindow(key)) model[key] = earlier[key];
           expect(await undo(...items.flags, ...window, '--yes')).toMatchObject({ status: 0 });
           expect(await Promise.all([...model.keys()].map(items.read))).toEqual(model);
-          await apply(between);
         }
       },
     );
@@ -116,8 +118,7 @@ test('an undo previews, reports duplicates, keeps TTLs, and completes in a secon
   const last = Date.now() + (Date.now() % 1_000 === 999 ? 2 : 1);
   await until('the end of the window', () => Date.now() > last);
   await documents.insert(ticket(7, { email: '1@example.com' }));
-  await documents.insert(ticket(2));
-  await documents.delete('t2');
+  await documents.insert(ticket(2, { email: 'new' }));
   const flags = [
     '--collection',
     'tickets',
@@ -131,6 +132,7 @@ test('an undo previews, reports duplicates, keeps TTLs, and completes in a secon
     /Z +\d+-\d+ .* kvorum-collection delete tickets\/\* +\d$/m,
   );
   const preview = await undo(...flags);
+  expect(preview.stderr).toContain('Jobs, queues and workflows are not undone');
   expect(preview).toMatchObject({ status: 2, stdout: expect.stringMatching(/^restore +3 .* t0, t1, t5$/m) });
   expect(countsOf(await undo(...flags, '--only-deletions', '--dry-run', '--json'))).toMatchObject({
     restored: 3,
@@ -156,7 +158,15 @@ test('an undo previews, reports duplicates, keeps TTLs, and completes in a secon
     refused: 0,
   });
   const all = await Promise.all([0, 1, 2, 3, 4, 5, 6].map((number) => documents.get(`t${number}`)));
-  expect(all).toEqual([ticket(0), ticket(1), undefined, ticket(3), ticket(4), ticket(5), undefined]);
+  expect(all).toEqual([
+    ticket(0),
+    ticket(1),
+    ticket(2, { email: 'new' }),
+    ticket(3),
+    ticket(4),
+    ticket(5),
+    undefined,
+  ]);
 });
 
 test('an undo keeps the expiry time of keys, and skips expired and leased ones', async () => {
@@ -230,4 +240,59 @@ test('an undo reports the keys that a quota refuses, and restores the others', a
   const first = await undo(...flags);
   expect(first).toMatchObject({ status: 6, stdout: expect.stringMatching(/"refused".*quota/) });
   expect(countsOf(first)).toMatchObject({ restored: 2, refused: 1 });
+});
+
+test.each(['prefix', 'collection'] as const)(
+  'a TTL that the window set on a %s is undone, before and after it expires',
+  async (kind) => {
+    const { client, windowOf, undo } = await open();
+    const { flags, write, read } = itemsOf(client, kind);
+    for (const key of [0, 1]) await write([key, 1]);
+    const expire = (key: number, ttlMs: number): Promise<unknown> =>
+      kind === 'prefix'
+        ? client.kv.put(`ü/${key}`, '1', { ttlMs })
+        : client.collection(plainTickets).upsert(ticket(key, { email: '1' }), { ttlMs });
+    const window = await windowOf(() => Promise.all([expire(0, 1_000), expire(1, 3_600_000)]));
+    await until('the expiry', async () => (await read(0)) === undefined);
+    expect(countsOf(await undo(...flags, ...window, '--yes', '--json'))).toMatchObject({
+      restored: 1,
+      reverted: 1,
+    });
+    expect(countsOf(await undo(...flags, ...window, '--yes', '--json'))).toMatchObject({ unchanged: 2 });
+  },
+);
+
+test('an undo of a drop fills the collection as it is now defined, and says truly why it writes nothing', async () => {
+  const { client, windowOf, undo } = await open();
+  const schema = z.object({ id: z.number(), a: z.number(), b: z.number() });
+  const orders = (on: 'a' | 'b') =>
+    client.collection(defineCollection('orders', { schema, key: 'id', indexes: { by: { on: [on] } } }));
+  await orders('a').insert({ id: 1, a: 2, b: 3 });
+  const window = await windowOf(() => client.collections.drop('orders').then(() => orders('b').ready()));
+  const flags = ['--collection', 'orders', '--yes'];
+  expect(await undo(...flags, ...window)).toMatchObject({ status: 0 });
+  expect((await orders('b').query('by')).documents).toHaveLength(1);
+  expect((await undo(...flags, ...window)).stderr).toContain('1 are as before it');
+  expect((await undo(...flags, ...(await windowOf(() => Promise.resolve())))).stderr).toContain(
+    'There is nothing to undo',
+  );
+  expect((await undo('--collection', 'oders', ...window)).stderr).toContain('COLLECTION_UNKNOWN');
+});
+
+test('an undo reports a gap inside its window, and needs no log after it', async () => {
+  const { client, shipping, undo } = await open();
+  await client.kv.put('k/a', 'good');
+  const first = await shipping.put('k/a', 'bad');
+  await shipping.stop();
+  await new BackupsClient(client).endLog('main');
+  await client.kv.put('k/b', 'not shipped');
+  shipping.start();
+  await shipping.based(2);
+  const last = await shipping.put('k/c');
+  expect(await undo('--prefix', 'k/', '--revisions', `${first}-${last}`, '--yes')).toMatchObject({
+    status: 5,
+    stderr: expect.stringContaining('has a gap after revision'),
+  });
+  expect(await undo('--prefix', 'k/', '--revisions', `${first}`, '--yes')).toMatchObject({ status: 0 });
+  expect((await client.kv.get('k/a'))?.text()).toBe('good');
 });
