@@ -14,14 +14,15 @@ const CLEAR_TIMEOUT_MS = 1_000;
 
 /** Crash loop detection: reports repeated exits to the cluster as an alert. Without permission to do so, it stays silent. */
 export class RestartAlarm {
-  readonly #client: Client;
+  readonly #connect: () => Client;
   /** Display name of the process. */
   #title = '';
   #timer: NodeJS.Timeout | undefined;
   #exits = 0;
 
-  constructor(client: Client) {
-    this.#client = client;
+  /** @param connect - returns the client; it is called only if there is something to report */
+  constructor(connect: () => Client) {
+    this.#connect = connect;
   }
 
   started(title: string): void {
@@ -37,7 +38,7 @@ export class RestartAlarm {
     if (this.#exits < EXITS_MIN) return;
     const text = `${this.#title} on ${hostname()} has exited ${this.#exits} times in quick succession, most recently with status ${status}.`;
     const trouble = conditionOf('program-restarts', this.#title, text);
-    this.#client.alerts.report(this.#source, [trouble], { ttlMs: REPORT_TTL_MS }).catch(() => undefined);
+    void this.#send((alerts) => alerts.report(this.#source, [trouble], { ttlMs: REPORT_TTL_MS }));
   }
 
   /**
@@ -46,7 +47,7 @@ export class RestartAlarm {
   restarted(status: number): void {
     if (this.#exits > EXITS_MIN && !Number.isInteger(Math.log2(this.#exits))) return;
     const reason = `it exited with status ${status}${this.#exits > 1 ? `; ${this.#exits} times in quick succession` : ''}`;
-    this.#client.alerts.note({ name: 'restarted', subject: this.#title, reason }).catch(() => undefined);
+    void this.#send((alerts) => alerts.note({ name: 'restarted', subject: this.#title, reason }));
   }
 
   /** Clears the crash loop report. Call it when the process will not be restarted. */
@@ -58,7 +59,15 @@ export class RestartAlarm {
   async #clear(call: CallOptions = {}): Promise<void> {
     const wasReported = this.#exits >= EXITS_MIN;
     this.#exits = 0;
-    if (wasReported) await this.#client.alerts.report(this.#source, [], call).catch(() => undefined);
+    if (wasReported) await this.#send((alerts) => alerts.report(this.#source, [], call));
+  }
+
+  async #send(request: (alerts: Client['alerts']) => Promise<unknown>): Promise<void> {
+    try {
+      await request(this.#connect().alerts);
+    } catch {
+      // Supervision goes on without the cluster.
+    }
   }
 
   get #source(): string {

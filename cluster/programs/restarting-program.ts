@@ -31,7 +31,7 @@ export class RestartingProgram {
    */
   async run(client: Client): Promise<RunEnd> {
     const { next, stop, notify, onEnd } = this.#options;
-    const alarm = new RestartAlarm(client);
+    const alarm = new RestartAlarm(() => client);
     let title = '';
     let last: RunEnd | undefined;
     const run = async (): Promise<RunEnd> => {

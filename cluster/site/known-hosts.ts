@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Client, connect } from '../../src/client/client.ts';
+import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
 import { hostOf } from '../../src/operations/node/hosts.ts';
@@ -27,10 +28,15 @@ export interface DriftedHost {
   readonly fields: readonly string[];
 }
 
-/** Connects to a site's cluster with the credentials of its processes. Returns undefined if the site lists no hosts. */
-export function connectToSite({ site, certificates }: LoadedSite): Client | undefined {
+/** Connects to a site's cluster with the credentials of its processes. Without `hosts`, it uses their endpoints. */
+export function connectToSite({ site, certificates, programs }: LoadedSite): Client {
   const { nodes } = hostsOf(site);
-  if (nodes.length === 0) return undefined;
+  const setting = (name: string): string | undefined =>
+    programs.flatMap(({ settings }) => settings.find(({ field }) => field === name)?.texts ?? [])[0];
+  const local = programs
+    .find(({ kind }) => kind === 'node')
+    ?.settings.find(({ field }) => field === 'address');
+  const endpoints = nodes.length > 0 ? nodes : (setting('endpoints') ?? local?.texts[0] ?? DEFAULT_ENDPOINTS);
   const path = (name: string): string | undefined => {
     const value = Object.entries(site.fields).find(([each]) => plainName(each) === name)?.[1];
     return typeof value === 'string' ? resolve(site.folder, value) : undefined;
@@ -40,7 +46,7 @@ export function connectToSite({ site, certificates }: LoadedSite): Client | unde
   // The client certificate may be missing: `kvorum config check` may run on another host, or as a user who cannot see it.
   const own = existsSync(made) ? made : undefined;
   const [ca, cert = own, key = own] = ['ca', 'cert', 'key'].map(path);
-  return connect(nodes, {
+  return connect(endpoints, {
     name: 'kvorum up',
     onConnection: () => undefined,
     ...(ca !== undefined && { tls: { ca, cert, key } }),

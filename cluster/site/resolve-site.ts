@@ -1,7 +1,8 @@
 import { accessSync, constants, existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, resolve, sep } from 'node:path';
 import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import { type FieldPath, SettingsError, type SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { systemCode } from '../../src/lib/files/disk-error.ts';
 import { poll } from '../../src/lib/process/retry.ts';
 import { hostOf, type LocalHostInfo, localHostInfo } from '../../src/operations/node/hosts.ts';
 import type { HostCertificates } from './host-certificates.ts';
@@ -16,6 +17,7 @@ import type { PlannedProgram } from './supervised-program.ts';
 const RETRY_MS = 1_000;
 /** Matches the names of configuration fields whose value is the path of a secret file. */
 const SECRET_FILE_FIELD = /(^|-)(key|token-file)$/;
+const CREDENTIAL_FIELD = /(^|-)(ca|cert|key|token-file)$/;
 
 /** The processes that a configuration file defines for one host. */
 export interface LoadedSite {
@@ -51,7 +53,9 @@ export async function resolveSite(
 ): Promise<LoadedSite> {
   const { site, own } = await findLocalHost(file, host, onWait);
   const { programs, certificates, faults } = await planSite(site, own, sources);
-  const files = host === undefined ? programs.flatMap(({ settings }) => settings.flatMap(fileErrors)) : [];
+  const files = programs
+    .flatMap(({ settings }) => settings)
+    .flatMap((setting) => fileErrors(host === undefined ? setting : sharedPart(setting, site)));
   // Check write access only for `kvorum up`, which sets `onWait`. Other users may read the configuration without it.
   const folders = onWait === undefined ? [] : dataDirectoryErrors(site);
   const all = withoutRepetitions([...faults, ...files, ...folders].map((fault) => asWritten(fault, site)));
@@ -60,7 +64,7 @@ export async function resolveSite(
 }
 
 /**
- * Validates a configuration file for every host. Files that it refers to may be missing on this host.
+ * Validates a configuration file for every host. Credentials, and files outside its directory, may be missing on this host.
  *
  * @returns all hosts
  * @throws SettingsError with the errors of all hosts
@@ -80,6 +84,20 @@ export async function checkAllHosts(file: string, sources: SiteSources): Promise
   }
   if (faults.length > 0) throw siteError(site, withoutRepetitions(faults));
   return hosts;
+}
+
+/** Returns the absolute paths of the files that a host's configuration names, and that must exist before it starts. */
+export function namedFiles({ site, programs }: LoadedSite): readonly string[] {
+  const fields = topFields(site);
+  const top = ['ca', 'ca-key', 'environment-file']
+    .map((name) => fields.get(name)?.value)
+    .filter((value) => typeof value === 'string');
+  const settings = programs
+    .flatMap((program) => program.settings)
+    .filter(({ field, isPath, origin }) => isPath && fieldPathOf(field, origin) !== undefined);
+  return [
+    ...new Set([...top.map((name) => resolve(site.folder, name)), ...settings.flatMap(({ texts }) => texts)]),
+  ];
 }
 
 /** Spells an error's top-level field as the file does, such as `clusterId`, so that its line is found. */
@@ -125,6 +143,13 @@ function describeNoLocalHost(hosts: readonly string[], { name, addresses }: Loca
   return `none of ${hosts.join(', ')} is this host, which is ${[name, ...addresses].join(', ')}`;
 }
 
+/** Keeps the files that every host gets with the configuration's directory. Credentials may differ from host to host. */
+function sharedPart(setting: Setting, { folder }: SiteFile): Setting {
+  const isShared = (path: string): boolean =>
+    path.startsWith(folder + sep) && !CREDENTIAL_FIELD.test(setting.field);
+  return { ...setting, texts: setting.texts.filter(isShared) };
+}
+
 /** Checks that the file in a setting is readable and, if secret, not world-readable. Skips files that processes create. */
 function fileErrors({ field, texts, isPath, origin }: Setting): readonly SettingsIssue[] {
   const place = fieldPathOf(field, origin);
@@ -136,7 +161,7 @@ function fileErrors({ field, texts, isPath, origin }: Setting): readonly Setting
         ? [{ path: place, detail: worldReadableWarning(path) }]
         : [];
     } catch (error) {
-      return [{ path: place, detail: `cannot be read: ${errorMessage(error)}` }];
+      return [{ path: place, detail: `cannot be read: ${errorMessage(error)}`, code: systemCode(error) }];
     }
   });
 }

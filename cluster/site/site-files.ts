@@ -161,8 +161,13 @@ cd "$(dirname "$0")"
 command -v kvorum >/dev/null || { echo 'kvorum is missing: npm install --global kvorum.tgz' >&2; exit 1; }
 # An invalid configuration would prevent Kvorum from starting after the next reboot.
 kvorum config check --all-hosts --config kvorum.yaml >/dev/null
+files=$(kvorum config files --config kvorum.yaml)
 id kvorum >/dev/null 2>&1 || useradd --system --shell /usr/sbin/nologin kvorum
 install -d ${INSTALL_DIRECTORY} /etc/xdg/kvorum
+# The other files that kvorum.yaml names, such as the recipients of backups.
+printf '%s\\n' "$files" | while IFS= read -r file; do
+  case $file in '' | ca.pem) ;; *) install -D -m 600 -o kvorum -- "$file" "${INSTALL_DIRECTORY}/$file" ;; esac
+done
 install -m 644 kvorum.yaml ca.pem ${INSTALL_DIRECTORY}
 install -m 600 -o kvorum ca-key.pem secrets.env ${INSTALL_DIRECTORY}
 install -m 644 clusters.json /etc/xdg/kvorum/logins.json

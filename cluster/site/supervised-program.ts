@@ -2,12 +2,14 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import type { Transform } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from '../../src/client/client.ts';
 import { errorMessage } from '../../src/lib/base/errors.ts';
 import { killGroup } from '../../src/lib/process/subprocess.ts';
 import { mapLines } from '../../src/operations/logs/line-splitter.ts';
 import { writeJson } from '../json-file.ts';
 import { readProcess } from '../local-process.ts';
 import { identify, signal, stateOf } from '../process-identity.ts';
+import { RestartAlarm } from '../programs/restart-alarm.ts';
 import { ALLOCATOR, HEAP_FLAGS } from '../spawn-node.ts';
 import { programPath } from '../spawn-process.ts';
 import { SUPERVISED_VARIABLE } from '../supervisor/exit-with-supervisor.ts';
@@ -41,6 +43,8 @@ export interface SupervisedProgramOptions {
   readonly parent: ParentProcess;
   /** Receives a line on each event of a process. */
   readonly notify: (line: string) => void;
+  /** Returns the client through which a crash loop is reported. */
+  readonly connect: () => Client;
 }
 
 interface StatusEnd extends ProgramEnd {
@@ -85,12 +89,19 @@ export class SupervisedProgram {
     const { signal: stop } = this.#stop;
     await this.#waitForPreviousExit();
     if (stop.aborted) return 0;
+    const alarm = new RestartAlarm(this.#options.connect);
     const { status } = await runWithRestarts<StatusEnd>({
       stop,
-      run: () => this.#runOnce(),
-      onPause: (end, pauseMs) =>
-        this.#report(`exited with status ${end.status}, and restarts in ${pauseMs / 1_000} s`),
+      run: () => {
+        alarm.started(this.plan.name);
+        return this.#runOnce();
+      },
+      onPause: (end, pauseMs) => {
+        alarm.ended(end.status);
+        this.#report(`exited with status ${end.status}, and restarts in ${pauseMs / 1_000} s`);
+      },
     });
+    await alarm.over();
     if (stop.aborted) return 0;
     this.#report(`will not be restarted: it exited with status ${status}, ${NODE_EXIT_MEANINGS[status]}`);
     return status;

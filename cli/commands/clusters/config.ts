@@ -1,8 +1,12 @@
+import { existsSync } from 'node:fs';
+import { isAbsolute, join, relative, sep } from 'node:path';
 import type { Command } from 'commander';
 import { shellWord } from '../../../cluster/dir-flag.ts';
 import type { Setting } from '../../../cluster/site/resolve-fields.ts';
 import type { LoadedSite } from '../../../cluster/site/resolve-site.ts';
 import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
+import { SettingsError } from '../../../src/lib/config/settings-error.ts';
+import { isS3Address } from '../../../src/lib/text/s3-address.ts';
 import { reported } from '../../output/failure.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
@@ -23,6 +27,7 @@ export function addConfigCommand(program: Command): void {
           if (allHosts === true) return await checkAll(file, json);
           const { loadSite } = await import('./up/load-site.ts');
           const loaded = await loadSite(file, { host });
+          if (name === 'check') await checkBackupFiles(loaded, { isLocal: host === undefined });
           show(loaded, json);
           if (name === 'check' && !json) await reportOutdatedHosts(loaded);
         }),
@@ -37,11 +42,66 @@ export function addConfigCommand(program: Command): void {
     );
   add('print', 'Print the commands that would run', showCommands);
   add('explain', 'Print each setting, and where its value comes from', showSettings);
+  addSiteFlags(
+    config.command('files').description('Check and list the files to install with the configuration'),
+  )
+    .option('--json', 'print JSON')
+    .action(reported(listFiles));
+}
+
+/** Lists the files in the configuration's directory that it names. On a host that it does not list yet, those of all hosts. */
+async function listFiles({ config: file, host, json }: ConfigFlags): Promise<void> {
+  const { loadSite } = await import('./up/load-site.ts');
+  const { namedFiles } = await import('../../../cluster/site/resolve-site.ts');
+  const own = await loadSite(file, { host }).catch((error: unknown) => {
+    if (host !== undefined || error instanceof SettingsError) throw error;
+  });
+  if (own !== undefined) await checkBackupFiles(own, { isLocal: host === undefined });
+  const sites = own === undefined ? (await loadAllHosts(file)).sites : [own];
+  const paths = sites.flatMap((loaded) =>
+    namedFiles(loaded)
+      .map((path) => relative(loaded.site.folder, path))
+      .filter(
+        (path) =>
+          !path.startsWith(`..${sep}`) && !isAbsolute(path) && existsSync(join(loaded.site.folder, path)),
+      ),
+  );
+  const files = [...new Set(paths)];
+  if (json === true) printJson({ files });
+  else for (const path of files) print(path);
+}
+
+async function loadAllHosts(
+  file: string,
+): Promise<{ readonly hosts: readonly string[]; readonly sites: readonly LoadedSite[] }> {
+  const { checkHosts, loadSite } = await import('./up/load-site.ts');
+  const hosts = await checkHosts(file);
+  const sites = await Promise.all(
+    (hosts.length === 0 ? ['localhost'] : hosts).map((host) => loadSite(file, { host })),
+  );
+  for (const loaded of sites) await checkBackupFiles(loaded, { isLocal: false });
+  return { hosts, sites };
+}
+
+/** Checks the keys and the S3 options of the backups. `kvorum up` does not, so that an error in them stops no node. */
+async function checkBackupFiles(
+  { programs }: LoadedSite,
+  { isLocal }: { readonly isLocal: boolean },
+): Promise<void> {
+  const backups = programs.find(({ kind }) => kind === 'backups');
+  if (backups === undefined) return;
+  const texts = (name: string): readonly string[] =>
+    backups.settings.find(({ field }) => field === name)?.texts ?? [];
+  const { recipientsOf } = await import('./backup/key-flags.ts');
+  const recipientsFile = texts('recipients-file').filter((path) => isLocal || existsSync(path));
+  await recipientsOf({ recipient: texts('recipient'), recipientsFile });
+  if (!texts('to').some(isS3Address)) return;
+  const { readS3Settings } = await import('../../../src/operations/backup/storage/s3-settings.ts');
+  readS3Settings({ ...backups.environment, ...(!isLocal && { AWS_CA_BUNDLE: '' }) });
 }
 
 async function checkAll(file: string, json: boolean): Promise<void> {
-  const { checkHosts } = await import('./up/load-site.ts');
-  const hosts = await checkHosts(file);
+  const { hosts } = await loadAllHosts(file);
   if (json) printJson({ file, hosts });
   else print(`${file} is right for ${hosts.join(', ') || 'any host'}`);
 }
@@ -56,8 +116,8 @@ function showCheck({ site, host, programs }: LoadedSite, json: boolean): void {
 async function reportOutdatedHosts(loaded: LoadedSite): Promise<void> {
   const { describeDriftedHost, connectToSite, findDriftedHosts } =
     await import('../../../cluster/site/known-hosts.ts');
+  if (loaded.host === undefined) return;
   const client = connectToSite(loaded);
-  if (client === undefined) return;
   for (const other of await findDriftedHosts(client, loaded.site)) note(describeDriftedHost(other));
   await client.close();
 }

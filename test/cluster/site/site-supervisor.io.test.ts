@@ -15,6 +15,7 @@ test('after a stop, a new configuration starts no process', async () => {
     logs: join(folder, 'logs'),
     parent: context(),
     notify: note,
+    connect: () => expect.unreachable('no process is in a crash loop'),
   });
   await programs.follow([plan('one')]);
   const followed = programs.follow([plan('two')]);

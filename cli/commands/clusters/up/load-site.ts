@@ -6,7 +6,9 @@ import {
   type LoadOptions,
   resolveSite,
 } from '../../../../cluster/site/resolve-site.ts';
+import { onOf, topFields } from '../../../../cluster/site/site-hosts.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../../cluster/supervisor/program-kinds.ts';
+import type { BackupSchedule } from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import { readYesNo } from '../../../../src/lib/text/read-yes-no.ts';
 import { context } from '../../../context.ts';
 import { CommandFailure } from '../../../output/failure.ts';
@@ -32,7 +34,7 @@ const SOURCES: Readonly<Record<ProgramKind, Source>> = {
   },
   backups: {
     load: async () => (await import('../backup/backup.ts')).addBackupCommand,
-    without: ['once'],
+    without: ['once', 'adopt'],
   },
   consul: { load: async () => (await import('../../apps/consul/consul.ts')).addConsulCommand },
   etcd: { load: async () => (await import('../../apps/etcd/etcd.ts')).addEtcdCommand },
@@ -55,6 +57,19 @@ export function loadSite(file: string, options: LoadOptions = {}): Promise<Loade
 /** Validates a configuration file for every host, and returns the hosts. See `checkAllHosts`. */
 export function checkHosts(file: string): Promise<readonly string[]> {
   return checkAllHosts(file, { environment: context().env, loadProgram });
+}
+
+/** Returns the schedule of a site's backups, on whichever host they run; undefined if it has none. */
+export async function findBackupSchedule({
+  site,
+  programs,
+}: LoadedSite): Promise<BackupSchedule | undefined> {
+  const [host] = onOf(topFields(site).get('backups')?.value) ?? [];
+  const there = host === undefined ? programs : (await loadSite(site.path, { host })).programs;
+  const settings = there.find(({ kind }) => kind === 'backups')?.settings;
+  if (settings === undefined) return undefined;
+  const { scheduleOf } = await import('../backup/run-options.ts');
+  return scheduleOf(runFlagsOf((await loadProgram('backups')).options, settings));
 }
 
 /** Loads the CLI command that runs a kind of process. The command's flags define the valid fields of its section. */
@@ -120,17 +135,21 @@ async function findBackupConfigError(
   settings: readonly Setting[],
 ): Promise<string | undefined> {
   const { checkRunFlags } = await import('../backup/run-options.ts');
+  try {
+    checkRunFlags(runFlagsOf(options, settings));
+    return undefined;
+  } catch (error) {
+    if (error instanceof CommandFailure) return error.message.replaceAll('--', '');
+    throw error;
+  }
+}
+
+function runFlagsOf(options: readonly Option[], settings: readonly Setting[]): RunFlags {
   const flags = options.map((option) => {
     const [text] = settings.find(({ field }) => field === fieldOf(option))?.texts ?? [];
     const value: unknown =
       text === undefined ? option.defaultValue : (option.parseArg?.(text, undefined) ?? text);
     return [option.attributeName(), value];
   });
-  try {
-    checkRunFlags(Object.fromEntries(flags) as RunFlags);
-    return undefined;
-  } catch (error) {
-    if (error instanceof CommandFailure) return error.message.replaceAll('--', '');
-    throw error;
-  }
+  return Object.fromEntries(flags) as RunFlags;
 }

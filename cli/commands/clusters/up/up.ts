@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { LoadedSite } from '../../../../cluster/site/resolve-site.ts';
 import type { Client } from '../../../../src/client/client.ts';
+import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { hasTerminal } from '../../../../src/lib/process/stop-signals.ts';
 import { context } from '../../../context.ts';
@@ -41,7 +42,12 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
   const { logsFolder } = await import('../../../../cluster/site/site-hosts.ts');
   claimSite(folder, note);
   const logs = logsFolder(loaded.site);
-  const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note });
+  const { connectToSite } = await import('../../../../cluster/site/known-hosts.ts');
+  // This client outlasts a reload, and connects only if there is something to report.
+  let reporter: Client | undefined;
+  const connect = (): Client => (reporter ??= connectToSite(loaded));
+  const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note, connect });
+  let planning = new AbortController();
   let shown: Promise<Client | undefined> | undefined;
   context().onStopSignal((_, isAgain) => {
     if (isAgain) return programs.kill();
@@ -54,6 +60,9 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
     await programs.follow(loaded.programs);
     await (await shown)?.close();
     shown = publishHost(loaded).catch(() => undefined);
+    planning.abort();
+    planning = new AbortController();
+    void registerBackupPlan(loaded, connect, planning.signal);
   };
   const reload = async (): Promise<void> => {
     try {
@@ -71,7 +80,28 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
   }, RENEW_INTERVAL_MS).unref();
   await follow();
   context().setExitStatus(await programs.ended());
-  await (await shown)?.close();
+  planning.abort();
+  await Promise.all([(await shown)?.close(), reporter?.close()]);
+}
+
+/** Registers the site's backup plan, so that the cluster raises its alarm even if the backup process never starts. */
+async function registerBackupPlan(
+  loaded: LoadedSite,
+  connect: () => Client,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    const schedule = await (await import('./load-site.ts')).findBackupSchedule(loaded);
+    if (schedule === undefined) return;
+    const { BackupsClient } = await import('../../../../src/operations/backup/backups-client.ts');
+    signal.throwIfAborted();
+    const [backups, call] = [new BackupsClient(connect()), { timeoutMs: Infinity, signal }];
+    // A changed schedule is left to the backup process, since this host's file may be an outdated one.
+    if ((await backups.list(call)).plans.every(({ plan }) => plan !== schedule.plan))
+      await backups.plan(schedule, call);
+  } catch (error) {
+    if (!signal.aborted) note(`the backup plan could not be registered: ${errorMessage(error)}`);
+  }
 }
 
 /** Registers this host's configuration in the cluster, and warns of configuration drift. A failure is not fatal. */
@@ -79,8 +109,8 @@ async function publishHost(loaded: LoadedSite): Promise<Client | undefined> {
   const { describeDriftedHost, connectToSite, findDriftedHosts, registerHost } =
     await import('../../../../cluster/site/known-hosts.ts');
   const { site, host } = loaded;
-  const client = host === undefined ? undefined : connectToSite(loaded);
-  if (client === undefined || host === undefined) return undefined;
+  if (host === undefined) return undefined;
+  const client = connectToSite(loaded);
   void registerHost(client, loaded)
     .then(async () => {
       for (const other of await findDriftedHosts(client, site)) note(describeDriftedHost(other));

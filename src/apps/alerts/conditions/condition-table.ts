@@ -138,7 +138,8 @@ export const ALERT_RULES: Readonly<Record<ConditionName, Rule>> = {
     next: 'npx kvorum cert --help',
   },
   'backup-late': {
-    means: 'the last good backup is older than its plan allows, or continuous backup is interrupted',
+    means:
+      'the last good backup is older than its plan allows, or continuous backup is interrupted or cannot be verified',
     severity: 'warning',
     waitMs: MINUTE_MS,
     next: 'npx kvorum backup list',
@@ -162,7 +163,7 @@ export const ALERT_RULES: Readonly<Record<ConditionName, Rule>> = {
     next: 'npx kvorum top',
   },
   'program-restarts': {
-    means: 'a process of `npx kvorum run --restart` is in a crash loop',
+    means: 'a process of `npx kvorum up` or `npx kvorum run --restart` is in a crash loop',
     severity: 'warning',
     waitMs: 5_000,
     next: 'npx kvorum logs SUBJECT',
