@@ -5,14 +5,12 @@
 
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate as nextRound } from 'node:timers/promises';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';
-import { isObject } from '../../../src/lib/base/is-object.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import type { RecoveryTarget } from '../../../src/node/backup/log-replay.ts';
 import { LogReader } from '../../../src/operations/backup/log/log-reader.ts';
@@ -25,55 +23,7 @@ import { cases } from '../../support/cases.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { createScheduler, FastForwardClock, folderTarget, keepLast } from './scheduler-fixture.ts';
-
-/** A clock that advances only while none of the observed objects has a call in progress. */
-class VirtualClock {
-  #nowMs = 0;
-  #calls = 0;
-  readonly #sleepers = new Map<() => void, number>();
-
-  nowMs = (): number => this.#nowMs;
-
-  sleep = (ms: number, signal: AbortSignal): Promise<void> =>
-    new Promise((resolve) => {
-      const wake = (): void => {
-        this.#sleepers.delete(wake);
-        signal.removeEventListener('abort', wake);
-        resolve();
-      };
-      this.#sleepers.set(wake, this.#nowMs + ms);
-      signal.addEventListener('abort', wake);
-      if (signal.aborted) wake();
-    });
-
-  observe<Value>(value: Value): Value {
-    if (value instanceof Promise) {
-      this.#calls++;
-      return value.finally(() => this.#calls--) as Value;
-    }
-    if (!isObject(value) && typeof value !== 'function') return value;
-    return new Proxy(value, {
-      apply: (action, _, args) => this.observe(Reflect.apply(action as () => unknown, undefined, args)),
-      get: (object, name) => {
-        const member: unknown = Reflect.get(object, name);
-        return this.observe(typeof member === 'function' ? member.bind(object) : member);
-      },
-    });
-  }
-
-  async advance(ms: number): Promise<void> {
-    const endMs = this.#nowMs + ms;
-    for (;;) {
-      do await nextRound();
-      while (this.#calls > 0);
-      const [next] = [...this.#sleepers].toSorted(([, one], [, other]) => one - other);
-      if (next === undefined || next[1] > endMs) break;
-      this.#nowMs = next[1];
-      next[0]();
-    }
-    this.#nowMs = endMs;
-  }
-}
+import { VirtualClock } from './virtual-clock.ts';
 
 const ignore = (): void => undefined;
 
@@ -233,7 +183,7 @@ test(
         const { counts, alarms } = cluster.nodes.get(1)!.status();
         const { recoverableFromRevision: first = NaN, recoverableToRevision: last = NaN } = counts;
         const { recoverableFromMs: fromMs = NaN, recoverableToMs: toMs = NaN } = counts;
-        expect(alarms).toEqual([]);
+        expect([alarms, counts['verifiedToRevision']]).toEqual([[], last]);
         expect(last).toBeGreaterThanOrEqual(plan.moments.at(-1)!.revision);
         const revisions = [
           first,
