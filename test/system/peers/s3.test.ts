@@ -63,6 +63,7 @@ async function openS3() {
     AWS_SECRET_ACCESS_KEY: 'secret',
     AWS_ENDPOINT_URL: `http://127.0.0.1:${proxyPort}`,
     AWS_EC2_METADATA_DISABLED: 'true',
+    KVORUM_S3_RETRY_TIME: '5s',
     AWS_CONFIG_FILE: join(home, 'config'),
     AWS_SHARED_CREDENTIALS_FILE: join(home, 'credentials'),
   };

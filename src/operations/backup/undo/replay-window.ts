@@ -47,7 +47,7 @@ export async function replayWindow(options: WindowSource, changes: WindowChanges
     const load = (start: RecoveryTarget): Promise<LoadedBase> =>
       loadBase(source, start, { target, isLatest: false, modules, cluster }, reading);
     const loaded = await (resumed === undefined
-      ? load(window.after)
+      ? load(window.after).catch(explainTooEarly)
       : loadFirst(load, resumed, options.subject));
     replay = loaded.replay;
     replay.observer = changes.observerOf(replay.records);
@@ -86,6 +86,15 @@ async function loadFirst(
   });
   if (loaded.replay.eventsAfter(resumed.revision, subject)?.length === 0) return loaded;
   throw gapError('the cluster was restored or recovered, and changed before its next full backup', resumed);
+}
+
+function explainTooEarly(error: unknown): never {
+  if (!(error instanceof MomentTooEarlyError)) throw error;
+  const message = `the window begins before this cluster's oldest backup, which has revision ${error.earliestRevision}`;
+  const advice =
+    'Backups under an earlier cluster number need --adopt. Those of a predecessor count only if it was restored by release 0.15 or later: ' +
+    'otherwise, copy the data from `npx kvorum backup drill --from-cluster`.';
+  throw new OperationError('NOT_FOUND', message, advice);
 }
 
 function gapError(reason: string, { revision, wallMs }: RecoveryPoint): Error {

@@ -62,7 +62,9 @@ test('continuous backup needs the same permissions, shows its range, and can be 
   await (await guarded.session('root')).put('last', 'write');
   const { revision } = node.status();
   const [status, list] = await Promise.all([run(['status'], options), run(['backup', 'list'], options)]);
-  expect(status.stderr).toMatch(/^point-in-time restore: \S+Z to \S+Z \(revisions \d+ to \d+\)$/m);
+  expect(status.stderr).toMatch(
+    /^point-in-time restore: \S+Z to \S+Z \(revisions \d+ to \d+\), (unverified|verified up to revision \d+)$/m,
+  );
   expect(list.stderr).toContain(`plan main: the log at ${folder} restores `);
   await until('the write', () => (node.status().counts['recoverableToRevision'] ?? 0) >= revision);
   running.process.kill('SIGTERM');

@@ -293,6 +293,9 @@ test('an undo reports a gap inside its window, and needs no log after it', async
     status: 5,
     stderr: expect.stringContaining('has a gap after revision'),
   });
+  expect((await undo('--prefix', 'k/', '--revisions', '1')).stderr).toContain(
+    "before this cluster's oldest backup",
+  );
   expect(await undo('--prefix', 'k/', '--revisions', `${first}`, '--yes')).toMatchObject({ status: 0 });
   expect((await client.kv.get('k/a'))?.text()).toBe('good');
 });
