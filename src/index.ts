@@ -160,6 +160,7 @@ export type { SchemaResult, StandardSchema } from './lib/codec/standard-schema.t
 export { JobClient } from './client/jobs/job-client.ts';
 export type {
   CancelOptions,
+  JobOperations,
   JobSendOptions,
   /** @deprecated Use `JobSendOptions`. */
   JobSendOptions as JobWish,
@@ -175,11 +176,17 @@ export { JobWorker } from './client/jobs/job-worker.ts';
 export type { JobHandler, WorkOptions } from './client/jobs/job-worker.ts';
 export type { Schedule, ScheduleOptions } from './lib/calendar/schedule.ts';
 export { Queue } from './client/queue/queue.ts';
-export type { KeyLimit, QueueConfiguration, ReceiveOptions, SendOptions } from './client/queue/queue.ts';
+export type {
+  KeyLimit,
+  QueueConfiguration,
+  QueueOperations,
+  ReceiveOptions,
+  SendOptions,
+} from './client/queue/queue.ts';
 export type { DeadLetter } from './client/queue/dead-letter-hook.ts';
 export { RetryAfter } from './client/queue/retry-after.ts';
 export { QueueMessage } from './client/queue/queue-message.ts';
-export type { GiveBackOptions } from './client/queue/queue-message.ts';
+export type { GiveBackOptions, MessageOperations } from './client/queue/queue-message.ts';
 export type {
   JobFailureNote,
   ListedMessage,

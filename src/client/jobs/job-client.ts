@@ -1,4 +1,4 @@
-import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
 import type { QueueResult, QueueSend } from '../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
@@ -7,7 +7,7 @@ import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
-import { deliveryFields, dueAt } from '../queue/queue.ts';
+import { deliveryFields, dueAt, queueOperation } from '../queue/queue.ts';
 import type { JobId } from '../queue/run-record.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { DefinedJob } from './define-job.ts';
@@ -44,6 +44,16 @@ export interface CancelOptions {
   readonly reason?: string;
 }
 
+/** Factories for the operations of a transaction on one kind of job. */
+export interface JobOperations<Sent> {
+  /** Sends a job if and only if the transaction commits. The result is its id. */
+  send(input: Sent, options?: JobSendOptions): Operation<number>;
+  /** Sends a signal. The transaction commits even if the result is false. */
+  signal(id: JobId, name: string, data?: unknown): Operation<boolean>;
+  /** Cancels a job. The transaction commits even if the result is false. */
+  cancel(id: JobId, options?: CancelOptions): Operation<boolean>;
+}
+
 /** Sends jobs of one kind, processes them, and reads their results. */
 export class JobClient<Input, Result, Sent = Input, Returned = Result> {
   readonly #channel: ClusterChannel;
@@ -61,6 +71,19 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
     this.#workers = workers;
   }
 
+  /** Operations for `Client.txn` and `Transaction.do`. */
+  get op(): JobOperations<Sent> {
+    const { name: job } = this.#job;
+    return {
+      send: (input, options = {}) => queueOperation(this.#command(input, options), idOf),
+      signal: (id, name, data) => queueOperation(signalCommand(job, id, name, data), isAccepted),
+      cancel: (id, options = {}) => {
+        refuseUnknownOptions(options, { call: 'op.cancel()', known: { reason: true } });
+        return queueOperation(cancelCommand(job, id, options.reason), isAccepted);
+      },
+    };
+  }
+
   /** Sends a job. Resolves to its id. Ids increase monotonically. */
   async send(
     input: Sent,
@@ -72,10 +95,9 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
     return idOf(result);
   }
 
-  /** Returns an operation that sends a job in a transaction, so that the job is sent if and only if the data is written. */
+  /** @deprecated Use `op.send`. */
   sending(input: Sent, options: JobSendOptions = {}): Operation<number> {
-    const body = this.#command(input, options);
-    return { request: { kind: 'command', machine: QUEUES, body }, shape: idOf };
+    return this.op.send(input, options);
   }
 
   /**
@@ -88,10 +110,9 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
     return sendSignal(this.#channel, signalCommand(this.#job.name, id, name, data), options);
   }
 
-  /** Returns an operation that sends a signal in a transaction. The transaction commits even if the result is false. */
+  /** @deprecated Use `op.signal`. */
   signalling(id: JobId, name: string, data?: unknown): Operation<boolean> {
-    const body = signalCommand(this.#job.name, id, name, data);
-    return { request: { kind: 'command', machine: QUEUES, body }, shape: isAccepted };
+    return this.op.signal(id, name, data);
   }
 
   /**
@@ -102,11 +123,9 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
     return sendSignal(this.#channel, cancelCommand(this.#job.name, id, reason), options);
   }
 
-  /** Returns an operation that cancels a job in a transaction. The transaction commits even if the result is false. */
+  /** @deprecated Use `op.cancel`. */
   cancelling(id: JobId, options: CancelOptions = {}): Operation<boolean> {
-    refuseUnknownOptions(options, { call: 'cancelling()', known: { reason: true } });
-    const body = cancelCommand(this.#job.name, id, options.reason);
-    return { request: { kind: 'command', machine: QUEUES, body }, shape: isAccepted };
+    return this.op.cancel(id, options);
   }
 
   /** Processes jobs in this process until the worker is closed or the process receives SIGTERM. */

@@ -5,7 +5,7 @@ import { toBinary } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { copyOf } from '../collection/plain-objects.ts';
-import type { QueueMessage } from '../queue/queue-message.ts';
+import type { MessageOperations, QueueMessage } from '../queue/queue-message.ts';
 import type { IfChanged, Stored } from '../stored-values.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { Transaction } from '../txn/transact.ts';
@@ -89,16 +89,22 @@ export class JobRun {
     return this.#over.signal;
   }
 
-  /**
-   * An operation that acknowledges the job in the same transaction as its effects. The transaction is rejected if
-   * another worker has taken over the job, so the effects happen exactly once.
-   */
+  /** Operations for `Client.txn` and `Transaction.do`. */
+  get op(): MessageOperations {
+    return {
+      acknowledge: () => {
+        this.#isAcknowledged = true;
+        const acknowledge = this.#message.op.acknowledge();
+        return this.#notice === undefined
+          ? acknowledge
+          : new Txn(this.#channel, [], [acknowledge, this.#notice], []);
+      },
+    };
+  }
+
+  /** @deprecated Use `op.acknowledge()`. */
   get acknowledgement(): Operation<unknown> {
-    this.#isAcknowledged = true;
-    const { acknowledgement } = this.#message;
-    return this.#notice === undefined
-      ? acknowledgement
-      : new Txn(this.#channel, [], [acknowledgement, this.#notice], []);
+    return this.op.acknowledge();
   }
 
   /** Reports the job's progress, which is shown to operators and passed to the next attempt. */

@@ -22,6 +22,15 @@ export interface GiveBackOptions extends CallOptions {
   readonly isFinal?: boolean;
 }
 
+/** Factories for the operations of a transaction on a received message or a running job. */
+export interface MessageOperations {
+  /**
+   * Acknowledges it together with its effects. If it has been redelivered to another consumer or worker, the whole
+   * transaction is refused, so the effects happen exactly once.
+   */
+  acknowledge(): Operation<unknown>;
+}
+
 /** A failed attempt at a job, as its worker reports it. */
 interface FailedAttempt {
   readonly reason: string;
@@ -104,16 +113,18 @@ export class QueueMessage {
     return bytesText(this.body);
   }
 
-  /**
-   * An operation that acknowledges the message as part of a transaction. If the message has been redelivered to another
-   * consumer, the whole transaction is rejected, so each message takes effect exactly once.
-   */
+  /** Operations for `Client.txn` and `Transaction.do`. */
+  get op(): MessageOperations {
+    return { acknowledge: () => this.acknowledgementWith(undefined) };
+  }
+
+  /** @deprecated Use `op.acknowledge()`. */
   get acknowledgement(): Operation<unknown> {
     return this.acknowledgementWith(undefined);
   }
 
   /**
-   * Like `acknowledgement`, with the job's result if its history retains that.
+   * Like `op.acknowledge`, with the job's result if its history retains that.
    *
    * @internal
    */

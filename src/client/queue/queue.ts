@@ -1,11 +1,12 @@
 import { QUEUE_LIST_MAX } from '../../core/machine/features/queue/queue-limits.ts';
-import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
+import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import type {
   DeadLetterRange,
   ListedMessage,
   MessageState,
   QueueCommand,
   QueueRate,
+  QueueResult,
   QueueSend,
   QueueSummary,
   StoredRun,
@@ -16,12 +17,19 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { clearInterval, setInterval, wallMs } from '../../lib/process/node-globals.ts';
 import { binaryText, toBinary, toValue, type Bytes } from '../bytes.ts';
-import { checkOptionNames, type OptionSpec, pickOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
+import {
+  checkOptionNames,
+  type OptionSpec,
+  pickOptions,
+  refuseUnknownOptions,
+  WRITE_OPTIONS,
+} from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { allItems, eachItem } from '../paged-items.ts';
+import type { Operation } from '../txn/operations.ts';
 import type { QueueMessage } from './queue-message.ts';
 import { receiveMessages } from './receive-messages.ts';
 import { addressOf, findRun, type JobId, type RunRecord, toRunRecord } from './run-record.ts';
@@ -53,21 +61,26 @@ export interface SendOptions extends WriteOptions {
   readonly limit?: KeyLimit & { readonly key: Bytes };
 }
 
-const SEND: OptionSpec<SendOptions> = {
-  call: 'send()',
-  known: {
-    ...WRITE_OPTIONS,
-    id: true,
-    group: true,
-    delayMs: true,
-    at: true,
-    attempts: true,
-    unique: true,
-    replace: true,
-    priority: true,
-    limit: true,
-  },
-};
+const MESSAGE_OPTIONS = {
+  id: true,
+  group: true,
+  delayMs: true,
+  at: true,
+  attempts: true,
+  unique: true,
+  replace: true,
+  priority: true,
+  limit: true,
+} as const;
+const SEND: OptionSpec<SendOptions> = { call: 'send()', known: { ...WRITE_OPTIONS, ...MESSAGE_OPTIONS } };
+
+/** Factories for the operations of a transaction on one queue. */
+export interface QueueOperations {
+  /** Sends a message if and only if the transaction commits. The result is its id. */
+  send(body: Bytes, options?: Omit<SendOptions, keyof WriteOptions>): Operation<number>;
+  /** Acknowledges a message by its id and receipt. If it has since been redelivered, the transaction is refused. */
+  acknowledge(message: { readonly id: number; readonly receipt: number }): Operation<unknown>;
+}
 
 /** Limits that apply to each key separately. Those of a key's latest message apply to all of its messages. */
 export interface KeyLimit {
@@ -119,21 +132,22 @@ export class Queue {
     this.#machine = builtInMachineClient(channel, QUEUE_REQUESTS);
   }
 
+  /** Operations for `Client.txn` and `Transaction.do`. */
+  get op(): QueueOperations {
+    return {
+      send: (body, options = {}) => {
+        refuseUnknownOptions(options, { call: 'op.send()', known: MESSAGE_OPTIONS });
+        return queueOperation(this.#sendCommand(body, options), (result) => expectKind(result, 'sent').id);
+      },
+      acknowledge: ({ id, receipt }) =>
+        queueOperation({ kind: 'acknowledge', queue: this.#key, id, receipt }, (result) => result),
+    };
+  }
+
   /** Sends a message. Resolves to its id. Ids increase monotonically. */
   async send(body: Bytes, given: SendOptions = {}): Promise<number> {
     const options = pickOptions(given, WRITE_OPTIONS, SEND);
-    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = given;
-    const command = {
-      kind: 'send',
-      queue: this.#key,
-      body: toValue(body),
-      ...(group !== undefined && { group: toBinary(group) }),
-      ...(at !== undefined && dueAt(this.#channel, at)),
-      ...(delayMs !== undefined && { delayMs }),
-      ...(attempts !== undefined && { attempts }),
-      ...(unique !== undefined && { unique: toBinary(unique) }),
-      ...deliveryFields({ id, unique, replace, priority, limit }),
-    } as const;
+    const command = this.#sendCommand(body, given);
     return expectKind((await this.#machine.command(command, options)).result, 'sent').id;
   }
 
@@ -318,6 +332,32 @@ export class Queue {
       throw new StoreError('PROTOCOL_VIOLATION', "the cluster's response does not include the queue");
     return { ...summary, queue: this.name };
   }
+
+  #sendCommand(body: Bytes, given: SendOptions): QueueSend {
+    const { id, group, delayMs, at, attempts, unique, replace, priority, limit } = given;
+    return {
+      kind: 'send',
+      queue: this.#key,
+      body: toValue(body),
+      ...(group !== undefined && { group: toBinary(group) }),
+      ...(at !== undefined && dueAt(this.#channel, at)),
+      ...(delayMs !== undefined && { delayMs }),
+      ...(attempts !== undefined && { attempts }),
+      ...(unique !== undefined && { unique: toBinary(unique) }),
+      ...deliveryFields({ id, unique, replace, priority, limit }),
+    };
+  }
+}
+
+/** Returns a command of the queues as an operation of a transaction. */
+export function queueOperation<Result>(
+  body: object,
+  shape: (result: QueueResult) => Result,
+): Operation<Result> {
+  return {
+    request: { kind: 'command', machine: QUEUES, body },
+    shape: (result) => shape(result as QueueResult),
+  };
 }
 
 type DeliveryOption = 'id' | 'unique' | 'replace' | 'priority' | 'limit';

@@ -5,6 +5,7 @@ import type { KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { isObject } from '../../lib/base/is-object.ts';
 import { clearTimeout, pause, setTimeout } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import { type Bytes, fromBinary, toBinary, toKey, toValue } from '../bytes.ts';
@@ -235,14 +236,19 @@ export class Transaction {
   }
 
   /**
-   * Adds an operation to the writes, such as a command of another state machine or the acknowledgement of a message. If
-   * the operation is rejected, nothing is written and `transact` fails.
+   * Adds operations to the writes, such as a command of another state machine or the acknowledgement of a message. If
+   * one is rejected, nothing is written and `transact` fails.
    */
-  do(operation: Operation<unknown>): void {
+  do(...operations: readonly Operation<unknown>[]): void {
     this.#assertOpen();
-    this.#others.push(operation.request);
-    const increment = incrementIn(operation.request);
-    if (increment !== undefined) this.#increments.push(increment);
+    // `forEach` passes an operation with its position and its list.
+    const isCallback = typeof operations[1] === 'number' && Array.isArray(operations[2]);
+    const requests = (isCallback ? operations.slice(0, 1) : operations).map(requestOf);
+    for (const request of requests) {
+      this.#others.push(request);
+      const increment = incrementIn(request);
+      if (increment !== undefined) this.#increments.push(increment);
+    }
   }
 
   /**
@@ -343,6 +349,14 @@ export class Transaction {
     this.#compare.push({ ...range, target: 'count', is: '=', than: keys });
     if (keys > 0) this.#compare.push({ ...range, target: 'modRevision', is: '<', than: revision + 1 });
   }
+}
+
+function requestOf(operation: Operation<unknown>): object {
+  const request: unknown = operation?.request;
+  if (isObject(request)) return request;
+  throw new StoreError('BAD_REQUEST', 'tx.do() takes operations, such as op.put(…) or job.op.send(…)', {
+    advice: 'Pass each as an argument, as in tx.do(...operations).',
+  });
 }
 
 /** Returns the entry for a buffered write; undefined if the write is a deletion. */

@@ -24,7 +24,7 @@ test.each(['txn', 'transact'])(
     const sell = async (id: number, email: string): Promise<unknown> => {
       const others = [
         op.put(`sale/${id}`, 'tea'),
-        store.job(mail).sending({}),
+        store.job(mail).op.send({}),
         op.command('shop', { kind: 'update-product', productId, restock: -1 }),
       ];
       const [note, sold] = [{ id, text: 'tea' }, ticket(id, { email })];

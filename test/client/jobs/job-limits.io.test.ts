@@ -17,7 +17,7 @@ test('jobs of one transaction start by priority, and replace debounces', async (
   const jobs = store.job(mail);
   await store
     .txn()
-    .do(jobs.sending({ to: 'low' }), jobs.sending({ to: 'high' }, { priority: 1 }))
+    .do(jobs.op.send({ to: 'low' }), jobs.op.send({ to: 'high' }, { priority: 1 }))
     .commit();
   for (const to of ['old', 'new']) await jobs.send({ to }, { unique: 'u', replace: true, delayMs: 1_000 });
   await expect(jobs.send({ to: 'x' }, { replace: true })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
@@ -116,7 +116,7 @@ test('a backlog stops neither other queues nor the steps that drain it', async (
   const step = async (bytes: number): Promise<unknown> => {
     const [message] = await load.receive();
     const next = op.command('kvorum-queue', { kind: 'send', queue: 'load', body: new Uint8Array(bytes) });
-    return client.txn().do(message!.acknowledgement, next).commit();
+    return client.txn().do(message!.op.acknowledge(), next).commit();
   };
   await expect(step(20_001)).rejects.toMatchObject(NO_SPACE);
   expect(await step(20_000)).toMatchObject({ kind: 'success' });
@@ -136,7 +136,7 @@ test.each([
   let finished = 0;
   for (let message; ([message] = await queue.receive().catch(() => [])) && message; finished++) {
     const result = op.put(`kvorum/jobs/render/${message.id}`, new Uint8Array(20_000), { ttlMs: 3_600_000 });
-    await client.txn().do(result, message.acknowledgement).commit();
+    await client.txn().do(result, message.op.acknowledge()).commit();
   }
   expect(finished).toBe(count);
   await expect(queue.send('')).rejects.toMatchObject(NO_SPACE);

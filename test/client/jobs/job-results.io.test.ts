@@ -45,7 +45,7 @@ test.each(['missing', 'exists'] as const)(
     const job = store.job(sum);
     const runs: string[] = [];
     job.work(async (_, run) => {
-      const txn = store.txn().if('paid', is).do(op.put('paid', ''), run.acknowledgement);
+      const txn = store.txn().if('paid', is).do(op.put('paid', ''), run.op.acknowledge());
       runs.push((await txn.commit()).kind);
       return { sum: 17 };
     }, off);
@@ -94,7 +94,7 @@ test.each(['ends', 'is lost'])(
       { of }: { readonly of: readonly number[] },
       run: JobRun,
     ): Promise<{ sum: number }> => {
-      await store.txn().do(run.acknowledgement).commit();
+      await store.txn().do(run.op.acknowledge()).commit();
       await run.progress('paid');
       acknowledged.abort();
       await once(ending.signal, 'abort');

@@ -16,7 +16,7 @@ test('in virtual time, only the jobs that are due run, by `at` and by `delayMs`'
   await job.send({ to: 'behind' }, { group: 'a' });
   await store
     .txn()
-    .do(job.sending({ to: 'delay' }, { delayMs: 2 * DAY_MS - 0.5 }))
+    .do(job.op.send({ to: 'delay' }, { delayMs: 2 * DAY_MS - 0.5 }))
     .commit();
   await store.queue('without worker').send('');
   const stages: string[][] = [];
@@ -35,7 +35,7 @@ test('an unknown or contradictory option is refused, and sends no job', async ()
   await expect(job.send(ann, { delay: 5 } as never)).rejects.toThrow(
     'no option "delay": did you mean "delayMs"?',
   );
-  expect(() => job.sending(ann, { jobId: 'a' } as never)).toThrow('no option "jobId"');
+  expect(() => job.op.send(ann, { jobId: 'a' } as never)).toThrow('no option "jobId"');
   await expect(job.send(ann, { delayMs: 5, at: new Date() })).rejects.toThrow('not both');
   await expect(job.send(ann, { delayMs: -5 })).rejects.toThrow('delayMs');
   expect(await store.queues()).toEqual([]);

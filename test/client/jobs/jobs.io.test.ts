@@ -13,12 +13,12 @@ test('a job is sent in the transaction of its data, and acknowledged in that of 
   job.work(async ({ to }, run) => {
     await store
       .txn()
-      .do(op.put(`sent/${to}`, String(run.id)), run.acknowledgement)
+      .do(op.put(`sent/${to}`, String(run.id)), run.op.acknowledge())
       .commit();
   }, off);
   const txn = await store
     .txn()
-    .do(op.put('user/ann', ''), job.sending({ to: 'ann' }))
+    .do(op.put('user/ann', ''), job.op.send({ to: 'ann' }))
     .commit();
   await store.runAllJobs();
   const id = txn.kind === 'success' ? txn.results[1] : undefined;
@@ -40,7 +40,7 @@ test("a delayed job starts at its due time on the store's clock", async () => {
 test('a transaction sends jobs of several kinds, and can acknowledge one job while sending another', async () => {
   const store = open();
   const [mails, sums] = [store.job(mail), store.job(sum)];
-  const both = [mails.sending({ to: 'ann' }), sums.sending({ of: [1] })] as const;
+  const both = [mails.op.send({ to: 'ann' }), sums.op.send({ of: [1] })] as const;
   expect(
     await store
       .txn()
@@ -48,10 +48,10 @@ test('a transaction sends jobs of several kinds, and can acknowledge one job whi
       .commit(),
   ).toMatchObject({ kind: 'success' });
   const [message] = await store.queue('mail').receive();
-  const next = store.txn().do(message!.acknowledgement, mails.sending({ to: 'bob' }));
+  const next = store.txn().do(message!.op.acknowledge(), mails.op.send({ to: 'bob' }));
   expect(await next.commit()).toMatchObject({ kind: 'success' });
   expect((await listed(store)).map((each) => new TextDecoder().decode(each.body))).toEqual(['{"to":"bob"}']);
-  const twice = store.txn().do(mails.sending({ to: 'ann' }), mails.sending({ to: 'bob' }));
+  const twice = store.txn().do(mails.op.send({ to: 'ann' }), mails.op.send({ to: 'bob' }));
   expect(await twice.commit()).toMatchObject({ kind: 'success' });
   expect(await listed(store)).toHaveLength(3);
 });

@@ -33,7 +33,7 @@ test('a webhook that arrives twice starts one order, which is cancelled, and the
   await store.runDueJobs();
   expect(await job.send({}, { id: 'order-42' })).toBe(id);
   expect((await store.queue('flow').getRun('order-42'))?.steps[0]?.result).toBe('"order-42"');
-  const cancelling = job.cancelling('order-42', { reason: 'ann@example.com asked' });
+  const cancelling = job.op.cancel('order-42', { reason: 'ann@example.com asked' });
   expect(await store.txn().do(op.put('order/42', 'cancelled'), cancelling).commit()).toMatchObject({
     results: [{}, true],
   });

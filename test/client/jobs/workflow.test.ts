@@ -16,7 +16,7 @@ test('a retry skips completed steps, and each step commits its writes once', asy
   await start(store, async (run) => {
     const first = await run.step('first', async (tx) => {
       tx.put('count', String(Number((await tx.get('count'))?.text() ?? 0) + 1));
-      tx.do(store.job(mail).sending({ to: 'ann' }));
+      tx.do(store.job(mail).op.send({ to: 'ann' }));
       return { at: new Date(run.attempt) };
     });
     seen.push(first);
@@ -51,7 +51,7 @@ test('a waiting job holds no worker, uses no attempt, and is woken by a signal i
   }
   expect(await store.queue('flow').counts()).toMatchObject({ delayed: 2, received: 0, ready: 0 });
   expect(await store.job(flow).signal(id, 'other')).toBe(true);
-  const signalling = store.job(flow).signalling(id, 'paid', { cents: 995n });
+  const signalling = store.job(flow).op.signal(id, 'paid', { cents: 995n });
   await store.txn().if('open', 'exists').do(signalling).commit();
   await store.runDueJobs();
   expect(seen).toEqual([]);

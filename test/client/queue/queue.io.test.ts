@@ -70,7 +70,7 @@ test('a consumer past its visibility timeout cannot acknowledge its message or c
   cluster.timeMs = 100;
   const [next] = await queue.receive();
   const pay = (by: typeof slow): Promise<{ readonly kind: string }> =>
-    client.txn().do(op.put('paid/17', 'yes'), by!.acknowledgement).commit();
+    client.txn().do(op.put('paid/17', 'yes'), by!.op.acknowledge()).commit();
   expect((await pay(slow)).kind).toBe('refused');
   expect(await client.kv.get('paid/17')).toBeUndefined();
   expect((await pay(next)).kind).toBe('success');

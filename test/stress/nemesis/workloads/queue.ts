@@ -49,7 +49,7 @@ async function work({ client, random, stopped }: WorkloadClient): Promise<CallRe
   if (message === undefined) return { output: 'nothing to do' };
   if (!stopped && random.chance(0.05)) return { output: 'left' };
   if (!stopped && random.chance(0.05)) await sleep(2 * VISIBILITY_TIMEOUT_MS);
-  const { kind } = await client.txn().do(op.put(message.text(), ''), message.acknowledgement).commit();
+  const { kind } = await client.txn().do(op.put(message.text(), ''), message.op.acknowledge()).commit();
   return { output: kind };
 }
 
