@@ -239,6 +239,10 @@ export class StoreError extends Error {
   declare readonly issues?: readonly SchemaIssue[];
   /** From `deleteMany` and `updateMany`: the number of documents that are known to be written before the failure. */
   declare readonly count?: number;
+  /** From `deleteMany` and `updateMany`: pass it as `cursor` in the same range to continue after those documents. */
+  declare readonly cursor?: string;
+  /** The key of the document that the error concerns. */
+  declare readonly key?: string | number;
 
   constructor(code: ErrorCode, message: string, options: StoreErrorOptions = {}) {
     super(message, options.cause === undefined ? {} : { cause: options.cause });

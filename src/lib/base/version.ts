@@ -130,7 +130,9 @@ export const SINCE = {
 
   // Version 15 (0.15.0): exact texts, lineages of clusters, and shapes of collections.
   appliedReports: 15,
+  collectionShapes: 15,
   exactTexts: 15,
+  memberComparisons: 15,
   snapshotSizes: 15,
   backupChecks: 15,
   lineages: 15,

@@ -43,7 +43,7 @@ export function readDocumentVersion(
   const records = state.space(COLLECTIONS);
   const collection = readCollection(records, name);
   const record = collection && records.get<DocumentRecord>(documentPrefix(collection) + encodeKey(key));
-  return record && { revision: record[0], value: Buffer.from(record[1]), expiresMs: record[2] };
+  return record && { revision: record[0], value: Buffer.from(record[1]), expiresMs: record[2] ?? undefined };
 }
 
 /** Returns a collection's definition without its failed indexes; undefined if it does not exist. */

@@ -22,6 +22,7 @@ function request(verb: 'read' | 'write' | 'own', fields: object = {}): (draw: Dr
 export const COLLECTION_COMMANDS: RequestGenerators<CollectionCommand['kind']> = {
   write: request('write', { mode: 'merge', document: '{"id":1}', definition: DEFINITION }),
   define: request('write', { definition: DEFINITION }),
+  publish: request('write', { shape: '[{"kind":"any"}]' }),
   delete: request('write', { keyField: 'id', key: 2 }),
   increment: (draw) => {
     const collection = draw.pick(NAMES);

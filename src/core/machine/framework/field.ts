@@ -18,6 +18,18 @@ export interface Field<Value> {
    * @internal
    */
   readonly choices?: readonly string[];
+  /**
+   * The kind of its values, for the shape of a collection. Absent for a custom field.
+   *
+   * @internal
+   */
+  readonly valueKind?: 'integer' | 'boolean' | 'text' | 'bytes' | 'list' | 'object';
+  /**
+   * The items of a list.
+   *
+   * @internal
+   */
+  readonly item?: Field<unknown>;
 }
 
 /** Fields by name. */
@@ -62,31 +74,38 @@ export function boundedBy<Read extends object>(parts: readonly Field<unknown>[],
   return read;
 }
 
-function fieldOf<Value>(read: Field<Value>['read'], ...parts: readonly Field<unknown>[]): Field<Value> {
-  return { read: boundedBy(parts, read) };
+function fieldOf<Value>(
+  valueKind: NonNullable<Field<Value>['valueKind']>,
+  read: Field<Value>['read'],
+  ...parts: readonly Field<unknown>[]
+): Field<Value> {
+  return { read: boundedBy(parts, read), valueKind };
 }
 
 export const field: FieldMaker = {
   integer: ({ min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER } = {}) =>
-    fieldOf((fields, name) => fields.integer(name, { min, max })),
-  boolean: () => fieldOf((fields, name) => fields.boolean(name)),
+    fieldOf('integer', (fields, name) => fields.integer(name, { min, max })),
+  boolean: () => fieldOf('boolean', (fields, name) => fields.boolean(name)),
   text: (limits) => {
     const read: Field<string>['read'] = (fields, name) => fields.text(name, { min: 0, ...limits });
-    return limits.pattern === undefined ? fieldOf(read) : { read };
+    return limits.pattern === undefined ? fieldOf('text', read) : { read, valueKind: 'text' };
   },
-  key: (limits) => fieldOf((fields, name) => fields.key(name, { min: 1, ...limits })),
-  bytes: (limits) => fieldOf((fields, name) => fields.bytes(name, { min: 0, ...limits })),
-  oneOf: (...choices) => ({ ...fieldOf((fields, name) => fields.oneOf(name, choices)), choices }),
+  key: (limits) => fieldOf('text', (fields, name) => fields.key(name, { min: 1, ...limits })),
+  bytes: (limits) => fieldOf('bytes', (fields, name) => fields.bytes(name, { min: 0, ...limits })),
+  oneOf: (...choices) => ({ ...fieldOf('text', (fields, name) => fields.oneOf(name, choices)), choices }),
   list: (item, limits) => ({
     ...fieldOf(
+      'list',
       (fields, name) => fields.list(name, limits, (path, value) => readItem(item, path, value)),
       item,
     ),
+    item,
     ...(item.fields && { fields: item.fields }),
     ...(item.choices && { choices: item.choices }),
   }),
   object: (map) => ({
     ...fieldOf(
+      'object',
       (fields, name) => fields.object(name, (inner) => readFields(inner, map)),
       ...Object.values(map),
     ),

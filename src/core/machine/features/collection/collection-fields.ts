@@ -16,8 +16,16 @@ import {
   INDEX_VALUES_BYTES_MAX,
   INDEXES_MAX,
   QUERY_RANGES_MAX,
+  SHAPE_BYTES_MAX,
+  SHAPE_DEPTH_MAX,
 } from './collection-limits.ts';
-import type { CollectionDefinition, DocumentKey, IndexDefinition, IndexSpan } from './collection-types.ts';
+import type {
+  CollectionDefinition,
+  DocumentKey,
+  IndexDefinition,
+  IndexSpan,
+  ShapeKind,
+} from './collection-types.ts';
 import { encodeValue } from './index-keys.ts';
 
 const NAME = { max: COLLECTION_NAME_LENGTH_MAX, pattern: /^[\w.:-]*$/, rule: 'letters, digits and _ . : -' };
@@ -79,6 +87,32 @@ export const documentText: Field<string> = {
   },
 };
 
+const shapeJson = field.text({ min: 2, max: SHAPE_BYTES_MAX });
+const SHAPE_KINDS: Readonly<Record<ShapeKind, true>> = {
+  text: true,
+  number: true,
+  integer: true,
+  bigint: true,
+  boolean: true,
+  date: true,
+  bytes: true,
+  list: true,
+  set: true,
+  map: true,
+  object: true,
+  null: true,
+  absent: true,
+  any: true,
+};
+
+/** A `Shape` as JSON. Tools rely on its form. */
+export const shapeText: Field<string> = {
+  read(fields, name) {
+    const text = shapeJson.read(fields, name);
+    return isShape(parseJsonOr<unknown>(text, undefined), 0) ? text : malformed(`${name} must be a shape`);
+  },
+};
+
 export const documentKey: Field<DocumentKey> = {
   read(fields, name) {
     const value = fields.any(name);
@@ -114,6 +148,19 @@ export const finiteNumber: Field<number> = {
 export function isDocumentKey(key: unknown): key is DocumentKey {
   if (typeof key !== 'string') return Number.isFinite(key);
   return key !== '' && utf8Bytes(key) <= DOCUMENT_KEY_BYTES_MAX && key.isWellFormed();
+}
+
+function isShape(shape: unknown, depth: number): boolean {
+  if (!Array.isArray(shape) || depth > SHAPE_DEPTH_MAX) return false;
+  return shape.every((variant: unknown) => {
+    if (!isRecord(variant)) return false;
+    const { kind, values = [], fields = {}, items } = variant;
+    if (typeof kind !== 'string' || !Object.hasOwn(SHAPE_KINDS, kind) || !isRecord(fields)) return false;
+    if (!Array.isArray(values) || values.some((value) => typeof value !== 'string')) return false;
+    return [...Object.values(fields), ...(items === undefined ? [] : [items])].every((inner) =>
+      isShape(inner, depth + 1),
+    );
+  });
 }
 
 /** Whether objects and arrays are nested more than `depthMax` levels deep. */

@@ -36,6 +36,12 @@ export const GET_MANY_BYTES_MAX: number = 4 * 1024 * 1024;
 export const PAGE_DOCUMENTS_MAX = 1_000;
 /** Approximate maximum size of a page in bytes. The first document is returned even if it is larger. */
 export const PAGE_DOCUMENT_BYTES_MAX: number = 1024 * 1024;
+/** Maximum size of a collection's published shape as JSON, in bytes. */
+export const SHAPE_BYTES_MAX: number = 256 * 1024;
+/** Maximum nesting depth of a shape. A deeper value may be of any kind. */
+export const SHAPE_DEPTH_MAX = 12;
+/** Number of distinct shapes that a collection keeps, for deployments that run together and for rollbacks. */
+export const SHAPES_KEPT = 4;
 /** Maximum number of documents that a failed index names. It counts all of them. */
 export const VIOLATIONS_NAMED_MAX = 100;
 /** Maximum number of records that a command backfills at once. A document counts once more for each KiB. */

@@ -16,6 +16,7 @@ import {
   QUOTA_PREFIX,
   readCollection,
   readQuota,
+  readShapes,
   readUsage,
   Refusal,
 } from './collection-records.ts';
@@ -24,11 +25,13 @@ import type {
   CollectionQuery,
   CollectionQueryResult,
   CollectionStatus,
+  DocumentKey,
   DocumentsComparison,
   IndexSpan,
   IndexStatus,
 } from './collection-types.ts';
-import { definitionOf, encodeKey, rangesOf } from './index-keys.ts';
+import type { JsonObject } from './document-json.ts';
+import { definitionOf, encodeKey, positionsIn, rangesOf } from './index-keys.ts';
 import { backfilledCount, findIndex } from './indexes.ts';
 import { PageText } from './page-text.ts';
 
@@ -48,7 +51,8 @@ export function queryCollection(records: CountedRecords, query: CollectionQuery)
       return { kind: 'count', count: countOf(records, locate(records, query)) };
     case 'describe': {
       const collection = readCollection(records, query.collection);
-      return { kind: 'describe', ...(collection && { status: statusOf(records, collection) }) };
+      const shapes = query.withShapes === true && { shapes: readShapes(records, query.collection) };
+      return { kind: 'describe', ...(collection && { status: statusOf(records, collection) }), ...shapes };
     }
     case 'list':
       return list(records, query);
@@ -78,6 +82,8 @@ export function areDocumentsUnchanged(
 ): boolean {
   try {
     const ranges = locate(records, comparison);
+    const { member } = comparison;
+    if (member !== undefined) return isMemberUnchanged(records, ranges, { ...comparison, member }, visit);
     if (countOf(records, ranges) !== comparison.count) return false;
     if (comparison.revision === undefined) return true;
     for (const [, [revision, text]] of documentsOf(records, ranges, false)) {
@@ -89,6 +95,22 @@ export function areDocumentsUnchanged(
     if (error instanceof Refusal) return false;
     throw error;
   }
+}
+
+function isMemberUnchanged(
+  records: CountedRecords,
+  [range]: readonly RecordRange[],
+  comparison: DocumentsComparison & { readonly member: DocumentKey },
+  visit: (keys: number) => void,
+): boolean {
+  const { member, count, revision = Infinity, index } = comparison;
+  const record = range && records.get<DocumentRecord>(range.documents + encodeKey(member));
+  if (record === undefined) return count === 0;
+  const [written, text, , baseRevision = written] = record;
+  visit(2 + (text.length >>> 10));
+  const json = index.name === '' ? {} : (JSON.parse(text) as JsonObject);
+  if (positionsIn(comparison, member, json).length === 0) return count === 0;
+  return count === 1 && baseRevision <= revision;
 }
 
 /** Returns a collection; undefined if it does not exist. Refuses one whose key is another field. */

@@ -8,6 +8,7 @@
  * | `i` index id, values, key | the length of the encoded key, with which the record key ends |
  * | `n`                       | the last id                                                  |
  * | `q` name                  | `CollectionLimits`                                           |
+ * | `s` name                  | the published shapes as JSON, the latest first               |
  * | `t` due time, subject     | `Task`                                                       |
  * | `u` collection id         | `Usage`                                                      |
  */
@@ -29,8 +30,16 @@ export interface IndexRecord extends Omit<IndexStatus, 'backfilled'> {
   readonly next: string;
 }
 
-/** A document, the revision that wrote it, and the log time at which it expires. */
-export type DocumentRecord = readonly [revision: number, text: string, expiresMs?: number];
+/**
+ * A document, the revision that wrote it, and the log time at which it expires. After an increment, `baseRevision` is
+ * that of the last other write.
+ */
+export type DocumentRecord = readonly [
+  revision: number,
+  text: string,
+  expiresMs?: number | null,
+  baseRevision?: number,
+];
 
 export interface Usage {
   readonly documents: number;
@@ -54,6 +63,7 @@ export class Refusal extends Error {
 
 export const COLLECTION_PREFIX = 'c';
 export const QUOTA_PREFIX = 'q';
+export const SHAPES_PREFIX = 's';
 export const USAGE_PREFIX = 'u';
 const TASK_PREFIX = 't';
 const TASKS_END = 'u';
@@ -99,6 +109,10 @@ export function readUsage(records: ReadRecords, collection: CollectionRecord | u
 
 export function readQuota(records: ReadRecords, name: string): CollectionLimits | undefined {
   return records.get(QUOTA_PREFIX + name);
+}
+
+export function readShapes(records: ReadRecords, name: string): readonly string[] {
+  return records.get<readonly string[]>(SHAPES_PREFIX + name) ?? [];
 }
 
 export function taskKey(dueMs: number, subject: string): string {

@@ -13,6 +13,7 @@ import {
   finiteNumber,
   indexSpan,
   namePart,
+  shapeText,
 } from './collection-fields.ts';
 import {
   DOCUMENT_BYTES_MAX,
@@ -48,8 +49,10 @@ export const COLLECTION_REQUESTS: Requests<
 > = {
   name: COLLECTIONS,
   since: SINCE.collections,
-  later: { prefixes: SINCE.collectionQueries },
-  nestedSince: indexesSince,
+  later: { prefixes: SINCE.collectionQueries, withShapes: SINCE.collectionShapes },
+  leftOut: { withShapes: 'any' },
+  nestedSince: (request) =>
+    Reflect.get(request, 'member') === undefined ? indexesSince(request) : SINCE.memberComparisons,
   commands: {
     write: {
       fields: {
@@ -94,6 +97,11 @@ export const COLLECTION_REQUESTS: Requests<
       },
       needs: needs('write'),
     },
+    publish: {
+      since: SINCE.collectionShapes,
+      fields: { collection, shape: shapeText },
+      needs: needs('write'),
+    },
     delete: { fields: { collection, keyField: path, key }, needs: needs('write') },
     drop: { fields: { collection }, needs: needs('own') },
     'drop-index': { fields: { collection, index: collectionName }, needs: needs('own') },
@@ -119,7 +127,7 @@ export const COLLECTION_REQUESTS: Requests<
       needs: needs('read'),
     },
     count: { fields: indexSpan, needs: needs('read') },
-    describe: { fields: { collection }, needs: needs('read') },
+    describe: { fields: { collection, withShapes: field.optional(field.boolean()) }, needs: needs('read') },
     list: {
       fields: { prefix: withDefault(namePart, ''), after: withDefault(namePart, '') },
       needs: ({ prefix }, asked) => asked.prefix(COLLECTIONS, 'read', prefix),
@@ -130,7 +138,7 @@ export const COLLECTION_REQUESTS: Requests<
   isBatchWrite: isSmallInsert,
   comparison: {
     target: 'documents',
-    fields: { ...indexSpan, count: field.integer({ min: 0 }), revision: count },
+    fields: { ...indexSpan, count: field.integer({ min: 0 }), revision: count, member: field.optional(key) },
     needs: needs('read'),
   },
   gatesQueries: true,

@@ -150,7 +150,7 @@ function removeStep(records: Records, prefix: string, at: At): void {
   for (const [key, value] of records.range<DocumentRecord | number>(prefix, prefixEnd(prefix))) {
     const [, text = '', expiresMs] = typeof value === 'number' ? [] : value;
     keys.push(key);
-    if (expiresMs !== undefined) keys.push(taskKey(expiresMs, key));
+    if (typeof expiresMs === 'number') keys.push(taskKey(expiresMs, key));
     left -= 1 + (text.length >>> 10);
     if (left <= 0) break;
   }

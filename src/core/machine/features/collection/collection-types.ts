@@ -38,6 +38,36 @@ export interface CollectionDefinition {
   readonly indexes: readonly IndexDefinition[];
 }
 
+/** The alternatives for a value, as a schema declares them. A document's shape has objects. */
+export type Shape = readonly ShapeVariant[];
+
+/** One alternative of a shape. A field that is not required has the alternative `absent`. */
+export interface ShapeVariant {
+  readonly kind: ShapeKind;
+  /** The only values of this kind that are valid, as typed JSON. */
+  readonly values?: readonly string[];
+  /** The declared fields of an object. */
+  readonly fields?: Readonly<Record<string, Shape>>;
+  /** The items of a list or a set, or the undeclared fields of an object that keeps those. */
+  readonly items?: Shape;
+}
+
+export type ShapeKind =
+  | 'text'
+  | 'number'
+  | 'integer'
+  | 'bigint'
+  | 'boolean'
+  | 'date'
+  | 'bytes'
+  | 'list'
+  | 'set'
+  | 'map'
+  | 'object'
+  | 'null'
+  | 'absent'
+  | 'any';
+
 /** Quota of a collection. An omitted field means no limit. */
 export interface CollectionLimits {
   readonly documentsMax?: number | undefined;
@@ -128,6 +158,8 @@ export type CollectionCommand =
   | WriteDocument
   | IncrementField
   | DefineCollection
+  /** Makes a `Shape`, as JSON, the collection's latest one. */
+  | { readonly kind: 'publish'; readonly collection: string; readonly shape: string }
   | {
       readonly kind: 'delete';
       readonly collection: string;
@@ -176,7 +208,7 @@ export type CollectionResult =
   /** `value` is absent if the document does not exist. */
   | { readonly kind: 'incremented'; readonly value?: number }
   | { readonly kind: 'defined'; readonly id: number }
-  /** The result of `delete`, `drop`, `drop-index` and `limit`: whether there was a document, collection, index or quota. */
+  /** The result of `delete`, `drop`, `drop-index`, `limit` and `publish`: whether there was that document, collection, index, quota or shape. */
   | { readonly kind: 'done'; readonly existed: boolean }
   | CollectionRefused;
 
@@ -209,7 +241,7 @@ export type CollectionQuery =
     }
   | ({ readonly kind: 'page'; readonly limit: number; readonly reverse: boolean } & IndexSpan)
   | ({ readonly kind: 'count' } & IndexSpan)
-  | { readonly kind: 'describe'; readonly collection: string }
+  | { readonly kind: 'describe'; readonly collection: string; readonly withShapes?: boolean | undefined }
   /** Lists a page of the collections with a name prefix, in order, after the name `after`. */
   | { readonly kind: 'list'; readonly prefix: string; readonly after: string }
   | { readonly kind: 'quotas' };
@@ -221,7 +253,8 @@ export type CollectionQueryResult =
   /** `documents` is a JSON array. `last` is the position of its last document, if more follow. */
   | { readonly kind: 'page'; readonly documents: string; readonly last?: string }
   | { readonly kind: 'count'; readonly count: number }
-  | { readonly kind: 'describe'; readonly status?: CollectionStatus }
+  /** `shapes` are JSON, the latest first. */
+  | { readonly kind: 'describe'; readonly status?: CollectionStatus; readonly shapes?: readonly string[] }
   | { readonly kind: 'list'; readonly collections: readonly CollectionStatus[]; readonly more: boolean }
   | { readonly kind: 'quotas'; readonly quotas: readonly CollectionQuota[] }
   | CollectionRefused;
@@ -231,13 +264,15 @@ export interface DocumentsComparison extends IndexSpan {
   readonly target: 'documents';
   readonly count: number;
   readonly revision?: number | undefined;
+  /** Compares only the document with this key, and ignores its increments. `count` is 1 if the span has it, and otherwise 0. */
+  readonly member?: DocumentKey | undefined;
 }
 
 /**
  * The value of the events `put`, `delete` and `expire`, whose key is `collection/key`. `before` and `after` list the
  * document's values in each ready index, as `index#values`, so that a node can filter live queries.
  *
- * The events `define`, `drop`, `drop-index` and `limit` have the key `collection/`. Their value is the name of the
+ * The events `define`, `publish`, `drop`, `drop-index` and `limit` have the key `collection/`. Their value is the name of the
  * index, or null.
  */
 export interface DocumentChange {

@@ -10,7 +10,7 @@ import { type CountedRecords, prefixEnd, type Records } from '../../../records/r
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
-import { COLLECTIONS_MAX, STEP_PAUSE_MS, TXN_COLLECTION_WORK_MAX } from './collection-limits.ts';
+import { COLLECTIONS_MAX, SHAPES_KEPT, STEP_PAUSE_MS, TXN_COLLECTION_WORK_MAX } from './collection-limits.ts';
 import { areDocumentsUnchanged, keyedCollection, queryCollection } from './collection-query.ts';
 import {
   COLLECTION_PREFIX,
@@ -20,7 +20,9 @@ import {
   QUOTA_PREFIX,
   readCollection,
   readQuota,
+  readShapes,
   Refusal,
+  SHAPES_PREFIX,
   usageKey,
   writeCollection,
 } from './collection-records.ts';
@@ -73,7 +75,7 @@ export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInM
   },
   expire: runDueTasks,
   nextDeadlineMs: (records) => firstTask(records)?.dueMs,
-  mayGrow: ({ kind }) => kind === 'write' || kind === 'increment' || kind === 'define',
+  mayGrow: ({ kind }) => kind === 'write' || kind === 'increment' || kind === 'define' || kind === 'publish',
   compare: areDocumentsUnchanged,
   stepPauseMs: STEP_PAUSE_MS,
   internalCommands: { stopBackfills, advanceBackfill },
@@ -104,6 +106,8 @@ function applyCommand(records: Space, command: CollectionCommand, at: At): Appli
       );
       return { result, events: [...events, ...backfillStep(records, collection, building, at).events] };
     }
+    case 'publish':
+      return publish(records, name, command.shape);
     case 'delete': {
       const collection = keyedCollection(records, name, command.keyField);
       return done(collection && removeDocument(records, collection, command.key, 'delete', at));
@@ -132,11 +136,24 @@ function write(records: Space, command: WriteDocument, at: At): Applied<Collecti
   return { result: failedIndexes.length === 0 ? result : { ...result, failedIndexes }, events };
 }
 
+function publish(records: Records, name: string, shape: string): Applied<CollectionResult> {
+  if (readCollection(records, name) === undefined) throw new Refusal({ reason: 'undefined' });
+  const shapes = readShapes(records, name);
+  const result = { kind: 'done', existed: shapes.includes(shape) } as const;
+  if (shapes[0] === shape) return { result, events: [] };
+  records.put(
+    SHAPES_PREFIX + name,
+    [shape, ...shapes.filter((each) => each !== shape)].slice(0, SHAPES_KEPT),
+  );
+  return { result, events: [definitionEvent('publish', name, null)] };
+}
+
 function drop(records: Records, name: string, at: At): MachineEvent | undefined {
   const collection = readCollection(records, name);
   if (collection === undefined) return undefined;
   records.delete(COLLECTION_PREFIX + name);
   records.delete(usageKey(collection));
+  if (readShapes(records, name).length > 0) records.delete(SHAPES_PREFIX + name);
   AppliedAt.addWork(at, 1 + collection.indexes.length);
   for (const prefix of [documentPrefix(collection), ...collection.indexes.map(indexPrefix)])
     scheduleRemoval(records, prefix, at);

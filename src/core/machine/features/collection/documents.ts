@@ -2,6 +2,7 @@
 
 import { textKey } from '../../../../lib/base/binary-string.ts';
 import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
@@ -31,6 +32,8 @@ interface Version {
   readonly text: string;
   readonly json: JsonObject;
   readonly expiresMs: number | undefined;
+  /** Revision of the last write other than an increment. Omitted for a version that such a write creates. */
+  readonly baseRevision?: number | undefined;
 }
 
 /** Applies a write, and returns its event. */
@@ -77,7 +80,10 @@ export function incrementField(
   if (typeof value !== 'number') throw new Refusal(value);
   const patch = path.reduceRight<unknown>((inner, name) => ({ [name]: inner }), value) as JsonObject;
   const json = mergeDocuments(before.json, patch, []);
-  const after = { text: JSON.stringify(json), json, expiresMs: before.expiresMs };
+  // A patch would store the default of a missing field, so creating the field must conflict with it.
+  const isIgnorable = stored !== undefined && at.clusterVersion >= SINCE.memberComparisons;
+  const baseRevision = isIgnorable ? before.baseRevision : undefined;
+  const after = { text: JSON.stringify(json), json, expiresMs: before.expiresMs, baseRevision };
   return {
     event: eventOf(
       'put',
@@ -122,9 +128,8 @@ function changeDocument(
   const recordKey = documentPrefix(collection) + encoded;
   if (before?.expiresMs !== undefined) records.delete(taskKey(before.expiresMs, recordKey));
   if (after === undefined) records.delete(recordKey);
-  else if (after.expiresMs === undefined) records.put(recordKey, [at.revision, after.text]);
-  else {
-    records.put(recordKey, [at.revision, after.text, after.expiresMs]);
+  else records.put(recordKey, recordOf(after, at));
+  if (after?.expiresMs !== undefined) {
     const task: Task = { kind: 'expire', collection: collection.name };
     records.put(taskKey(after.expiresMs, recordKey), task);
   }
@@ -210,7 +215,14 @@ function account(
 
 function readVersion(records: Records, recordKey: string): Version | undefined {
   const record = records.get<DocumentRecord>(recordKey);
-  return record && { text: record[1], json: JSON.parse(record[1]) as JsonObject, expiresMs: record[2] };
+  if (record === undefined) return undefined;
+  const [revision, text, expiresMs, baseRevision = revision] = record;
+  return { text, json: JSON.parse(text) as JsonObject, expiresMs: expiresMs ?? undefined, baseRevision };
+}
+
+function recordOf({ text, expiresMs, baseRevision }: Version, { revision }: At): DocumentRecord {
+  if (baseRevision !== undefined) return [revision, text, expiresMs ?? null, baseRevision];
+  return expiresMs === undefined ? [revision, text] : [revision, text, expiresMs];
 }
 
 function eventOf(kind: string, { name }: CollectionRecord, value: DocumentChange): MachineEvent {

@@ -105,6 +105,17 @@ export function rangesOf({ index, from, to, prefixes }: IndexSpan): readonly Ind
   );
 }
 
+/** Returns a document's position in a span once for each range that has it; so none if it is outside. */
+export function positionsIn(span: IndexSpan, key: DocumentKey, json: JsonObject): readonly string[] {
+  const [encoded, ranges] = [encodeKey(key), rangesOf(span)];
+  const entries = span.index.name === '' ? [{ values: '' }] : heldEntries(indexEntries(span.index, json));
+  return entries.flatMap(({ values }) => {
+    const entry = values + encoded;
+    const range = ranges.find(({ from, to }) => entry >= from && entry < to);
+    return range === undefined ? [] : entry.slice(range.skipped);
+  });
+}
+
 /** @param item - takes the place of the index's list */
 function entryOf(index: IndexDefinition, document: JsonObject, item: unknown): IndexEntries {
   let values = '';

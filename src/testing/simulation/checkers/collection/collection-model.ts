@@ -83,7 +83,8 @@ export class CollectionModel {
       case 'drop-index':
         return { kind: 'done', existed: collection?.indexes.delete(command.index) ?? false };
       case 'limit':
-        throw new Error('the workload sets no quota');
+      case 'publish':
+        throw new Error('the workload sets no quota and no shape');
     }
   }
 

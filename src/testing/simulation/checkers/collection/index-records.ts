@@ -64,10 +64,8 @@ const PREFIX_LENGTH = 6;
 function readDocuments(records: ReadRecords, collection: CollectionRecord): StoredCollection['documents'] {
   const documents = new Map<string, ModelDocument>();
   let bytes = 0;
-  for (const [key, [revision, text, expiresMs]] of within<DocumentRecord>(
-    records,
-    documentPrefix(collection),
-  )) {
+  for (const [key, [revision, text, expiry]] of within<DocumentRecord>(records, documentPrefix(collection))) {
+    const expiresMs = expiry ?? undefined;
     documents.set(key.slice(PREFIX_LENGTH), { ticket: JSON.parse(text) as Ticket, revision, expiresMs });
     bytes += utf8Bytes(text);
     const isScheduled = expiresMs === undefined || records.get(taskKey(expiresMs, key)) !== undefined;
