@@ -120,6 +120,7 @@ export type { CollectionOperations } from './client/collection/collection.ts';
 export { CollectionsClient } from './client/collection/collections-client.ts';
 export type { UntypedCollection } from './client/collection/collections-client.ts';
 export type { DocumentIncrementOptions, NumberPath } from './client/collection/increment.ts';
+export type { ResumeOptions } from './client/collection/bulk-writes.ts';
 export type { InsertResult } from './client/collection/insert-many.ts';
 export { anyOf } from './client/collection/index-range.ts';
 export type { AnyIndexRange, AnyOf, IndexRange, ValueBounds } from './client/collection/index-range.ts';

@@ -58,7 +58,7 @@ export const JOB_TENANTS_BENCHMARK: Benchmark = {
   begin: async (bench) => {
     const { client } = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
     const jobs = client.job(defineJob('busy', SYNC));
-    const batch = Array.from({ length: JOBS_PER_TXN }, () => jobs.sending({ shop: 'big' }));
+    const batch = Array.from({ length: JOBS_PER_TXN }, () => jobs.op.send({ shop: 'big' }));
     for (let sent = 0; sent < (bench.isQuick ? 2_000 : BACKLOG); sent += JOBS_PER_TXN)
       await client
         .txn()

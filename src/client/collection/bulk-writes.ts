@@ -1,55 +1,88 @@
 /** `deleteMany` and `updateMany` outside a transaction: a sequence of small transactions along an index. */
 
 import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
-import { heldEntries, indexEntries } from '../../core/machine/features/collection/index-keys.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { heldEntries, indexEntries, positionsIn } from '../../core/machine/features/collection/index-keys.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { isObject } from '../../lib/base/is-object.ts';
+import { parseJsonOr } from '../../lib/base/parse-json.ts';
 import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
-import type { WriteOptions } from '../options.ts';
-import { transact } from '../txn/transact.ts';
+import { type OwnTransaction, transactBesideIncrements } from './beside-increments.ts';
 import type { CollectionChannel } from './collection-channel.ts';
-import { isCollectionRefusal } from './collection-errors.ts';
+import { forKey, isCollectionRefusal, withProgress } from './collection-errors.ts';
 import type { DefinedCollection } from './define-collection.ts';
+import { writtenSpan } from './index-range.ts';
 import {
-  type FilterOptions,
   pageAfter,
+  Pager,
   type PageSpan,
   type Positioned,
   positioned,
+  type QueryOptions,
   selector,
 } from './pager.ts';
 import type { TransactionCollection } from './transaction-collection.ts';
 
-export interface BulkWrite extends FilterOptions<never> {
-  readonly span: Omit<PageSpan, 'limit' | 'reverse'>;
-  /** Returns the options of the next request. */
-  readonly call: () => WriteOptions;
-  readonly write: (collection: TransactionCollection, key: DocumentKey) => Promise<unknown>;
-  /** Whether a written document may move further along the index, where it must not be written again. */
-  readonly mayMove: boolean;
+/** Continues a bulk write outside `transact`. */
+export interface ResumeOptions {
+  /** The `cursor` of the error with which the same call has failed. */
+  readonly cursor?: string | undefined;
 }
 
-/** Maximum number of documents in one step, and of them and their index entries together. A step blocks the nodes for a few ms. */
-const STEP = { documents: 100, work: 1_000 } as const;
+export interface BulkWrite extends OwnTransaction {
+  readonly index: string;
+  readonly range: QueryOptions;
+  readonly write: (collection: TransactionCollection, key: DocumentKey) => Promise<unknown>;
+}
 
-/** Writes each selected document once, and returns their number. An error that it throws has that number as `count`. */
+/** What one committed step has done. */
+interface Step {
+  readonly count: number;
+  /** The written documents that still exist, with their new positions; empty for one that is no longer ahead. */
+  readonly remaining: readonly (readonly [key: DocumentKey, position: string])[];
+  /** Position of the step's last document; undefined at the end of the span. */
+  readonly last: string | undefined;
+}
+
+/**
+ * Maximum number of documents in one step, and of them and their index entries together. A step also ends once it has
+ * written this many bytes. It blocks the nodes for a few ms.
+ */
+const STEP = { documents: 100, work: 1_000, bytes: 1024 * 1024 } as const;
+
+/** Writes each selected document once, and returns their number. An error that it throws has `count` and `cursor`. */
 export async function writeMany(channel: CollectionChannel, bulk: BulkWrite): Promise<number> {
-  const written = new Set<DocumentKey>();
-  let count = 0;
+  const { index, range } = bulk;
+  const span = writtenSpan(channel.defined, index, range);
+  const { start, ahead } = readCursor(range.cursor);
+  const pager = new Pager(channel.defined, index, { ...range, cursor: start, limit: STEP.documents });
+  // A written document may move further along the index, where it must not be written again.
+  const written = new Map<DocumentKey, string | undefined>(ahead.map((key) => [key, undefined]));
+  let [count, page] = [0, pager.page];
+  let position: string | undefined;
   try {
-    for (
-      let page: PageSpan | undefined = { ...bulk.span, limit: STEP.documents, reverse: false };
-      page !== undefined;
-    ) {
-      const { keys, last } = await commitStep(channel, page, bulk, written);
-      count += keys.length;
-      if (bulk.mayMove) for (const key of keys) written.add(key);
-      page = last === undefined ? undefined : pageAfter(page, last);
+    for (;;) {
+      const step = await commitStep(channel, page, { ...bulk, span }, written);
+      count += step.count;
+      if (step.last === undefined) return count;
+      for (const [key, at] of step.remaining) written.set(key, at);
+      [position, page] = [step.last, pageAfter(page, step.last)];
     }
-    return count;
   } catch (error) {
-    throw withCount(error, count);
+    const keys = [...written].flatMap(([key, at]) => (at === undefined || at > (position ?? '') ? key : []));
+    const cursor = `${pager.cursorAt(position) ?? start}.${Buffer.from(JSON.stringify(keys)).toString('base64url')}`;
+    throw withProgress(error, { count, cursor });
   }
+}
+
+/** The cursor of a bulk write is that of a query, and the keys of the written documents that may lie after it. */
+function readCursor(cursor: unknown): { readonly start: string; readonly ahead: readonly DocumentKey[] } {
+  if (cursor === undefined) return { start: '', ahead: [] };
+  const [start = '', keys = ''] = typeof cursor === 'string' ? cursor.split('.') : [];
+  const ahead = parseJsonOr<unknown>(Buffer.from(keys, 'base64url').toString(), undefined);
+  if (Array.isArray(ahead)) return { start, ahead };
+  throw new StoreError('BAD_REQUEST', 'the cursor is not from a failed write of many documents', {
+    advice: 'Pass `error.cursor` unchanged.',
+  });
 }
 
 /**
@@ -59,43 +92,55 @@ export async function writeMany(channel: CollectionChannel, bulk: BulkWrite): Pr
 async function commitStep(
   channel: CollectionChannel,
   page: PageSpan,
-  { filter, call, write }: BulkWrite,
-  written: ReadonlySet<DocumentKey>,
-): Promise<{ readonly keys: readonly DocumentKey[]; readonly last: string | undefined }> {
-  const { cluster, defined } = channel;
+  bulk: BulkWrite,
+  written: ReadonlyMap<DocumentKey, unknown>,
+): Promise<Step> {
+  const { defined } = channel;
+  const { filter } = bulk.range;
   const select = selector(defined, filter);
-  for (let limit = 2 * page.limit; ;) {
+  let limit = 2 * page.limit;
+  const writeStep = async (collection: TransactionCollection): Promise<Step> => {
+    limit = Math.max(1, limit >> 1);
+    const read = await channel.page({ ...page, limit }, pickOptions(bulk.call(), CALL_OPTIONS));
+    const remaining: Step['remaining'][number][] = [];
+    let [count, bytes, passed] = [0, 0, 0];
+    const documents = withinStep(defined, positioned(defined, page, read.documents));
+    for (const { key, json } of documents) {
+      if (bytes >= STEP.bytes) break;
+      passed++;
+      const text = JSON.stringify(json);
+      if (written.has(key) || (filter !== undefined && forKey(key, () => select(json)) === undefined))
+        continue;
+      collection.noteRead(key, text, read.revision);
+      await bulk.write(collection, key);
+      count++;
+      const after = collection.textOf(key);
+      if (after === undefined) continue;
+      bytes += Buffer.byteLength(after);
+      remaining.push([key, positionsIn(page, key, JSON.parse(after) as JsonObject)[0] ?? '']);
+    }
+    return {
+      count,
+      remaining,
+      last: passed < read.documents.length ? documents[passed - 1]?.position : read.last,
+    };
+  };
+  for (;;) {
     try {
-      return await transact(
-        cluster,
-        async (tx) => {
-          limit = Math.max(1, limit >> 1);
-          const read = await channel.page({ ...page, limit }, pickOptions(call(), CALL_OPTIONS));
-          const documents = withinStep(defined, positioned(defined, page, read.documents));
-          const collection = tx.collection(defined);
-          const keys = documents.flatMap(({ key, json }) => {
-            const text = JSON.stringify(json);
-            if (written.has(key) || (filter !== undefined && select(json) === undefined)) return [];
-            collection.noteRead(key, text, read.revision);
-            return key;
-          });
-          for (const key of keys) await write(collection, key);
-          return {
-            keys,
-            last: documents.length < read.documents.length ? documents.at(-1)?.position : read.last,
-          };
-        },
-        call(),
-      );
+      return (await transactBesideIncrements(channel, bulk, writeStep)).result;
     } catch (error) {
-      // The collection may have indexes that this definition lacks.
-      const isTooLarge =
-        error instanceof StoreError &&
-        isCollectionRefusal(error.cause) &&
-        error.cause.reason === 'too-much-work';
-      if (!isTooLarge || limit === 1) throw error;
+      if (!isTooLarge(error) || limit === 1) throw error;
     }
   }
+}
+
+/** The collection may have indexes that this definition lacks, and the nodes may have a low `clientFrameBytesMax`. */
+function isTooLarge(error: unknown): boolean {
+  if (!(error instanceof StoreError)) return false;
+  return (
+    error.code === 'FRAME_TOO_LARGE' ||
+    (isCollectionRefusal(error.cause) && error.cause.reason === 'too-much-work')
+  );
 }
 
 function withinStep({ indexes }: DefinedCollection, documents: readonly Positioned[]): readonly Positioned[] {
@@ -108,21 +153,4 @@ function withinStep({ indexes }: DefinedCollection, documents: readonly Position
     return isFull;
   });
   return end === -1 ? documents : documents.slice(0, end);
-}
-
-/** Returns the error with the number of documents that were written before it. */
-export function withCount(error: unknown, count: number): unknown {
-  if (!(error instanceof StoreError) || count === 0) {
-    if (isObject(error) && !('count' in error)) Reflect.set(error, 'count', count);
-    return error;
-  }
-  const { code, message, advice, cause, indexName, issues } = error;
-  const partial = new StoreError(code, `${message}; ${count} documents were written before`, {
-    advice,
-    cause,
-    indexName,
-    issues,
-    outcome: 'unknown',
-  });
-  return Object.assign(partial, { count });
 }

@@ -20,11 +20,20 @@ import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import type { Operation } from '../txn/operations.ts';
-import { accepted, isCollectionRefusal, KEY_ADVICE } from './collection-errors.ts';
+import {
+  accepted,
+  collectionError,
+  forKey,
+  isCollectionRefusal,
+  KEY_ADVICE,
+  withKey,
+} from './collection-errors.ts';
 import type { DefinedCollection } from './define-collection.ts';
 import { ttlOf } from './document-shape.ts';
+import { warnOfListsOnPaths } from './index-paths.ts';
 import type { PageSpan } from './pager.ts';
-import { type Fieldset, own, unsetPaths } from './plain-objects.ts';
+import { type Fieldset, listOnPath, own, unsetPaths } from './plain-objects.ts';
+import { ANY, isAny } from './shape/check-shape.ts';
 
 /** The result of a query of this kind, and the revision that it reflects. */
 type Read<Kind> = Extract<CollectionQueryResult, { readonly kind: Kind }> & { readonly revision: number };
@@ -70,7 +79,13 @@ export class CollectionChannel {
    * @throws StoreError BAD_REQUEST, KEY_INVALID, VALUE_TOO_LARGE
    */
   prepare(mode: 'insert' | 'replace', input: unknown, ttlMs: number | undefined): PreparedWrite {
-    return this.prepareChecked(mode, this.defined.shape.created(input), ttlMs ?? this.defined.ttlMs);
+    const document = this.forInput(input, () => this.defined.shape.created(input));
+    return this.prepareChecked(mode, document, ttlMs ?? this.defined.ttlMs);
+  }
+
+  /** Runs code that checks a given document, and adds its key to any error. */
+  forInput<Result>(input: unknown, run: () => Result): Result {
+    return forKey(own(input, this.defined.key), run);
   }
 
   /**
@@ -81,7 +96,8 @@ export class CollectionChannel {
   prepareChecked(mode: WriteDocument['mode'], document: Fieldset, ttlMs: number | undefined): PreparedWrite {
     const { name: collection, key: keyField, shape } = this.defined;
     const { key } = this.address(document[keyField]);
-    const text = shape.serialize(document);
+    const text = forKey(key, () => shape.serialize(document));
+    warnOfListsOnPaths(collection, this.definition.indexes, (path) => listOnPath(document, path));
     const unset = mode === 'merge' ? unsetPaths({ ...document }) : [];
     const write: WriteDocument = {
       kind: 'write',
@@ -116,18 +132,20 @@ export class CollectionChannel {
 
   /** Sends a write. It carries the definition until the cluster has confirmed it, so no write waits for another. */
   async write(
-    write: WriteDocument,
+    prepared: PreparedWrite,
     options: () => WriteOptions,
   ): Promise<{ created: boolean; revision: number }> {
+    const { key, write } = prepared;
     const id = this.#id;
     // On Node 20, a field after a spread costs a microsecond, and gives each object a hidden class of its own.
     const body = id === undefined ? { definition: this.definition, ...write } : { id, ...write };
     const { result, revision } = await this.cluster.command(COLLECTIONS, () => body, options(), sameReply);
     if (id !== undefined && isCollectionRefusal(result) && result.reason === 'undefined') {
       this.#id = undefined;
-      return this.write(write, options);
+      return this.write(prepared, options);
     }
-    const written = accepted<CollectionResult & { readonly kind: 'written' }>(result);
+    if (isCollectionRefusal(result)) throw withKey(collectionError(result), key);
+    const written = result as CollectionResult & { readonly kind: 'written' };
     this.#id = written.id;
     this.reportFailedIndexes(written);
     return { created: written.created, revision };
@@ -135,12 +153,14 @@ export class CollectionChannel {
 
   /** Returns a command as an operation of `Client.txn`. */
   operation<Result>(
+    key: DocumentKey,
     command: CollectionCommand,
     shape: (result: CollectionResult) => Result,
   ): Operation<Result> {
     const body = command.kind === 'write' ? { definition: this.definition, ...command } : command;
     return {
       request: { kind: 'command', machine: COLLECTIONS, body },
+      documentKey: key,
       defining: command.kind === 'write' ? { definition: this.definition, body: command } : undefined,
       shape: (result) => {
         this.reportFailedIndexes(result as CollectionResult);
@@ -166,6 +186,21 @@ export class CollectionChannel {
     const { name: collection, key, indexes } = this.defined;
     const command = { kind: 'define', collection, definition: { key, indexes }, retry, backfilled } as const;
     this.#id = (await sendCommand<'defined'>(this.cluster, command, options)).id;
+  }
+
+  /** Publishes the shape, if the schema has one. Tools work without it, so only an interruption is an error. */
+  async publish(options: CallOptions): Promise<void> {
+    const { name: collection, shape } = this.defined;
+    // A definition from an older copy of this package has no `stored`.
+    if (isAny(shape.stored ?? ANY)) return;
+    const command = { kind: 'publish', collection, shape: JSON.stringify(shape.stored) } as const;
+    const timeoutMs = Math.min(options.timeoutMs ?? Infinity, this.cluster.timeoutMs ?? Infinity);
+    await sendCommand(this.cluster, command, { ...options, timeoutMs }).catch((error: unknown) => {
+      if (!(error instanceof StoreError) || error.code === 'ABORTED' || error.code === 'CLOSED') throw error;
+      if (error.code === 'DENIED' || error.code === 'VERSION_UNSUPPORTED') return;
+      const message = `the shape of ${JSON.stringify(collection)} was not published, so tools cannot check it: ${error.message}`;
+      warnOnce(message, { code: 'KVORUM_SHAPE_NOT_PUBLISHED', subject: collection });
+    });
   }
 
   /** Sends a query. If it needs an index that the cluster lacks, and the user may write, defines that index first. */

@@ -1,3 +1,4 @@
+import { isDocumentKey } from '../../core/machine/features/collection/collection-fields.ts';
 import {
   COLLECTIONS_MAX,
   DOCUMENT_BYTES_MAX,
@@ -16,11 +17,14 @@ import type {
   IndexViolation,
 } from '../../core/machine/features/collection/collection-types.ts';
 import { unreachable } from '../../lib/base/assert.ts';
-import { StoreError } from '../../lib/base/errors.ts';
+import { type Outcome, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 
 /** Maximum number of violations that an error message lists. */
 const VIOLATIONS_SHOWN_MAX = 5;
+
+/** The fields that an application's error has got here. It may be thrown again, and must not keep an earlier cursor. */
+const ADDED_FIELDS = new WeakMap<object, Set<string>>();
 
 /** Whether a result is the refusal of a collection. */
 export function isCollectionRefusal(result: unknown): result is CollectionRefused {
@@ -31,6 +35,51 @@ export function isCollectionRefusal(result: unknown): result is CollectionRefuse
 export function accepted<Result>(result: unknown): Result {
   if (isCollectionRefusal(result)) throw collectionError(result);
   return result as Result;
+}
+
+/** Returns an error about a document with that document's key, if the key is valid. */
+export function withKey(error: unknown, key: unknown): unknown {
+  if (!isObject(error) || !isDocumentKey(key)) return error;
+  if (error instanceof StoreError && error.key !== undefined) return error;
+  return annotated(error, ` (key ${JSON.stringify(key)})`, { key });
+}
+
+/** Like `withKey`, but only for a refusal. Other failures of a request do not concern its document. */
+export function refusalWithKey(error: unknown, key: unknown): unknown {
+  return error instanceof StoreError && isCollectionRefusal(error.cause) ? withKey(error, key) : error;
+}
+
+/** Runs code that concerns one document, and adds its key to any error. */
+export function forKey<Result>(key: unknown, run: () => Result): Result {
+  try {
+    return run();
+  } catch (error) {
+    throw withKey(error, key);
+  }
+}
+
+/** Returns the error of a bulk write with the number of documents that were written before it, and with its cursor. */
+export function withProgress(
+  error: unknown,
+  progress: { readonly count: number; readonly cursor?: string },
+): unknown {
+  if (!isObject(error)) return error;
+  if (progress.count === 0) return annotated(error, '', progress);
+  return annotated(error, `; ${progress.count} documents were written before`, progress, 'unknown');
+}
+
+/** Returns a `StoreError` with a longer message and more fields. The application's own error only gets the fields that it lacks. */
+function annotated(error: object, words: string, fields: object, outcome?: Outcome): object {
+  if (error instanceof StoreError && error.constructor === StoreError) {
+    const { code, message, advice, cause, issues } = error;
+    const copy = new StoreError(code, message + words, { advice, cause, issues });
+    return Object.assign(copy, error, fields, outcome && { outcome });
+  }
+  const added = ADDED_FIELDS.get(error) ?? new Set();
+  for (const [name, value] of Object.entries(fields))
+    if ((!(name in error) || added.has(name)) && Reflect.set(error, name, value)) added.add(name);
+  ADDED_FIELDS.set(error, added);
+  return error;
 }
 
 /** Converts a refusal to an error, whose `cause` is the refusal. */
@@ -136,7 +185,7 @@ function valueError(refused: Extract<CollectionRefused, { readonly reason: Value
       return error(
         'BAD_REQUEST',
         `this document of ${name} does not store ${refused.field}`,
-        'Pass `initial`, or store the field and its parent with `update`.',
+        'Pass `initial`, or store the field and its parent with `update`. A path cannot go through a list.',
       );
     case 'out-of-range': {
       const message = `${refused.field} of this document of ${name} is ${refused.value}, and would leave its bounds`;

@@ -14,8 +14,9 @@ import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import type { Operation } from '../txn/operations.ts';
-import { transact, TRANSACT_TIMEOUT_MS, type Transaction } from '../txn/transact.ts';
-import { type BulkWrite, writeMany } from './bulk-writes.ts';
+import { TRANSACT_TIMEOUT_MS, type Transaction } from '../txn/transact.ts';
+import { type OwnTransaction, transactBesideIncrements } from './beside-increments.ts';
+import { type BulkWrite, type ResumeOptions, writeMany } from './bulk-writes.ts';
 import {
   CollectionChannel,
   type DefineOptions,
@@ -36,13 +37,13 @@ import {
 } from './increment.ts';
 import {
   type AnyIndexRange,
+  copyRange,
   countedSpan,
   type IndexRange,
   RANGE_OPTIONS,
   spanOf,
   untyped,
   untypedWritten,
-  writtenSpan,
 } from './index-range.ts';
 import { insertMany, type InsertResult } from './insert-many.ts';
 import { type BatchedLiveQuery, LIVE_OPTIONS, liveQuery, type LiveQueryOptions } from './live-query.ts';
@@ -64,7 +65,7 @@ import type {
   TransactionCollection,
   UpsertOptions,
 } from './transaction-collection.ts';
-import { WriteOrder } from './write-order.ts';
+import { type WriteKind, WriteOrder } from './write-order.ts';
 
 /** Factories for the operations of `Client.txn` on one collection. */
 export interface CollectionOperations<Types extends CollectionTypes> {
@@ -101,25 +102,34 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     insert: (document, options = {}) => {
       refuseUnknownOptions(options, { call: 'insert()', known: { ttlMs: true } });
       const prepared = this.#channel.prepare('insert', document, options.ttlMs);
-      return this.#channel.operation(prepared.write, () => prepared.document);
+      return this.#channel.operation(prepared.key, prepared.write, () => prepared.document);
     },
     upsert: (document, options = {}) => {
       refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
       const { shape, ttlMs } = this.#channel.defined;
-      const { write } =
+      const { key, write } =
         options.replace === true
           ? this.#channel.prepare('replace', document, options.ttlMs)
-          : this.#channel.prepareChecked('merge', shape.mergedBlindly(document), options.ttlMs ?? ttlMs);
-      return this.#channel.operation(write, (result) => ({
+          : this.#channel.prepareChecked(
+              'merge',
+              this.#channel.forInput(document, () => shape.mergedBlindly(document)),
+              options.ttlMs ?? ttlMs,
+            );
+      return this.#channel.operation(key, write, (result) => ({
         created: result.kind === 'written' && result.created,
       }));
     },
     increment: (key, field, by = 1, options = {}) => {
       refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
-      return this.#channel.operation(incrementCommand(this.#channel, [key, field, by], options), valueOf);
+      return this.#channel.operation(
+        key,
+        incrementCommand(this.#channel, [key, field, by], options),
+        valueOf,
+      );
     },
     delete: (key) =>
       this.#channel.operation(
+        key,
         { kind: 'delete', ...this.#channel.address(key) },
         (result) => 'existed' in result && result.existed,
       ),
@@ -134,7 +144,8 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
 
   /**
    * Creates the collection and its missing indexes, builds failed ones again, and resolves once all are ready. It has no
-   * timeout by default. A user who may only read waits for indexes that others have defined.
+   * timeout by default. A user who may only read waits for indexes that others have defined. Finally it publishes the
+   * schema's shape for the command line and the dashboard, if the user may write.
    *
    * @throws StoreError INDEX_FAILED if documents violate an index, DEFINITION_CONFLICT, INDEX_NOT_READY after `timeoutMs`
    */
@@ -156,7 +167,8 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
       const { status } = await sendQuery(cluster, describe, call()).catch(explainTimeout);
       const indexes = defined.indexes.map(({ name }) => status?.indexes.find((each) => each.name === name));
       if (refusal !== undefined && indexes.includes(undefined)) throw refusal;
-      if (indexes.every((index) => index?.state === 'ready')) return;
+      if (indexes.every((index) => index?.state === 'ready'))
+        return refusal === undefined ? this.#channel.publish(call()) : undefined;
       waiting =
         indexes.find((index) => index?.state === 'failed') ??
         indexes.find((index) => index?.state === 'building');
@@ -236,25 +248,27 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     const { shape, ttlMs: defaultTtlMs } = this.#channel.defined;
     const { replace, ttlMs } = options;
     if (replace === true) return this.#write(this.#channel.prepare('replace', document, ttlMs), options);
-    const { checked, reading } = shape.upsert(document);
+    const { checked, reading } = this.#channel.forInput(document, () => shape.upsert(document));
     const merge = this.#channel.prepareChecked('merge', checked, ttlMs ?? defaultTtlMs);
     if (reading === 'needless') return this.#write(merge, options);
     const given = copyOf(document);
     return this.#inOrder(merge.key, { reads: true }, options, async (call) => {
       try {
-        const { tx, result } = await this.#transact(call(), (each) => each.upsert(given, { ttlMs }));
+        const { tx, result } = await this.#transact({ call, ignoresIncrements: true }, (each) =>
+          each.upsert(given, { ttlMs }),
+        );
         return { ...result, revision: present(tx.revision, 'an upsert writes') };
       } catch (error) {
         // A user who may only write cannot have the result validated.
         if (reading === 'required' || !(error instanceof StoreError && error.code === 'DENIED')) throw error;
-        return this.#channel.write(merge.write, call);
+        return this.#channel.write(merge, call);
       }
     });
   }
 
   /**
    * Changes a document, and returns the result; undefined if it does not exist. No concurrent write is lost: after a
-   * conflict, the change is applied to the newer document. The timeout is that of `Client.transact`.
+   * conflict, the change is applied to the newer document. Increments never make a patch fail. The timeout is that of `Client.transact`.
    */
   async update(
     key: Types['key'],
@@ -264,7 +278,8 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     refuseUnknownOptions(options, { call: 'update()', known: WRITE });
     const [given, { ttlMs }] = [copyOf(change), options];
     return this.#inOrder(key, { reads: true }, options, async (call) => {
-      const { result } = await this.#transact(call(), (each) => each.update(key, given, { ttlMs }));
+      const own = { call, ignoresIncrements: typeof given !== 'function' };
+      const { result } = await this.#transact(own, (each) => each.update(key, given, { ttlMs }));
       return result;
     });
   }
@@ -294,29 +309,34 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     if (this.#channel.defined.shape.hasDerive) {
       const bounds = pickOptions(options, INCREMENT_OPTIONS);
       return this.#inOrder(key, { reads: true }, options, async (call) => {
-        const { result } = await this.#transact(call(), (each) => each.increment(key, field, by, bounds));
+        const { result } = await this.#transact({ call, ignoresIncrements: false }, (each) =>
+          each.increment(key, field, by, bounds),
+        );
         return result;
       });
     }
     const command = incrementCommand(this.#channel, [key, field, by], options);
-    // Without `initial`, it may need a second command, which a later write must not overtake.
-    return this.#inOrder(key, { reads: command.initial === undefined }, options, (call) =>
-      sendIncrement(this.#channel, command, call),
+    const increment = { mayRead: command.initial === undefined };
+    return this.#inOrder(key, { reads: false, increment }, options, (call, startReading) =>
+      sendIncrement(this.#channel, command, call, startReading),
     );
   }
 
   /**
    * Deletes all documents of a query, in small transactions. Returns their number. After a failure, `error.count` has the
-   * number so far. `timeoutMs` covers the whole call; without it, each step has the timeout of `Client.transact`.
+   * number so far, and `error.cursor` continues the call as `cursor` in the range. `timeoutMs` covers the whole call; without it, each step has the timeout of `Client.transact`.
    */
   async deleteMany<Index extends keyof Types['indexes'] & string>(
     index: Index,
-    range?: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']> & WriteOptions,
+    range?: IndexRange<Types['indexes'][Index]> &
+      FilterOptions<Types['document']> &
+      ResumeOptions &
+      WriteOptions,
     options: WriteOptions = {},
   ): Promise<number> {
     refuseUnknownOptions(options, { call: 'deleteMany()', known: WRITE_OPTIONS });
     return this.#writeMany(index, untypedWritten(range), options, {
-      mayMove: false,
+      ignoresIncrements: true,
       write: (each, key) => each.delete(key),
     });
   }
@@ -324,14 +344,17 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   /** Changes all documents of a query as `update` does, each once, in small transactions. See `deleteMany`. */
   async updateMany<Index extends keyof Types['indexes'] & string>(
     index: Index,
-    range: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']> & WriteOptions,
+    range: IndexRange<Types['indexes'][Index]> &
+      FilterOptions<Types['document']> &
+      ResumeOptions &
+      WriteOptions,
     change: DocumentUpdate<Types>,
     options: DocumentOptions & WriteOptions = {},
   ): Promise<number> {
     refuseUnknownOptions(options, { call: 'updateMany()', known: WRITE });
     const [given, { ttlMs }] = [copyOf(change), options];
     return this.#writeMany(index, untypedWritten(range), options, {
-      mayMove: true,
+      ignoresIncrements: typeof given !== 'function',
       write: (each, key) => each.update(key, given, { ttlMs }),
     });
   }
@@ -383,48 +406,51 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
    */
   #inOrder<Result>(
     key: DocumentKey,
-    { reads }: { readonly reads: boolean },
+    { reads, increment }: WriteKind,
     options: WriteOptions,
-    write: (call: () => WriteOptions) => Promise<Result>,
+    write: (call: () => WriteOptions, startReading: () => void) => Promise<Result>,
   ): Promise<Result> {
     const defaultMs = reads ? TRANSACT_TIMEOUT_MS : this.#channel.cluster.timeoutMs;
     const call = timeLeft(pickOptions(options, WRITE_OPTIONS), defaultMs);
     const document = `${this.name}/${typeof key}/${this.#channel.address(key).key}`;
-    return this.#order.add(document, { reads, options: call, run: () => write(call) });
+    return this.#order.add(document, {
+      reads,
+      increment,
+      options: call,
+      run: (startReading) => write(call, startReading),
+    });
   }
 
-  #write({ key, write }: PreparedWrite, options: WriteOptions): ReturnType<CollectionChannel['write']> {
-    return this.#inOrder(key, { reads: false }, options, (call) => this.#channel.write(write, call));
+  #write(prepared: PreparedWrite, options: WriteOptions): ReturnType<CollectionChannel['write']> {
+    return this.#inOrder(prepared.key, { reads: false }, options, (call) =>
+      this.#channel.write(prepared, call),
+    );
   }
 
   #transact<Result>(
-    options: WriteOptions,
+    own: OwnTransaction,
     body: (collection: TransactionCollection<Types>) => Promise<Result>,
   ): Promise<{ readonly tx: Transaction; readonly result: Result }> {
-    const defined = this.#channel.defined as DefinedCollection<Types>;
-    return transact(
-      this.#channel.cluster,
-      async (tx) => ({ tx, result: await body(tx.collection(defined)) }),
-      options,
-    );
+    return transactBesideIncrements(this.#channel, own, (each) => body(each as TransactionCollection<Types>));
   }
 
   #writeMany(
     index: string,
-    range: AnyIndexRange & FilterOptions<never> & WriteOptions,
+    range: AnyIndexRange & FilterOptions<never> & ResumeOptions & WriteOptions,
     options: WriteOptions,
-    how: Pick<BulkWrite, 'write' | 'mayMove'>,
+    { write, ignoresIncrements }: Pick<BulkWrite, 'write' | 'ignoresIncrements'>,
   ): Promise<number> {
     refuseUnknownOptions<object>(range, {
       call: 'the query of a write',
-      known: { ...RANGE_OPTIONS, filter: true, ...WRITE_OPTIONS },
+      known: { ...RANGE_OPTIONS, filter: true, cursor: true, ...WRITE_OPTIONS },
     });
     const call = timeLeft(pickOptions({ ...range, ...options }, WRITE_OPTIONS));
     return writeMany(this.#channel, {
-      span: writtenSpan(this.#channel.defined, index, range),
-      filter: range.filter,
+      index,
+      range: copyRange(range),
       call,
-      ...how,
+      write,
+      ignoresIncrements: ignoresIncrements && range.filter === undefined,
     });
   }
 

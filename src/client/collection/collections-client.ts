@@ -3,6 +3,7 @@ import type {
   CollectionQuota,
   CollectionStatus,
   DocumentKey,
+  Shape,
 } from '../../core/machine/features/collection/collection-types.ts';
 import { definitionOf } from '../../core/machine/features/collection/index-keys.ts';
 import { timeLeft } from '../calls/time-left.ts';
@@ -14,6 +15,7 @@ import { collectionError } from './collection-errors.ts';
 import { Collection } from './collection.ts';
 import type { IndexValue } from './define-collection.ts';
 import { DocumentShape } from './document-shape.ts';
+import { ANY } from './shape/check-shape.ts';
 
 /** The types of a collection whose schema is unknown. */
 export interface UntypedCollection {
@@ -44,6 +46,17 @@ export class CollectionsClient {
   /** Returns a collection's size, quota and indexes; undefined if it does not exist. */
   async describe(collection: string, options: ReadOptions = {}): Promise<CollectionStatus | undefined> {
     return (await sendQuery(this.#channel, { kind: 'describe', collection }, options)).status;
+  }
+
+  /**
+   * Returns what any of a collection's published shapes allows; `any` if it has none.
+   *
+   * @internal
+   */
+  async shapeOf(collection: string, options: ReadOptions = {}): Promise<Shape> {
+    const query = { kind: 'describe', collection, withShapes: true } as const;
+    const { shapes = [] } = await sendQuery(this.#channel, query, options);
+    return shapes.length === 0 ? ANY : shapes.flatMap((text) => JSON.parse(text) as Shape);
   }
 
   /**

@@ -19,6 +19,7 @@ import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import { shapeOf } from '../jobs/job-shape.ts';
 import { DocumentShape, ttlOf } from './document-shape.ts';
+import { listInShape, pathsOf, warnOfListsOnPaths } from './index-paths.ts';
 
 /** Describes a document: a schema of zod, valibot, arktype or a similar library, or an object of `field` types. */
 export type CollectionSchema = FieldMap | StandardSchema;
@@ -158,6 +159,11 @@ export interface CollectionOptions<Schema, Key, Indexes, Derived = unknown> {
    * schema on every write, and the fields that it returns are stored. It may run several times for one write.
    */
   readonly derive?: (document: SchemaValue<Schema, 'output'>) => Derived;
+  /**
+   * The paths that `derive` owns, such as `meta.updatedAt`. A write sets those that it returns, and removes the others.
+   * Without this list, `derive` replaces the top-level fields that it returns, and removes none.
+   */
+  readonly derived?: readonly string[];
   /** Default TTL of inserts and upserts. Without it, documents do not expire. */
   readonly ttlMs?: number;
 }
@@ -233,7 +239,7 @@ export function defineCollection<
     [Name in Key]: readonly [ValueAtPath<SchemaValue<Schema, 'output'>, Key>];
   };
 }> {
-  const known = { schema: true, key: true, indexes: true, derive: true, ttlMs: true } as const;
+  const known = { schema: true, key: true, indexes: true, derive: true, derived: true, ttlMs: true } as const;
   const what = `the collection ${JSON.stringify(name)}`;
   if (!isRecord(options) || !isRecord(options.indexes ?? {}))
     throw new StoreError(
@@ -241,22 +247,36 @@ export function defineCollection<
       `${what} needs options such as { schema, key: 'id', indexes: { … } }`,
     );
   refuseUnknownOptions(options, { call: 'defineCollection()', known });
-  const { schema, key, derive, ttlMs } = options;
+  const { schema, key, derive, derived, ttlMs } = options;
   if (derive !== undefined && typeof derive !== 'function')
     throw new StoreError('BAD_REQUEST', `derive of ${what} must be a function of the document`);
+  if (derived !== undefined) checkDerived(what, options);
   const indexes = Object.entries<object>(options.indexes ?? {}).map(([index, given]) =>
     indexOf(name, index, given),
   );
   shapeOf(what, NAME_AND_DEFINITION).write({ name, definition: { key, indexes } });
   ttlOf(ttlMs);
-  const shape = new DocumentShape(name, schema, derive);
-  const unknown = [
-    key,
-    ...indexes.flatMap(({ on, where = [] }) => [...on, ...where.map(({ field }) => field)]),
-  ].find((path) => !shape.mayHave(path));
+  const shape = new DocumentShape(name, schema, derive && { derive, paths: derived && [...derived] });
+  const unknown = [key, ...indexes.flatMap(pathsOf)].find((path) => !shape.mayHave(path));
   if (unknown !== undefined)
     throw new StoreError('BAD_REQUEST', `${what} has no field ${JSON.stringify(unknown)}`);
+  warnOfListsOnPaths(name, indexes, (path) => listInShape(shape.stored, path));
   return { name, key, indexes, ttlMs, shape };
+}
+
+/** @throws StoreError BAD_REQUEST */
+function checkDerived(
+  what: string,
+  { key, derive, derived }: Partial<Record<'key' | 'derive' | 'derived', unknown>>,
+): void {
+  const isValid = (path: unknown): boolean =>
+    typeof path === 'string' && path !== key && !path.split('.').includes('');
+  if (derive === undefined || !Array.isArray(derived) || !derived.every(isValid))
+    throw new StoreError(
+      'BAD_REQUEST',
+      `derived of ${what} must list the paths that its derive() computes, other than the key`,
+      { advice: "Write, for example, derived: ['openFor', 'meta.updatedAt']." },
+    );
 }
 
 /** @throws StoreError BAD_REQUEST */

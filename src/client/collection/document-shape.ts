@@ -3,6 +3,7 @@ import {
   DOCUMENT_BYTES_MAX,
   DOCUMENT_DEPTH_MAX,
 } from '../../core/machine/features/collection/collection-limits.ts';
+import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
 import { type FieldMap, readFields } from '../../core/machine/framework/field.ts';
 import { Fields, parse } from '../../core/machine/framework/parse.ts';
 import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
@@ -18,9 +19,22 @@ import {
 import { fromTaggedValue, toTypedJson } from '../../lib/codec/typed-json.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { issuesOfFields, warnIfChanged, withBuffers } from '../stored-values.ts';
-import { ForeignValues, knownFields } from './foreign-values.ts';
-import { type Fieldset, isPlain, nested, own, patched, withoutUnset } from './plain-objects.ts';
-import { asksForMore } from './schema-probes.ts';
+import { type Derivation, withDerived } from './derivation.ts';
+import { ForeignValues } from './frozen/foreign-values.ts';
+import { TypeProbes } from './frozen/type-probes.ts';
+import {
+  type Fieldset,
+  firstChange,
+  isPlain,
+  nested,
+  own,
+  patched,
+  valueIn,
+  withoutUnset,
+} from './plain-objects.ts';
+import { ANY, has, isAny, itemShape, shapeAt } from './shape/check-shape.ts';
+import { readShape, withAnyAt } from './shape/read-shape.ts';
+import { knownFields, UnknownFields } from './unknown-fields.ts';
 
 /** The checked input of an upsert. */
 export interface Upsert {
@@ -43,17 +57,15 @@ export class DocumentShape {
   /** Undefined accepts every document. */
   readonly #schema: StandardSchema | undefined;
   readonly #fields: FieldMap | undefined;
-  readonly #derive: ((document: never) => unknown) | undefined;
+  readonly #derive: Derivation | undefined;
+  readonly #probes: TypeProbes | undefined;
   /** The schema in a form that strips unknown fields, which tells them from the fields that an update removes. */
   #stripping: StandardSchema | undefined;
-  /** The paths, each with a type, at which the schema has accepted a value of a query. */
-  readonly #accepted = new Set<string>();
+  #input: Shape | undefined;
+  #stored: Shape | undefined;
+  #hasWarned = false;
 
-  constructor(
-    collection: string,
-    schema: StandardSchema | FieldMap | 'any',
-    derive?: (document: never) => unknown,
-  ) {
+  constructor(collection: string, schema: StandardSchema | FieldMap | 'any', derive?: Derivation) {
     this.#derive = derive;
     this.#what = `the document of ${JSON.stringify(collection)}`;
     if (schema === 'any') return;
@@ -64,6 +76,24 @@ export class DocumentShape {
         advice:
           'Pass one schema for the whole document, such as z.object({ … }), or an object of `field` types.',
       });
+    this.#probes = this.#schema && new TypeProbes(this.#schema);
+  }
+
+  /** What the schema accepts, without what it would only coerce or replace by a fallback. */
+  get input(): Shape {
+    const schema = this.#schema ?? this.#fields;
+    return (this.#input ??= schema === undefined ? ANY : readShape(schema, 'input'));
+  }
+
+  /** What a write stores: the schema's output, with any value where `derive` may have one. */
+  get stored(): Shape {
+    if (this.#stored !== undefined) return this.#stored;
+    const schema = this.#schema ?? this.#fields;
+    const output = schema === undefined ? ANY : readShape(schema, 'output');
+    const { paths = [] } = this.#derive ?? {};
+    const isOpen = this.#derive !== undefined && this.#derive.paths === undefined && !isAny(output);
+    const open = isOpen ? output.map((variant) => ({ ...variant, items: ANY })) : output;
+    return (this.#stored = paths.reduce((shape, path) => withAnyAt(shape, path.split('.')), open));
   }
 
   /** Whether every write must run `derive`. */
@@ -88,13 +118,12 @@ export class DocumentShape {
       );
     if (!this.mayHave(path))
       throw new StoreError('BAD_REQUEST', `${this.#what} has no field ${JSON.stringify(path)}`);
-    const schema = this.#schema;
     if (Number.isInteger(by) || !Number.isFinite(by)) return;
-    if (
-      schema === undefined
-        ? this.#fields !== undefined
-        : rejectsAt(schema, path, 1.5) && !rejectsAt(schema, path, 2)
-    )
+    const shape = shapeAt(this.stored, path);
+    const isInteger = isAny(shape)
+      ? (this.#probes?.isInteger(path) ?? this.#fields !== undefined)
+      : has(shape, 'integer') && !has(shape, 'number');
+    if (isInteger)
       throw new StoreError(
         'BAD_REQUEST',
         `${path} of ${this.#what} is a whole number, so ${by} cannot be added`,
@@ -168,29 +197,41 @@ export class DocumentShape {
 
   /**
    * Returns the document to store after an update, or an upsert that reads. Fields that this schema does not know stay
-   * as they are stored, and so do unchanged values that it would transform again.
+   * as they are stored.
    *
    * @param changed - the document as the caller wants it
    * @param patch - the fields that the caller has set, unless a function has changed the document
+   * @param sum - the path of an increment's result, which is validated, but stored as it is
    */
-  updated(stored: Fieldset, changed: unknown, patch: unknown): Fieldset {
-    const known = this.#known(stored);
+  updated(stored: Fieldset, changed: unknown, patch: unknown, sum?: string): Fieldset {
+    const fitting = this.#known(stored);
     // A stored document that does not fit, for example because it lacks a new field, may fit with the changes.
-    const input = known === undefined ? withoutUnset(patched(stored, changed)) : stored;
-    const foreign = new ForeignValues(stored, { input, known: known ?? this.#known(input) }, this.#known);
+    const input = fitting === undefined ? withoutUnset(patched(stored, changed)) : stored;
+    const known = fitting ?? this.#known(input);
+    const unknown = new UnknownFields(stored, known);
     let output: Fieldset;
     try {
-      output = this.#check(this.#fields === undefined ? changed : foreign.without(changed, this.#fields));
+      output = this.#check(unknown.without(changed, this.#fields));
     } catch (error) {
-      if (known !== undefined || !(error instanceof StoreError)) throw error;
+      if (fitting !== undefined || !(error instanceof StoreError)) throw error;
       throw new StoreError(error.code, error.message, { advice: STORED_MISFIT_ADVICE, issues: error.issues });
     }
-    const restored = foreign.restore(output, changed, patch) as Fieldset;
-    for (const path of foreign.stale.slice(0, 1)) {
-      const message = `${path} of ${this.#what} keeps its value, because the schema computes it from a value that it would transform twice: compute it in derive()`;
-      warnOnce(message, { code: 'KVORUM_STALE_VALUE' });
-    }
-    return this.#withDerived(restored);
+    const place = sum?.split('.');
+    const summed = place && nested(place, valueIn(changed, place));
+    const transformedSum = firstChange(summed, output) && sum;
+    const isOrdinary =
+      known !== undefined && firstChange(stored, known) === undefined && transformedSum === undefined;
+    const restored = isOrdinary
+      ? unknown.restore(output, changed)
+      : this.#restored(new ForeignValues(stored, { input, known }, this.#known, transformedSum), [
+          output,
+          changed,
+          patch,
+        ]);
+    return this.#withDerived(
+      (summed === undefined ? restored : patched(restored, summed)) as Fieldset,
+      stored,
+    );
   }
 
   /** Checks the input of an upsert that merges. It may have the stored fields that this schema does not know. */
@@ -218,16 +259,26 @@ export class DocumentShape {
     value: unknown,
     { isItem = false }: { readonly isItem?: boolean } = {},
   ): 'Date' | 'number' | undefined {
-    const [schema, path] = [this.#schema, isItem ? field + FIRST_ITEM : field];
     const isSuspect = typeof value === 'number' || (typeof value === 'string' && /^-?\d/.test(value));
-    if (schema === undefined || !isSuspect || this.#accepted.has(typeof value + path)) return undefined;
-    if (!rejectsAt(schema, path, value)) return void this.#accepted.add(typeof value + path);
-    // A schema that coerces also accepts an imitation, which says nothing about its type.
-    const fits = (each: unknown): boolean =>
-      !rejectsAt(schema, path, each) &&
-      rejectsAt(schema, path, { valueOf: () => Number(each), toString: () => String(each) });
-    if (typeof value === 'string' && fits(Number(value))) return 'number';
-    return fits(new Date(value)) ? 'Date' : undefined;
+    if (this.#schema === undefined || !isSuspect) return undefined;
+    const whole = shapeAt(this.stored, field);
+    // An index takes a value that is not a list as its own only item.
+    const shape = isItem ? [...whole, ...itemShape(whole)] : whole;
+    if (isAny(shape)) return this.#probes?.expectedType(field, value, { isItem });
+    if (has(shape, 'text') && typeof value === 'string') return undefined;
+    const hasNumbers = has(shape, 'number') || has(shape, 'integer');
+    if (hasNumbers && typeof value === 'number') return undefined;
+    if (hasNumbers && !Number.isNaN(Number(value))) return 'number';
+    return has(shape, 'date') && !Number.isNaN(Number(new Date(value))) ? 'Date' : undefined;
+  }
+
+  #restored(foreign: ForeignValues, versions: Parameters<ForeignValues['restore']>): unknown {
+    const restored = foreign.restore(...versions);
+    for (const path of foreign.stale.slice(0, 1)) {
+      const message = `${path} of ${this.#what} keeps its value, because the schema computes it from a value that it would transform twice: compute it in derive()`;
+      warnOnce(message, { code: 'KVORUM_STALE_VALUE' });
+    }
+    return restored;
   }
 
   #readingFor(input: unknown, checked: Fieldset): Upsert['reading'] {
@@ -244,6 +295,7 @@ export class DocumentShape {
   #check(input: unknown): Fieldset {
     const output = this.#schema === undefined ? input : this.#validate(this.#schema, input);
     if (!isRecord(output)) throw new StoreError('BAD_REQUEST', `${this.#what} must be an object`);
+    if (this.#schema !== undefined) this.#warnIfUnstable(this.#schema, input, output);
     const map = this.#fields;
     if (map === undefined) return output;
     const parsed = parse(() => {
@@ -265,14 +317,26 @@ export class DocumentShape {
     }
   }
 
-  #withDerived(document: Fieldset): Fieldset {
-    if (this.#derive === undefined) return document;
-    const derived = this.#derive(withoutUnset(document) as never);
-    if (isPlain(derived)) return { ...document, ...derived };
-    throw new StoreError(
-      'BAD_REQUEST',
-      `derive() for ${this.#what} must be synchronous, and return an object of fields`,
+  /** Warns once if the schema changes or rejects its own output, so that saving a document that was read may damage it. */
+  #warnIfUnstable(schema: StandardSchema, input: unknown, output: unknown): void {
+    if (this.#hasWarned || firstChange(input, output) === undefined) return;
+    const again = attempt(schema, withoutUnset(output));
+    const isValid = again !== undefined && again.issues === undefined;
+    const place = isValid
+      ? firstChange(output, again.value)
+      : (again?.issues?.[0]?.path ?? firstChange(input, output));
+    if (place === undefined) return;
+    this.#hasWarned = true;
+    const path = Array.from(place, (part) => String(typeof part === 'object' ? part.key : part)).join('.');
+    const problem = `the schema of ${this.#what} ${isValid ? 'changes' : 'rejects'} its own output at ${path || 'the top level'}`;
+    warnOnce(
+      `${problem}, also when a document that was read is saved: convert the value before the write, or compute it in derive()`,
+      { code: 'KVORUM_SCHEMA_NOT_IDEMPOTENT', subject: this.#what },
     );
+  }
+
+  #withDerived(document: Fieldset, stored?: Fieldset): Fieldset {
+    return this.#derive === undefined ? document : withDerived(this.#what, this.#derive, document, stored);
   }
 
   /** Returns a document as this schema sees it; undefined if it does not fit. */
@@ -282,9 +346,6 @@ export class DocumentShape {
     return outputOf(this.#stripping, document);
   };
 }
-
-/** Ends the path of a list's first item. */
-const FIRST_ITEM = '.0';
 
 const STORED_MISFIT_ADVICE =
   "The stored document does not fit the schema either. Correct it in the update, or use a schema that accepts its own output and other deployments' documents.";
@@ -304,21 +365,6 @@ export function ttlOf(ttlMs: number | undefined): number | undefined {
   );
 }
 
-/** Whether a schema reports an issue at a path, for a document that has only this value there. */
-function rejectsAt(schema: StandardSchema, path: string, value: unknown): boolean {
-  const hasIssue = (field: string, held: unknown, at = field): boolean =>
-    [...(attempt(schema, nested(field.split('.'), held))?.issues ?? [])].some(
-      (issue) =>
-        Array.from(issue.path ?? [], (part) => String(typeof part === 'object' ? part.key : part)).join(
-          '.',
-        ) === at,
-    );
-  if (!path.endsWith(FIRST_ITEM)) return hasIssue(path, value);
-  const list = path.slice(0, -FIRST_ITEM.length);
-  // The issues of a set do not name the item.
-  return hasIssue(list, [value], path) || (hasIssue(list, new Set([value])) && !hasIssue(list, new Set()));
-}
-
 /** Unlike other libraries, arktype passes unknown fields through by default. */
 function strippingOf(
   schema: StandardSchema & { onDeepUndeclaredKey?(rule: 'delete'): StandardSchema },
@@ -329,6 +375,27 @@ function strippingOf(
     // It refuses a union whose branches would strip different fields from one value.
     return schema;
   }
+}
+
+/** Whether a schema looks for a field that a document lacks, or lists the fields of one of its objects. */
+function asksForMore(run: (document: unknown) => unknown, document: unknown): boolean {
+  let asks = false;
+  const handler: ProxyHandler<object> = {
+    has(target, name) {
+      asks ||= typeof name === 'string' && !(name in target);
+      return name in target;
+    },
+    get(target, name) {
+      asks ||= typeof name === 'string' && !(name in target);
+      return observed(Reflect.get(target, name));
+    },
+    ownKeys(target) {
+      asks = true;
+      return Reflect.ownKeys(target);
+    },
+  };
+  const observed = (value: unknown): unknown => (isPlain(value) ? new Proxy({ ...value }, handler) : value);
+  return run(observed(document)) === undefined || asks;
 }
 
 /** Whether a value has a field that another lacks, or a list of objects or lists. */

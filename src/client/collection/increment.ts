@@ -8,9 +8,9 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
 import type { WriteOptions } from '../options.ts';
 import { type CollectionChannel, sendCommand } from './collection-channel.ts';
-import { isCollectionRefusal } from './collection-errors.ts';
+import { forKey, isCollectionRefusal, refusalWithKey } from './collection-errors.ts';
 import type { FieldAtPath, IndexPath } from './define-collection.ts';
-import { own } from './plain-objects.ts';
+import { type Fieldset, isPlain, own } from './plain-objects.ts';
 
 /** The paths of a document's numbers. */
 export type NumberPath<Document> = unknown extends Document
@@ -56,28 +56,44 @@ export function incrementCommand(
   return { kind: 'increment', ...channel.address(key), field, by, initial, ...bounds };
 }
 
-/** Sends an increment. If the field is not stored, it starts from the value that a read returns. */
+/** Sends an increment. If the field is not stored, it calls `startReading`, and starts from the value that a read returns. */
 export async function sendIncrement(
   channel: CollectionChannel,
   command: IncrementField,
   call: () => WriteOptions,
+  startReading: () => void,
 ): Promise<number | undefined> {
+  const { cluster, defined } = channel;
+  const { key, field } = command;
   try {
-    return valueOf(await sendCommand<'incremented'>(channel.cluster, command, call()));
+    return valueOf(await sendCommand<'incremented'>(cluster, command, call()));
   } catch (error) {
     const isMissing =
       error instanceof StoreError && isCollectionRefusal(error.cause) && error.cause.reason === 'not-stored';
-    if (!isMissing || command.initial !== undefined) throw error;
+    if (!isMissing || command.initial !== undefined) throw refusalWithKey(error, key);
+    startReading();
     const { document } = await channel.read(
-      { kind: 'get', ...channel.address(command.key) },
+      { kind: 'get', ...channel.address(key) },
       pickOptions(call(), CALL_OPTIONS),
     );
     if (document === undefined) return undefined;
-    const read = command.field
-      .split('.')
-      .reduce<unknown>(own, channel.defined.shape.read(JSON.parse(document)));
-    return sendIncrement(channel, { ...command, initial: typeof read === 'number' ? read : 0 }, call);
+    const read = forKey(key, () => summandAt(defined.name, defined.shape.read(JSON.parse(document)), field));
+    const initial = typeof read === 'number' ? read : 0;
+    return sendIncrement(channel, { ...command, initial }, call, startReading);
   }
+}
+
+/**
+ * Returns the value to which an increment adds.
+ *
+ * @throws StoreError BAD_REQUEST if the path goes through a list, or another value that has no fields
+ */
+export function summandAt(collection: string, document: Fieldset, path: string): unknown {
+  return path.split('.').reduce<unknown>((parent, name) => {
+    if (parent === undefined || parent === null || isPlain(parent)) return own(parent, name);
+    const message = `${path} of this document of ${JSON.stringify(collection)} is inside ${Array.isArray(parent) ? 'a list' : 'a value that is not an object'}, so it cannot be incremented`;
+    throw new StoreError('BAD_REQUEST', message, { advice: 'Use `update` with a function.' });
+  }, document);
 }
 
 /** Returns the new value; undefined if the document does not exist. */

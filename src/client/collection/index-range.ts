@@ -4,22 +4,13 @@ import {
   INDEX_VALUES_BYTES_MAX,
   QUERY_RANGES_MAX,
 } from '../../core/machine/features/collection/collection-limits.ts';
-import type {
-  DocumentKey,
-  IndexDefinition,
-  IndexSpan,
-} from '../../core/machine/features/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import type { IndexDefinition, IndexSpan } from '../../core/machine/features/collection/collection-types.ts';
 import {
   encodeIndexed,
-  encodeKey,
   encodeTextPrefix,
   endOfIndex,
-  heldEntries,
   INDEX_END,
-  indexEntries,
   primaryIndex,
-  rangesOf,
 } from '../../core/machine/features/collection/index-keys.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { StoreError } from '../../lib/base/errors.ts';
@@ -27,7 +18,7 @@ import { isRecord } from '../../lib/base/is-object.ts';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import { INDEXABLE_ADVICE } from './collection-errors.ts';
 import type { DefinedCollection, IndexValue } from './define-collection.ts';
-import { isPlain, own } from './plain-objects.ts';
+import { copyOf, isPlain, own } from './plain-objects.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {
@@ -46,7 +37,26 @@ export interface AnyOf<Value> {
 
 /** Selects the documents that have any of these values, merged in the order of the index's following fields. */
 export function anyOf<const Values extends readonly IndexValue[]>(...values: Values): AnyOf<Values[number]> {
-  return { anyOf: values };
+  return { anyOf: values, [ANY_OF]: true } as AnyOf<Values[number]>;
+}
+
+/** Marks the results of `anyOf`, also those of another copy of this package. Parsed input cannot have a symbol. */
+const ANY_OF = Symbol.for('kvorum.anyOf');
+
+export function isAnyOf(value: unknown): value is AnyOf<IndexValue> {
+  return isRecord(value) && ANY_OF in value;
+}
+
+/** Returns a range that later changes of its values do not affect. */
+export function copyRange<Range extends AnyIndexRange>(range: Range): Range {
+  const copy = copyOf(range);
+  if (!Array.isArray(range.equal) || !isPlain(range)) return copy;
+  return {
+    ...copy,
+    equal: range.equal.map((value: unknown) =>
+      isAnyOf(value) ? anyOf(...copyOf(value.anyOf)) : copyOf(value),
+    ),
+  };
 }
 
 /** A part of an index: `equal` has the values of its first fields, and the bounds apply to the next field. */
@@ -184,17 +194,6 @@ export function checkWrittenRange(
     );
 }
 
-/** Returns a document's position in a span once for each range that has it; so none if it is outside. */
-export function positionsIn(span: IndexSpan, key: DocumentKey, json: JsonObject): readonly string[] {
-  const [encoded, ranges] = [encodeKey(key), rangesOf(span)];
-  const entries = span.index.name === '' ? [{ values: '' }] : heldEntries(indexEntries(span.index, json));
-  return entries.flatMap(({ values }) => {
-    const entry = values + encoded;
-    const range = ranges.find(({ from, to }) => entry >= from && entry < to);
-    return range === undefined ? [] : entry.slice(range.skipped);
-  });
-}
-
 /** Encodes and checks the values of one query. */
 class QueryValues {
   readonly index: IndexDefinition;
@@ -261,7 +260,9 @@ class QueryValues {
     const field = this.index.on[at] ?? '';
     const encoded = encodeIndexed(JSON.parse(toTypedJson(value) || '{}'), this.index);
     if (encoded === undefined) {
-      const advice = Array.isArray(value) ? 'Select several values with anyOf(...values).' : INDEXABLE_ADVICE;
+      const advice = Array.isArray(own(value, 'anyOf') ?? value)
+        ? 'Select several values with anyOf(...values).'
+        : INDEXABLE_ADVICE;
       throw this.invalid(`has an invalid value of ${field}`, advice);
     }
     if (encoded.length > INDEX_VALUES_BYTES_MAX)
@@ -274,8 +275,7 @@ class QueryValues {
 }
 
 function alternativesOf(value: unknown): readonly unknown[] {
-  const values = own(value, 'anyOf');
-  return Array.isArray(values) ? values : [value];
+  return isAnyOf(value) ? value.anyOf : [value];
 }
 
 function indexOf(collection: DefinedCollection, name: string): IndexDefinition {

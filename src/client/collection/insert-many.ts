@@ -1,12 +1,12 @@
 /** `insertMany`: transactions of many inserts. If one is refused, its documents are written one by one. */
 
+import { types } from 'node:util';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import type { WriteOptions } from '../options.ts';
 import { Txn } from '../txn/txn.ts';
-import { withCount } from './bulk-writes.ts';
 import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
-import { isCollectionRefusal } from './collection-errors.ts';
+import { isCollectionRefusal, withProgress } from './collection-errors.ts';
 import type { UpsertOptions } from './transaction-collection.ts';
 
 /** What `insertMany` did with one document. */
@@ -15,8 +15,8 @@ export type InsertResult<Document> =
   /** It is invalid, a duplicate, or over the quota. */
   | { readonly kind: 'refused'; readonly error: StoreError; readonly document?: undefined };
 
-/** A transaction has at most this many documents, and ends once their text is this long. */
-const BATCH = { documents: 500, characters: 256 * 1024 } as const;
+/** A transaction has at most this many documents, and ends once they have this many bytes. */
+const BATCH = { documents: 500, bytes: 256 * 1024 } as const;
 
 /** A write, and the place of its result. */
 type PlacedWrite = readonly [at: number, write: PreparedWrite];
@@ -25,45 +25,46 @@ type PlacedWrite = readonly [at: number, write: PreparedWrite];
 export async function insertMany(
   channel: CollectionChannel,
   given: Iterable<unknown>,
-  { replace, ttlMs }: UpsertOptions,
+  options: UpsertOptions,
   call: () => WriteOptions,
 ): Promise<InsertResult<unknown>[]> {
-  if (!isObject(given) || !(Symbol.iterator in given))
-    throw new StoreError('BAD_REQUEST', 'insertMany() needs a list of documents');
   const results: InsertResult<unknown>[] = [];
-  const batches = batchesOf(given, results, (input) =>
-    channel.prepare(replace === true ? 'replace' : 'insert', input, ttlMs),
-  );
   try {
-    // One batch at a time, so that the first of two duplicates wins.
-    for (const batch of batches) await commit(channel, batch, results, call);
+    const batches = prepareMany(channel, given, options, results);
+    // The caller may change a list or its documents after the call. A generator makes its documents as they are needed.
+    for (const batch of types.isGeneratorObject(given) ? batches : [...batches])
+      // One batch at a time, so that the first of two duplicates wins.
+      await commit(channel, batch, results, call);
     return results;
   } catch (error) {
-    throw withCount(error, results.filter(({ kind }) => kind !== 'refused').length);
+    throw withProgress(error, { count: results.filter(({ kind }) => kind !== 'refused').length });
   }
 }
 
-/** Validates the documents, and adds the results of invalid ones. */
-function* batchesOf(
+/** Validates the documents, and adds the results of invalid ones. Yields the others in batches. */
+export function* prepareMany(
+  channel: CollectionChannel,
   documents: Iterable<unknown>,
+  { replace, ttlMs }: UpsertOptions,
   results: InsertResult<unknown>[],
-  prepare: (input: unknown) => PreparedWrite,
 ): Generator<readonly PlacedWrite[], void, undefined> {
+  if (!isObject(documents) || !(Symbol.iterator in documents))
+    throw new StoreError('BAD_REQUEST', 'insertMany() needs a list of documents');
   let batch: PlacedWrite[] = [];
-  let [at, characters] = [0, 0];
+  let [at, bytes] = [0, 0];
   for (const input of documents) {
     try {
-      const prepared = prepare(input);
+      const prepared = channel.prepare(replace === true ? 'replace' : 'insert', input, ttlMs);
       batch.push([at, prepared]);
-      characters += prepared.write.document.length;
+      bytes += Buffer.byteLength(prepared.write.document);
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       results[at] = { kind: 'refused', error };
     }
     at++;
-    if (batch.length < BATCH.documents && characters < BATCH.characters) continue;
+    if (batch.length < BATCH.documents && bytes < BATCH.bytes) continue;
     yield batch;
-    [batch, characters] = [[], 0];
+    [batch, bytes] = [[], 0];
   }
   if (batch.length > 0) yield batch;
 }
@@ -78,14 +79,16 @@ async function commit(
     results[at] = { kind: created ? 'inserted' : 'replaced', document };
   };
   const operations = batch.map((placed) =>
-    channel.operation(placed[1].write, (result) => note(placed, result.kind === 'written' && result.created)),
+    channel.operation(placed[1].key, placed[1].write, (result) =>
+      note(placed, result.kind === 'written' && result.created),
+    ),
   );
   const { kind } = await new Txn(channel.cluster, [], operations, []).commit(call());
   if (kind !== 'refused') return;
   const settled = await Promise.allSettled(
     batch.map(async (placed) => {
       try {
-        note(placed, (await channel.write(placed[1].write, call)).created);
+        note(placed, (await channel.write(placed[1], call)).created);
       } catch (error) {
         if (!(error instanceof StoreError && isCollectionRefusal(error.cause))) throw error;
         results[placed[0]] = { kind: 'refused', error };

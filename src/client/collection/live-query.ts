@@ -13,7 +13,7 @@ export interface LiveQueryOptions<Document = never> extends FilterOptions<Docume
   readonly reverse?: boolean | undefined;
   /** Keeps only the first documents in the result, up to 1,000. If one leaves, the next one enters. */
   readonly limit?: number | undefined;
-  /** Omits the initial result, and starts with the changes after this revision. It excludes `limit` and `filter`. */
+  /** Omits the initial result, and starts with the changes after this revision. It excludes `limit` and `filter`, and needs an index that was ready then. */
   readonly afterRevision?: number | undefined;
   /** Signal that ends the live query with ABORTED. */
   readonly signal?: AbortSignal | undefined;

@@ -2,13 +2,16 @@ import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/colle
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type { DocumentChange, DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
 import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
-import { type IndexKeyRange, rangesOf } from '../../core/machine/features/collection/index-keys.ts';
+import {
+  type IndexKeyRange,
+  positionsIn,
+  rangesOf,
+} from '../../core/machine/features/collection/index-keys.ts';
 import type { StoreEvent } from '../../core/machine/framework/command.ts';
 import { byteOrder } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { CallOptions } from '../options.ts';
 import type { CollectionChannel } from './collection-channel.ts';
-import { positionsIn } from './index-range.ts';
 import { type FilterOptions, pageAfter, type PageSpan, selector } from './pager.ts';
 import type { Fieldset } from './plain-objects.ts';
 
@@ -90,10 +93,20 @@ export class LiveSource {
     }
   }
 
-  /** Returns an empty snapshot, once it is known that the index is ready. The events of any other index are incomplete. */
+  /**
+   * Returns an empty snapshot, once it is known that the index was ready at this revision. The events of any other index
+   * are incomplete.
+   *
+   * @throws StoreError REVISION_COMPACTED
+   */
   async resume(revision: number): Promise<LiveSnapshot> {
     const { reverse: _, ...span } = this.#span;
-    await this.#channel.read({ kind: 'count', ...span }, this.#call);
+    const { revision: now } = await this.#channel.read({ kind: 'count', ...span }, this.#call);
+    if (span.index.name !== '' && revision < now && (await this.#wasBuiltBetween(revision, now))) {
+      const message = `the index ${span.index.name} of ${JSON.stringify(span.collection)} was not ready yet at revision ${revision}, so it lacks changes since then`;
+      const advice = 'Start the live query again without afterRevision.';
+      throw new StoreError('REVISION_COMPACTED', message, { advice, indexName: span.index.name });
+    }
     return { rows: [], last: undefined, revision };
   }
 
@@ -138,6 +151,22 @@ export class LiveSource {
       if (revision >= until) return revision;
     }
     return until;
+  }
+
+  /** An index that is created with its collection has no event of its own, and has seen every write. */
+  async #wasBuiltBetween(after: number, until: number): Promise<boolean> {
+    const { collection, index } = this.#span;
+    const target = { machine: COLLECTIONS, key: `${collection}/`, prefix: false, progress: true };
+    const options = { fromRevision: after + 1, signal: this.#call.signal };
+    await using watch = this.#channel.cluster.watch(target, options, sameEvent);
+    for (;;) {
+      const taken = await watch.take();
+      if (taken === undefined) throw new StoreError('CLOSED', 'the client was closed');
+      const isBuilt = ({ kind, value, revision }: StoreEvent): boolean =>
+        kind === 'define' && value === index.name && revision <= until;
+      if (taken.events.some(isBuilt)) return true;
+      if (taken.revision >= until) return false;
+    }
   }
 
   #writeOf({ kind, value }: StoreEvent): LiveRevision['writes'][number] {

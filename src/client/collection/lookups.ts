@@ -9,8 +9,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import type { CollectionChannel } from './collection-channel.ts';
 import type { DefinedCollection, IndexValue } from './define-collection.ts';
-import { spanOf } from './index-range.ts';
-import { own } from './plain-objects.ts';
+import { isAnyOf, spanOf } from './index-range.ts';
 
 /** The values of all fields of a unique index. The one value of an index on one field needs no list. */
 export type UniqueValues<Values> = Values extends readonly [infer Only]
@@ -45,8 +44,7 @@ export function uniqueQuery(
 ): { readonly equal: readonly IndexValue[]; readonly limit: number } {
   const equal = (Array.isArray(given) ? given : [given]) as readonly IndexValue[];
   const { unique, on } = spanOf(defined, name, { equal }).index;
-  const isExact =
-    equal.length === on.length && equal.every((value) => value !== null && own(value, 'anyOf') === undefined);
+  const isExact = equal.length === on.length && equal.every((value) => value !== null && !isAnyOf(value));
   if (unique && isExact) return { equal, limit: 1 };
   const problem = unique
     ? `needs one value for each of ${on.join(', ')}, and none may be null`

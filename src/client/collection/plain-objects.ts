@@ -1,6 +1,6 @@
 /** Functions on documents as applications see them, with dates and bytes as objects. */
 
-import { types } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { DOCUMENT_DEPTH_MAX } from '../../core/machine/features/collection/collection-limits.ts';
 import { byteOrder } from '../../lib/base/binary-string.ts';
 import { isObject } from '../../lib/base/is-object.ts';
@@ -8,6 +8,9 @@ import { toTypedJson } from '../../lib/codec/typed-json.ts';
 
 /** A document, or an object in one. */
 export type Fieldset = Readonly<Record<string, unknown>>;
+
+/** The names and list positions that lead to a value. */
+export type Place = readonly (string | number)[];
 
 /** Whether a value is an object literal, of this realm or another. */
 export function isPlain(value: unknown): value is Fieldset {
@@ -19,6 +22,64 @@ export function isPlain(value: unknown): value is Fieldset {
 /** Returns a field or a list item, but nothing inherited, such as `constructor`. */
 export function own(object: unknown, name: string | number): unknown {
   return isObject(object) && Object.hasOwn(object, name) ? object[name] : undefined;
+}
+
+export function valueIn(document: unknown, place: Place): unknown {
+  return place.reduce<unknown>(own, document);
+}
+
+/** Returns a copy with other values. `undefined` removes a field. */
+export function withValues(document: unknown, values: readonly (readonly [Place, unknown])[]): unknown {
+  const copy = copyOf(document);
+  for (const [place, value] of values)
+    defineAt(copy, place, value === undefined ? undefined : { value, writable: true });
+  return copy;
+}
+
+/** Defines or removes a property, if its parent exists. */
+export function defineAt(document: unknown, place: Place, property: PropertyDescriptor | undefined): void {
+  const [parent, name = ''] = [valueIn(document, place.slice(0, -1)), place.at(-1)];
+  if (!isObject(parent)) return;
+  if (property === undefined) Reflect.deleteProperty(parent, name);
+  else Object.defineProperty(parent, name, { ...property, enumerable: true, configurable: true });
+}
+
+/** Returns the part of a path such as `lines.sku` that is a list or a set with more path after it; undefined if none is. */
+export function listOnPath(document: unknown, path: string): string | undefined {
+  const names = path.split('.');
+  const at = names.findIndex((_, length) => {
+    const value = valueIn(document, names.slice(0, length));
+    return Array.isArray(value) || types.isSet(value);
+  });
+  return at === -1 ? undefined : names.slice(0, at).join('.');
+}
+
+/** Returns the first place at which two values differ, apart from fields that only one of them has. */
+export function firstChange(before: unknown, after: unknown): Place | undefined {
+  if (before === after || before === undefined || after === undefined) return undefined;
+  const areLists = Array.isArray(before) && Array.isArray(after) && before.length === after.length;
+  if (!areLists && !(isPlain(before) && isPlain(after)))
+    return isDeepStrictEqual(before, after) ? undefined : [];
+  for (const name of Object.keys(before as object)) {
+    const place = firstChange(own(before, name), own(after, name));
+    if (place !== undefined) return [name, ...place];
+  }
+  return undefined;
+}
+
+/** Returns the patch that turns one document into another, with the fields of `named` even if they are equal. */
+export function patchBetween(before: Fieldset, after: Fieldset, named: unknown): Fieldset {
+  const fields = Object.keys({ ...before, ...after }).flatMap((name) => {
+    const [old, value, given] = [own(before, name), own(after, name), own(named, name)];
+    if (isPlain(old) && isPlain(value)) return [[name, patchBetween(old, value, given)]];
+    return given !== undefined || textOf(old) !== textOf(value) ? [[name, value]] : [];
+  });
+  return Object.fromEntries(fields) as Fieldset;
+}
+
+/** Returns a value as the cluster and shapes see it: as typed JSON that is parsed. */
+export function toJson(value: unknown): unknown {
+  return value === undefined || typeof value === 'string' ? value : JSON.parse(toTypedJson(value));
 }
 
 /** Returns the paths of the fields that are explicitly undefined. */

@@ -10,8 +10,12 @@ import type {
   DocumentsComparison,
   IndexSpan,
 } from '../../core/machine/features/collection/collection-types.ts';
-import { incremented, type JsonObject } from '../../core/machine/features/collection/document-json.ts';
-import { encodeKey, primaryIndex } from '../../core/machine/features/collection/index-keys.ts';
+import {
+  incremented,
+  type JsonObject,
+  valueAt,
+} from '../../core/machine/features/collection/document-json.ts';
+import { encodeKey, positionsIn, primaryIndex } from '../../core/machine/features/collection/index-keys.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
@@ -19,23 +23,26 @@ import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { CallOptions } from '../options.ts';
 import { mayHaveBytes } from '../stored-values.ts';
 import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
-import { collectionError } from './collection-errors.ts';
+import { collectionError, forKey, withKey } from './collection-errors.ts';
 import type { CollectionTypes } from './define-collection.ts';
+import { ttlOf } from './document-shape.ts';
 import {
   checkIncrementArguments,
   type DocumentIncrementOptions,
   INCREMENT_OPTIONS,
   type NumberPath,
+  summandAt,
 } from './increment.ts';
 import {
+  copyRange,
   countedSpan,
   type IndexRange,
-  positionsIn,
   RANGE_OPTIONS,
   untyped,
   untypedWritten,
   writtenSpan,
 } from './index-range.ts';
+import { type InsertResult, prepareMany } from './insert-many.ts';
 import { getManyQuery, uniqueQuery, type UniqueValues } from './lookups.ts';
 import {
   type DocumentPage,
@@ -49,7 +56,7 @@ import {
   type ReadPage,
   scanPages,
 } from './pager.ts';
-import { copyOf, type Fieldset, nested, own, patched } from './plain-objects.ts';
+import { copyOf, type Fieldset, nested, patchBetween, patched, valueIn } from './plain-objects.ts';
 
 /** Options of a write. */
 export interface DocumentOptions {
@@ -84,12 +91,15 @@ export interface TransactionHost {
   options(): CallOptions;
   compare(comparison: DocumentsComparison): void;
   /** @param onResult - gets the operation's result after the commit */
-  add(operation: object, onResult?: (result: unknown) => void): void;
+  add(operation: object, key: DocumentKey, onResult?: (result: unknown) => void): void;
   /** Whether `Transaction.do` has added an increment of this document, which reads do not see. */
   isIncremented(key: DocumentKey): boolean;
   /** Delays the commit until a write is complete. If it fails and the callback does not catch that, nothing is committed. */
   include<Result>(write: Promise<Result>): Promise<Result>;
 }
+
+/** A write of a whole document. If it has `merge`, that command makes the same change, but keeps concurrent increments. */
+type Replacement = PreparedWrite & { readonly merge?: PreparedWrite['write'] };
 
 /** A collection within `Client.transact`. Its methods are those of `Collection`, and its reads see its writes. */
 export class TransactionCollection<Types extends CollectionTypes = CollectionTypes> {
@@ -102,6 +112,8 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   /** Revision at which each page was first read. */
   readonly #compared = new Map<string, number>();
   #hasDefinition = false;
+  /** Set if the transaction ignores increments. */
+  #besideIncrements: { readonly span: IndexSpan | undefined } | undefined;
 
   /** @internal */
   constructor(channel: CollectionChannel, host: TransactionHost) {
@@ -111,8 +123,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
 
   async get(key: Types['key']): Promise<Types['document'] | undefined> {
     await this.#load(key);
-    const text = this.#textOf(key);
-    return text === undefined ? undefined : this.#channel.defined.shape.read(JSON.parse(text));
+    return this.#documentOf(key);
   }
 
   async getMany(keys: Iterable<Types['key']>): Promise<(Types['document'] | undefined)[]> {
@@ -140,8 +151,19 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return this.#host.include(this.#insert(document, options));
   }
 
+  /**
+   * Adds documents, and returns a result for each. An invalid one, or one whose key exists, is refused without stopping the
+   * others. A duplicate in a unique index makes `transact` fail with DUPLICATE.
+   */
+  insertMany(
+    documents: Iterable<Types['input']>,
+    options: UpsertOptions = {},
+  ): Promise<InsertResult<Types['document']>[]> {
+    return this.#host.include(this.#insertMany(documents, { ...options }));
+  }
+
   upsert(document: Types['input'], options: UpsertOptions = {}): Promise<{ readonly created: boolean }> {
-    return this.#host.include(this.#upsert(document, options));
+    return this.#host.include(this.#upsert(copyOf(document), { ...options }));
   }
 
   update(
@@ -149,7 +171,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     change: DocumentUpdate<Types>,
     options: DocumentOptions = {},
   ): Promise<Types['document'] | undefined> {
-    return this.#host.include(this.#update(key, copyOf(change), options));
+    return this.#host.include(this.#update(key, copyOf(change), { ...options }));
   }
 
   delete(key: Types['key']): Promise<boolean> {
@@ -163,7 +185,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     by: number = 1,
     options: DocumentIncrementOptions = {},
   ): Promise<number | undefined> {
-    return this.#host.include(this.#increment(key, field, by, options));
+    return this.#host.include(this.#increment(key, field, by, { ...options }));
   }
 
   /** Deletes all documents of a query, atomically with the transaction. Returns their number. */
@@ -171,20 +193,17 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     index: Index,
     range?: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']>,
   ): Promise<number> {
-    return this.#host.include(this.#writeMany(index, untypedWritten(range), {}, (key) => this.#delete(key)));
+    return this.#host.include(this.#deleteMany(index, untypedWritten(range)));
   }
 
-  /** Changes all documents of a query, each once, atomically with the transaction. Returns their number. */
+  /** Changes all documents of a query, each once, atomically with the transaction. If it fails, it changes none. Returns their number. */
   updateMany<Index extends keyof Types['indexes'] & string>(
     index: Index,
     range: IndexRange<Types['indexes'][Index]> & FilterOptions<Types['document']>,
     change: DocumentUpdate<Types>,
     options: DocumentOptions = {},
   ): Promise<number> {
-    const given = copyOf(change);
-    return this.#host.include(
-      this.#writeMany(index, untypedWritten(range), options, (key) => this.#update(key, given, options)),
-    );
+    return this.#host.include(this.#updateMany(index, untypedWritten(range), copyOf(change), { ...options }));
   }
 
   /** Reads a page. The transaction is retried if that page changes, but not for changes after it. */
@@ -230,7 +249,33 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     const { name: collection, key: keyField } = this.#channel.defined;
     const from = encodeKey(key);
     const span = { collection, index: primaryIndex(keyField), from, to: `${from}\0` };
-    this.#host.compare({ target: 'documents', ...span, count: Number(text !== undefined), revision });
+    const beside = this.#besideIncrements && { ...this.#besideIncrements.span, member: key };
+    this.#host.compare({
+      target: 'documents',
+      ...span,
+      ...beside,
+      count: Number(text !== undefined),
+      revision,
+    });
+  }
+
+  /**
+   * Lets increments of the documents that it reads by key cause no conflict, as long as those stay in the span. Its updates
+   * then write only the fields that they name or change.
+   *
+   * @internal
+   */
+  ignoreIncrements(span: IndexSpan | undefined): void {
+    this.#besideIncrements = { span };
+  }
+
+  /**
+   * Returns a document that the transaction has read or written; undefined if it does not exist.
+   *
+   * @internal
+   */
+  textOf(key: DocumentKey): string | undefined {
+    return (this.#written.has(key) ? this.#written : this.#read).get(key);
   }
 
   async #query(index: string | undefined, range: unknown): Promise<DocumentPage<Fieldset>> {
@@ -258,28 +303,39 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return { documents: positioned(defined, { ...covered, reverse }, seen), last, revision };
   }
 
-  /** Reads all documents before it writes one, so that none is found again at its new position. */
-  async #writeMany(
+  async #deleteMany(index: string, range: QueryOptions): Promise<number> {
+    const keys = await this.#keysIn(index, range);
+    return keys.filter((key) => this.#remove(key)).length;
+  }
+
+  async #updateMany(
     index: string,
     range: QueryOptions,
+    change: DocumentUpdate<Types>,
     options: DocumentOptions,
-    write: (key: DocumentKey) => Promise<unknown>,
   ): Promise<number> {
+    refuseUnknownOptions(options, { call: 'updateMany()', known: { ttlMs: true } });
+    const keys = await this.#keysIn(index, range);
+    const writes = keys.flatMap((key) => this.#prepareUpdate(key, change, options) ?? []);
+    for (const write of writes) this.#write(write);
+    return writes.length;
+  }
+
+  /** Reads all documents of a bulk write before it writes one, so that none is found again at its new position. */
+  async #keysIn(index: string, range: QueryOptions): Promise<readonly DocumentKey[]> {
     const { defined } = this.#channel;
     refuseUnknownOptions<object>(range, {
       call: 'the query of a write',
       known: { ...RANGE_OPTIONS, filter: true },
     });
-    refuseUnknownOptions(options, { call: 'updateMany()', known: { ttlMs: true } });
     writtenSpan(defined, index, range);
     const keys = new Set<DocumentKey>();
-    for await (const document of scanPages(range, (page) => this.#query(index, page))) {
+    for await (const document of scanPages(copyRange(range), (page) => this.#query(index, page))) {
       keys.add(document[defined.key] as DocumentKey);
       if (keys.size > TXN_COLLECTION_WORK_MAX)
         throw collectionError({ kind: 'refused', collection: defined.name, reason: 'too-much-work' });
     }
-    for (const key of keys) await write(key);
-    return keys.size;
+    return [...keys];
   }
 
   /** Adds the comparison for a page, unless an earlier read of the same page implies it. */
@@ -296,17 +352,44 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return this.#write(this.#channel.prepare('insert', document, options.ttlMs));
   }
 
+  async #insertMany(
+    documents: Iterable<unknown>,
+    options: UpsertOptions,
+  ): Promise<InsertResult<Types['document']>[]> {
+    refuseUnknownOptions(options, { call: 'insertMany()', known: { ttlMs: true, replace: true } });
+    ttlOf(options.ttlMs);
+    const { name: collection, key: keyField } = this.#channel.defined;
+    const results: InsertResult<Types['document']>[] = [];
+    const batches = [...prepareMany(this.#channel, documents, options, results)];
+    for (const batch of batches) await Promise.all(batch.map(([, { key }]) => this.#load(key)));
+    for (const [at, prepared] of batches.flat()) {
+      const exists = this.textOf(prepared.key) !== undefined;
+      if (exists && options.replace !== true) {
+        const duplicate = collectionError({
+          kind: 'refused',
+          collection,
+          reason: 'duplicate',
+          on: [keyField],
+        });
+        results[at] = { kind: 'refused', error: withKey(duplicate, prepared.key) as StoreError };
+      } else results[at] = { kind: exists ? 'replaced' : 'inserted', document: this.#write(prepared) };
+    }
+    return results;
+  }
+
   async #upsert(document: Types['input'], options: UpsertOptions): Promise<{ readonly created: boolean }> {
     refuseUnknownOptions(options, { call: 'upsert()', known: { ttlMs: true, replace: true } });
-    const { shape, key: keyField, ttlMs } = this.#channel.defined;
-    const merge = options.replace === true ? undefined : shape.upsert(copyOf(document));
-    const checked = merge?.checked ?? shape.created(document);
-    const { key } = this.#channel.address(checked[keyField]);
+    const channel = this.#channel;
+    const { shape, key: keyField, ttlMs } = channel.defined;
+    const merge =
+      options.replace === true ? undefined : channel.forInput(document, () => shape.upsert(document));
+    const checked = merge?.checked ?? channel.forInput(document, () => shape.created(document));
+    const { key } = channel.address(checked[keyField]);
     await this.#load(key);
-    const text = this.#textOf(key);
-    const merged = merge?.over(text === undefined ? undefined : shape.read(JSON.parse(text))) ?? checked;
-    this.#replace(key, merged, options.ttlMs ?? ttlMs);
-    return { created: text === undefined };
+    const stored = this.#documentOf(key);
+    const merged = forKey(key, () => merge?.over(stored) ?? checked);
+    this.#write(this.#prepareReplacement(key, merged, { named: document, ttlMs: options.ttlMs ?? ttlMs }));
+    return { created: stored === undefined };
   }
 
   async #update(
@@ -316,20 +399,8 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   ): Promise<Types['document'] | undefined> {
     refuseUnknownOptions(options, { call: 'update()', known: { ttlMs: true } });
     await this.#load(key);
-    const text = this.#textOf(key);
-    if (text === undefined) return undefined;
-    const { shape, name } = this.#channel.defined;
-    const stored = shape.read(JSON.parse(text));
-    const patch: unknown = typeof change === 'function' ? undefined : change;
-    // The function may change its argument, and the dates and bytes in it.
-    const result =
-      typeof change === 'function' ? (change as (document: unknown) => unknown)(copyOf(stored)) : patch;
-    if (!isRecord(result) || result instanceof Promise) {
-      const problem = 'needs a patch, or a synchronous function that returns the document';
-      throw new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
-    }
-    const changed = patch === undefined ? result : patched(stored, { ...result });
-    return this.#replace(key, shape.updated(stored, changed, patch), options.ttlMs);
+    const prepared = this.#prepareUpdate(key, change, options);
+    return prepared && this.#write(prepared);
   }
 
   async #increment(
@@ -340,25 +411,31 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   ): Promise<number | undefined> {
     refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
     checkIncrementArguments(field, by);
-    const path = field.split('.');
-    const change = (document: unknown): unknown => {
-      const stored = path.reduce<unknown>(own, document);
-      const value = incremented(stored === undefined ? (options.initial ?? 0) : stored, {
-        ...options,
-        field,
-        by,
-      });
-      if (typeof value === 'number') return patched(document, nested(path, value));
-      throw collectionError({ kind: 'refused', collection: this.#channel.defined.name, ...value });
-    };
-    const updated = await this.#update(key, change, {});
-    return path.reduce<unknown>(own, updated) as number | undefined;
+    await this.#load(key);
+    const stored = this.#documentOf(key);
+    if (stored === undefined) return undefined;
+    const { name: collection, shape } = this.#channel.defined;
+    const place = field.split('.');
+    const updated = forKey(key, () => {
+      const read = summandAt(collection, stored, field);
+      // As on the nodes, `initial` takes precedence over the schema's default.
+      const isStored = valueAt(JSON.parse(this.textOf(key) ?? '{}') as JsonObject, field) !== undefined;
+      const old = isStored ? read : (options.initial ?? (typeof read === 'number' ? read : 0));
+      const sum = incremented(old, { ...options, field, by });
+      if (typeof sum !== 'number') throw collectionError({ kind: 'refused', collection, ...sum });
+      return shape.updated(stored, patched(copyOf(stored), nested(place, sum)), undefined, field);
+    });
+    return valueIn(this.#write(this.#prepareReplacement(key, updated, {})), place) as number | undefined;
   }
 
   async #delete(key: Types['key']): Promise<boolean> {
     await this.#load(key);
-    if (this.#textOf(key) === undefined) return false;
-    this.#add({ kind: 'delete', ...this.#channel.address(key) });
+    return this.#remove(key);
+  }
+
+  #remove(key: DocumentKey): boolean {
+    if (this.textOf(key) === undefined) return false;
+    this.#add(key, { kind: 'delete', ...this.#channel.address(key) });
     this.#written.set(key, undefined);
     return true;
   }
@@ -374,31 +451,66 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     this.noteRead(key, document, revision);
   }
 
-  #textOf(key: DocumentKey): string | undefined {
-    return (this.#written.has(key) ? this.#written : this.#read).get(key);
+  #documentOf(key: DocumentKey): Fieldset | undefined {
+    const text = this.textOf(key);
+    return text === undefined ? undefined : this.#channel.defined.shape.read(JSON.parse(text));
   }
 
-  #replace(key: DocumentKey, document: Fieldset, ttlMs: number | undefined): Fieldset {
+  /** Returns the write that changes a document that was read; undefined if it does not exist. */
+  #prepareUpdate(
+    key: DocumentKey,
+    change: DocumentUpdate<Types>,
+    { ttlMs }: DocumentOptions,
+  ): Replacement | undefined {
+    const stored = this.#documentOf(key);
+    if (stored === undefined) return undefined;
+    const { shape, name } = this.#channel.defined;
+    const patch: unknown = typeof change === 'function' ? undefined : change;
+    const updated = forKey(key, () => {
+      // The function may change its argument, and the dates and bytes in it.
+      const result =
+        typeof change === 'function' ? (change as (document: unknown) => unknown)(copyOf(stored)) : patch;
+      if (!isRecord(result) || result instanceof Promise) {
+        const problem = 'needs a patch, or a synchronous function that returns the document';
+        throw new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
+      }
+      return shape.updated(stored, patch === undefined ? result : patched(stored, { ...result }), patch);
+    });
+    return this.#prepareReplacement(key, updated, { named: patch, ttlMs });
+  }
+
+  /** @param options - `named`: the fields that the caller has set */
+  #prepareReplacement(
+    key: DocumentKey,
+    document: Fieldset,
+    { named, ttlMs }: DocumentOptions & { readonly named?: unknown },
+  ): Replacement {
     const { key: keyField, name } = this.#channel.defined;
-    if (document[keyField] !== key)
-      throw new StoreError(
-        'BAD_REQUEST',
-        `an update of ${JSON.stringify(name)} cannot change the key ${keyField}`,
+    const invalid = (problem: string, advice?: string): unknown =>
+      withKey(
+        new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`, { advice }),
+        key,
       );
-    if (this.#host.isIncremented(key)) {
-      const message = `an update of ${JSON.stringify(name)} would overwrite an earlier op.increment of its document`;
-      throw new StoreError('BAD_REQUEST', message, {
-        advice: 'Await the update first, and then add the increment.',
-      });
-    }
-    return this.#write(this.#channel.prepareChecked('replace', document, ttlMs));
+    if (document[keyField] !== key) throw invalid(`cannot change the key ${keyField}`);
+    if (this.#host.isIncremented(key))
+      throw invalid(
+        'would overwrite an earlier op.increment of its document',
+        'Await the update first, and then add the increment.',
+      );
+    const whole = this.#channel.prepareChecked('replace', document, ttlMs);
+    const before = this.#besideIncrements && this.textOf(key);
+    if (before === undefined) return whole;
+    const [old, changed] = [before, whole.write.document].map(fromTypedJson) as [Fieldset, Fieldset];
+    const patch = { ...patchBetween(old, changed, named), [keyField]: key };
+    return { ...whole, merge: this.#channel.prepareChecked('merge', patch, ttlMs).write };
   }
 
-  #write({ key, write }: PreparedWrite): Fieldset {
+  #write({ key, write, merge }: Replacement): Fieldset {
     const { definition, defined } = this.#channel;
-    if (this.#hasDefinition) this.#add(write);
+    const command = merge ?? write;
+    if (this.#hasDefinition) this.#add(key, command);
     else
-      this.#add({ ...write, definition }, (result) =>
+      this.#add(key, { ...command, definition }, (result) =>
         this.#channel.reportFailedIndexes(result as CollectionResult),
       );
     this.#hasDefinition = true;
@@ -407,8 +519,8 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     return mayHaveBytes(text) ? defined.shape.read(JSON.parse(text)) : (fromTypedJson(text) as Fieldset);
   }
 
-  #add(body: CollectionCommand, onResult?: (result: unknown) => void): void {
-    this.#host.add({ kind: 'command', machine: COLLECTIONS, body }, onResult);
+  #add(key: DocumentKey, body: CollectionCommand, onResult?: (result: unknown) => void): void {
+    this.#host.add({ kind: 'command', machine: COLLECTIONS, body }, key, onResult);
   }
 
   /** Counts the entries that these documents have in a span. */

@@ -8,19 +8,25 @@ import type { CallOptions } from '../options.ts';
 
 /** A write of one document. */
 export interface OrderedWrite<Result> {
-  /** Whether it reads the document first. Otherwise it is one command, and the channel keeps those in order. */
+  /** Whether it reads the document first. Otherwise it starts with one command, and the channel keeps those in order. */
   readonly reads: boolean;
+  /** An increment starts beside other increments. If it `mayRead` after its first command, all other writes wait for it. */
+  readonly increment?: { readonly mayRead: boolean } | undefined;
   /** Returns the signal and the time that is left. */
   readonly options: () => CallOptions;
-  readonly run: () => Promise<Result>;
+  /** Calls `startReading` before such a read, after which increments wait too. */
+  readonly run: (startReading: () => void) => Promise<Result>;
 }
+
+export type WriteKind = Pick<OrderedWrite<unknown>, 'reads' | 'increment'>;
 
 /** The unfinished writes of one document. */
 interface DocumentQueue {
   /** Number of writes in progress. One that reads runs alone. */
   running: number;
-  isReading: boolean;
-  readonly waiting: Set<{ readonly reads: boolean; readonly start: () => void }>;
+  /** The writes that may start beside those. */
+  admits: 'commands' | 'increments' | 'none';
+  readonly waiting: Set<WriteKind & { readonly start: () => void }>;
 }
 
 const ORDERS = new WeakMap<ClusterChannel, WriteOrder>();
@@ -42,7 +48,11 @@ export class WriteOrder {
    * @throws StoreError TIMEOUT or ABORTED while it waits
    */
   add<Result>(document: string, write: OrderedWrite<Result>): Promise<Result> {
-    const queue = this.#queues.get(document) ?? { running: 0, isReading: false, waiting: new Set() };
+    const queue: DocumentQueue = this.#queues.get(document) ?? {
+      running: 0,
+      admits: 'commands',
+      waiting: new Set(),
+    };
     this.#queues.set(document, queue);
     if (queue.waiting.size === 0 && mayStart(queue, write)) return this.#run(document, queue, write);
     return new Promise((resolve, reject) => {
@@ -64,7 +74,7 @@ export class WriteOrder {
         reject(error);
         this.#advance(document, queue);
       };
-      const waiter = { reads: write.reads, start };
+      const waiter = { reads: write.reads, increment: write.increment, start };
       const timer =
         timeoutMs > TIMER_MS_MAX ? undefined : setTimeout(() => fail(interrupted('TIMEOUT')), timeoutMs);
       const unlisten = signal && onAbort(signal, () => fail(interrupted('ABORTED', signal.reason)));
@@ -73,10 +83,10 @@ export class WriteOrder {
   }
 
   async #run<Result>(document: string, queue: DocumentQueue, write: OrderedWrite<Result>): Promise<Result> {
-    queue.running++;
-    queue.isReading = write.reads;
+    if (queue.running++ === 0) queue.admits = write.reads ? 'none' : 'commands';
+    if (write.increment?.mayRead === true) queue.admits = 'increments';
     try {
-      return await write.run();
+      return await write.run(() => void (queue.admits = 'none'));
     } finally {
       queue.running--;
       this.#advance(document, queue);
@@ -92,8 +102,10 @@ export class WriteOrder {
   }
 }
 
-function mayStart({ running, isReading }: DocumentQueue, { reads }: { readonly reads: boolean }): boolean {
-  return running === 0 || (!isReading && !reads);
+function mayStart({ running, admits }: DocumentQueue, { reads, increment }: WriteKind): boolean {
+  return (
+    running === 0 || (admits === 'commands' ? !reads : admits === 'increments' && increment !== undefined)
+  );
 }
 
 function interrupted(code: 'TIMEOUT' | 'ABORTED', cause?: unknown): StoreError {

@@ -247,7 +247,7 @@ export class JobRun {
   }
 
   /**
-   * Whether the handler has read `acknowledgement`. The handler may not have committed that operation.
+   * Whether the handler has called `op.acknowledge`. The handler may not have committed that operation.
    *
    * @internal
    */

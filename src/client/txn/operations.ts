@@ -26,6 +26,8 @@ export interface Operation<Result> {
   readonly request: object;
   /** @internal The definition that the request carries, and the request's body without it. */
   readonly defining?: { readonly definition: object; readonly body: object } | undefined;
+  /** @internal The key of the document that the operation writes, for errors. */
+  readonly documentKey?: string | number | undefined;
   /** Converts the node's raw result to the typed result. */
   readonly shape: (result: unknown, place: Placed) => Result;
 }

@@ -1,4 +1,4 @@
-import type { IncrementField } from '../../core/machine/features/collection/collection-types.ts';
+import type { DocumentKey, IncrementField } from '../../core/machine/features/collection/collection-types.ts';
 import type { TxnComparison, TxnRequest, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import { RANGE_LIMIT_MAX } from '../../core/machine/store/keys/kv-limits.ts';
 import type { KvResult } from '../../core/machine/store/keys/kv-types.ts';
@@ -21,7 +21,7 @@ import {
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { CollectionChannel } from '../collection/collection-channel.ts';
-import { collectionError, isCollectionRefusal } from '../collection/collection-errors.ts';
+import { collectionError, isCollectionRefusal, refusalWithKey } from '../collection/collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from '../collection/define-collection.ts';
 import { incrementIn } from '../collection/increment.ts';
 import { TransactionCollection } from '../collection/transaction-collection.ts';
@@ -139,7 +139,7 @@ export class Transaction {
   /** Comparisons that hold as long as everything that was read is unchanged. */
   readonly #compare: TxnComparison[] = [];
   readonly #writes = new Map<string, { readonly request: object; readonly after: Bytes | undefined }>();
-  readonly #others: object[] = [];
+  readonly #others: Pick<Operation<unknown>, 'request' | 'documentKey'>[] = [];
   /** The increments among `#others`. */
   readonly #increments: IncrementField[] = [];
   readonly #collections = new Map<string, { readonly defined: object; readonly view: unknown }>();
@@ -216,7 +216,7 @@ export class Transaction {
     const view = new TransactionCollection<Types>(channel, {
       options: this.#options,
       compare: (comparison) => this.#compare.push(comparison),
-      add: (request, onResult) => this.add(request, onResult),
+      add: (request, key, onResult) => this.add(request, onResult, key),
       isIncremented: (key) =>
         this.#increments.some((each) => each.key === key && each.collection === defined.name),
       include: (write) => this.#pending.add(write),
@@ -243,10 +243,9 @@ export class Transaction {
     this.#assertOpen();
     // `forEach` passes an operation with its position and its list.
     const isCallback = typeof operations[1] === 'number' && Array.isArray(operations[2]);
-    const requests = (isCallback ? operations.slice(0, 1) : operations).map(requestOf);
-    for (const request of requests) {
-      this.#others.push(request);
-      const increment = incrementIn(request);
+    for (const operation of (isCallback ? operations.slice(0, 1) : operations).map(checkedOperation)) {
+      this.#others.push(operation);
+      const increment = incrementIn(operation.request);
       if (increment !== undefined) this.#increments.push(increment);
     }
   }
@@ -256,8 +255,8 @@ export class Transaction {
    *
    * @internal
    */
-  add(request: object, onResult: ((result: unknown) => void) | undefined): void {
-    this.do({ request, shape: () => undefined });
+  add(request: object, onResult: ((result: unknown) => void) | undefined, documentKey?: DocumentKey): void {
+    this.do({ request, documentKey, shape: () => undefined });
     if (onResult !== undefined) this.#onResults.set(this.#others.length - 1, onResult);
   }
 
@@ -278,7 +277,7 @@ export class Transaction {
    */
   async commit(): Promise<boolean> {
     this.#isOver = true;
-    const success = [...Array.from(this.#writes.values(), ({ request }) => request), ...this.#others];
+    const success = [...this.#writes.values(), ...this.#others].map(({ request }) => request);
     const options = this.#commitOptions();
     // A read-only transaction with at most one read needs no validation, since a single read is always consistent.
     if (success.length === 0 && this.#compare.length < 2 && options.fence === undefined) return true;
@@ -303,7 +302,10 @@ export class Transaction {
     } as const;
     return sendTxn(this.#channel, request, options, ({ result, revision }) => {
       const outcome = result as TxnResult;
-      if (outcome.kind === 'refused') throw failureOf(outcome, this.#writes.size);
+      if (outcome.kind === 'refused') {
+        const at = Number(/^success\[(\d+)\]$/.exec(outcome.part)?.[1]) - this.#writes.size;
+        throw refusalWithKey(failureOf(outcome, { isKeyWrite: at < 0 }), this.#others[at]?.documentKey);
+      }
       if (success.length === 0 || !outcome.succeeded) return outcome.succeeded;
       this.#revision = revision;
       for (const [at, onResult] of this.#onResults) onResult(outcome.results[this.#writes.size + at]);
@@ -351,9 +353,11 @@ export class Transaction {
   }
 }
 
-function requestOf(operation: Operation<unknown>): object {
+function checkedOperation(
+  operation: Operation<unknown>,
+): Pick<Operation<unknown>, 'request' | 'documentKey'> {
   const request: unknown = operation?.request;
-  if (isObject(request)) return request;
+  if (isObject(request)) return { request, documentKey: operation.documentKey };
   throw new StoreError('BAD_REQUEST', 'tx.do() takes operations, such as op.put(…) or job.op.send(…)', {
     advice: 'Pass each as an argument, as in tx.do(...operations).',
   });
@@ -367,14 +371,13 @@ function bufferedEntry(key: string, value: Bytes | undefined): KeyValue | undefi
 
 /** Returns the error for a rejected write, or for a transaction that was rejected as too large. */
 function failureOf(
-  { message, part, result }: Extract<TxnResult, { readonly kind: 'refused' }>,
-  writes: number,
+  { message, result }: Extract<TxnResult, { readonly kind: 'refused' }>,
+  { isKeyWrite }: { readonly isKeyWrite: boolean },
 ): StoreError {
   if (isCollectionRefusal(result)) return collectionError(result);
   const refused = result as KvResult | undefined;
   // Only key writes, which come first, have KV refusal reasons. Later operations belong to other state machines.
-  const isWrite = Number(/^success\[(\d+)\]$/.exec(part)?.[1]) < writes;
-  if (isWrite && refused?.kind === 'refused') return refusal(refused.reason);
+  if (isKeyWrite && refused?.kind === 'refused') return refusal(refused.reason);
   return new StoreError(
     'BAD_REQUEST',
     result === undefined ? message : `${message}: ${JSON.stringify(result)}`,

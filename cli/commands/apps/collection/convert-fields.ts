@@ -2,7 +2,7 @@
 
 import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
 import { type Fieldset, isPlain, own } from '../../../../src/client/collection/plain-objects.ts';
-import { type Place, valueIn, withValues } from '../../../../src/client/collection/schema-probes.ts';
+import { type Place, valueIn, withValues } from '../../../../src/client/collection/plain-objects.ts';
 import type { SchemaIssue } from '../../../../src/lib/base/errors.ts';
 import { shorten } from '../../../output/output.ts';
 import { type FieldType, scalarText, toType, UNAMBIGUOUS_TYPES } from './field-types.ts';

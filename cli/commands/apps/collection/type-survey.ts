@@ -1,7 +1,7 @@
 /** Notices fields whose imported type is probably not what the application expects. */
 
 import type { Fieldset } from '../../../../src/client/collection/plain-objects.ts';
-import { valueIn } from '../../../../src/client/collection/schema-probes.ts';
+import { valueIn } from '../../../../src/client/collection/plain-objects.ts';
 import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import type { Conversion } from './convert-fields.ts';

@@ -5,17 +5,9 @@
  * the document does not fit the schema.
  */
 
-import type { FieldMap } from '../../core/machine/framework/field.ts';
-import { isPlain, own, textOf, withoutUnset } from './plain-objects.ts';
-import {
-  type Origin,
-  originOf,
-  type Place,
-  type RunSchema,
-  tryValues,
-  valueIn,
-  withValues,
-} from './schema-probes.ts';
+import { isPlain, own, type Place, textOf, valueIn, withoutUnset, withValues } from '../plain-objects.ts';
+import { pathOf, withUnknown } from '../unknown-fields.ts';
+import { type Origin, originOf, type RunSchema, tryValues } from './schema-probes.ts';
 
 /** A schema's view of a stored document. */
 export interface KnownDocument {
@@ -49,21 +41,19 @@ export class ForeignValues {
   readonly #stored: unknown;
   readonly #view: KnownDocument;
   readonly #run: RunSchema;
+  readonly #sum: string | undefined;
   /** The places at which a stored value has replaced the schema's output. */
   readonly #kept: Place[] = [];
   /** The places of derived values that the caller has passed along, and whether their sources are unchanged. */
   readonly #derived: { readonly place: Place; readonly isSame: boolean }[] = [];
 
-  constructor(stored: unknown, view: KnownDocument, run: RunSchema) {
+  /** @param sum - the path of an increment's result, if the schema has transformed that */
+  constructor(stored: unknown, view: KnownDocument, run: RunSchema, sum: string | undefined) {
+    this.#sum = sum;
     this.#stored = stored;
     this.#view = view;
     this.#run = run;
     this.#collect(stored, view.known, []);
-  }
-
-  /** Omits the stored fields that a map of `field` types would reject. */
-  without(changed: unknown, map: FieldMap): unknown {
-    return knownFields(changed, map, (path) => this.#byPath.has(path));
   }
 
   /**
@@ -72,7 +62,7 @@ export class ForeignValues {
    * @param patch - the fields that the caller has set explicitly, which are transformed unless they repeat a list item
    */
   restore(output: unknown, changed: unknown, patch: unknown): unknown {
-    if (this.#byPath.size === 0) return output;
+    if (this.#byPath.size === 0 && this.#sum === undefined) return output;
     const stored = this.#stored;
     const whole = withUnknown(output, changed, stored, this.#view.known);
     const restored = this.#withCarried({ output: whole, changed, patch, stored }, []);
@@ -128,6 +118,10 @@ export class ForeignValues {
   }
 
   #keeps({ output, changed, patch, stored }: Versions, place: Place): boolean {
+    if (place.join('.') === this.#sum) {
+      this.#kept.push(place);
+      return true;
+    }
     const foreign = this.#byPath.get(place.reduce(pathOf, ''));
     const knownText = foreign?.texts.get(textOf(changed));
     if (foreign === undefined || knownText === undefined) return false;
@@ -143,50 +137,4 @@ export class ForeignValues {
     else this.#derived.push({ place, isSame });
     return keeps;
   }
-}
-
-/** Omits the fields that are not in a map of `field` types, or only those of them that `omits` selects. */
-export function knownFields(
-  value: unknown,
-  map: FieldMap | undefined,
-  omits: (path: string) => boolean = () => true,
-  path = '',
-): unknown {
-  if (map === undefined) return value;
-  if (Array.isArray(value)) return value.map((item) => knownFields(item, map, omits, pathOf(path, 0)));
-  if (!isPlain(value)) return value;
-  const kept = Object.entries(value).filter(
-    ([name]) => Object.hasOwn(map, name) || !omits(pathOf(path, name)),
-  );
-  return Object.fromEntries(
-    kept.map(([name, each]) => [name, knownFields(each, map[name]?.fields, omits, pathOf(path, name))]),
-  );
-}
-
-/** Adds the stored fields that the schema strips. A list item gets those of the one stored item that it equals otherwise. */
-function withUnknown(output: unknown, changed: unknown, stored: unknown, known: unknown): unknown {
-  if (Array.isArray(output) && Array.isArray(known) && known.length === own(stored, 'length')) {
-    const texts = known.map(textOf);
-    const origins = new Map<string, number>();
-    texts.forEach((text, at) => origins.set(text, origins.has(text) ? -1 : at));
-    return output.map((item, at) => {
-      const text = textOf(item);
-      const origin = output.length === texts.length && texts[at] === text ? at : (origins.get(text) ?? -1);
-      return withUnknown(item, own(changed, at), own(stored, origin), known[origin]);
-    });
-  }
-  if (!isPlain(output) || !isPlain(stored) || !isPlain(known)) return output;
-  const fields = Object.entries(stored).map(([name, value]) => {
-    const isRemoved = isPlain(changed) && Object.hasOwn(changed, name) && changed[name] === undefined;
-    const isUnknown = !isRemoved && !Object.hasOwn(known, name) && own(output, name) === undefined;
-    return [
-      name,
-      isUnknown ? value : withUnknown(own(output, name), own(changed, name), value, own(known, name)),
-    ];
-  });
-  return { ...output, ...Object.fromEntries(fields) };
-}
-
-function pathOf(path: string, name: string | number): string {
-  return path + (typeof name === 'number' ? '[]' : JSON.stringify(name));
 }

@@ -4,11 +4,7 @@
  */
 
 import { types } from 'node:util';
-import { isObject } from '../../lib/base/is-object.ts';
-import { copyOf, isPlain, own, textOf } from './plain-objects.ts';
-
-/** The names and list positions that lead to a value. */
-export type Place = readonly (string | number)[];
+import { copyOf, defineAt, type Place, textOf, valueIn, withValues } from '../plain-objects.ts';
 
 /** Returns a schema's output; undefined if the document does not fit. */
 export type RunSchema = (document: unknown) => unknown;
@@ -59,39 +55,6 @@ export function tryValues(
   };
 }
 
-/** Whether a schema looks for a field that a document lacks, or lists the fields of one of its objects. */
-export function asksForMore(run: RunSchema, document: unknown): boolean {
-  let asks = false;
-  const handler: ProxyHandler<object> = {
-    has(target, name) {
-      asks ||= typeof name === 'string' && !(name in target);
-      return name in target;
-    },
-    get(target, name) {
-      asks ||= typeof name === 'string' && !(name in target);
-      return observed(Reflect.get(target, name));
-    },
-    ownKeys(target) {
-      asks = true;
-      return Reflect.ownKeys(target);
-    },
-  };
-  const observed = (value: unknown): unknown => (isPlain(value) ? new Proxy({ ...value }, handler) : value);
-  return run(observed(document)) === undefined || asks;
-}
-
-export function valueIn(document: unknown, place: Place): unknown {
-  return place.reduce<unknown>(own, document);
-}
-
-/** Returns a copy with other values. `undefined` removes a field. */
-export function withValues(document: unknown, values: readonly (readonly [Place, unknown])[]): unknown {
-  const copy = copyOf(document);
-  for (const [place, value] of values)
-    define(copy, place, value === undefined ? undefined : { value, writable: true });
-  return copy;
-}
-
 /** Whether each run gives another value that is not a time, such as a generated ID or secret. */
 function isRandom(run: RunSchema, document: unknown, place: Place): boolean {
   const next = (): unknown => valueIn(run(document), place);
@@ -110,15 +73,8 @@ function isRead(run: RunSchema, document: unknown, place: Place): boolean {
     reads++;
     return value;
   };
-  define(copy, place, { get });
+  defineAt(copy, place, { get });
   return run(copy) === undefined || reads > 0;
-}
-
-function define(document: unknown, place: Place, property: PropertyDescriptor | undefined): void {
-  const [parent, name = ''] = [valueIn(document, place.slice(0, -1)), place.at(-1)];
-  if (!isObject(parent)) return;
-  if (property === undefined) Reflect.deleteProperty(parent, name);
-  else Object.defineProperty(parent, name, { ...property, enumerable: true, configurable: true });
 }
 
 /** Returns other values of the same type, near and far, so that neither rounding nor a bound hides a dependency. */

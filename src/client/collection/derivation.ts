@@ -1,0 +1,88 @@
+import { StoreError } from '../../lib/base/errors.ts';
+import { warnOnce } from '../../lib/process/warn-once.ts';
+import {
+  type Fieldset,
+  isPlain,
+  listOnPath,
+  nested,
+  own,
+  patched,
+  type Place,
+  textOf,
+  valueIn,
+  withoutUnset,
+  withValues,
+} from './plain-objects.ts';
+
+/** The options `derive` and `derived` of a definition. */
+export interface Derivation {
+  readonly derive: (document: never) => unknown;
+  /** The paths that `derive` owns. Without them, it replaces the top-level fields that it returns, and removes none. */
+  readonly paths: readonly string[] | undefined;
+}
+
+/**
+ * Returns a checked document with its derived fields.
+ *
+ * @param what - names the document in messages
+ * @param stored - the document that it replaces, if the write has read that
+ * @throws StoreError BAD_REQUEST
+ */
+export function withDerived(
+  what: string,
+  { derive, paths }: Derivation,
+  document: Fieldset,
+  stored: Fieldset | undefined,
+): Fieldset {
+  const invalid = (problem: string): StoreError =>
+    new StoreError('BAD_REQUEST', `derive() for ${what} ${problem}`);
+  const derived = derive(withoutUnset(document) as never);
+  if (!isPlain(derived)) throw invalid('must be synchronous, and return an object of fields');
+  if (paths === undefined) {
+    const lost = firstLost(document, derived, stored, [])?.join('.');
+    if (lost !== undefined)
+      warnOnce(
+        `derive() for ${what} replaces the object around ${lost}, which is lost: list the paths that it computes in \`derived\``,
+        { code: 'KVORUM_DERIVE_DROPS_FIELD', subject: what },
+      );
+    return { ...document, ...derived };
+  }
+  const undeclared = firstUndeclared(derived, paths, '');
+  if (undeclared !== undefined) throw invalid(`returns ${undeclared}, which is not listed in \`derived\``);
+  return paths.reduce((result, path) => {
+    const list = listOnPath(result, path);
+    if (list !== undefined) throw invalid(`cannot own ${path}, since ${list} is a list`);
+    const place = path.split('.');
+    const value = valueIn(derived, place);
+    const without = withValues(result, [[place, undefined]]);
+    return (value === undefined ? without : patched(without, nested(place, value))) as Fieldset;
+  }, document);
+}
+
+function firstUndeclared(derived: Fieldset, paths: readonly string[], prefix: string): string | undefined {
+  for (const [name, value] of Object.entries(derived)) {
+    const path = prefix + name;
+    if (value === undefined || (paths.includes(path) && !name.includes('.'))) continue;
+    const found =
+      isPlain(value) && paths.some((each) => each.startsWith(`${path}.`))
+        ? firstUndeclared(value, paths, `${path}.`)
+        : path;
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** Finds a nested field that the caller has given, and that an object of `derive` lacks. */
+function firstLost(given: Fieldset, derived: Fieldset, stored: unknown, place: Place): Place | undefined {
+  for (const [name, value] of Object.entries(given)) {
+    const [replacement, old] = [own(derived, name), own(stored, name)];
+    const isDropped = place.length > 0 && value !== undefined && !Object.hasOwn(derived, name);
+    if (isDropped && textOf(value) !== textOf(old)) return [...place, name];
+    const lost =
+      isPlain(value) && isPlain(replacement)
+        ? firstLost(value, replacement, old, [...place, name])
+        : undefined;
+    if (lost !== undefined) return lost;
+  }
+  return undefined;
+}

@@ -1,0 +1,290 @@
+/**
+ * Reads the shape that a schema declares, from the definitions that zod 4, valibot, arktype and the `field` types expose.
+ * It validates no value. What it does not understand is `any`, so a shape accepts at least what its schema accepts.
+ */
+
+import { SHAPE_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
+import type { Shape, ShapeKind } from '../../../core/machine/features/collection/collection-types.ts';
+import type { Field, FieldMap } from '../../../core/machine/framework/field.ts';
+import { isStandardSchema, type StandardSchema } from '../../../lib/codec/standard-schema.ts';
+import { toTypedJson } from '../../../lib/codec/typed-json.ts';
+import { toJson } from '../plain-objects.ts';
+import { ANY, isAny, kindOf } from './check-shape.ts';
+
+/** What a schema accepts, or what it produces. */
+export type Side = 'input' | 'output';
+
+/** Reads one node of a schema. It passes the alternatives and wrapped nodes to `same`, and fields and items to `inner`. */
+type Reader = (node: never, walk: Walk) => Shape;
+
+interface Walk {
+  readonly side: Side;
+  readonly same: (node: unknown) => Shape;
+  readonly inner: (node: unknown) => Shape;
+}
+
+/** Maximum number of a schema's nodes that are read. It bounds mutually recursive schemas. */
+const NODES_MAX = 5_000;
+const ABSENT: Shape = [{ kind: 'absent' }];
+const NULL: Shape = [{ kind: 'null' }];
+
+/** The kinds by the names that the libraries and JavaScript's classes have for them. */
+const KINDS = new Map<unknown, ShapeKind>([
+  ['string', 'text'],
+  ['template_literal', 'text'],
+  ['number', 'number'],
+  ['bigint', 'bigint'],
+  ['boolean', 'boolean'],
+  ['date', 'date'],
+  ['Date', 'date'],
+  ['Uint8Array', 'bytes'],
+  ['Buffer', 'bytes'],
+  ['null', 'null'],
+  ['undefined', 'absent'],
+  ['map', 'map'],
+  ['Map', 'map'],
+  ['Set', 'set'],
+  ['Array', 'list'],
+  ['tuple', 'list'],
+]);
+
+/** Returns `any` for a schema of another library. */
+export function readShape(schema: StandardSchema | FieldMap, side: Side): Shape {
+  try {
+    if (!isStandardSchema(schema)) return walkShape({ valueKind: 'object', fields: schema }, readField, side);
+    if ('_zod' in schema) return walkShape(schema, readZod, side);
+    const vendor: unknown = Reflect.get(schema['~standard'], 'vendor');
+    if (vendor === 'valibot') return walkShape(schema, readValibot, side);
+    if (vendor !== 'arktype') return ANY;
+    return walkShape(Reflect.get(schema, side === 'input' ? 'in' : 'out').json, readArktype, side);
+  } catch {
+    // Another version of the library has other definitions.
+    return ANY;
+  }
+}
+
+/** Returns a shape that allows any value at a path. */
+export function withAnyAt(shape: Shape, [name, ...rest]: readonly string[], depth = 0): Shape {
+  if (name === undefined || isAny(shape) || depth === SHAPE_DEPTH_MAX) return ANY;
+  const hasObject = shape.some(({ kind }) => kind === 'object');
+  return (hasObject ? shape : [...shape, { kind: 'object' } as const]).map((variant) => {
+    if (variant.kind !== 'object') return variant;
+    const { fields = {}, items = [] } = variant;
+    const before = Object.hasOwn(fields, name) ? (fields[name] ?? []) : [...items, ...ABSENT];
+    return { ...variant, fields: { ...fields, [name]: withAnyAt(before, rest, depth + 1) } };
+  });
+}
+
+function walkShape(root: unknown, read: Reader, side: Side): Shape {
+  let left = NODES_MAX;
+  const visit = (node: unknown, parents: readonly unknown[], depth: number): Shape => {
+    if (node === undefined || depth >= SHAPE_DEPTH_MAX || parents.includes(node) || left-- <= 0) return ANY;
+    const same = (each: unknown): Shape => visit(each, [...parents, node], depth);
+    const inner = (each: unknown): Shape => visit(each, [...parents, node], depth + 1);
+    const shape = read(node as never, { side, same, inner });
+    return isAny(shape) ? ANY : shape;
+  };
+  return visit(root, [], 0);
+}
+
+interface ZodDefinition {
+  readonly type: string;
+  readonly format?: string;
+  readonly checks?: readonly ZodNode[];
+  readonly shape?: object;
+  readonly entries?: object;
+  readonly values?: readonly unknown[];
+  readonly options?: readonly unknown[];
+  readonly getter?: () => unknown;
+  readonly [inner: string]: unknown;
+}
+
+interface ZodNode {
+  readonly _zod: {
+    readonly def: ZodDefinition;
+    readonly bag?: { readonly Class?: { readonly name: string } };
+  };
+}
+
+function readZod({ _zod: { def, bag } }: ZodNode, { side, same, inner }: Walk): Shape {
+  const wrapped = (): Shape => same(def['innerType']);
+  switch (def.type) {
+    case 'number': {
+      const formats = [def, ...(def.checks ?? []).map(({ _zod: check }) => check.def)];
+      return [{ kind: formats.some(({ format }) => format?.includes('int')) ? 'integer' : 'number' }];
+    }
+    case 'enum':
+      return valuesShape(Object.values(def.entries ?? {}));
+    case 'literal':
+      return valuesShape(def.values ?? []);
+    case 'object':
+      return objectShape(def.shape, inner, def['catchall'] === undefined ? [] : inner(def['catchall']));
+    case 'record':
+      return objectShape({}, inner, def['mode'] === 'loose' ? ANY : inner(def['valueType']));
+    case 'array':
+      return [{ kind: 'list', items: inner(def['element']) }];
+    case 'set':
+      return [{ kind: 'set', items: inner(def['valueType']) }];
+    case 'union':
+      return (def.options ?? []).flatMap(same);
+    case 'optional':
+      return [...wrapped(), ...ABSENT];
+    case 'nullable':
+      return [...wrapped(), ...NULL];
+    case 'default':
+    case 'prefault':
+      return side === 'input' ? [...wrapped(), ...ABSENT] : wrapped();
+    case 'catch':
+      // The fallback is a function, and often gives null.
+      return [...wrapped(), ...(side === 'input' ? ABSENT : NULL)];
+    case 'nonoptional':
+    case 'readonly':
+      return wrapped();
+    case 'pipe':
+      return same(def[side === 'input' ? 'in' : 'out']);
+    case 'lazy':
+      return same(def.getter?.());
+    case 'never':
+      return [];
+    default:
+      return namedShape(def.type === 'custom' ? bag?.Class?.name : def.type);
+  }
+}
+
+interface ValibotNode {
+  readonly kind: string;
+  readonly type: string;
+  readonly pipe?: readonly ValibotNode[];
+  readonly entries?: object;
+  readonly options?: readonly unknown[];
+  readonly class?: { readonly name: string };
+  readonly [inner: string]: unknown;
+}
+
+/** The transformations of valibot that keep a value's kind. */
+const KEEPS_KIND = /^(?:trim(?:_start|_end)?|to_(?:lower|upper)_case|normalize|brand|flavor|readonly)$/;
+
+function readValibot(node: ValibotNode, walk: Walk): Shape {
+  const { pipe = [] } = node;
+  const { side, same } = walk;
+  const changesKind = ({ kind, type }: ValibotNode): boolean =>
+    kind === 'schema' || (kind === 'transformation' && !KEEPS_KIND.test(type));
+  if (pipe.length === 0) return readValibotSchema(node, walk);
+  const start = side === 'input' ? 0 : pipe.findLastIndex(changesKind);
+  const [first, ...rest] = pipe.slice(start);
+  const end = rest.findIndex(changesKind);
+  const isInteger = (end === -1 ? rest : rest.slice(0, end)).some(({ type }) => type.endsWith('integer'));
+  const shape = first?.kind === 'schema' ? same(first) : ANY;
+  return shape.map((variant) => (isInteger && variant.kind === 'number' ? { kind: 'integer' } : variant));
+}
+
+function readValibotSchema(node: ValibotNode, { side, same, inner }: Walk): Shape {
+  const { type, entries, options = [] } = node;
+  if ('fallback' in node) {
+    const { fallback: _, ...plain } = node;
+    return [...same(plain), ...(side === 'input' ? ABSENT : NULL)];
+  }
+  switch (type) {
+    case 'picklist':
+    case 'enum':
+      return valuesShape(options);
+    case 'literal':
+      return valuesShape([node['literal']]);
+    case 'object':
+    case 'strict_object':
+      return objectShape(entries, inner, []);
+    case 'loose_object':
+    case 'object_with_rest':
+    case 'record':
+      return objectShape(entries, inner, inner(node['rest'] ?? node['value']));
+    case 'array':
+      return [{ kind: 'list', items: inner(node['item']) }];
+    case 'set':
+      return [{ kind: 'set', items: inner(node['value']) }];
+    case 'union':
+    case 'variant':
+      return options.flatMap(same);
+    case 'optional':
+    case 'exact_optional':
+    case 'nullable':
+    case 'nullish': {
+      const isAbsent = type !== 'nullable' && (side === 'input' || node['default'] === undefined);
+      const isNull = type.startsWith('null') || node['default'] === null;
+      return [...same(node['wrapped']), ...(isNull ? NULL : []), ...(isAbsent ? ABSENT : [])];
+    }
+    default:
+      return namedShape(type === 'instance' ? node.class?.name : type);
+  }
+}
+
+interface ArktypeNode {
+  readonly domain?: unknown;
+  readonly proto?: unknown;
+  readonly divisor?: unknown;
+  readonly unit?: unknown;
+  readonly sequence?: unknown;
+  readonly index?: readonly { readonly value: unknown }[];
+  readonly required?: readonly { readonly key: string; readonly value: unknown }[];
+  readonly optional?: readonly { readonly key: string; readonly value: unknown }[];
+}
+
+/** A literal that arktype writes as text, although it may be a bigint, a date, NaN or undefined. */
+const AMBIGUOUS_UNIT = /^(?:-?\d+n|undefined|NaN|-?Infinity|\$ark\..*|\d{4}-\d\d-\d\dT.*)$/;
+
+function readArktype(node: ArktypeNode | string | readonly unknown[], { same, inner }: Walk): Shape {
+  if (typeof node === 'string') return namedShape(node);
+  if (Array.isArray(node)) return node.flatMap(same);
+  const {
+    domain,
+    proto,
+    divisor,
+    unit,
+    sequence,
+    index = [],
+    required = [],
+    optional = [],
+  } = node as ArktypeNode;
+  if (unit !== undefined) return AMBIGUOUS_UNIT.test(String(unit)) ? ANY : valuesShape([unit]);
+  if (sequence !== undefined) return [{ kind: 'list', items: inner(sequence) }];
+  if (divisor !== undefined) return [{ kind: 'integer' }];
+  if (domain !== 'object' || index.length + required.length + optional.length === 0) {
+    const named = proto ?? domain;
+    return typeof named === 'object' ? same(named) : namedShape(named);
+  }
+  const fields = [
+    ...required.map(({ key, value }) => [key, inner(value)]),
+    ...optional.map(({ key, value }) => [key, [...inner(value), ...ABSENT]]),
+  ];
+  const items = index.flatMap(({ value }) => inner(value));
+  return [{ kind: 'object', fields: Object.fromEntries(fields), ...(items.length > 0 && { items }) }];
+}
+
+function readField(field: Field<unknown>, { inner }: Walk): Shape {
+  const { fields, item, choices, isOptional } = field;
+  const kind: ShapeKind = field.valueKind ?? 'any';
+  const absent = isOptional === true ? ABSENT : [];
+  if (kind === 'object') return [...objectShape(fields, inner, []), ...absent];
+  if (kind === 'list') return [{ kind, items: inner(item) }, ...absent];
+  const shape: Shape = choices === undefined ? [{ kind }] : valuesShape(choices);
+  return [...shape, ...absent];
+}
+
+function namedShape(name: unknown): Shape {
+  return [{ kind: KINDS.get(name) ?? 'any' }];
+}
+
+function valuesShape(values: readonly unknown[]): Shape {
+  const kinds = values.map((value) => kindOf(toJson(value)));
+  return Array.from(new Set(kinds), (kind) =>
+    kind === 'absent'
+      ? { kind }
+      : { kind, values: values.filter((_, at) => kinds[at] === kind).map(toTypedJson) },
+  );
+}
+
+function objectShape(declared: object | undefined, inner: Walk['inner'], items: Shape): Shape {
+  const fields = Object.fromEntries(
+    Object.entries(declared ?? {}).map(([name, node]) => [name, inner(node)]),
+  );
+  return [{ kind: 'object', fields, ...(items.length > 0 && { items }) }];
+}

@@ -1,0 +1,99 @@
+/**
+ * Keeps the stored fields that a schema drops, which another deployment has written. Throughout, `known` is the schema's
+ * output for `stored`.
+ */
+
+import type { FieldMap } from '../../core/machine/framework/field.ts';
+import { isPlain, own, textOf } from './plain-objects.ts';
+
+/** The fields of one stored document that its schema drops, during one update. */
+export class UnknownFields {
+  /** The texts of the dropped values at each path. All items of a list have the same path, since an update may move them. */
+  readonly #byPath = new Map<string, Set<string>>();
+  readonly #stored: unknown;
+  readonly #known: unknown;
+
+  constructor(stored: unknown, known: unknown) {
+    this.#stored = stored;
+    this.#known = known;
+    this.#collect(stored, known, '');
+  }
+
+  /** Omits the stored fields that a map of `field` types would reject. */
+  without(changed: unknown, map: FieldMap | undefined): unknown {
+    return knownFields(changed, map, (path) => this.#byPath.has(path));
+  }
+
+  /** Returns the schema's `output` for the `changed` document, with the unknown fields. */
+  restore(output: unknown, changed: unknown): unknown {
+    if (this.#byPath.size === 0) return output;
+    return this.#withCarried(withUnknown(output, changed, this.#stored, this.#known), changed, '');
+  }
+
+  #collect(stored: unknown, known: unknown, path: string): void {
+    if (stored === known) return;
+    if (known === undefined)
+      this.#byPath.set(path, (this.#byPath.get(path) ?? new Set<string>()).add(textOf(stored)));
+    else if (Array.isArray(stored))
+      stored.forEach((item, at) => this.#collect(item, own(known, at), pathOf(path, at)));
+    else if (isPlain(stored))
+      for (const name in stored) this.#collect(stored[name], own(known, name), pathOf(path, name));
+  }
+
+  /** Adds the unknown values that the caller has copied from the stored document, as within a list item that has moved. */
+  #withCarried(output: unknown, changed: unknown, path: string): unknown {
+    if (output === undefined) return this.#byPath.get(path)?.has(textOf(changed)) ? changed : undefined;
+    const inner = (name: string | number): unknown =>
+      this.#withCarried(own(output, name), own(changed, name), pathOf(path, name));
+    if (Array.isArray(output) && output.length === own(changed, 'length'))
+      return output.map((_, at) => inner(at));
+    if (!isPlain(output) || !isPlain(changed)) return output;
+    return { ...output, ...Object.fromEntries(Object.keys(changed).map((name) => [name, inner(name)])) };
+  }
+}
+
+/** Omits the fields that are not in a map of `field` types, or only those of them that `omits` selects. */
+export function knownFields(
+  value: unknown,
+  map: FieldMap | undefined,
+  omits: (path: string) => boolean = () => true,
+  path = '',
+): unknown {
+  if (map === undefined) return value;
+  if (Array.isArray(value)) return value.map((item) => knownFields(item, map, omits, pathOf(path, 0)));
+  if (!isPlain(value)) return value;
+  const kept = Object.entries(value).filter(
+    ([name]) => Object.hasOwn(map, name) || !omits(pathOf(path, name)),
+  );
+  return Object.fromEntries(
+    kept.map(([name, each]) => [name, knownFields(each, map[name]?.fields, omits, pathOf(path, name))]),
+  );
+}
+
+/** Adds the stored fields that the schema strips. A list item gets those of the one stored item that it equals otherwise. */
+export function withUnknown(output: unknown, changed: unknown, stored: unknown, known: unknown): unknown {
+  if (Array.isArray(output) && Array.isArray(known) && known.length === own(stored, 'length')) {
+    const texts = known.map(textOf);
+    const origins = new Map<string, number>();
+    texts.forEach((text, at) => origins.set(text, origins.has(text) ? -1 : at));
+    return output.map((item, at) => {
+      const text = textOf(item);
+      const origin = output.length === texts.length && texts[at] === text ? at : (origins.get(text) ?? -1);
+      return withUnknown(item, own(changed, at), own(stored, origin), known[origin]);
+    });
+  }
+  if (!isPlain(output) || !isPlain(stored) || !isPlain(known)) return output;
+  const fields = Object.entries(stored).map(([name, value]) => {
+    const isRemoved = isPlain(changed) && Object.hasOwn(changed, name) && changed[name] === undefined;
+    const isUnknown = !isRemoved && !Object.hasOwn(known, name) && own(output, name) === undefined;
+    return [
+      name,
+      isUnknown ? value : withUnknown(own(output, name), own(changed, name), value, own(known, name)),
+    ];
+  });
+  return { ...output, ...Object.fromEntries(fields) };
+}
+
+export function pathOf(path: string, name: string | number): string {
+  return path + (typeof name === 'number' ? '[]' : JSON.stringify(name));
+}
