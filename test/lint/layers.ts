@@ -86,7 +86,9 @@ const DECLARATIONS =
 /** Groups of directories that must not import each other. */
 const INDEPENDENT: readonly (readonly string[])[] = [
   ['clients', 'peers', 'disk'].map((name) => `src/node/${name}`),
-  ['alerts', 'consul', 'dashboard', 'etcd', 'gateway', 'play', 'shop'].map((name) => `src/apps/${name}`),
+  ['alerts', 'consul', 'dashboard', 'etcd', 'gateway', 'importer', 'play', 'shop'].map(
+    (name) => `src/apps/${name}`,
+  ),
 ];
 
 const MACHINE = 'src/core/machine';

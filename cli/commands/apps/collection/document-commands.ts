@@ -1,6 +1,9 @@
 import type { Command } from 'commander';
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
+import { summandAt } from '../../../../src/client/collection/increment.ts';
 import type { AnyOf } from '../../../../src/client/collection/index-range.ts';
+import { nested, patched } from '../../../../src/client/collection/plain-objects.ts';
+import { isAny } from '../../../../src/client/collection/shape/check-shape.ts';
 import type { IndexField } from '../../../../src/client/collection/value-readings.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
@@ -13,6 +16,7 @@ import { print, printDone, printResult, shorten } from '../../../output/output.t
 import { printable } from '../../../output/printable.ts';
 import { onCollection } from './on-collection.ts';
 import { selectDocuments } from './query-flags.ts';
+import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { typedValue } from './typed-value.ts';
 
 export const KEY_HELP = `
@@ -142,9 +146,20 @@ function addIncrementCommand(parent: Command): void {
     .option('--by <number>', 'the number to add', Number, 1)
     .addHelpText('after', KEY_HELP);
   onCollection(
-    command,
-    async (work, name: string, text: string, field: string, flags: DataFlags & { readonly by: number }) => {
+    addForceFlag(command),
+    async (
+      work,
+      name: string,
+      text: string,
+      field: string,
+      flags: DataFlags & ForceFlag & { readonly by: number },
+    ) => {
       const { collection, key } = await locate(work, name, text);
+      const shape = await work.client.collections.shapeOf(name, work.call);
+      const stored = isAny(shape) ? undefined : await collection.get(key, work.call);
+      const old = stored && (summandAt(name, stored, field) ?? 0);
+      if (typeof old === 'number')
+        checkWrite(shape, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
       const value = await collection.increment(key, field, flags.by, work.call);
       if (value === undefined) throw noDocument(name, key);
       printResult(flags, { value }, String(value));

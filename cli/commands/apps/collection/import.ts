@@ -1,12 +1,17 @@
 import { stat } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
+import { TypeSurvey } from '../../../../src/apps/importer/type-survey.ts';
+import { collectionError, isCollectionRefusal } from '../../../../src/client/collection/collection-errors.ts';
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
-import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
-import { own } from '../../../../src/client/collection/plain-objects.ts';
+import { own, toJson } from '../../../../src/client/collection/plain-objects.ts';
+import { ANY, checkShape, isAny } from '../../../../src/client/collection/shape/check-shape.ts';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
-import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import type {
+  CollectionStatus,
+  Shape,
+} from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { type ErrorCode, StoreError } from '../../../../src/lib/base/errors.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { importModule } from '../../../../src/lib/files/import-module.ts';
@@ -24,17 +29,25 @@ import { EXIT, EXIT_STATUS } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { printDone, printStderr, shorten } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
-import { parseFieldTypes } from './field-types.ts';
+import { parseColumnNames, parseFieldTypes } from './import-flags.ts';
 import { onCollection } from './on-collection.ts';
 import { startProgress } from './progress.ts';
-import { type DocumentSource, type Format, type ReadDocument, readDocuments } from './read-documents.ts';
-import { TypeSurvey } from './type-survey.ts';
+import {
+  type DocumentBatch,
+  type DocumentSource,
+  type Format,
+  type ReadDocument,
+  readDocuments,
+} from './read-documents.ts';
+import { addForceFlag, type ForceFlag, printWarning } from './shape-check.ts';
 import { keyFieldOf, untypedWriter } from './untyped-writer.ts';
 
-interface ImportFlags extends DataFlags, ConfirmFlags {
+interface ImportFlags extends DataFlags, ConfirmFlags, ForceFlag {
   readonly keyField?: string;
   readonly format?: Format;
   readonly type?: readonly string[];
+  readonly rename?: readonly string[];
+  readonly ignore?: readonly string[];
   readonly schema?: string;
   readonly continue?: boolean;
   readonly keep?: boolean;
@@ -46,6 +59,8 @@ interface Import extends DocumentSource {
   readonly file: string;
   readonly flags: ImportFlags;
   readonly survey: TypeSurvey;
+  /** The published shape, against which the documents are checked unless there is a schema. */
+  readonly published: Shape;
   readonly collection: Collection<UntypedCollection>;
 }
 
@@ -82,10 +97,13 @@ const HELP = `
 The file is CSV with a header if its name ends with .csv or .tsv. Otherwise it is JSON: one object per line, or an array, as from
 export, sqlite3 -json or row_to_json. A document with the field _id is read as MongoDB Extended JSON.
 
-A cell of CSV is text, or null if it is empty. --type converts fields to: text, number, bigint, boolean, date (ISO 8601; UTC unless
-it has a zone), json, list ({a,b} of PostgreSQL), bytes (\\x00ff or base64), number-comma (1.234,5), date-dmy (31.01.2026),
-date-mdy (1/31/2026), date-seconds or date-ms (since 1970). --schema names a module that exports the result of defineCollection.
-The import then converts the fields that its schema rejects, validates each document, and creates its indexes.
+A cell of CSV is text, or null if it is empty. --type converts fields to: text, number, bigint, boolean, date (the year first; UTC
+unless it has a zone), json, list ({a,b} of PostgreSQL), bytes (\\x00ff or base64), number-comma (1.234,5), date-dmy (31.01.2026),
+date-mdy (1/31/2026), date-seconds or date-ms (since 1970). It names a field as --rename has called it.
+
+--schema names a module that exports the result of defineCollection. The import converts the fields to the kinds that its schema
+declares, runs the schema, and creates its indexes. Otherwise the shape that the application has published converts the cells of
+CSV, and must allow the values that the import changes.
 
 A document replaces the one with the same key, unless --keep is given; on a terminal, the command asks first. Other documents
 stay. Without --ttl, a new document never expires, and a replaced one keeps its expiry time. Indexes and quotas are enforced.
@@ -115,6 +133,8 @@ export function addImportCommand(parent: Command): void {
       ]),
     )
     .option('--type <field=type>', 'convert fields, as in id=number,createdAt=date', collect)
+    .option('--rename <column=field>', 'rename columns, as in created_at=createdAt', collect)
+    .option('--ignore <column>', 'leave columns out', collect)
     .option('--schema <file>', "convert and validate by the application's definition of the collection")
     .option('--continue', 'skip the lines that are invalid or refused')
     .option('--keep', 'do not replace existing documents')
@@ -124,7 +144,7 @@ export function addImportCommand(parent: Command): void {
       if (command.getOptionValueSource('key') === 'cli' && command.getOptionValue('cert') === undefined)
         command.error('error: --key is the private key of --cert; name the key field with --key-field');
     });
-  addConfirmFlags(command);
+  addConfirmFlags(addForceFlag(command));
   onCollection(command, importFile);
 }
 
@@ -139,12 +159,7 @@ async function importFile(work: CliContext, name: string, file: string, flags: I
   const look = () => (isFile || flags.dryRun === true ? lossOf(task, status) : possibleLossOf(task, status));
   if (!(await isConfirmed(flags, look))) return;
   const { defined } = task.conversion;
-  if (defined !== undefined) {
-    const { indexes, key } = defined;
-    await client
-      .collection({ name, key, indexes, ttlMs: undefined, shape: new DocumentShape(name, 'any') })
-      .ready({ signal: work.signal });
-  }
+  if (defined !== undefined) await client.collection(defined).ready({ signal: work.signal });
   const { skipped, ...counts } = await writeAll(task, total);
   if (status === undefined && counts.imported === 0) await task.collection.ready(call);
   const parts = [
@@ -175,15 +190,20 @@ async function prepareImport(
   const key = keyFieldOf(name, [flags.keyField, defined?.key, status?.key]);
   const warned = new Set<string>();
   const warn = (subject: string, message: string): void => {
-    if (!warned.has(subject)) printStderr(`warning: ${printable(message)}`);
+    if (!warned.has(subject)) printWarning(message);
     warned.add(subject);
   };
-  const conversion = { types: parseFieldTypes(flags.type ?? []), defined, warn };
   const format = flags.format ?? (/\.[ct]sv$/i.test(file) ? 'csv' : undefined);
+  const published = defined === undefined ? await work.client.collections.shapeOf(name, work.call) : ANY;
+  const names = parseColumnNames(flags.rename ?? [], flags.ignore ?? []);
+  // JSON has types of its own, so that an export comes back as it was.
+  const shape = defined?.shape.input ?? (format === 'csv' ? published : ANY);
+  const types = parseFieldTypes(flags.type ?? []);
+  const conversion = { names, types, defined, shape, warn, unseen: new Set(names.keys()) };
   const survey = new TypeSurvey(key, format === 'csv' ? CSV_LOOKALIKES : ['date'], conversion);
-  if (status !== undefined) await ifAllowed(survey.readStored(work, status));
+  if (status !== undefined) await ifAllowed(survey.readStored(work.client, status, work.call));
   const collection = untypedWriter(work, { name, key, ttlMs: flags.ttl ?? defined?.ttlMs });
-  return { work, file, flags, name, key, format, conversion, survey, collection };
+  return { work, file, flags, name, key, format, conversion, survey, published, collection };
 }
 
 async function loadDefinition(file: string, name: string): Promise<DefinedCollection> {
@@ -195,6 +215,31 @@ async function loadDefinition(file: string, name: string): Promise<DefinedCollec
   );
 }
 
+/** Reads the file. A document that would change a field to a value that the published shape lacks counts as invalid. */
+async function* readChecked(task: Import): AsyncGenerator<DocumentBatch, void, undefined> {
+  const { published, collection, work, flags, conversion } = task;
+  const errorOf = async ({ document, key, line }: ReadDocument): Promise<string | undefined> => {
+    const json = toJson(document);
+    let issues = checkShape(published, json, undefined);
+    if (issues.some(({ isError }) => isError))
+      issues = checkShape(published, json, toJson(await collection.get(key, work.call)));
+    const error = flags.force === true ? undefined : issues.find(({ isError }) => isError);
+    if (error !== undefined) return `line ${line}: ${error.message}; add --type, --schema or --force`;
+    for (const { message } of issues)
+      conversion.warn(message.replaceAll(/\.\d+|, not .*/g, ''), `line ${line}: ${message}`);
+    return undefined;
+  };
+  for await (const batch of readDocuments(task.file, task)) {
+    const errors = isAny(published) ? [] : await Promise.all(batch.documents.map(errorOf));
+    const documents = batch.documents.filter((_, at) => errors[at] === undefined);
+    yield {
+      ...batch,
+      documents,
+      errors: [...errors.filter((error) => error !== undefined), ...batch.errors],
+    };
+  }
+}
+
 /** Reads the whole file without writing, and returns the number of its documents. */
 async function validate(
   task: Import,
@@ -203,7 +248,7 @@ async function validate(
   const progress = startProgress(task.flags);
   const errors: string[] = [];
   let count = 0;
-  for await (const batch of readDocuments(task.file, task)) {
+  for await (const batch of readChecked(task)) {
     if (task.work.signal.aborted) throw new StoreError('ABORTED', 'nothing was imported');
     // A dry run has no later pass that would report the lines to skip.
     if (task.flags.continue !== true || task.flags.dryRun === true) errors.push(...batch.errors);
@@ -255,7 +300,7 @@ async function writeAll(task: Import, total: number | undefined): Promise<Counts
   const progress = startProgress(task.flags);
   const counts = { imported: 0, replaced: 0, kept: 0, skipped: 0 };
   let lastLine = 0;
-  for await (const { documents, errors, isUnreadable = false } of readDocuments(task.file, task)) {
+  for await (const { documents, errors, isUnreadable = false } of readChecked(task)) {
     if (errors.length > 0 && (task.flags.continue !== true || isUnreadable))
       throw invalidLines(
         extentOf(counts, lastLine),
@@ -298,7 +343,9 @@ async function write(
     return results.map(({ kind, error }) => {
       if (kind !== 'refused') counts.imported++;
       if (kind === 'replaced') counts.replaced++;
-      if (error?.code !== 'DUPLICATE' || error.indexName !== key) return error;
+      // Without their keys, the errors of several lines can be listed as one.
+      if (error?.code !== 'DUPLICATE' || error.indexName !== key)
+        return isCollectionRefusal(error?.cause) ? collectionError(error.cause) : error;
       counts.kept++;
       return undefined;
     });

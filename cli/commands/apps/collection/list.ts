@@ -1,7 +1,16 @@
 import type { Command } from 'commander';
 import { describeFields, describeViolation } from '../../../../src/client/collection/collection-errors.ts';
 import { indexStateText } from '../../../../src/client/collection/collection-text.ts';
-import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import {
+  accepts,
+  declaredNames,
+  describeShape,
+  fieldShape,
+} from '../../../../src/client/collection/shape/check-shape.ts';
+import type {
+  CollectionStatus,
+  Shape,
+} from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { sizeText } from '../../../../src/lib/text/size.ts';
 import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';
 import { addLimitFlag, type LimitFlag } from '../../../input/parsers.ts';
@@ -25,12 +34,13 @@ export function addListCommands(parent: Command): void {
     else printTable(['COLLECTION', 'DOCUMENTS', 'SIZE', 'KEY', 'INDEXES'], collections.map(rowOf));
   });
 
-  const summary = "Show a collection's size, quota and indexes, and what violates them";
+  const summary = "Show a collection's size, quota, fields and indexes, and what violates them";
   const show = dataCommand(parent, 'show <collection>', summary, ['npx kvorum collection show tickets']);
   onCollection(show, async (work, name: string, { json }: DataFlags) => {
     const status = await statusOf(work, name);
-    if (json === true) printJson(status);
-    else printStatus(status);
+    const fields = fieldsOf(await work.client.collections.shapeOf(name, work.call));
+    if (json === true) printJson({ ...status, ...(fields.length > 0 && { fields }) });
+    else printStatus(status, fields);
   });
 }
 
@@ -39,12 +49,31 @@ function rowOf({ name, documents, bytes, key, indexes }: CollectionStatus): read
   return [name, String(documents), sizeText(bytes), key, names.join(', ') || '-'];
 }
 
-function printStatus({ name, key, documents, bytes, quota, indexes }: CollectionStatus): void {
+function fieldsOf(
+  shape: Shape,
+): readonly { readonly name: string; readonly values: string; readonly required: boolean }[] {
+  return declaredNames(shape).map((name) => {
+    const field = fieldShape(shape, name);
+    return { name, values: describeShape(field), required: !accepts(field, undefined) };
+  });
+}
+
+function printStatus(
+  { name, key, documents, bytes, quota, indexes }: CollectionStatus,
+  fields: ReturnType<typeof fieldsOf>,
+): void {
   const limits = quota === undefined ? '-' : limitsText(quota);
   printTable(
     ['COLLECTION', 'DOCUMENTS', 'SIZE', 'KEY', 'QUOTA'],
     [[name, String(documents), sizeText(bytes), key, limits]],
   );
+  if (fields.length > 0) {
+    print('');
+    printTable(
+      ['FIELD', 'REQUIRED', 'VALUES'],
+      fields.map((field) => [field.name, field.required ? 'yes' : 'no', field.values]),
+    );
+  }
   if (indexes.length === 0) return;
   print('');
   printTable(

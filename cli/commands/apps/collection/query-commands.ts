@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
 import { checkWrittenRange } from '../../../../src/client/collection/index-range.ts';
+import { type Fieldset, isPlain } from '../../../../src/client/collection/plain-objects.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -8,6 +9,7 @@ import { type CliContext, dataCommand, type DataFlags } from '../../../connectio
 import { context } from '../../../context.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { type LimitFlag, parseWhole, wholeParser } from '../../../input/parsers.ts';
+import { badUsage } from '../../../output/failure.ts';
 import {
   formatTable,
   note,
@@ -21,6 +23,7 @@ import { printable } from '../../../output/printable.ts';
 import { widthOf } from '../../../output/text-width.ts';
 import { onCollection } from './on-collection.ts';
 import { addQueryFlags, type QueryFlags, type SelectedDocuments, selectDocuments } from './query-flags.ts';
+import { addForceFlag, checkWrite, type ForceFlag, printWarning } from './shape-check.ts';
 import { parseFields } from './typed-value.ts';
 
 interface ReadFlags extends DataFlags, QueryFlags, LimitFlag {
@@ -30,7 +33,7 @@ interface ReadFlags extends DataFlags, QueryFlags, LimitFlag {
   readonly afterRevision?: number;
 }
 
-type WriteFlags = DataFlags & QueryFlags & ConfirmFlags;
+type WriteFlags = DataFlags & QueryFlags & ConfirmFlags & ForceFlag;
 
 /** Minimum number of characters that a terminal shows of a document's other fields. */
 const REST_LENGTH_MIN = 20;
@@ -78,12 +81,9 @@ export function addQueryCommands(parent: Command): void {
     'update-many <collection> <index>',
     'Set fields in all documents of a query',
     [`npx kvorum collection update-many tickets byStatus --equal pending --set '{"status":"open"}'`],
-  ).requiredOption(
-    '--set <json>',
-    'the fields to merge into each document, as typed JSON; no schema checks them',
-  );
+  ).requiredOption('--set <json>', 'the fields to merge into each document, as typed JSON');
   onCollection(
-    addConfirmFlags(addQueryFlags(updating)),
+    addForceFlag(addConfirmFlags(addQueryFlags(updating))),
     (work, name: string, index: string, flags: WriteFlags & { readonly set: string }) =>
       writeMany(work, name, index, flags, parseFields('--set', flags.set)),
   );
@@ -93,7 +93,7 @@ export function addQueryCommands(parent: Command): void {
     'delete-many <collection> <index>',
     'Delete all documents of a query',
     ['npx kvorum collection delete-many tickets byStatus --equal done --lt 2026-01-01'],
-  );
+  ).option('--force', 'accept a --where whose field or value is unknown');
   onCollection(
     addConfirmFlags(addQueryFlags(deleting)),
     (work, name: string, index: string, flags: WriteFlags) => writeMany(work, name, index, flags, undefined),
@@ -149,8 +149,15 @@ async function writeMany(
   flags: WriteFlags,
   patch: Readonly<Record<string, unknown>> | undefined,
 ): Promise<void> {
-  const selected = await selectDocuments(work, name, given, flags);
+  const selected = await selectDocuments(work, name, given, flags, ({ message, isWide }) => {
+    if (patch !== undefined || !isWide || flags.force === true) return printWarning(message);
+    throw badUsage(
+      printable(`${message}, so the condition would keep no document; correct it, or add --force`),
+    );
+  });
   const { collection, index, range, collation } = selected;
+  if (patch !== undefined)
+    checkWrite(await work.client.collections.shapeOf(name, work.call), patch, emptied(patch), flags);
   // A dry run and the question must not promise what the write refuses.
   checkWrittenRange({ name: index, collation }, range);
   const verb = patch === undefined ? 'Delete' : 'Update';
@@ -165,6 +172,15 @@ async function writeMany(
     ? collection.deleteMany(index, range, options)
     : collection.updateMany(index, range, patch, options));
   printDone(flags, { collection: name, count }, `${verb.toLowerCase()}d ${plural(count, 'document')}`);
+}
+
+/** Returns a stored document in which a patch changes all that it names, and whose other fields are not checked. */
+function emptied(patch: Fieldset): Fieldset {
+  return Object.fromEntries(
+    Object.entries(patch).flatMap(([name, value]) =>
+      isPlain(value) && Object.keys(value).length > 0 ? [[name, emptied(value)]] : [],
+    ),
+  );
 }
 
 /** Counts by the index if that is exact, and otherwise reads the documents. */

@@ -4,18 +4,20 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
+import { pathsOf } from '../../../../src/client/collection/index-paths.ts';
 import { type AnyIndexRange, anyOf } from '../../../../src/client/collection/index-range.ts';
-import { type Fieldset, own } from '../../../../src/client/collection/plain-objects.ts';
+import type { Fieldset } from '../../../../src/client/collection/plain-objects.ts';
 import { type IndexField, typedUpToList } from '../../../../src/client/collection/value-readings.ts';
 import type { IndexDefinition } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { primaryIndex } from '../../../../src/core/machine/features/collection/index-keys.ts';
-import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { collect } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printable } from '../../../output/printable.ts';
 import { noIndex, statusOf } from './on-collection.ts';
+import { printWarning } from './shape-check.ts';
 import { readingsOfWord, typedValue } from './typed-value.ts';
+import { type Doubt, doubtAbout, parseCondition } from './where-conditions.ts';
 
 const BOUNDS = ['gt', 'gte', 'lt', 'lte'] as const;
 
@@ -39,6 +41,7 @@ export interface SelectedDocuments {
 const QUERY_HELP = `
 Without an index, the documents are in key order. Give --equal once for each of the first fields of the index, and
 --or after it for other values of that field. The bounds apply to the next field. --where filters what the index selects.
+There, a missing field counts as null. < and > compare only values of one type, text by code point, and never null.
 
 A value is text, unless it looks like one of these and the field holds values of that type:
   42, -1.5                        a number, or a bigint
@@ -62,25 +65,41 @@ export function addQueryFlags(command: Command): Command {
     .option('--lt <value>', 'the next field is less than this')
     .option('--lte <value>', 'the next field is at most this')
     .option('--starts-with <text>', 'the next field is text with this prefix')
-    .option('--where <field=value>', 'any other field has this value; repeatable', collect)
+    .option('--where <condition>', 'FIELD=VALUE for any field, or with != < <= > >=; repeatable', collect)
     .addHelpText('after', QUERY_HELP);
 }
 
-/** @param given - the name of the index; undefined for the primary key */
+/**
+ * @param given - the name of the index; undefined for the primary key
+ * @param onDoubt - reports a condition that may be mistyped
+ */
 export async function selectDocuments(
   work: CliContext,
   name: string,
   given: string | undefined,
   flags: QueryFlags,
+  onDoubt: (doubt: Doubt) => void = ({ message }) => printWarning(message),
 ): Promise<SelectedDocuments> {
   const { client, call } = work;
+  const conditions = flags.where?.map(parseCondition);
   const { key, indexes } = await statusOf(work, name);
   const index = given ?? key;
   const definition = index === key ? primaryIndex(key) : indexes.find((each) => each.name === index);
   if (definition === undefined) throw noIndex(name, index, [key, ...indexes.map((each) => each.name)]);
   const collection = await client.collections.open(name, call);
   const range = await rangeOf(flags, definition, { collection, index, read: call });
-  const filter = flags.where && { filter: filterOf(flags.where) };
+  const known = conditions && {
+    shape: await client.collections.shapeOf(name, call),
+    indexed: [key, ...indexes.flatMap(pathsOf)],
+    scan: () => collection.scan(key, call),
+  };
+  for (const condition of conditions ?? []) {
+    const doubt = known && (await doubtAbout(condition, known));
+    if (doubt !== undefined) onDoubt(doubt);
+  }
+  const filter = conditions && {
+    filter: (document: Fieldset) => conditions.every(({ holds }) => holds(document)),
+  };
   const { on, collation } = definition;
   return { collection, index, collation, paths: [...new Set([key, ...on])], range: { ...range, ...filter } };
 }
@@ -116,15 +135,4 @@ async function rangeOf(
     bounds[bound] = value;
   }
   return { equal, ...bounds, ...(startsWith !== undefined && { startsWith }) };
-}
-
-function filterOf(conditions: readonly string[]): (document: Fieldset) => boolean {
-  const tests = conditions.map((condition) => {
-    const [, path, text = ''] = /^([^=]+)=(.*)$/s.exec(condition) ?? [];
-    if (path === undefined) throw badUsage(printable(`--where ${condition}: write FIELD=VALUE`));
-    const wanted = new Set(readingsOfWord(text).map(toTypedJson));
-    return (document: Fieldset) =>
-      wanted.has(toTypedJson(path.split('.').reduce<unknown>(own, document) ?? null));
-  });
-  return (document) => tests.every((test) => test(document));
 }

@@ -1,5 +1,6 @@
 /** Reads index values and documents from the command line. */
 
+import { toTypedValue } from '../../../../src/apps/importer/tagged-values.ts';
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
 import {
   type IndexField,
@@ -13,7 +14,6 @@ import { refuseRoundedIntegers } from '../../../../src/lib/codec/exact-json.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { note } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
-import { toTypedValue } from './read-documents.ts';
 
 /** Returns the first reading of a text whose type occurs in a field. If none does, a note says so. */
 export async function typedValue(text: string, field: IndexField): Promise<IndexValue> {

@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
-import { own } from '../../../../src/client/collection/plain-objects.ts';
+import { own, patched } from '../../../../src/client/collection/plain-objects.ts';
+import { isAny } from '../../../../src/client/collection/shape/check-shape.ts';
+import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { textOf } from '../../../../src/lib/text/decode-text.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
@@ -10,17 +12,19 @@ import { print, printDone } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { KEY_HELP, locate, noDocument } from './document-commands.ts';
 import { onCollection } from './on-collection.ts';
+import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { parseFields } from './typed-value.ts';
 import { keyFieldOf, untypedWriter } from './untyped-writer.ts';
 
-interface PutFlags extends DataFlags {
+interface PutFlags extends DataFlags, ForceFlag {
   readonly keyField?: string;
   readonly ttl?: number;
 }
 
 const JSON_HELP = `
 The JSON may come from @FILE, or from standard input with -. A date is {"$date":"2026-01-31T00:00:00.000Z"}.
-Neither the application's schema nor its derive function runs.`;
+The changed fields must have the kinds and enum values that the application has published with ready(). Neither its schema
+nor its derive function runs.`;
 
 /** Adds `kvorum collection put` and `update`. */
 export function addWriteCommands(parent: Command): void {
@@ -36,7 +40,7 @@ export function addWriteCommands(parent: Command): void {
     .option('--key-field <field>', 'create the collection with this key, unless it exists')
     .option('--ttl <time>', 'the document expires after this time', parseTime)
     .addHelpText('after', JSON_HELP);
-  onCollection(putting, put);
+  onCollection(addForceFlag(putting), put);
 
   const updating = dataCommand(
     parent,
@@ -44,7 +48,7 @@ export function addWriteCommands(parent: Command): void {
     'Merge fields into a document, and print the result',
     [`npx kvorum collection update tickets t1 '{"status":"done"}'`],
   ).addHelpText('after', `${JSON_HELP}\n${KEY_HELP}`);
-  onCollection(updating, update);
+  onCollection(addForceFlag(updating), update);
 }
 
 async function put(work: CliContext, name: string, json: string, flags: PutFlags): Promise<void> {
@@ -54,14 +58,25 @@ async function put(work: CliContext, name: string, json: string, flags: PutFlags
   const key = own(document, field);
   if (key === undefined) throw badUsage(printable(`the document needs its key in the field "${field}"`));
   const collection = untypedWriter(work, { name, key: field, ttlMs: flags.ttl });
+  const shape = await work.client.collections.shapeOf(name, work.call);
+  if (!isAny(shape)) checkWrite(shape, document, await collection.get(key as DocumentKey, work.call), flags);
   const { created, revision } = await collection.upsert(document, { ...work.call, replace: true });
   const words = `${created ? 'added' : 'replaced'} ${printable(toTypedJson(key))} in ${name}`;
   printDone(flags, { collection: name, key, created, revision }, words);
 }
 
-async function update(work: CliContext, name: string, text: string, json: string): Promise<void> {
+async function update(
+  work: CliContext,
+  name: string,
+  text: string,
+  json: string,
+  flags: ForceFlag,
+): Promise<void> {
   const patch = await readFields(json);
   const { collection, key } = await locate(work, name, text);
+  const shape = await work.client.collections.shapeOf(name, work.call);
+  const stored = isAny(shape) ? undefined : await collection.get(key, work.call);
+  if (stored !== undefined) checkWrite(shape, patched(stored, patch), stored, flags);
   const document = await collection.update(key, patch, work.call);
   if (document === undefined) throw noDocument(name, key);
   print(printable(toTypedJson(document)));

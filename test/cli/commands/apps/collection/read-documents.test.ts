@@ -5,12 +5,20 @@ import {
   type DocumentBatch,
   readDocuments,
 } from '../../../../../cli/commands/apps/collection/read-documents.ts';
+import { ANY } from '../../../../../src/client/collection/shape/check-shape.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 
 async function batchesOf(content: string | Uint8Array): Promise<readonly DocumentBatch[]> {
   const file = join(temporaryDirectory(), 'documents.jsonl');
   writeFileSync(file, content);
-  const conversion = { types: new Map(), defined: undefined, warn: expect.unreachable };
+  const conversion = {
+    names: new Map(),
+    types: new Map(),
+    defined: undefined,
+    shape: ANY,
+    warn: expect.unreachable,
+    unseen: new Set<string>(),
+  };
   const batches: DocumentBatch[] = [];
   for await (const batch of readDocuments(file, { name: 'c', key: 'id', format: undefined, conversion }))
     batches.push(batch);

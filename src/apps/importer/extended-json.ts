@@ -1,7 +1,7 @@
 /** Converts MongoDB Extended JSON v2, relaxed or canonical, to typed JSON. */
 
-import { own } from '../../../../src/client/collection/plain-objects.ts';
-import { isRecord } from '../../../../src/lib/base/is-object.ts';
+import { own } from '../../client/collection/plain-objects.ts';
+import { isRecord } from '../../lib/base/is-object.ts';
 import { numeral } from './numerals.ts';
 
 const asText = (text: unknown): unknown => text;
@@ -46,4 +46,12 @@ function binaryOf(content: unknown): unknown {
   return Buffer.from(base64, 'base64')
     .toString('hex')
     .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}
+
+const WRAPPER =
+  /^\$(?:oid|uuid|symbol|number(?:Int|Long|Double|Decimal)|date|binary|timestamp|regularExpression|regex|code|dbPointer|minKey|maxKey|undefined)$/;
+
+/** Whether the name of a field marks its object as a value of Extended JSON. */
+export function isWrapper(name: string): boolean {
+  return WRAPPER.test(name);
 }

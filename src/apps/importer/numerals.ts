@@ -1,6 +1,6 @@
 /** Keeps the digits of a number that JavaScript would round, until it is known which type its field gets. */
 
-import { own } from '../../../../src/client/collection/plain-objects.ts';
+import { own } from '../../client/collection/plain-objects.ts';
 
 /** The one field of an object that stands for a number. No export has such a field. */
 const NUMERAL = '\0numeral';

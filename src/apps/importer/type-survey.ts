@@ -1,9 +1,10 @@
 /** Notices fields whose imported type is probably not what the application expects. */
 
-import type { Fieldset } from '../../../../src/client/collection/plain-objects.ts';
-import { valueIn } from '../../../../src/client/collection/plain-objects.ts';
-import type { CollectionStatus } from '../../../../src/core/machine/features/collection/collection-types.ts';
-import type { CliContext } from '../../../connection/data-command.ts';
+import type { Client } from '../../client/client.ts';
+import { type Fieldset, valueIn } from '../../client/collection/plain-objects.ts';
+import { isAny } from '../../client/collection/shape/check-shape.ts';
+import type { CallOptions } from '../../client/options.ts';
+import type { CollectionStatus } from '../../core/machine/features/collection/collection-types.ts';
 import type { Conversion } from './convert-fields.ts';
 import { type FieldType, toType } from './field-types.ts';
 
@@ -21,13 +22,17 @@ export class TypeSurvey {
   /** @param suspects - the types that the file's format cannot express */
   constructor(key: string, suspects: readonly FieldType[], conversion: Conversion) {
     this.#indexed.set(key, new Set());
-    this.#suspects = conversion.defined === undefined ? suspects : [];
+    this.#suspects = conversion.defined === undefined && isAny(conversion.shape) ? suspects : [];
     this.#unseen = new Set(conversion.types.keys());
     this.#conversion = conversion;
   }
 
   /** Notes the stored types. An index sorts by type, so its two ends show them. */
-  async readStored({ client, call }: CliContext, { name, key, indexes }: CollectionStatus): Promise<void> {
+  async readStored(
+    client: Client,
+    { name, key, indexes }: CollectionStatus,
+    call: CallOptions,
+  ): Promise<void> {
     for (const field of indexes.flatMap(({ on }) => on)) this.#indexed.set(field, new Set());
     const collection = await client.collections.open(name, call);
     // An index on a list can only be read by its items.
@@ -72,6 +77,11 @@ export class TypeSurvey {
 
   /** Warns about unused types, and about text that looks like another type, once all documents are added. */
   finish(): void {
+    for (const column of this.#conversion.unseen)
+      this.#conversion.warn(
+        `column ${column}`,
+        `--rename or --ignore names ${column}, which no document has`,
+      );
     if (this.#conversion.defined === undefined)
       for (const field of this.#unseen)
         this.#conversion.warn(`type ${field}`, `--type names ${field}, which no document has`);

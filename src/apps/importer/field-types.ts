@@ -1,8 +1,7 @@
 /** The types to which an import converts fields. */
 
 import { parse } from 'csv-parse/sync';
-import { parseDate } from '../../../../src/lib/text/timestamp.ts';
-import { badUsage } from '../../../output/failure.ts';
+import { parseDate } from '../../lib/text/timestamp.ts';
 import { digitsOf, isRounded, numeral, withNumerals } from './numerals.ts';
 
 /** Converts a value, given as text. Returns undefined if it has another form. */
@@ -12,7 +11,16 @@ const BOOLEANS = new Map([
   ...['true', 't', 'yes', '1'].map((word) => [word, true] as const),
   ...['false', 'f', 'no', '0'].map((word) => [word, false] as const),
 ]);
-const LOCAL_DATE = /^(\d\d?)[./-](\d\d?)[./-](\d{4})(?:,? (\d\d?)(:\d\d(?::\d\d)?)(?: ?([ap])m)?)?$/i;
+const LOCAL_DATE = /^(\d\d?)[./-](\d\d?)[./-](\d{4})(?:,? (.+))?$/;
+/** Such as `2026-01-31`, `2026/1/31`, `2026. 01. 31.`, `2026-Jan-31` and `2026年1月31日`, and then the time. */
+const YEAR_FIRST =
+  /^(\d{4})(?:[./年-] ?| )(\d\d?|[a-z]{3,9})(?:[./月-] ?| )(\d\d?)[.日]?(?:(?:T|,?\s+)(.+))?$/i;
+const COMPACT_DATE = /^(\d{4})(\d\d)(\d\d)(?:[T ](.+))?$/i;
+const TIME =
+  /^(\d\d?)(:\d\d(?::\d\d(?:[.,]\d+)?)?)(?:\s?([ap])m)?\s?(?:Z|UTC|GMT)?(?:([+-]\d\d):?(\d\d)?)?$/i;
+const MONTHS = 'january february march april may june july august september october november december'.split(
+  ' ',
+);
 
 const TYPES = {
   number: toNumber,
@@ -57,24 +65,7 @@ export const UNAMBIGUOUS_TYPES: readonly FieldType[] = [
   'bytes',
 ];
 
-/**
- * Parses the values of `--type`.
- *
- * @throws CommandFailure BAD_USAGE
- */
-export function parseFieldTypes(flags: readonly string[]): ReadonlyMap<string, FieldType> {
-  return new Map(
-    flags
-      .flatMap((flag) => flag.split(','))
-      .map((pair) => {
-        const [, field = '', type = ''] = /^(.+)=([^=]+)$/.exec(pair) ?? [];
-        if (Object.hasOwn(TYPES, type)) return [field, type as FieldType];
-        throw badUsage(
-          `--type needs FIELD=TYPE, not ${pair}; the types are ${Object.keys(TYPES).join(', ')}`,
-        );
-      }),
-  );
-}
+export const FIELD_TYPES = Object.keys(TYPES) as readonly FieldType[];
 
 /** Returns the text of a value that can be converted; undefined for null, dates, lists and objects. */
 export function scalarText(value: unknown): string | undefined {
@@ -103,18 +94,30 @@ function toNumber(text: string): unknown {
   return isRounded(text) ? numeral(text) : Number(text);
 }
 
-/** PostgreSQL omits the minutes of a time zone. */
+/** Reads a date with the year first, which has only one meaning. */
 function toDate(text: string): Date | undefined {
-  const timeMs = parseDate(text.replace(/(:\d\d(?:\.\d+)?[+-]\d\d)$/, '$1:00'));
-  return timeMs === undefined ? undefined : new Date(timeMs);
+  const [, year, month = '', day = '', time = ''] = YEAR_FIRST.exec(text) ?? COMPACT_DATE.exec(text) ?? [];
+  const named = MONTHS.findIndex((name) => name.startsWith(month.toLowerCase())) + 1;
+  const iso = time.replace(/^(\d\d)(\d\d)(\d\d)/, '$1:$2:$3');
+  return year === undefined ? undefined : dateOf([year, named === 0 ? month : String(named), day], iso);
 }
 
 function toLocalDate(text: string, order: 'dmy' | 'mdy'): Date | undefined {
-  const [, first = '', second = '', year, hour = '0', rest = ':00', half] = LOCAL_DATE.exec(text) ?? [];
-  const hours = half === undefined ? hour : (Number(hour) % 12) + (half.toLowerCase() === 'p' ? 12 : 0);
-  const parts = order === 'dmy' ? [second, first, hours] : [first, second, hours];
-  const [month, day, time] = parts.map((part) => String(part).padStart(2, '0'));
-  return toDate(`${year}-${month}-${day}T${time}${rest}`);
+  const [, first = '', second = '', year = '', time = ''] = LOCAL_DATE.exec(text) ?? [];
+  return dateOf(order === 'dmy' ? [year, second, first] : [year, first, second], time);
+}
+
+/** @param time - empty for midnight. PostgreSQL omits the minutes of its zone. */
+function dateOf(day: readonly string[], time: string): Date | undefined {
+  const [, hour, rest, half, offset, minutes = '00'] = TIME.exec(time || '0:00') ?? [];
+  if (hour === undefined || (half !== undefined && Number(hour) > 12)) return undefined;
+  const hours =
+    half === undefined ? hour : String((Number(hour) % 12) + (half.toLowerCase() === 'p' ? 12 : 0));
+  const date = day.map((part) => part.padStart(2, '0')).join('-');
+  const timeMs = parseDate(
+    `${date}T${hours.padStart(2, '0')}${rest}${offset === undefined ? 'Z' : `${offset}:${minutes}`}`,
+  );
+  return timeMs === undefined ? undefined : new Date(timeMs);
 }
 
 function toEpochDate(text: string, unitMs: number): Date | undefined {

@@ -1,0 +1,43 @@
+/** Checks the writes of commands against the shape that the application has published. */
+
+import type { Command } from 'commander';
+import { toJson } from '../../../../src/client/collection/plain-objects.ts';
+import { checkShape } from '../../../../src/client/collection/shape/check-shape.ts';
+import type { Shape } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { CommandFailure } from '../../../output/failure.ts';
+import { printStderr } from '../../../output/output.ts';
+import { printable } from '../../../output/printable.ts';
+
+export interface ForceFlag {
+  readonly force?: boolean;
+}
+
+export function addForceFlag(command: Command): Command {
+  return command.option('--force', "write values that the collection's published shape does not allow");
+}
+
+export function printWarning(message: string): void {
+  printStderr(`warning: ${printable(message)}`);
+}
+
+/**
+ * Checks the fields in which a document differs from the stored one, and warns of unknown and missing ones.
+ *
+ * @throws CommandFailure BAD_USAGE for a wrong kind or enum value, unless it is forced
+ */
+export function checkWrite(
+  shape: Shape,
+  document: unknown,
+  stored: unknown,
+  { force = false }: ForceFlag,
+): void {
+  const issues = checkShape(shape, toJson(document), toJson(stored));
+  const errors = force ? [] : issues.filter(({ isError }) => isError);
+  if (errors.length > 0) {
+    const message = printable(errors.map((issue) => issue.message).join('; '));
+    const advice = "The application's schema says so. Correct the value, or add --force.";
+    throw new CommandFailure('BAD_USAGE', EXIT.badUsage, message, advice, 'not-applied');
+  }
+  for (const { message } of issues) printWarning(message);
+}

@@ -1,0 +1,122 @@
+/** The conditions of `--where`. A missing field counts as null, and null is neither less nor greater than anything. */
+
+import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
+import { type Fieldset, toJson, valueIn } from '../../../../src/client/collection/plain-objects.ts';
+import {
+  accepts,
+  declares,
+  describeShape,
+  shapeAt,
+} from '../../../../src/client/collection/shape/check-shape.ts';
+import type { Shape } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
+import { badUsage } from '../../../output/failure.ts';
+import { printable } from '../../../output/printable.ts';
+import { readingsOfWord } from './typed-value.ts';
+
+export interface Condition {
+  /** As it was typed. */
+  readonly text: string;
+  readonly path: string;
+  readonly operator: string;
+  /** The values that its text can stand for. */
+  readonly values: readonly IndexValue[];
+  readonly holds: (document: Fieldset) => boolean;
+}
+
+/** A reason to think that a condition does not select what its author means. */
+export interface Doubt {
+  readonly message: string;
+  /** Whether the condition then holds for documents that it was probably meant to exclude. */
+  readonly isWide: boolean;
+}
+
+/** What a collection is known to have. */
+export interface KnownFields {
+  readonly shape: Shape;
+  /** The key, and the paths of the indexes. */
+  readonly indexed: readonly string[];
+  readonly scan: () => AsyncIterable<Fieldset>;
+}
+
+const CONDITION = /^(.*?)(\s*)([!~]*[=<>][=<>!~]*)(.*)$/s;
+const ORDERS = new Map<string, (sign: number) => boolean>([
+  ['<', (sign) => sign < 0],
+  ['<=', (sign) => sign <= 0],
+  ['>', (sign) => sign > 0],
+  ['>=', (sign) => sign >= 0],
+]);
+
+/** @throws CommandFailure BAD_USAGE */
+export function parseCondition(text: string): Condition {
+  const [, path = '', space, operator = '', rest = ''] = CONDITION.exec(text) ?? [];
+  const order = ORDERS.get(operator);
+  if (path === '' || (operator !== '=' && operator !== '!=' && order === undefined))
+    throw unknownOperator(text);
+  const word = space === '' && operator === '=' ? rest : rest.trim();
+  if (operator !== '=' && word !== 'null' && /^(?:null|undefined|)$/i.test(word))
+    throw badUsage(printable(`--where ${text}: write null for a missing value, and text in double quotes`));
+  const values = readingsOfWord(word);
+  const texts = new Set(values.map(toTypedJson));
+  const holds = (document: Fieldset): boolean => {
+    const value = valueIn(document, path.split('.')) ?? null;
+    return order === undefined
+      ? texts.has(toTypedJson(value)) === (operator === '=')
+      : order(compare(value, values[0]));
+  };
+  return { text, path, operator, values, holds };
+}
+
+/**
+ * Checks a condition against the shape, the indexes and, if neither has its field, the stored documents.
+ *
+ * @throws CommandFailure BAD_USAGE if an unknown field seems to end with a part of another operator, as in `name^=A`
+ */
+export async function doubtAbout(condition: Condition, known: KnownFields): Promise<Doubt | undefined> {
+  const { text, path, operator, values } = condition;
+  if (declares(known.shape, path)) {
+    const shape = shapeAt(known.shape, path);
+    const isOrdered = ORDERS.has(operator);
+    const kinds = shape.map(({ kind }) => ({ kind: kind === 'integer' ? ('number' as const) : kind }));
+    const candidates = isOrdered
+      ? values.filter((value) => !Number.isNaN(compare(value, values[0])))
+      : values;
+    if (values[0] === null || candidates.some((value) => accepts(isOrdered ? kinds : shape, toJson(value))))
+      return undefined;
+    return {
+      message: `--where ${text}: the schema has ${describeShape(shape)} in ${path}`,
+      isWide: operator === '!=',
+    };
+  }
+  if (known.indexed.includes(path)) return undefined;
+  for await (const document of known.scan())
+    if (valueIn(document, path.split('.')) !== undefined) return undefined;
+  if (/[*^$|&%+?:/-]$/.test(path)) throw unknownOperator(text);
+  return {
+    message: `--where ${text}: no schema, index or document has the field ${path}`,
+    isWide: condition.holds({}),
+  };
+}
+
+function unknownOperator(text: string): Error {
+  return badUsage(
+    printable(
+      `--where ${text}: write FIELD=VALUE, or use one of != < <= > >=. Put a value that begins with such a sign in double quotes`,
+    ),
+  );
+}
+
+/** Returns NaN, which is neither less nor greater, for null and for values of different types. */
+function compare(value: unknown, bound: unknown): number {
+  if (typeof value === 'string' && typeof bound === 'string')
+    return Buffer.compare(Buffer.from(value), Buffer.from(bound));
+  if (value instanceof Uint8Array && bound instanceof Uint8Array) return Buffer.compare(value, bound);
+  if (value instanceof Date && bound instanceof Date) return Number(value) - Number(bound);
+  if (typeof value === 'boolean' && typeof bound === 'boolean') return Number(value) - Number(bound);
+  if (!isNumeric(value) || !isNumeric(bound)) return Number.NaN;
+  return value < bound ? -1 : Number(value > bound);
+}
+
+function isNumeric(value: unknown): value is number | bigint {
+  return typeof value === 'bigint' || (typeof value === 'number' && !Number.isNaN(value));
+}

@@ -1,0 +1,201 @@
+/** Turns an imported row into a document: it renames the fields, converts them by `--type` and by the shape, and runs the schema. */
+
+import type { DefinedCollection } from '../../client/collection/define-collection.ts';
+import {
+  type Fieldset,
+  isPlain,
+  own,
+  type Place,
+  toJson,
+  valueIn,
+  withValues,
+} from '../../client/collection/plain-objects.ts';
+import {
+  accepts,
+  checkShape,
+  fieldShape,
+  has,
+  isAny,
+  itemShape,
+} from '../../client/collection/shape/check-shape.ts';
+import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
+import type { SchemaIssue } from '../../lib/base/errors.ts';
+import { excerpt } from '../../lib/text/excerpt.ts';
+import { type FieldType, scalarText, toType, UNAMBIGUOUS_TYPES } from './field-types.ts';
+import { fieldOf, type Warn, warnOfDropped, warnOfUnconverted } from './import-warnings.ts';
+import { digitsOf, isRounded } from './numerals.ts';
+
+export interface Conversion {
+  /** The new name of each renamed column; undefined for an ignored one. */
+  readonly names: ReadonlyMap<string, string | undefined>;
+  readonly types: ReadonlyMap<string, FieldType>;
+  /** The application's definition, if `--schema` names one. */
+  readonly defined: DefinedCollection | undefined;
+  /** The shape by which the other fields are converted. */
+  readonly shape: Shape;
+  readonly warn: Warn;
+  /** The columns of `names` that no row has had so far. */
+  readonly unseen: Set<string>;
+}
+
+/**
+ * Returns the document to store.
+ *
+ * @throws Error that names the field which cannot be converted, or is invalid
+ */
+export function convertFields(given: Fieldset, conversion: Conversion): Fieldset {
+  const { defined, shape, types, warn } = conversion;
+  let document = renamed(given, conversion);
+  for (const [field, type] of types) {
+    const place = Object.hasOwn(document, field) ? [field] : field.split('.');
+    const text = scalarText(valueIn(document, place));
+    if (text === undefined) continue;
+    const value = text === '' && type !== 'text' ? null : toType(text, type);
+    if (value === undefined)
+      throw new Error(
+        `${field} is ${excerpt(JSON.stringify(text))}, which cannot be converted to ${type}; --help lists the types`,
+      );
+    document = converted(document, place, value, conversion);
+  }
+  document = shaped(document, shape, [], conversion) as Fieldset;
+  if (defined !== undefined) document = fitted(document, defined, conversion);
+  document = withNumbers(document, [], (digits, place) => toNumber(digits, place, conversion)) as Fieldset;
+  const stored = defined === undefined ? document : validated(document, defined, conversion);
+  warnOfUnconverted(stored, types, warn);
+  return stored;
+}
+
+function renamed(given: Fieldset, { names, unseen }: Conversion): Fieldset {
+  if (names.size === 0) return given;
+  const fields = new Map<string, unknown>();
+  for (const [column, value] of Object.entries(given)) {
+    unseen.delete(column);
+    const name = names.has(column) ? names.get(column) : column;
+    if (name === undefined) continue;
+    if (fields.has(name)) throw new Error(`--rename gives it two fields ${name}; omit one with --ignore`);
+    fields.set(name, value);
+  }
+  return Object.fromEntries(fields);
+}
+
+/** Converts each value that its shape lacks to the first reading that the shape has. */
+function shaped(given: unknown, shape: Shape, place: Place, conversion: Conversion): unknown {
+  if (given === undefined || shape.length === 0 || isAny(shape)) return given;
+  const fits = (each: unknown): boolean => {
+    if (Array.isArray(each)) return has(shape, 'list') || has(shape, 'set');
+    const digits = digitsOf(each);
+    return accepts(shape, digits === undefined ? toJson(isPlain(each) ? {} : each) : Number(digits));
+  };
+  const [value] = fits(given) ? [given] : [...readingsOf(given).filter(fits), given];
+  warnIfCut(given, value, place, conversion);
+  if (Array.isArray(value) && fits(value)) {
+    const items = value.map((item, at) => shaped(item, itemShape(shape), [...place, at], conversion));
+    return has(shape, 'list') ? items : new Set(items);
+  }
+  if (!isPlain(value) || digitsOf(value) !== undefined) return value;
+  const fields = Object.entries(value).map(([name, each]) => [
+    name,
+    shaped(each, fieldShape(shape, name), [...place, name], conversion),
+  ]);
+  return Object.fromEntries(fields.filter(([, each]) => each !== undefined));
+}
+
+/** Runs the schema. It must not get a value that it would only coerce, or replace by a fallback. */
+function validated(document: Fieldset, defined: DefinedCollection, { shape, warn }: Conversion): Fieldset {
+  const misfit = checkShape(shape, toJson(document), undefined).find(({ isError }) => isError);
+  if (misfit !== undefined) throw new Error(`${misfit.message}; correct it, or convert it with --type`);
+  const output = defined.shape.created(document);
+  warnOfDropped(document, output, shape, warn);
+  return output;
+}
+
+/** Where the shape says nothing, converts each field that the schema rejects to the first type that it accepts. */
+function fitted(given: Fieldset, defined: DefinedCollection, conversion: Conversion): Fieldset {
+  let document = given;
+  const tried = new Set<string>();
+  for (let places = rejectedPlaces(defined, document); places.size > 0;) {
+    const untried = [...places].filter(([name]) => !tried.has(name));
+    if (untried.length === 0) break;
+    for (const [name, place] of untried) {
+      tried.add(name);
+      for (const value of readingsOf(valueIn(document, place))) {
+        const rejected = rejectedPlaces(defined, withValues(document, [[place, value]]));
+        if (rejected.has(name)) continue;
+        // A field of JSON text may have more fields to convert.
+        [document, places] = [converted(document, place, value, conversion), rejected];
+        break;
+      }
+    }
+  }
+  return document;
+}
+
+/** Returns what a value can stand for. In CSV, null may also be an absent field or empty text. */
+function readingsOf(value: unknown): readonly unknown[] {
+  if (value === null) return [undefined, ''];
+  const text = scalarText(value);
+  if (text === undefined) return [];
+  if (text === '') return [null, undefined];
+  return UNAMBIGUOUS_TYPES.map((type) => toType(text, type)).filter((each) => each !== undefined);
+}
+
+/** Returns the places at which the schema has issues, by their names. It sees each numeral as a number. */
+function rejectedPlaces({ shape }: DefinedCollection, document: unknown): ReadonlyMap<string, Place> {
+  try {
+    shape.created(withNumbers(document, [], Number));
+    return new Map();
+  } catch (error) {
+    // The definition may come from another copy of this package, whose errors have another class.
+    const issues = (own(error, 'issues') ?? []) as readonly SchemaIssue[];
+    const places = issues.map(({ path = [] }) =>
+      Array.from(path, (part) => String(typeof part === 'object' ? part.key : part)),
+    );
+    return new Map(places.map((place) => [JSON.stringify(place), place]));
+  }
+}
+
+function converted(document: Fieldset, place: Place, value: unknown, conversion: Conversion): Fieldset {
+  warnIfCut(valueIn(document, place), value, place, conversion);
+  return withValues(document, [[place, value]]) as Fieldset;
+}
+
+function warnIfCut(given: unknown, value: unknown, place: Place, { warn }: Conversion): void {
+  const text = scalarText(given) ?? '';
+  if (value instanceof Date && /:\d\d[.,]\d{3}\d*[1-9]/.test(text))
+    warn(`time ${fieldOf(place)}`, `${place.join('.')}: times such as ${text} are cut to milliseconds`);
+}
+
+/** An integer that would be rounded is probably an id, so it is refused. A fraction only causes a warning. */
+function toNumber(digits: string, place: Place, { warn }: Conversion): number {
+  const number = Number(digits);
+  const field = place.join('.');
+  if (!Number.isFinite(number))
+    throw new Error(`${field} is ${excerpt(digits)}, which is not a finite number`);
+  if (!isRounded(digits)) return number;
+  if (/^[+-]?\d+$/.test(digits))
+    throw new Error(
+      `the number ${excerpt(digits)} would be rounded; add --type ${field}=text or --type ${field}=bigint`,
+    );
+  warn(
+    `number ${fieldOf(place)}`,
+    `${field}: ${excerpt(digits)} is rounded to ${number}; --type ${field}=text keeps all digits`,
+  );
+  return number;
+}
+
+/** Converts the numerals in a value. */
+function withNumbers(
+  value: unknown,
+  place: Place,
+  convert: (digits: string, place: Place) => number,
+): unknown {
+  const digits = digitsOf(value);
+  if (digits !== undefined) return convert(digits, place);
+  if (Array.isArray(value)) return value.map((item, at) => withNumbers(item, [...place, at], convert));
+  if (value instanceof Set) return new Set(withNumbers([...value], place, convert) as unknown[]);
+  if (value instanceof Map) return new Map(withNumbers([...value], place, convert) as [unknown, unknown][]);
+  if (!isPlain(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, each]) => [name, withNumbers(each, [...place, name], convert)]),
+  );
+}

@@ -1,0 +1,68 @@
+/** Finds what an import would lose, or store in a form that its user probably does not want. */
+
+import { type Fieldset, isPlain, own, type Place } from '../../client/collection/plain-objects.ts';
+import { declaredNames, fieldShape, itemShape } from '../../client/collection/shape/check-shape.ts';
+import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
+import { isWrapper } from './extended-json.ts';
+import { type FieldType, toType } from './field-types.ts';
+
+/** Reports a problem that does not stop the import, once for each subject. */
+export type Warn = (subject: string, message: string) => void;
+
+/** Warns of the fields that a schema's output lacks, unless the schema declares them, as it does to rename one itself. */
+export function warnOfDropped(
+  input: unknown,
+  output: unknown,
+  shape: Shape,
+  warn: Warn,
+  place: Place = [],
+): void {
+  if (Array.isArray(input) && input.length === own(output, 'length'))
+    input.forEach((item, at) => warnOfDropped(item, own(output, at), itemShape(shape), warn, [...place, at]));
+  if (input === output || !isPlain(input) || !isPlain(output)) return;
+  for (const [name, value] of Object.entries(input)) {
+    const inner = [...place, name];
+    if (Object.hasOwn(output, name)) {
+      if (typeof value === 'object') warnOfDropped(value, output[name], fieldShape(shape, name), warn, inner);
+    } else if (!declaredNames(shape).includes(name)) {
+      const remedy =
+        place.length === 0
+          ? `add --rename ${name}=FIELD, or --ignore ${name}`
+          : 'add it to the schema to keep it';
+      warn(`dropped ${fieldOf(inner)}`, `the schema drops ${inner.join('.')}; ${remedy}`);
+    }
+  }
+}
+
+/** Warns of a column whose JSON stays text, and of values of Extended JSON that stay objects. */
+export function warnOfUnconverted(
+  document: Fieldset,
+  types: ReadonlyMap<string, FieldType>,
+  warn: Warn,
+): void {
+  for (const [name, value] of Object.entries(document)) {
+    const isJson = typeof value === 'string' && /^\s*[[{]/.test(value) && toType(value, 'json') !== undefined;
+    if (isJson && !types.has(name))
+      warn(
+        `json ${name}`,
+        `${name} has JSON that stays text; add --type ${name}=json, or --type ${name}=text`,
+      );
+    warnOfWrappers(value, [name], warn);
+  }
+}
+
+function warnOfWrappers(value: unknown, place: Place, warn: Warn): void {
+  if (!isPlain(value) && !Array.isArray(value)) return;
+  const wrapper = Object.keys(value).find(isWrapper);
+  if (wrapper === undefined) {
+    for (const [name, each] of Object.entries(value)) warnOfWrappers(each, [...place, name], warn);
+    return;
+  }
+  const message = `${place.join('.')} has ${wrapper} of MongoDB Extended JSON, and stays an object; --format mongodb converts ids, numbers, dates and binary data in a JSON file`;
+  warn(`wrapper ${fieldOf(place)}`, message);
+}
+
+/** Names a field without the positions in its lists. */
+export function fieldOf(place: Place): string {
+  return place.filter((name, at) => at === 0 || !/^\d+$/.test(String(name))).join('.');
+}
