@@ -1,3 +1,7 @@
+import { checkShape, fieldShape, type ShapeIssue } from '../../client/collection/shape/check-shape.ts';
+import type { Shape } from '../../core/machine/features/collection/collection-types.ts';
+import { parseJsonOr } from '../../lib/base/parse-json.ts';
+
 /** How the page shows and edits a value. `json` is typed JSON, which can express every value. */
 export const FIELD_TYPES = ['text', 'number', 'boolean', 'date', 'bigint', 'json'] as const;
 
@@ -19,4 +23,23 @@ export interface DocumentField extends FieldValue {
 export function fieldJson({ type, text }: FieldValue): string {
   if (type === 'text') return JSON.stringify(text);
   return type === 'date' || type === 'bigint' ? JSON.stringify({ [`$${type}`]: text.trim() }) : text;
+}
+
+/**
+ * Checks the edit of one field against the collection's shape. Text that is not valid JSON has no issue, since it cannot be saved.
+ *
+ * @param edited - undefined if the field is removed
+ */
+export function checkField(
+  shape: Shape,
+  name: string,
+  edited: FieldValue | undefined,
+  stored: FieldValue | undefined,
+): readonly ShapeIssue[] {
+  const [json, before] = [edited, stored].map(
+    (each) => each && parseJsonOr<unknown>(fieldJson(each), undefined),
+  );
+  return edited !== undefined && json === undefined
+    ? []
+    : checkShape(fieldShape(shape, name), json, before, name);
 }

@@ -18,6 +18,8 @@ export type DocumentAction = {
         readonly kind: 'edit-document';
         readonly set: readonly DocumentField[];
         readonly unset: readonly string[];
+        /** Whether to save values that the collection's shape does not allow. */
+        readonly force?: boolean;
       }
     | { readonly kind: 'delete-document' }
   );

@@ -69,7 +69,8 @@ function documentCommand(act: DocumentAction, flags: readonly string[]): string 
   if (act.unset.length > 0 || act.set.some(({ type, text }) => type === 'json' && /^\s*\{/.test(text)))
     return undefined;
   const patch = act.set.map((field) => `${JSON.stringify(field.name)}:${fieldJson(field)}`);
-  return ['npx kvorum collection update', ...words, shellWord(`{${patch.join(',')}}`)].join(' ');
+  const force = act.force === true ? ['--force'] : [];
+  return ['npx kvorum collection update', ...force, ...words, shellWord(`{${patch.join(',')}}`)].join(' ');
 }
 
 function putCommand(

@@ -1,6 +1,7 @@
 import { dismissAlert } from '../../../client/alerts/dismiss-alert.ts';
 import type { Client } from '../../../client/client.ts';
-import type { Fieldset } from '../../../client/collection/plain-objects.ts';
+import { type Fieldset, toJson } from '../../../client/collection/plain-objects.ts';
+import { ANY, checkShape } from '../../../client/collection/shape/check-shape.ts';
 import { defineJob } from '../../../client/jobs/define-job.ts';
 import { SCHEDULED_BODY } from '../../../client/jobs/run-job-schedule.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
@@ -142,8 +143,18 @@ async function changeDocument(act: DocumentAction, { client }: ActionContext): P
   if (act.kind === 'delete-document')
     return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
   const set = act.set.map((field) => [field.name, valueOf(field)] as const);
-  const edit = (stored: Fieldset): Fieldset =>
-    Object.fromEntries([...Object.entries(stored).filter(([name]) => !act.unset.includes(name)), ...set]);
+  const shape = act.force === true ? ANY : await client.collections.shapeOf(act.collection);
+  const edit = (stored: Fieldset): Fieldset => {
+    const edited = Object.fromEntries([
+      ...Object.entries(stored).filter(([name]) => !act.unset.includes(name)),
+      ...set,
+    ]);
+    const error = checkShape(shape, toJson(edited), toJson(stored)).find(({ isError }) => isError);
+    if (error === undefined) return edited;
+    throw new StoreError('BAD_REQUEST', error.message, {
+      advice: 'Correct the value, or select "Ignore the schema".',
+    });
+  };
   return (await collection.updateMany(key, range, edit)) === 0 ? conflict : done('The document was saved.');
 }
 

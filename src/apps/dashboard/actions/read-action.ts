@@ -48,6 +48,7 @@ const ACTION_SCHEMA = Compile(
       ...document,
       set: Type.Array(field),
       unset: Type.Array(Type.String()),
+      force: Type.Optional(Type.Boolean()),
     }),
     Type.Object({ kind: Type.Literal('delete-document'), ...document }),
     Type.Object({ kind: Type.Literal('retry-run'), ...run }),

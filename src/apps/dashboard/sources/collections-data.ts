@@ -1,4 +1,4 @@
-import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
+import type { DocumentKey, Shape } from '../../../core/machine/features/collection/collection-types.ts';
 import type { Health } from '../dashboard-update.ts';
 import type { DocumentField, FieldValue } from '../document-field.ts';
 
@@ -69,6 +69,8 @@ export interface ShownDocument {
   /** Identifies the content. It is empty, as are the fields, if the document does not exist. */
   readonly version: string;
   readonly fields: readonly DocumentField[];
+  /** What the application's schemas allow. */
+  readonly shape: Shape;
 }
 
 /** Parts that the URL does not select are false, because JSON cannot carry `undefined`. */

@@ -45,7 +45,13 @@ export const followCollections: ViewSource = async function* follow(context) {
     const key = parseExactJson(keyJson) as DocumentKey;
     const stored = await open.collection.get(key, read);
     history ??= new DocumentHistory(open, key, ended.signal);
-    const document = { key, version: stored ? versionOf(stored) : '', fields: shownFields(stored ?? {}) };
+    const shape = await client.collections.shapeOf(name, read);
+    const document = {
+      key,
+      version: stored ? versionOf(stored) : '',
+      fields: shownFields(stored ?? {}),
+      shape,
+    };
     return { ...data, document, history: { changes: history.changes, problem: history.problem } };
   };
   try {

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type DocumentField, FIELD_TYPES, fieldJson } from '../../document-field.ts';
+import { isAny, type ShapeIssue } from '../../../../client/collection/shape/check-shape.ts';
+import { checkField, type DocumentField, FIELD_TYPES, fieldJson } from '../../document-field.ts';
 import type { CollectionRow, CollectionsData, ShownDocument } from '../../sources/collections-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { DiffLines } from '../diff-lines.tsx';
@@ -20,6 +21,8 @@ export interface SelectedDocumentProps extends Pick<CollectionsData, 'history'> 
 interface Draft {
   readonly base: ShownDocument;
   readonly fields: readonly DocumentField[];
+  /** Whether the viewer wants to save values that the shape does not allow. */
+  readonly force?: boolean;
 }
 
 /** Shows a document as a form, and its recent changes. */
@@ -56,7 +59,10 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
   const target = { collection: collection.name, key: base.key, version: base.version };
   const [set, replaced] = [without(fields, base.fields), without(base.fields, fields)];
   const unset = replaced.map(({ name }) => name).filter((name) => set.every((field) => field.name !== name));
-  const isEdited = set.length + unset.length > 0;
+  const issuesOf = (name: string): readonly ShapeIssue[] =>
+    checkField(document.shape, name, named(fields, name), named(base.fields, name));
+  const hasError = set.some(({ name }) => issuesOf(name).some(({ isError }) => isError));
+  const force = draft?.force === true;
   return (
     <section class="card" aria-label="Document">
       <h2>{String(base.key)}</h2>
@@ -70,22 +76,36 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
             key={field.name}
             field={field}
             isKey={field.name === collection.key}
+            issues={issuesOf(field.name)}
             onChange={(...changed) => edit(fields.toSpliced(at, 1, ...changed))}
           />
         ))}
+        <Issues issues={unset.flatMap(issuesOf)} />
         <div class="controls">
+          {hasError && (
+            <label>
+              <input
+                type="checkbox"
+                checked={force}
+                onChange={() => setDraft({ base, fields, force: !force })}
+              />{' '}
+              Ignore the schema
+            </label>
+          )}
           <ActionButton
             label="Save"
             question={`Save these changes to ${base.key}?`}
-            act={() => ({ kind: 'edit-document', ...target, set, unset })}
+            act={() => ({ kind: 'edit-document', ...target, set, unset, ...(force && { force }) })}
             onDone={() => setDraft(undefined)}
-            isHidden={!isEdited}
+            isHidden={set.length + unset.length === 0 || (hasError && !force)}
             isDefault
           >
             <DiffLines lines={[...linesOf('-', replaced), ...linesOf('+', set)]} />
             <p class="dim">
-              The dashboard does not know your application's schema. It does not validate these values, and
-              does not run <code>derive</code>, so correct derived fields too.
+              {isAny(document.shape)
+                ? "The dashboard does not know your application's schema, so it does not validate these values."
+                : 'The dashboard checks only kinds and enum values.'}{' '}
+              It does not run <code>derive</code>, so correct derived fields too.
             </p>
           </ActionButton>
           {draft !== undefined && (
@@ -117,6 +137,22 @@ function without(
   );
 }
 
+function named(fields: readonly DocumentField[], name: string): DocumentField | undefined {
+  return fields.find((field) => field.name === name);
+}
+
+function Issues({ issues }: { readonly issues: readonly ShapeIssue[] }): JSX.Element {
+  return (
+    <div class="issues" role="status">
+      {issues.map(({ isError, message }) => (
+        <p key={message} class={isError ? 'sick' : 'warning'}>
+          {message}
+        </p>
+      ))}
+    </div>
+  );
+}
+
 function linesOf(sign: string, fields: readonly DocumentField[]): readonly string[] {
   return fields.map((field) => `${sign} ${field.name}: ${fieldJson(field)}`);
 }
@@ -125,17 +161,19 @@ interface FieldProps {
   readonly field: DocumentField;
   /** Whether this is the key field, which cannot change. */
   readonly isKey: boolean;
+  readonly issues: readonly ShapeIssue[];
   /** Gets the changed field, or nothing if the viewer removes it. */
   readonly onChange: (...changed: readonly DocumentField[]) => void;
 }
 
-function Field({ field, isKey, onChange }: FieldProps): JSX.Element {
+function Field({ field, isKey, issues, onChange }: FieldProps): JSX.Element {
   const { name, type, text } = field;
   const lines = Math.max(text.split('\n').length, Math.ceil(text.length / LINE_LENGTH));
   // A text area stays one while the viewer types, so that it keeps the focus.
   const [isLong] = useState(lines > 1);
   const input = {
     'aria-label': `Value of ${name}`,
+    'aria-invalid': issues.some(({ isError }) => isError),
     value: text,
     readOnly: isKey,
     spellcheck: false,
@@ -165,6 +203,7 @@ function Field({ field, isKey, onChange }: FieldProps): JSX.Element {
           Remove
         </button>
       )}
+      <Issues issues={issues} />
     </div>
   );
 }
