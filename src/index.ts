@@ -134,12 +134,8 @@ export type {
   PageOptions as DocumentPageOptions,
 } from './client/collection/pager.ts';
 export { TransactionCollection } from './client/collection/transaction-collection.ts';
-export type {
-  DocumentOptions,
-  DocumentPatch,
-  DocumentUpdate,
-  UpsertOptions,
-} from './client/collection/transaction-collection.ts';
+export type { DocumentOptions, UpsertOptions } from './client/collection/collection-channel.ts';
+export type { DocumentPatch, DocumentUpdate } from './client/collection/transaction-collection.ts';
 export type {
   Collation,
   CollectionDefinition,

@@ -81,6 +81,7 @@ function renamed(given: Fieldset, { names, unseen }: Conversion): Fieldset {
 /** Converts each value that its shape lacks to the first reading that the shape has. */
 function shaped(given: unknown, shape: Shape, place: Place, conversion: Conversion): unknown {
   if (given === undefined || shape.length === 0 || isAny(shape)) return given;
+  if (typeof given === 'string' && conversion.types.get(place.join('.')) === 'text') return given;
   const fits = (each: unknown): boolean => {
     if (Array.isArray(each)) return has(shape, 'list') || has(shape, 'set');
     const digits = digitsOf(each);

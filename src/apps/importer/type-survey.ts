@@ -2,7 +2,7 @@
 
 import type { Client } from '../../client/client.ts';
 import { type Fieldset, valueIn } from '../../client/collection/plain-objects.ts';
-import { isAny } from '../../client/collection/shape/check-shape.ts';
+import { fieldShape, has } from '../../client/collection/shape/check-shape.ts';
 import type { CallOptions } from '../../client/options.ts';
 import type { CollectionStatus } from '../../core/machine/features/collection/collection-types.ts';
 import type { Conversion } from './convert-fields.ts';
@@ -22,7 +22,7 @@ export class TypeSurvey {
   /** @param suspects - the types that the file's format cannot express */
   constructor(key: string, suspects: readonly FieldType[], conversion: Conversion) {
     this.#indexed.set(key, new Set());
-    this.#suspects = conversion.defined === undefined && isAny(conversion.shape) ? suspects : [];
+    this.#suspects = conversion.defined === undefined ? suspects : [];
     this.#unseen = new Set(conversion.types.keys());
     this.#conversion = conversion;
   }
@@ -65,9 +65,10 @@ export class TypeSurvey {
     for (const [field, value] of Object.entries(document)) {
       const types = this.#lookalikes.get(field) ?? this.#suspects;
       if (value === null || value === '' || types.length === 0) continue;
+      const isDeclared =
+        this.#conversion.types.has(field) || has(fieldShape(this.#conversion.shape, field), 'text');
       // Leading zeros show an id or a postal code.
-      const mayConvert =
-        typeof value === 'string' && !/^0\d+$/.test(value) && !this.#conversion.types.has(field);
+      const mayConvert = typeof value === 'string' && !/^0\d+$/.test(value) && !isDeclared;
       this.#lookalikes.set(
         field,
         mayConvert ? types.filter((type) => toType(value, type) !== undefined) : [],

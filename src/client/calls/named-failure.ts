@@ -18,5 +18,6 @@ export async function namedFailure(reason: unknown, name: string): Promise<never
   await Promise.resolve();
   const { code, message, outcome, advice, cause, compactedRevision, indexName, issues } = reason;
   const options = { outcome, advice, cause, compactedRevision, indexName, issues };
-  throw new StoreError(code, name === '' ? message : `${name}: ${message}`, options);
+  const named = new StoreError(code, name === '' ? message : `${name}: ${message}`, options);
+  throw reason.key === undefined ? named : Object.assign(named, { key: reason.key });
 }

@@ -40,6 +40,18 @@ type Read<Kind> = Extract<CollectionQueryResult, { readonly kind: Kind }> & { re
 
 export type DefineOptions = CallOptions & Pick<DefineCollection, 'retry' | 'backfilled'>;
 
+/** Options of a write. */
+export interface DocumentOptions {
+  /** Time after which the document expires; Infinity for never. Without it, an existing document keeps its expiry time. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** Options of an upsert. */
+export interface UpsertOptions extends DocumentOptions {
+  /** Whether to remove the stored fields that the document omits, including those of a newer schema. */
+  readonly replace?: boolean | undefined;
+}
+
 /** A write of a valid document. Its command lacks the definition. */
 export interface PreparedWrite {
   readonly key: DocumentKey;

@@ -20,9 +20,11 @@ import { type BulkWrite, type ResumeOptions, writeMany } from './bulk-writes.ts'
 import {
   CollectionChannel,
   type DefineOptions,
+  type DocumentOptions,
   type PreparedWrite,
   sendCommand,
   sendQuery,
+  type UpsertOptions,
 } from './collection-channel.ts';
 import { notReadyError } from './collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from './define-collection.ts';
@@ -59,12 +61,7 @@ import {
   scanPages,
 } from './pager.ts';
 import { copyOf } from './plain-objects.ts';
-import type {
-  DocumentOptions,
-  DocumentUpdate,
-  TransactionCollection,
-  UpsertOptions,
-} from './transaction-collection.ts';
+import type { DocumentUpdate, TransactionCollection } from './transaction-collection.ts';
 import { type WriteKind, WriteOrder } from './write-order.ts';
 
 /** Factories for the operations of `Client.txn` on one collection. */

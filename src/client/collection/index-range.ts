@@ -49,14 +49,15 @@ export function isAnyOf(value: unknown): value is AnyOf<IndexValue> {
 
 /** Returns a range that later changes of its values do not affect. */
 export function copyRange<Range extends AnyIndexRange>(range: Range): Range {
-  const copy = copyOf(range);
-  if (!Array.isArray(range.equal) || !isPlain(range)) return copy;
-  return {
-    ...copy,
-    equal: range.equal.map((value: unknown) =>
+  // A write refuses any other object.
+  if (!isPlain(range)) return range;
+  const copy: Record<string, unknown> = {};
+  for (const name in range) copy[name] = copyOf(range[name]);
+  if (Array.isArray(range.equal))
+    copy['equal'] = range.equal.map((value: unknown) =>
       isAnyOf(value) ? anyOf(...copyOf(value.anyOf)) : copyOf(value),
-    ),
-  };
+    );
+  return copy as Range;
 }
 
 /** A part of an index: `equal` has the values of its first fields, and the bounds apply to the next field. */

@@ -5,9 +5,8 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import type { WriteOptions } from '../options.ts';
 import { Txn } from '../txn/txn.ts';
-import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
+import type { CollectionChannel, PreparedWrite, UpsertOptions } from './collection-channel.ts';
 import { isCollectionRefusal, withProgress } from './collection-errors.ts';
-import type { UpsertOptions } from './transaction-collection.ts';
 
 /** What `insertMany` did with one document. */
 export type InsertResult<Document> =

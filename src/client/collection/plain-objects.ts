@@ -55,13 +55,15 @@ export function listOnPath(document: unknown, path: string): string | undefined 
 }
 
 /** Returns the first place at which two values differ, apart from fields that only one of them has. */
-export function firstChange(before: unknown, after: unknown): Place | undefined {
+export function firstChange(before: unknown, after: unknown, depth = 0): Place | undefined {
   if (before === after || before === undefined || after === undefined) return undefined;
+  // A deeper value may contain itself, and cannot be stored.
+  if (depth > DOCUMENT_DEPTH_MAX) return undefined;
   const areLists = Array.isArray(before) && Array.isArray(after) && before.length === after.length;
   if (!areLists && !(isPlain(before) && isPlain(after)))
     return isDeepStrictEqual(before, after) ? undefined : [];
   for (const name of Object.keys(before as object)) {
-    const place = firstChange(own(before, name), own(after, name));
+    const place = firstChange(own(before, name), own(after, name), depth + 1);
     if (place !== undefined) return [name, ...place];
   }
   return undefined;

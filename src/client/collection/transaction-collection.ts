@@ -22,7 +22,12 @@ import { fromTypedJson } from '../../lib/codec/typed-json.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import type { CallOptions } from '../options.ts';
 import { mayHaveBytes } from '../stored-values.ts';
-import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
+import type {
+  CollectionChannel,
+  DocumentOptions,
+  PreparedWrite,
+  UpsertOptions,
+} from './collection-channel.ts';
 import { collectionError, forKey, withKey } from './collection-errors.ts';
 import type { CollectionTypes } from './define-collection.ts';
 import { ttlOf } from './document-shape.ts';
@@ -57,18 +62,6 @@ import {
   scanPages,
 } from './pager.ts';
 import { copyOf, type Fieldset, nested, patchBetween, patched, valueIn } from './plain-objects.ts';
-
-/** Options of a write. */
-export interface DocumentOptions {
-  /** Time after which the document expires; Infinity for never. Without it, an existing document keeps its expiry time. */
-  readonly ttlMs?: number | undefined;
-}
-
-/** Options of an upsert. */
-export interface UpsertOptions extends DocumentOptions {
-  /** Whether to remove the stored fields that the document omits, including those of a newer schema. */
-  readonly replace?: boolean | undefined;
-}
 
 /** Some fields of a document. Objects are merged recursively, and `undefined` removes a field. */
 export type DocumentPatch<Value> = Value extends Date | Uint8Array | Iterable<unknown>

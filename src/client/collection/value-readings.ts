@@ -1,5 +1,5 @@
 /**
- * Gives a type to a value that a person has typed. The cluster knows no schema, so the stored values decide: `10115`
+ * Gives a type to a value that a person has typed. A collection may have no shape, so the stored values decide: `10115`
  * is a number where an index holds numbers, and text where it holds postal codes.
  */
 

@@ -244,7 +244,8 @@ function readArktype(node: ArktypeNode | string | readonly unknown[], { same, in
     required = [],
     optional = [],
   } = node as ArktypeNode;
-  if (unit !== undefined) return AMBIGUOUS_UNIT.test(String(unit)) ? ANY : valuesShape([unit]);
+  if (unit !== undefined)
+    return typeof unit === 'string' && AMBIGUOUS_UNIT.test(unit) ? ANY : valuesShape([unit]);
   if (sequence !== undefined) return [{ kind: 'list', items: inner(sequence) }];
   if (divisor !== undefined) return [{ kind: 'integer' }];
   if (domain !== 'object' || index.length + required.length + optional.length === 0) {

@@ -52,8 +52,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
   const { base, fields } = draft ?? { base: document, fields: document.fields };
   const edit = (changed: readonly DocumentField[]): void => setDraft({ base, fields: changed });
   const add = (name: string): void => {
-    if (name !== '' && fields.every((field) => field.name !== name))
-      edit([...fields, { name, type: 'text', text: '' }]);
+    if (name !== '' && named(fields, name) === undefined) edit([...fields, { name, type: 'text', text: '' }]);
   };
   const exists = base.version !== '';
   const target = { collection: collection.name, key: base.key, version: base.version };
@@ -82,16 +81,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
         ))}
         <Issues issues={unset.flatMap(issuesOf)} />
         <div class="controls">
-          {hasError && (
-            <label>
-              <input
-                type="checkbox"
-                checked={force}
-                onChange={() => setDraft({ base, fields, force: !force })}
-              />{' '}
-              Ignore the schema
-            </label>
-          )}
+          {hasError && <Override isSet={force} onChange={() => setDraft({ base, fields, force: !force })} />}
           <ActionButton
             label="Save"
             question={`Save these changes to ${base.key}?`}
@@ -101,12 +91,7 @@ function Editor({ collection, document }: Omit<SelectedDocumentProps, 'history'>
             isDefault
           >
             <DiffLines lines={[...linesOf('-', replaced), ...linesOf('+', set)]} />
-            <p class="dim">
-              {isAny(document.shape)
-                ? "The dashboard does not know your application's schema, so it does not validate these values."
-                : 'The dashboard checks only kinds and enum values.'}{' '}
-              It does not run <code>derive</code>, so correct derived fields too.
-            </p>
+            <Limits hasShape={!isAny(document.shape)} />
           </ActionButton>
           {draft !== undefined && (
             <button type="button" class="small" onClick={() => setDraft(undefined)}>
@@ -139,6 +124,31 @@ function without(
 
 function named(fields: readonly DocumentField[], name: string): DocumentField | undefined {
   return fields.find((field) => field.name === name);
+}
+
+function Limits({ hasShape }: { readonly hasShape: boolean }): JSX.Element {
+  return (
+    <p class="dim">
+      {!hasShape
+        ? "The dashboard does not know your application's schema, so it does not validate these values."
+        : 'The dashboard checks only kinds and enum values.'}{' '}
+      It does not run <code>derive</code>, so correct derived fields too.
+    </p>
+  );
+}
+
+function Override({
+  isSet,
+  onChange,
+}: {
+  readonly isSet: boolean;
+  readonly onChange: () => void;
+}): JSX.Element {
+  return (
+    <label>
+      <input type="checkbox" checked={isSet} onChange={onChange} /> Ignore the schema
+    </label>
+  );
 }
 
 function Issues({ issues }: { readonly issues: readonly ShapeIssue[] }): JSX.Element {
