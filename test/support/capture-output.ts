@@ -6,7 +6,9 @@ export function captureWarnings(): readonly Error[] {
   const printers = process.listeners('warning');
   const collect = (warning: Error): unknown => warnings.push(warning);
   process.removeAllListeners('warning').on('warning', collect);
-  onTestFinished(() => {
+  onTestFinished(async () => {
+    // A warning is emitted in the next tick, and belongs to the test that caused it.
+    await new Promise((resolve) => process.nextTick(resolve));
     process.off('warning', collect);
     for (const printer of printers) process.on('warning', printer);
   });

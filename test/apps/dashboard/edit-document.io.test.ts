@@ -129,3 +129,15 @@ test.each<readonly [DocumentField, RegExp]>([
   expect(result).toEqual({ isDone: false, text: expect.stringMatching(message) });
   expect(await client.collection(things).get('refused')).toEqual({ id: 'refused', a: 1 });
 });
+
+test('an edit refuses a value that the published shape lacks, unless it is forced', async () => {
+  const { url } = await serve(cluster);
+  const schema = z.object({ id: z.string(), status: z.enum(['open', 'done']) });
+  await client.collection(defineCollection('things', { schema, key: 'id' })).ready();
+  const act = edit(await shown('shaped', { status: 'open' }), [
+    { name: 'status', type: 'text', text: 'dnoe' },
+  ]);
+  expect(await perform(url, act)).toEqual({ isDone: false, text: expect.stringContaining('status must be') });
+  expect(await perform(url, { ...act, force: true } as DashboardAction)).toMatchObject({ isDone: true });
+  await client.collections.drop('things');
+});

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type } from 'arktype';
-import { expect, expectTypeOf, test } from 'vitest';
+import { beforeEach, expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import type { UntypedCollection } from '../../../src/client/collection/collections-client.ts';
 import {
@@ -9,6 +9,9 @@ import {
 } from '../../../src/client/collection/define-collection.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 import { open } from './fixture.ts';
+
+// Most of these schemas change their own output.
+beforeEach(() => void captureWarnings());
 
 const base = z.object({ id: z.string(), title: z.string() });
 const define = (schema: unknown): DefinedCollection<UntypedCollection> =>
@@ -75,8 +78,8 @@ test('a value is never derived from one that is transformed twice', async () => 
   expect(await t.update('n', { cents: 3 })).toMatchObject({ cents: 300, total: 600 });
   expect(await t.update('n', { count: 5 })).toMatchObject({ cents: 300, total: 600 });
   await expect
-    .poll(() => warnings)
-    .toMatchObject([{ code: 'KVORUM_STALE_VALUE', message: expect.stringMatching(/^total .* derive\(\)/) }]);
+    .poll(() => warnings.filter((each) => Reflect.get(each, 'code') === 'KVORUM_STALE_VALUE'))
+    .toMatchObject([{ message: expect.stringMatching(/^total .* derive\(\)/) }]);
 });
 
 test('derive runs on every write, types its fields, and refuses an operation that cannot read', async () => {

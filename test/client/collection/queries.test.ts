@@ -289,6 +289,6 @@ test('an increment adds no field to a date or a set', async () => {
   const untyped = await store.collections.open('tickets');
   await store.collections.dropIndex('tickets', 'byMember');
   for (const field of ['members.size', 'dueAt.day'])
-    await expect(untyped.increment(0, field)).rejects.toMatchObject(refusal('does not store'));
+    await expect(untyped.increment(0, field)).rejects.toMatchObject(refusal('not an object'));
   expect(await t.get(0)).toEqual(inserted);
 });

@@ -1,6 +1,6 @@
 import { type } from 'arktype';
 import * as v from 'valibot';
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import type { Collection } from '../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../src/client/collection/collections-client.ts';
@@ -11,7 +11,11 @@ import {
 } from '../../../src/client/collection/define-collection.ts';
 import type { TransactionCollection } from '../../../src/client/collection/transaction-collection.ts';
 import { field } from '../../../src/core/machine/framework/field.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { open } from './fixture.ts';
+
+// Some of these schemas change their own output.
+beforeEach(() => void captureWarnings());
 
 interface Line {
   sku: string;

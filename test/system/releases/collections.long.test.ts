@@ -8,9 +8,10 @@ import { followCollections } from '../../../src/apps/dashboard/sources/collectio
 import { type Client, connect, op } from '../../../src/client/client.ts';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
 import { anyOf } from '../../../src/client/collection/index-range.ts';
+import { isAny } from '../../../src/client/collection/shape/check-shape.ts';
 import type * as Library from '../../../src/index.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';
-import { PROTOCOL_12, PROTOCOL_13, SINCE } from '../../../src/lib/base/version.ts';
+import { PROTOCOL_12, PROTOCOL_13, PROTOCOL_14, SINCE } from '../../../src/lib/base/version.ts';
 import { firstData } from '../../apps/dashboard/source-data.ts';
 import { run } from '../../cli/run-cli.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';
@@ -214,4 +215,49 @@ test('live queries continue across a killed leader, and an erasure leaves no del
     status: 0,
   });
   expect(holders()).toEqual([]);
+});
+
+test('beside a node of 0.14, ready() publishes no shape, and a patch is retried after an increment', async () => {
+  await using cluster = await ProcessCluster.create(3);
+  const { local, endpoints } = cluster;
+  local.program = (await builtCommit('96b59f8d')).program;
+  await local.start();
+  await cluster.statusWhere(
+    await cluster.leader(),
+    'version 14',
+    ({ clusterVersion }) => clusterVersion === PROTOCOL_14,
+  );
+  await using client = connect(endpoints, { timeoutMs: 60_000 });
+  const increments: Promise<unknown>[] = [];
+  let left = 0;
+  const disturb = (): boolean =>
+    left-- <= 0 || increments.push(client.txn().do(t.op.increment('a', 'views')).commit()) > 0;
+  const schema = z.object({ id: z.string(), title: z.string(), views: z.number() }).refine(() => disturb());
+  const t = client.collection(defineCollection('posts', { schema, key: 'id' }));
+  const check = async (hasShape: boolean): Promise<void> => {
+    await t.ready();
+    await t.upsert({ id: 'a', title: 'old', views: 0 }, { replace: true });
+    [left, increments.length] = [8, 0];
+    await t.update('a', { title: 'new' });
+    left = 0;
+    await Promise.all(increments);
+    expect(await t.get('a')).toEqual({ id: 'a', title: 'new', views: increments.length });
+    expect(isAny(await client.collections.shapeOf('posts'))).toBe(!hasShape);
+  };
+  await check(false);
+  local.program = undefined;
+  await local.restart(1);
+  await until('node 1 leads', async () => {
+    await client.leader.transfer(1).catch(() => undefined);
+    return (await cluster.leader()) === 1;
+  });
+  await check(false);
+  for (const id of [2, 3]) await local.restart(id);
+  for (const id of local.ids)
+    await cluster.statusWhere(
+      id,
+      'is upgraded',
+      ({ clusterVersion }) => clusterVersion >= SINCE.collectionShapes,
+    );
+  await check(true);
 });

@@ -8,6 +8,7 @@ import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashb
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineCollection } from '../../../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { ticket, tickets } from '../../../client/collection/fixture.ts';
 import { GuardedCluster, headersOf, tokenOf } from '../../../node/guarded-cluster.ts';
 import { cases } from '../../../support/cases.ts';
 import { until } from '../../../support/until.ts';
@@ -225,6 +226,23 @@ test('an edit does not overwrite a concurrent change, and a document can lose a 
   await click('Delete', '//dialog');
   await see('This document does not exist.');
   expect(await collection.get(-1)).toBeUndefined();
+});
+
+test('the form shows a wrong enum value while the user types, and saves it only with the override', async () => {
+  await client.collection(tickets).ready();
+  await client.collection(tickets).insert(ticket(1));
+  await open('root', '?view=collections&collection=tickets&key="t1"');
+  await enter('Value of status', 'dnoe');
+  await see('status must be "open" or "done", not "dnoe"');
+  await on('//body[not(.//dialog)][not(.//button[.="Save"])]', 'true');
+  await checkPage();
+  await on('//label[contains(., "Ignore the schema")]/input', '(element.click(), true)');
+  await click('Save');
+  await see('update --force');
+  await click('Save', '//dialog');
+  await see('The document was saved.');
+  expect(await client.collection(tickets).get('t1')).toEqual(ticket(1, { status: 'dnoe' }));
+  await client.collections.drop('tickets');
 });
 
 test('the filters search all documents and all runs', async () => {

@@ -147,12 +147,12 @@ test('another type than in an index, text that looks like a number, and a rounde
   const { status, stderr } = await load(
     'b.csv',
     'id,at,count,share\n3,2026-01-01,7,0.12345678901234567890123\n',
-    '--type id=number,share=number,cuont=number',
+    '--type at=text,share=number,cuont=number --force',
   );
   expect(status).toBe(0);
   for (const text of [
     'line 2: at has the type text, but its index holds the type date',
-    '--type at=date,count=number',
+    '--type count=number',
     'line 2: share: 0.12345678901234567890123 is rounded',
     '--type names cuont',
   ])

@@ -3,7 +3,7 @@ import { COLLECTIONS } from '../../../../../src/core/machine/features/collection
 import { createRoot } from '../../../../../src/core/machine/root/root.ts';
 import { type Txn, TXN_PARTS_MAX } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import { createTxn } from '../../../../../src/core/machine/root/txn/txn.ts';
-import { PROTOCOL_13, SINCE } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_13, PROTOCOL_14, SINCE } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
 import { Store } from '../../store.ts';
 import { definitionOn, writeOf } from './stored-documents.ts';
@@ -57,4 +57,25 @@ test.each([
   };
   expect(versionsFor({ name: 'i', on: ['a'] })).toEqual([13, 13, 13]);
   expect(versionsFor({ name: 'i', on: ['a'], ...option })).toEqual([14, 14, 14]);
+});
+
+test('from cluster version 15, an increment of a stored field keeps the revision of the last other write', () => {
+  const store = new Store(builtInMachines());
+  store.tick({ raiseTo: PROTOCOL_14 });
+  const increment = {
+    kind: 'increment',
+    collection: Reflect.get(writeOf({}), 'collection'),
+    keyField: 'id',
+    by: 1,
+    initial: 0,
+  };
+  store.run(COLLECTIONS, writeOf({ id: 1, n: 0 }));
+  store.run(COLLECTIONS, { ...increment, key: 1, field: 'n' });
+  const lengths = (): number[] =>
+    Array.from(store.tree.space(COLLECTIONS).range<unknown[]>('d', 'e'), ([, record]) => record.length);
+  expect(lengths()).toEqual([2]);
+  store.upgrade().run(COLLECTIONS, { ...increment, key: 1, field: 'n' });
+  expect(lengths()).toEqual([4]);
+  store.run(COLLECTIONS, { ...increment, key: 1, field: 'created' });
+  expect(lengths()).toEqual([2]);
 });

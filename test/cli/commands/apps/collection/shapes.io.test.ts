@@ -1,0 +1,205 @@
+/** The commands check writes and filters against the published shape. */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { z } from 'zod';
+import { parseCondition } from '../../../../../cli/commands/apps/collection/where-conditions.ts';
+import { toType } from '../../../../../src/apps/importer/field-types.ts';
+import { defineCollection } from '../../../../../src/client/collection/define-collection.ts';
+import { clientOf } from '../../../../client/fixture.ts';
+import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { run } from '../../../run-cli.ts';
+
+const SCHEMA = `z.object({ id: z.number(), admin: z.coerce.boolean().default(false), credits: z.number().catch(0), data: z.unknown().optional() })`;
+const users = defineCollection('users', {
+  schema: z.object({
+    id: z.number(),
+    status: z.enum(['open', 'done']),
+    logins: z.int().default(0),
+    deletedAt: z.date().nullish(),
+  }),
+  key: 'id',
+});
+
+async function shell() {
+  const cluster = await InProcessCluster.start(1);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const client = clientOf([cluster.address(1)]);
+  const cwd = temporaryDirectory();
+  const file = (name: string, text: string): string => (
+    writeFileSync(join(cwd, name), text),
+    join(cwd, name)
+  );
+  const kvorum = (line: string) =>
+    run(['collection', ...line.split(' ')], {
+      endpoints: [cluster.address(1)],
+      cwd,
+      env: { KVORUM_TIMEOUT: '30s' },
+    });
+  const all = async (name = 'users') => (await (await client.collections.open(name)).query('id')).documents;
+  await client.collection(users).ready();
+  await client.collection(users).insertMany([
+    { id: 1, status: 'open' },
+    { id: 2, status: 'done', deletedAt: new Date(0) },
+  ]);
+  return { kvorum, file, all };
+}
+
+const ended = (status: number, text: string) => ({ status, stderr: expect.stringContaining(text) });
+
+test('a write of a wrong kind or enum value is refused unless it is forced, and an unchanged one may stay', async () => {
+  const { kvorum, file, all } = await shell();
+  const before = await all();
+  const csv = file('a.csv', 'id,status,logins\n1,opne,3\n');
+  for (const line of [
+    'put users {"id":1,"status":"opne"}',
+    'update users 1 {"status":"opne"}',
+    'update-many users id --set {"status":"opne"} --yes',
+    `import users ${csv}`,
+  ])
+    expect(await kvorum(line)).toMatchObject(ended(2, 'status must be "open" or "done", not "opne"'));
+  expect(await kvorum('increment users 1 logins --by 0.5')).toMatchObject(ended(2, 'logins must be integer'));
+  expect(await all()).toEqual(before);
+  expect(await kvorum('update users 1 {"status":"opne"} --force')).toMatchObject(
+    ended(0, 'warning: status must'),
+  );
+  expect(await kvorum('put users {"id":1,"status":"opne","logns":1}')).toMatchObject(
+    ended(0, 'no field logns\nwarning: the schema requires logins'),
+  );
+  expect(await kvorum(`import users ${csv}`)).toMatchObject({ status: 0 });
+  expect((await all())[0]).toEqual({ id: 1, status: 'opne', logins: 3 });
+  expect((await kvorum('show users')).stdout).toMatch(/status +yes +"open" or "done"/);
+});
+
+test('delete-many refuses other operators, and a mistyped condition that every document satisfies', async () => {
+  const { kvorum, all } = await shell();
+  const purge = (where: string) => kvorum(`delete-many users id --yes --where ${where}`);
+  for (const where of [
+    'status==open',
+    'status<>open',
+    'status=~o',
+    'status^=o',
+    'status',
+    'deletedAt!=NULL',
+    'deleted=null',
+    'statsu!=open',
+    'status!=opne',
+  ])
+    expect([where, (await purge(where)).status]).toEqual([where, 2]);
+  expect(await purge('statsu=open')).toMatchObject(
+    ended(0, 'no schema, index or document has the field statsu'),
+  );
+  expect(await kvorum('count users --where deleted=null')).toMatchObject({
+    ...ended(0, 'warning'),
+    stdout: '2\n',
+  });
+  expect(await purge('deletedAt!=null')).toMatchObject({ status: 0 });
+  expect(await all()).toMatchObject([{ id: 1 }]);
+  expect(await purge('deleted=null --force')).toMatchObject(ended(0, 'warning'));
+  expect(await all()).toEqual([]);
+});
+
+test('a condition compares values of one type, and null only by equality', () => {
+  const types: readonly (readonly [text: string, value: unknown][])[] = [
+    [
+      ['-1.5', -1.5],
+      ['9', 9],
+      ['10', 10],
+    ],
+    [
+      ['1999-12-31', new Date('1999-12-31')],
+      ['2026-01-31T12:00Z', new Date('2026-01-31T12:00Z')],
+    ],
+    [
+      ['""', ''],
+      ['"100"', '100'],
+      ['B', 'B'],
+      ['a', 'a'],
+    ],
+    [['null', null]],
+  ];
+  const all = types.flatMap((values, type) =>
+    values.map(([text, value], rank) => ({ text, value, type, rank })),
+  );
+  const [one, operators] = [fc.constantFrom(...all), fc.constantFrom('=', '!=', '<', '<=', '>', '>=')];
+  const property = fc.property(
+    one,
+    operators,
+    one,
+    fc.constantFrom('', ' '),
+    (stored, operator, given, space) => {
+      const order =
+        stored.type === given.type && stored.value !== null ? stored.rank - given.rank : Number.NaN;
+      const expected = {
+        '=': stored === given,
+        '!=': stored !== given,
+        '<': order < 0,
+        '<=': order <= 0,
+        '>': order > 0,
+        '>=': order >= 0,
+      };
+      const { holds } = parseCondition(['a.b', operator, given.text].join(space));
+      expect([holds({ a: { b: stored.value } }), holds({ a: { b: stored.value ?? undefined } })]).toEqual([
+        expected[operator],
+        expected[operator],
+      ]);
+    },
+  );
+  fc.assert(property, { numRuns: 500 });
+});
+
+test('an import converts before the schema runs, and names what it would lose', async () => {
+  const { kvorum, file, all } = await shell();
+  const library = new URL('../../../../../dist/package/index.js', import.meta.url).href;
+  const schema = file(
+    'schema.mjs',
+    `import { z } from '${import.meta.resolve('zod')}'; import { defineCollection } from '${library}';
+    export const people = defineCollection('people', { key: 'id', schema: ${SCHEMA} });`,
+  );
+  const load = (name: string, text: string, flags = '') =>
+    kvorum(`import people ${file(name, text)} --schema ${schema}${flags}`);
+  const csv = 'id,is_admin,credits,data,old\n1,f,500,"{""a"":1}",x\n';
+  const { stderr } = await load('a.csv', csv, ' --dry-run --ignore odl');
+  for (const text of ['drops is_admin', 'drops old', 'data has JSON that stays text', 'names odl'])
+    expect(stderr).toContain(text);
+  const flags = ' --rename is_admin=admin --ignore old --type data=json';
+  expect(await load('a.csv', csv, flags)).toMatchObject({
+    status: 0,
+    stderr: expect.not.stringContaining('warning'),
+  });
+  expect(await all('people')).toEqual([{ id: 1, admin: false, credits: 500, data: { a: 1 } }]);
+  expect(await load('a.csv', 'id,admin\n2,nein\n')).toMatchObject(ended(2, 'admin must be boolean'));
+  expect(await load('a.csv', 'id,credits\n2,many\n')).toMatchObject(ended(2, 'credits must be number'));
+  expect(await load('a.csv', 'id,a\n2,3\n', ' --rename a=id')).toMatchObject(ended(2, 'two fields id'));
+  expect(await load('a.json', '{"id":2,"data":[{"$oid":"65b0"}]}')).toMatchObject(
+    ended(0, 'data.0 has $oid'),
+  );
+});
+
+test.each([
+  ...['2026/01/03', '2026.1.3', '2026-1-3', '2026. 01. 03.', '20260103', '2026-Jan-03', '2026年1月3日'].map(
+    (text) => [text, '2026-01-03T00:00Z'],
+  ),
+  ...[
+    '2026/01/03 14:05:00',
+    '2026/1/3 2:05 PM',
+    '20260103T140500Z',
+    '2026-01-03 16:05+02',
+    '2026-01-03 14:05 GMT',
+    '2026-01-03T08:35:00-0530',
+  ].map((text) => [text, '2026-01-03T14:05Z']),
+  ...[
+    '2026/02/30',
+    '2026/31/01',
+    '03/01/2026',
+    '26/01/03',
+    '2026-01-03 14:05 EST',
+    '2026-01-03 14:05 PM',
+    '2026-01-03 BC',
+  ].map((text) => [text, undefined]),
+])('the date %s is %s', (text = '', expected) => {
+  expect(toType(text, 'date')).toEqual(expected && new Date(expected));
+});

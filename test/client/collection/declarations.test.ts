@@ -1,0 +1,201 @@
+/** What a definition or a call declares is done exactly, and the rest is refused or causes a warning. */
+
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { op } from '../../../src/client/client.ts';
+import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
+import { anyOf } from '../../../src/client/collection/index-range.ts';
+import { defineJob } from '../../../src/client/jobs/define-job.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
+import { fill, open, plainTickets, ticket, tickets } from './fixture.ts';
+
+const id = z.string();
+const warning = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
+
+test('a schema that changes or rejects its own output causes one warning, and one that normalises causes none', async () => {
+  const [warnings, store] = [captureWarnings(), open()];
+  const values = {
+    trimmed: z.string().trim(),
+    hashed: z.string().transform((text) => `#${text}`),
+    parsed: z.string().transform(Number),
+  };
+  for (const [name, value] of Object.entries(values)) {
+    const t = store.collection(
+      defineCollection(name, { schema: z.object({ id, login: z.object({ value }) }), key: 'id' }),
+    );
+    for (const key of 'ab') await t.insert({ id: key, login: { value: ' 1' } });
+  }
+  await expect
+    .poll(() => warnings)
+    .toMatchObject([
+      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"hashed" changes its own output at login.value'),
+      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"parsed" rejects its own output at login.value'),
+    ]);
+});
+
+test('a schema that only adds and drops fields never sees an invented value', async () => {
+  const seen = new Set<unknown>();
+  const title = z.unknown().refine((value) => seen.add(value));
+  const schema = z.object({ id, title, views: z.number().default(0) });
+  const store = open();
+  const t = store.collection(defineCollection('posts', { schema, key: 'id' }));
+  await t.ready();
+  await (await store.collections.open('posts')).insert({ id: 'a', title: 'old', newer: 1 });
+  await t.update('a', { title: 'new' });
+  await t.increment('a', 'views', 0.5);
+  expect(await t.get('a')).toEqual({ id: 'a', title: 'new', views: 0.5, newer: 1 });
+  expect([...seen]).toEqual(['old', 'new']);
+});
+
+test("the schema does not transform an increment's sum, which derive sees as it is stored", async () => {
+  captureWarnings();
+  const schema = z.object({ id, cents: z.number().transform((euros) => euros * 100) });
+  const t = open().collection(
+    defineCollection('sums', { schema, key: 'id', derive: ({ cents }) => ({ copy: cents }) }),
+  );
+  await t.insert({ id: 'a', cents: 0 });
+  expect([await t.increment('a', 'cents', 50), await t.increment('a', 'cents', 50)]).toEqual([50, 100]);
+  expect(await t.get('a')).toEqual({ id: 'a', cents: 100, copy: 100 });
+});
+
+test('derive may return only what is declared, and without a declaration it warns of a lost field', async () => {
+  const [warnings, store] = [captureWarnings(), open()];
+  const options = {
+    schema: z.object({ id, meta: z.object({ note: id }) }),
+    key: 'id',
+    derive: () => ({ meta: { at: 1 } }),
+  } as const;
+  const note = { id: 'a', meta: { note: 'mine' } };
+  const insert = (more: object) =>
+    store.collection(defineCollection('notes', { ...options, ...more })).insert(note);
+  await expect(insert({ derived: ['meta.on'] })).rejects.toThrow('returns meta.at, which is not listed');
+  for (const more of [{ derived: ['id'] }, { derived: 'meta' }, { derived: [], derive: undefined }])
+    expect(() => insert(more)).toThrow('must list the paths');
+  expect(await insert({})).toEqual({ id: 'a', meta: { at: 1 } });
+  await expect.poll(() => warnings).toMatchObject([warning('KVORUM_DERIVE_DROPS_FIELD', 'meta.note')]);
+});
+
+test('an index through a list causes a warning: by its shape, or else by a write', async () => {
+  const warnings = captureWarnings();
+  const define = (name: string, lines: z.ZodType) =>
+    defineCollection(name, {
+      schema: z.object({ id, lines }),
+      key: 'id',
+      indexes: { bySku: { on: [each('lines.sku')] } },
+    });
+  define('shaped', z.array(z.object({ sku: id })));
+  await open()
+    .collection(define('open', z.unknown()))
+    .insert({ id: 'a', lines: [{ sku: 'pen' }] });
+  await expect
+    .poll(() => warnings)
+    .toMatchObject(['"shaped"', '"open"'].map((name) => warning('KVORUM_INDEX_THROUGH_LIST', name)));
+});
+
+test('a parsed object does not select several values', async () => {
+  const t = open().collection(tickets);
+  await fill(t, 2);
+  const both = anyOf('0@example.com', '1@example.com');
+  const equal = [JSON.parse(JSON.stringify(both))] as const;
+  for (const call of [
+    () => t.query('byEmail', { equal }),
+    () => t.getBy('byEmail', equal),
+    () => t.deleteMany('byEmail', { equal }),
+  ])
+    await expect(call()).rejects.toMatchObject({
+      code: 'BAD_REQUEST',
+      advice: expect.stringContaining('anyOf('),
+    });
+  expect(await t.deleteMany('byEmail', { equal: [both] })).toBe(2);
+});
+
+/** Returns the key of the first change after a revision before or after the first use of the index. */
+async function first(isIndexedLater: boolean, when: 'before' | 'after') {
+  const store = open();
+  const before = (await store.kv.put('a', '')).revision;
+  await store.collection(isIndexedLater ? plainTickets : tickets).insert(ticket(0));
+  const after = (await store.collection(tickets).upsert(ticket(1))).revision;
+  await store.collection(tickets).insert(ticket(2));
+  await using live = store.collection(tickets).watch('byEmail', { afterRevision: { before, after }[when] });
+  await live.next();
+  return (await live.next()).value.key;
+}
+
+test('a live query resumes only from a revision at which its index was ready', async () => {
+  await expect(first(true, 'before')).rejects.toMatchObject({
+    code: 'REVISION_COMPACTED',
+    indexName: 'byEmail',
+  });
+  expect([await first(true, 'after'), await first(false, 'before')]).toEqual(['t2', 't0']);
+});
+
+test('bulk calls copy their arguments', async () => {
+  const store = open();
+  const list = Array.from({ length: 1_100 }, (_, at) => ticket(at));
+  const inserted = store.collection(tickets).insertMany(list);
+  Object.assign(list.pop() ?? {}, { status: 'done' });
+  await inserted;
+  const updated = await store.transact((tx) => {
+    const range = { equal: ['open'] as ['open' | 'done'] };
+    const call = tx.collection(tickets).updateMany('byStatus', range, { status: 'done' });
+    range.equal[0] = 'done';
+    return call;
+  });
+  expect(updated).toBe(1_100);
+});
+
+test('a step of updateMany ends once it has written a MiB', async () => {
+  const t = open().collection(
+    defineCollection('texts', { schema: z.object({ id: z.number(), text: id }), key: 'id' }),
+  );
+  await t.insertMany([0, 1, 2, 3].map((at) => ({ id: at, text: '' })));
+  const text = 'ж'.repeat(300_000);
+  const stop = new Error('stop');
+  const grow = (each: { id: number }) => {
+    if (each.id === 3) throw stop;
+    return { ...each, text };
+  };
+  await expect(t.updateMany('id', {}, grow)).rejects.toBe(stop);
+  expect(stop).toMatchObject({ count: 2, key: 3 });
+  await expect(t.updateMany('id', { cursor: 'other' }, grow)).rejects.toThrow('the cursor is not from');
+});
+
+test('tx.do takes several operations of keys, jobs and queues, and the deprecated names describe the same', async () => {
+  const store = open();
+  const [mail, queue] = [store.job(defineJob('mail')), store.queue('plain')];
+  await store.transact(async (tx) =>
+    tx.do(op.put('a', '1'), mail.op.send({}), queue.op.send('x'), queue.op.send('y')),
+  );
+  const [one, other] = await queue.receive({ max: 2 });
+  expect(
+    [mail.sending({}), mail.signalling(1, 's'), mail.cancelling(1), one!.acknowledgement].map(
+      ({ request }) => request,
+    ),
+  ).toEqual(
+    [mail.op.send({}), mail.op.signal(1, 's'), mail.op.cancel(1), one!.op.acknowledge()].map(
+      ({ request }) => request,
+    ),
+  );
+  await store.transact(async (tx) =>
+    [one!.op.acknowledge(), queue.op.acknowledge(other!)].forEach(tx.do.bind(tx) as never),
+  );
+  expect([
+    await store.queue('mail').counts(),
+    await one!.acknowledge(),
+    await other!.acknowledge(),
+  ]).toMatchObject([{ ready: 1 }, false, false]);
+  await expect(store.transact(async (tx) => tx.do([op.put('b', '')] as never))).rejects.toThrow(
+    'takes operations',
+  );
+});
+
+test('committing an empty transaction from which others were derived causes a warning', async () => {
+  const [warnings, store] = [captureWarnings(), open()];
+  const base = store.txn();
+  await base.commit();
+  await base.do(op.put('a', '')).commit();
+  await new Promise(setImmediate);
+  expect(warnings).toEqual([]);
+  await base.commit();
+  await expect.poll(() => warnings).toMatchObject([{ code: 'KVORUM_EMPTY_TRANSACTION' }]);
+});
