@@ -105,9 +105,19 @@ function shaped(given: unknown, shape: Shape, place: Place, conversion: Conversi
 function validated(document: Fieldset, defined: DefinedCollection, { shape, warn }: Conversion): Fieldset {
   const misfit = checkShape(shape, toJson(document), undefined).find(({ isError }) => isError);
   if (misfit !== undefined) throw new Error(`${misfit.message}; correct it, or convert it with --type`);
-  const output = defined.shape.created(document);
-  warnOfDropped(document, output, shape, warn);
-  return output;
+  try {
+    const output = defined.shape.created(document);
+    warnOfDropped(document, output, shape, warn);
+    return output;
+  } catch (error) {
+    // A column with another spelling explains a field that is missing.
+    for (const name of Object.keys(document).filter((each) => fieldShape(shape, each).length === 0))
+      warn(
+        `dropped ${name}`,
+        `the schema has no field ${name}; add --rename ${name}=FIELD, or --ignore ${name}`,
+      );
+    throw error;
+  }
 }
 
 /** Where the shape says nothing, converts each field that the schema rejects to the first type that it accepts. */

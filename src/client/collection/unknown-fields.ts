@@ -27,7 +27,11 @@ export class UnknownFields {
   /** Returns the schema's `output` for the `changed` document, with the unknown fields. */
   restore(output: unknown, changed: unknown): unknown {
     if (this.#byPath.size === 0) return output;
-    return this.#withCarried(withUnknown(output, changed, this.#stored, this.#known), changed, '');
+    return this.#withCarried(
+      withUnknown(output, changed, this.#stored, this.#known),
+      { output, changed },
+      '',
+    );
   }
 
   #collect(stored: unknown, known: unknown, path: string): void {
@@ -41,14 +45,22 @@ export class UnknownFields {
   }
 
   /** Adds the unknown values that the caller has copied from the stored document, as within a list item that has moved. */
-  #withCarried(output: unknown, changed: unknown, path: string): unknown {
-    if (output === undefined) return this.#byPath.get(path)?.has(textOf(changed)) ? changed : undefined;
+  #withCarried(
+    whole: unknown,
+    { output, changed }: Record<'output' | 'changed', unknown>,
+    path: string,
+  ): unknown {
+    if (output === undefined) return this.#byPath.get(path)?.has(textOf(changed)) ? changed : whole;
     const inner = (name: string | number): unknown =>
-      this.#withCarried(own(output, name), own(changed, name), pathOf(path, name));
-    if (Array.isArray(output) && output.length === own(changed, 'length'))
-      return output.map((_, at) => inner(at));
-    if (!isPlain(output) || !isPlain(changed)) return output;
-    return { ...output, ...Object.fromEntries(Object.keys(changed).map((name) => [name, inner(name)])) };
+      this.#withCarried(
+        own(whole, name),
+        { output: own(output, name), changed: own(changed, name) },
+        pathOf(path, name),
+      );
+    if (Array.isArray(whole) && whole.length === own(changed, 'length'))
+      return whole.map((_, at) => inner(at));
+    if (!isPlain(whole) || !isPlain(changed)) return whole;
+    return { ...whole, ...Object.fromEntries(Object.keys(changed).map((name) => [name, inner(name)])) };
   }
 }
 

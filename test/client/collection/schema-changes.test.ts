@@ -309,3 +309,21 @@ test('an update or an upsert does not store a field that neither the schema nor 
   for (const id of ['o', 'p'])
     await expect(strict.t.upsert({ ...KNOWN, id, isAdmin: true })).rejects.toThrow('has no field "isAdmin"');
 });
+
+test('a list item that becomes like another keeps its own unknown fields', async () => {
+  const { t } = await deploy(OLD_SCHEMAS['zod'] ?? {}, {
+    ...KNOWN,
+    lines: [
+      { ...a, gift: { to: 'Ada' } },
+      { ...b, gift: { from: 'Bo' } },
+    ],
+  });
+  const updated = await t.update('o', (old) => ({
+    ...old,
+    lines: (old['lines'] as Line[]).map((line) => ({ ...line, ...a })),
+  }));
+  expect(updated?.['lines']).toEqual([
+    { ...a, gift: { to: 'Ada' } },
+    { ...a, gift: { from: 'Bo' } },
+  ]);
+});

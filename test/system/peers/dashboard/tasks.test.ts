@@ -233,7 +233,7 @@ test('the form shows a wrong enum value while the user types, and saves it only 
   await client.collection(tickets).insert(ticket(1));
   await open('root', '?view=collections&collection=tickets&key="t1"');
   await enter('Value of status', 'dnoe');
-  await see('status must be "open" or "done", not "dnoe"');
+  expect(await see('status must be')).toContain('"open" or "done", not "dnoe"');
   await on('//body[not(.//dialog)][not(.//button[.="Save"])]', 'true');
   await checkPage();
   await on('//label[contains(., "Ignore the schema")]/input', '(element.click(), true)');
