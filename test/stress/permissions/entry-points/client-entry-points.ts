@@ -291,6 +291,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'collection().watch': (client) => client.collection(tickets).watch('byEmail'),
   'collections.list': ({ collections }) => collections.list(),
   'collections.describe': ({ collections }) => collections.describe('x'),
+  'collections.shapeOf': ({ collections }) => collections.shapeOf('x'),
   'collections.open': ({ collections }) => collections.open('x'),
   'collections.drop': ({ collections }) => collections.drop('x'),
   'collections.dropIndex': ({ collections }) => collections.dropIndex('x', 'y'),
