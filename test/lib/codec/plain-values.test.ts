@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
-import { Unpackr } from 'msgpackr/unpack-no-eval';
+import { Unpackr } from 'msgpackr/unpack';
 import { expect, test } from 'vitest';
 import { dropByteOrderMarks } from '../../../src/core/records/drop-byte-order-marks.ts';
 import { Slab } from '../../../src/lib/base/slab.ts';
