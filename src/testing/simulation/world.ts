@@ -134,6 +134,7 @@ export class World {
       swarm,
       marks,
       codec,
+      cpuRandom: new SeededRandom(-seed),
       timed,
       started: (node: SimulatedNode): void => this.#started(node),
       turned: (node: SimulatedNode, inputs: readonly Input[], output: Output): void =>

@@ -1,4 +1,5 @@
 import { type Configuration, isJoint } from '../../../core/raft/configuration.ts';
+import { unreachable } from '../../../lib/base/assert.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
 import type { Requests } from '../clients/requests.ts';
@@ -24,6 +25,11 @@ export interface NemesisDependencies extends MemberNemesisDependencies {
   /** Every configuration that may be in force: the last committed one, and those of the running nodes. */
   configurations(): readonly Configuration[];
 }
+
+type Degradation = Extract<
+  FaultAction,
+  { readonly kind: 'pause' | 'stall' | 'slow-disk' | 'slow-cpu' | 'full-disk' | 'drift' }
+>;
 
 const POLL_INTERVAL_MS = 10;
 
@@ -54,43 +60,17 @@ export class Nemesis {
       case 'power-cut':
         return this.#cutPower(action.downMs);
       case 'pause':
-      case 'stall': {
-        const bunched = action.kind === 'stall';
-        const resume = (node: SimulatedNode): void => node.resume({ bunched });
-        return this.#during(
-          action.lastsMs,
-          this.#resolveTarget(action.target),
-          (node) => node.pause(),
-          resume,
-        );
-      }
-      case 'slow-disk': {
-        const slow = (node: SimulatedNode): void => node.slowDisk(action.times);
-        return this.#during(action.lastsMs, this.#resolveTarget(action.target), slow, (node) =>
-          node.slowDisk(1),
-        );
-      }
-      case 'slow-cpu': {
-        const slow = ({ cpu }: SimulatedNode): void => cpu.slow(action.runMs);
-        return this.#during(action.lastsMs, this.#resolveTarget(action.target), slow, ({ cpu }) =>
-          cpu.slow(undefined),
-        );
+      case 'stall':
+      case 'slow-disk':
+      case 'slow-cpu':
+      case 'full-disk':
+      case 'drift': {
+        const undo = this.#degrade(this.#resolveTarget(action.target), action);
+        this.#dependencies.events.after(action.lastsMs * 1000, undo);
+        return;
       }
       case 'stalled-disk':
         return this.#resolveTarget(action.target).stallDisk(action.lastsMs);
-      case 'full-disk': {
-        const fill = (node: SimulatedNode): void => node.setCapacity(action.room);
-        return this.#during(action.lastsMs, this.#resolveTarget(action.target), fill, (node) =>
-          node.setCapacity('ample'),
-        );
-      }
-      case 'drift': {
-        const { drift } = this.#dependencies;
-        const begin = (node: SimulatedNode): void => drift(node, action.rate);
-        return this.#during(action.lastsMs, this.#resolveTarget(action.target), begin, (node) =>
-          drift(node, 1),
-        );
-      }
       case 'clock-jump':
         this.#resolveTarget(action.target).clock.jumpWall(action.byMs);
         return;
@@ -334,14 +314,28 @@ export class Nemesis {
     }
   }
 
-  #during(
-    lastsMs: number,
-    node: SimulatedNode,
-    begin: (node: SimulatedNode) => void,
-    end: (node: SimulatedNode) => void,
-  ): void {
-    begin(node);
-    this.#dependencies.events.after(lastsMs * 1000, () => end(node));
+  /** Begins a temporary fault of one node, and returns the function that ends it. */
+  #degrade(node: SimulatedNode, action: Degradation): () => void {
+    switch (action.kind) {
+      case 'pause':
+      case 'stall':
+        node.pause();
+        return () => node.resume({ bunched: action.kind === 'stall' });
+      case 'slow-disk':
+        node.slowDisk(action.times);
+        return () => node.slowDisk(1);
+      case 'slow-cpu':
+        node.cpu.slow(action.runMs);
+        return () => node.cpu.slow(undefined);
+      case 'full-disk':
+        node.setCapacity(action.room);
+        return () => node.setCapacity('ample');
+      case 'drift':
+        this.#dependencies.drift(node, action.rate);
+        return () => this.#dependencies.drift(node, 1);
+      default:
+        return unreachable(action);
+    }
   }
 
   #cut(links: readonly NodeLink[], lastsMs: number): void {

@@ -41,6 +41,8 @@ export interface SimulatedNodeDependencies {
   readonly swarm: Swarm;
   readonly marks: CoverageMarks;
   readonly codec: Codec;
+  /** Draws the speeds of CPUs. It is separate, so that lessons and saved runs do not depend on them. */
+  readonly cpuRandom: SeededRandom;
   /** Returns the state machines of a root, under a time limit. */
   timed(root: Root, limit: TimeLimit): TimedRoot;
   started(node: SimulatedNode): void;
@@ -127,7 +129,7 @@ export class SimulatedNode {
     this.lies = around.swarm.disk.lies;
     this.disk = new SimulatedDisk(around.swarm.disk.segmentEntries, realLog(around.swarm.disk, random));
     this.clock = new NodeClock(random.integer(0, 1_000_000), 1.8e12 + random.integer(-60_000, 60_000));
-    this.cpu = new NodeCpu(random.fork(), () => around.events.nowUs / 1000);
+    this.cpu = new NodeCpu(around.cpuRandom.fork(), () => around.events.nowUs / 1000);
   }
 
   /** Latest protocol version that the node supports. */

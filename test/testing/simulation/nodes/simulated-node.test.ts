@@ -21,6 +21,7 @@ test('input that arrives while a node delivers its output is handled in the next
     swarm,
     marks: new CoverageMarks(),
     codec: msgpackCodec,
+    cpuRandom: random,
     started: () => undefined,
     timed: (root) => root,
     failed: () => undefined,
