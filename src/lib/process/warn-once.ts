@@ -14,3 +14,8 @@ export function warnOnce(
   WARNED.add(known);
   process.emitWarning(message, { code });
 }
+
+/** Lets every warning be emitted again. Test files that share a process need it to be independent of each other. */
+export function forgetWarnings(): void {
+  WARNED.clear();
+}
