@@ -36,8 +36,7 @@ test('compiled code is cached for the next start, until its file changes', () =>
 });
 
 test('code that is installed while a process runs is not hidden by the cache that it writes at exit', () => {
-  const source = (answer: number): string => `exports.answer = () => ${answer};`.padEnd(200);
-  const upgrade = `require('node:fs').writeFileSync(__filename, ${JSON.stringify(source(42).trim())}.padEnd(200));`;
+  const upgrade = `require('node:fs').writeFileSync(__filename, 'exports.answer = () => 42;'.padEnd(200));`;
   const { load } = prepare(`exports.answer = () => 41; ${upgrade}`.padEnd(200));
   expect([load(), load()]).toEqual(['41', '42']);
 });

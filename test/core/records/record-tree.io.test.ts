@@ -349,7 +349,7 @@ test('a long list of short parts is held encoded, and reads the same', () => {
   expect(ofList?.value).toStrictEqual(list);
   changes.close();
   const ofSpace = tree.space('a').view();
-  expect(new Map(ofSpace.encoded('', msgpackCodec)).get('list')).toBe(packed);
+  expect(new Map(ofSpace.encoded('', msgpackCodec)).get('list')?.[0]).toBe(packed);
   ofSpace.close();
   tree.put('a/list', null);
   expect(view.get('a/list')).toStrictEqual(list);

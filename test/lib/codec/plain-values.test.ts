@@ -1,6 +1,6 @@
+import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
-import { Unpackr } from 'msgpackr/unpack';
 import { expect, test } from 'vitest';
 import { dropByteOrderMarks } from '../../../src/core/records/drop-byte-order-marks.ts';
 import { Slab } from '../../../src/lib/base/slab.ts';
@@ -12,7 +12,9 @@ import { cases } from '../../support/cases.ts';
 import { expectSame } from '../../wire/expect-same.ts';
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, moreTypes: false });
-/** The decoder of earlier releases. This build of msgpackr never uses its native addon, which they did not ship. */
+/** This build of msgpackr has no types. It never uses the native addon, which earlier releases did not ship. */
+const { Unpackr } = createRequire(import.meta.url)('msgpackr/unpack-no-eval');
+/** The decoder of earlier releases. */
 const earlier = new Unpackr({ useRecords: false, mapsAsObjects: true });
 const copying = new PlainReader(new Slab());
 const viewing = new PlainReader(undefined);

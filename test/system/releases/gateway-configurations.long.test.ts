@@ -1,4 +1,4 @@
-/** The gateway configurations of releases 0.12.0 and 0.13.0 in this release, and the gateway of 0.12.0 with a newer configuration. */
+/** The gateway configurations of releases 0.12.0 to 0.14.0 in this release, and the gateway of 0.12.0 with a newer configuration. */
 
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ import { GatewayProcess } from '../processes/gateway/gateway-process.ts';
 const RELEASED = [
   { commit: '3517d66e', pages: 'src/apps/gateway/*README.md', timeoutFlags: [] },
   { commit: '159d9b45', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
-  { commit: '96b59f8d', pages: 'src/docs/gateway/*.md', timeoutFlags: [] },
+  { commit: '96b59f8d', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
 ];
 
 function examplesIn(commit: string, pages: string): readonly string[] {

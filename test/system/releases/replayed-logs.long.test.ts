@@ -66,7 +66,7 @@ test.each(Array.from({ length: cases(30) }, (_, at) => at))(
       { length: safety.ledger.lastIndex },
       (_, before) => safety.ledger.at(before + 1)!.entry,
     ).filter(({ kind }) => kind === 'command');
-    expect(log.length, run.failure?.detail).toBeGreaterThan(0);
+    expect(log.length, `seed ${seed}: ${run.failure?.detail}`).toBeGreaterThan(0);
     const [before, now] = [previous, current].map((parts) =>
       replay(parts, parts.buildWorld(seed, swarm, parts.builtInSubject(swarm, seed)).root, log),
     );
