@@ -9,6 +9,8 @@ export interface ReplaceOptions {
   readonly draft?: string;
   /** Reads the temporary file back once it is closed, as FUSE mounts require. If it throws, the old file stays. */
   readonly verify?: (draft: string) => Promise<void>;
+  /** Whether the temporary file stays after this failure. By default, it is deleted. */
+  readonly keepsDraft?: (error: unknown) => boolean;
   /** Makes the file's directory entry durable; `syncDirectory` by default. */
   readonly syncFolder?: (folder: string) => Promise<void> | void;
 }
@@ -55,7 +57,7 @@ export async function replaceFileBy<Result>(
 async function replaceNow<Result>(
   path: string,
   write: (file: FileHandle) => Promise<Result>,
-  { mode = 0o600, draft = `${path}.draft`, verify, syncFolder = syncDirectory }: ReplaceOptions,
+  { mode = 0o600, draft = `${path}.draft`, verify, keepsDraft, syncFolder = syncDirectory }: ReplaceOptions,
 ): Promise<Result> {
   const file = await open(draft, 'w', mode);
   let result: Result;
@@ -69,7 +71,7 @@ async function replaceNow<Result>(
     await verify?.(draft);
     await rename(draft, path);
   } catch (error) {
-    await rm(draft, { force: true }).catch(() => undefined);
+    if (keepsDraft?.(error) !== true) await rm(draft, { force: true }).catch(() => undefined);
     throw error;
   }
   await syncFolder(dirname(path));

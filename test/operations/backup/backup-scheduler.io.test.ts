@@ -1,7 +1,16 @@
 /** Failures that users of other backup schedulers have reported, and how this scheduler handles them. */
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
@@ -10,16 +19,19 @@ import { BACKUP_RUNS_MAX } from '../../../src/core/machine/features/backup/backu
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { clusterClock } from '../../../src/operations/backup/describe-cluster.ts';
 import { findNewestInDirectory } from '../../../src/operations/backup/find-backup.ts';
+import { replayToPoint } from '../../../src/operations/backup/log/replay-to-point.ts';
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
 import { PipeTarget } from '../../../src/operations/backup/plan/pipe-target.ts';
 import { UserCommand } from '../../../src/operations/backup/plan/user-command.ts';
 import { Watchdog } from '../../../src/operations/backup/plan/watchdog.ts';
+import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import {
   backupsIn,
   createScheduler,
+  folderTarget,
   keepLast,
   openCluster,
   FastForwardClock,
@@ -108,6 +120,31 @@ test('a backup directory holds only complete backups, which only their owner can
   // The backup that is retained for the previous week is also among those of the last 7 days.
   expect(own).toHaveLength(7);
   for (const name of own) expect(statSync(join(folder, name)).mode & 0o777).toBe(0o600);
+});
+
+test('a backup whose read-back is interrupted stays as a draft that restores, and a damaged one does not', async () => {
+  const { client } = await openCluster(1);
+  const { revision } = await client.kv.put('a', 'b');
+  const [folder, stop] = [temporaryDirectory(), new AbortController()];
+  let beforeRead: (path: string) => void;
+  class Disk extends DiskStorage {
+    override read(path: string, signal?: AbortSignal) {
+      beforeRead(path);
+      return super.read(path, signal);
+    }
+  }
+  const target = folderTarget(client, folder, [], new Disk());
+  const { scheduler } = createScheduler(client, target, new FastForwardClock(START));
+  beforeRead = (path) => truncateSync(path, 100);
+  expect(await scheduler.runOnce(stop.signal)).toHaveProperty('fault');
+  expect(backupsIn(folder)).toEqual([]);
+
+  beforeRead = () => stop.abort();
+  await scheduler.runOnce(stop.signal);
+  expect(backupsIn(folder)).toEqual([expect.stringMatching(/\.backup\.partial$/)]);
+  const point = { target: { revision: Infinity, wallMs: Infinity }, isLatest: true, modules: [] };
+  const { replay } = await replayToPoint(join(folder, backupsIn(folder)[0] ?? ''), point, readingOf());
+  expect(replay.header.revision).toBeGreaterThanOrEqual(revision);
 });
 
 test('clusters with the same id can share a backup directory, and delete only their own backups', async () => {

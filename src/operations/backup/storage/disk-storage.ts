@@ -6,7 +6,7 @@ import { systemCode, unlessMissing } from '../../../lib/files/disk-error.ts';
 import { requireDirectory, requireMounted } from '../../../lib/files/mounted-disk.ts';
 import { persistFileBy } from '../../../lib/files/persist-file.ts';
 import { writeSynced } from '../write-synced.ts';
-import type { BackupStorage, FileStatus, WriteOptions } from './backup-storage.ts';
+import { type BackupStorage, type FileStatus, isDamage, type WriteOptions } from './backup-storage.ts';
 
 /** Ends the name of a file that is still being written. */
 export const DRAFT_SUFFIX = '.partial';
@@ -52,6 +52,7 @@ export class DiskStorage implements BackupStorage {
     await mkdir(dirname(path), { mode: 0o700 }).catch((error: unknown) => {
       if (systemCode(error) !== 'EEXIST') throw error;
     });
+    let isComplete = false;
     await persistFileBy(
       path,
       async (output) => {
@@ -63,7 +64,10 @@ export class DiskStorage implements BackupStorage {
       },
       {
         draft: path + DRAFT_SUFFIX,
+        // A backup that could not be read back may be good, and the cluster's last one. The next backup deletes it.
+        keepsDraft: (error) => isComplete && verify !== undefined && !isDamage(error),
         verify: async (draft) => {
+          isComplete = true;
           await verify?.(this.read(draft, signal));
           // Another process may have taken over the lock, so the file must not get its final name.
           signal.throwIfAborted();
