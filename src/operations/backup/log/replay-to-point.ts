@@ -106,9 +106,10 @@ export async function loadBase(
     const history = await chooseHistory(source, start, point.cluster, options);
     const target = { ...point.target, revision: Math.min(point.target.revision, history.revisionMax) };
     const before = { ...start, revision: Math.min(start.revision, history.revisionMax) };
-    const unread = history.unread.flatMap(({ header: error, ...file }) =>
-      error instanceof Error ? [{ ...file, error }] : [],
-    );
+    const unread = history.unread.flatMap(({ header, ...file }) => {
+      const error = header === 'encrypted' ? unopenedError(file.path, options) : header;
+      return error instanceof Error ? [{ ...file, error }] : [];
+    });
     const bases = basesOf(source, history, before);
     const loaded = await loadFirstIntact(bases, before, { ...point, target }, options);
     return { ...loaded, segments: history.segments, skipped: [...unread, ...loaded.skipped] };
@@ -117,6 +118,15 @@ export async function loadBase(
   const all = await listSegments(storage, dirname(source), childPath(dirname(source), LOG_DIRECTORY));
   const generation = ownGeneration({ ...loaded.replay.header, former: [] });
   return { ...loaded, segments: all.filter(({ files }) => hasFileName(generation, files)) };
+}
+
+function unopenedError(path: string, { identities }: BackupReading): Error {
+  const code = identities.length === 0 ? 'IDENTITY_MISSING' : 'IDENTITY_MISMATCH';
+  return new OperationError(
+    code,
+    `no --identity opens ${path}`,
+    'Add --identity FILE, with its private key.',
+  );
 }
 
 /** Returns the paths of the full backups from which a replay can reach a moment, newest first. */

@@ -94,6 +94,22 @@ test('without a private key, a plan prunes its own backups, encrypted or not, an
   );
 });
 
+test('after a change of keys, --latest with only the old key refuses instead of restoring an older backup', async () => {
+  const { cluster, client } = await openCluster(1);
+  const [cwd, folder] = [temporaryDirectory(), temporaryDirectory()];
+  const backup = (line: string): Promise<Ended> =>
+    run(['backup', ...line.split(' ')], { endpoints: [cluster.address(1)], cwd });
+  for (const [name, key] of Object.entries({ old: OTHER_KEY, new: KEY })) {
+    writeFileSync(join(cwd, name), key);
+    await client.kv.put('a', name);
+    await backup(`run --once --to ${folder} --keep-last 2 --recipient ${await identityToRecipient(key)}`);
+  }
+  await expectAll([
+    [backup(`restore ${folder} one --latest --identity old`), 5, 'may be later than the others'],
+    [backup(`restore ${folder} two --latest --identity new`), 0, 'restored revision'],
+  ]);
+});
+
 test('the encryption library is a separate file of the package, and its licences are included', () => {
   const folder = dirname(PROGRAM);
   const files = readdirSync(folder).filter((name) => /\.c?js$/.test(name));
