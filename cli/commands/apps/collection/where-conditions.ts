@@ -1,11 +1,17 @@
 /** The conditions of `--where`. A missing field counts as null, and null is neither less nor greater than anything. */
 
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
-import { type Fieldset, toJson, valueIn } from '../../../../src/client/collection/plain-objects.ts';
+import {
+  type Fieldset,
+  listOnPath,
+  toJson,
+  valueIn,
+} from '../../../../src/client/collection/plain-objects.ts';
 import {
   accepts,
   declares,
   describeShape,
+  isAny,
   shapeAt,
 } from '../../../../src/client/collection/shape/check-shape.ts';
 import type { Shape } from '../../../../src/core/machine/features/collection/collection-types.ts';
@@ -56,6 +62,10 @@ export function parseCondition(text: string): Condition {
   const word = space === '' && operator === '=' ? rest : rest.trim();
   if (operator !== '=' && word !== 'null' && /^(?:null|undefined|)$/i.test(word))
     throw badUsage(printable(`--where ${text}: write null for a missing value, and text in double quotes`));
+  if (operator !== '=' && /^(?:'.*'$|[^"{].*[=<>])/s.test(word))
+    throw badUsage(
+      printable(`--where ${text}: give one condition to each --where, and put text in double quotes`),
+    );
   const values = readingsOfWord(word);
   const texts = new Set(values.map(toTypedJson));
   const holds = (document: Fieldset): boolean => {
@@ -68,14 +78,14 @@ export function parseCondition(text: string): Condition {
 }
 
 /**
- * Checks a condition against the shape, the indexes and, if neither has its field, the stored documents.
+ * Checks a condition against the shape or, where that says nothing, against the indexes and the stored documents.
  *
  * @throws CommandFailure BAD_USAGE if an unknown field seems to end with a part of another operator, as in `name^=A`
  */
 export async function doubtAbout(condition: Condition, known: KnownFields): Promise<Doubt | undefined> {
   const { text, path, operator, values } = condition;
-  if (declares(known.shape, path)) {
-    const shape = shapeAt(known.shape, path);
+  const [isDeclared, shape] = [declares(known.shape, path), shapeAt(known.shape, path)];
+  if (isDeclared && !isAny(shape)) {
     const isOrdered = ORDERS.has(operator);
     const kinds = shape.map(({ kind }) => ({ kind: kind === 'integer' ? ('number' as const) : kind }));
     const candidates = isOrdered
@@ -88,9 +98,19 @@ export async function doubtAbout(condition: Condition, known: KnownFields): Prom
       isWide: operator === '!=',
     };
   }
-  if (known.indexed.includes(path)) return undefined;
-  for await (const document of known.scan())
-    if (valueIn(document, path.split('.')) !== undefined) return undefined;
+  const isNamed = isDeclared || known.indexed.includes(path);
+  const needsType = operator === '!=' && values[0] !== null;
+  if (isNamed && !needsType && !path.includes('.')) return undefined;
+  let [isStored, problem]: [boolean, string | undefined] = [false, undefined];
+  for await (const document of known.scan()) {
+    const [value, list] = [valueIn(document, path.split('.')), listOnPath(document, path)];
+    isStored ||= value !== undefined;
+    if (value === undefined) problem ??= list && `${list} is a list, so it has no field ${path}`;
+    else if (!needsType || values.some((each) => !Number.isNaN(compare(value, each)))) return undefined;
+    else if (value !== null) problem ??= `no document has a value of that type in ${path}`;
+  }
+  if (problem !== undefined) return { message: `--where ${text}: ${problem}`, isWide: condition.holds({}) };
+  if (isNamed || isStored) return undefined;
   if (/[*^$|&%+?:/-]$/.test(path)) throw unknownOperator(text);
   return {
     message: `--where ${text}: no schema, index or document has the field ${path}`,

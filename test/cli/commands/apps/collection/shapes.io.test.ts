@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { parseCondition } from '../../../../../cli/commands/apps/collection/where-conditions.ts';
 import { toType } from '../../../../../src/apps/importer/field-types.ts';
-import { defineCollection } from '../../../../../src/client/collection/define-collection.ts';
+import { defineCollection, each } from '../../../../../src/client/collection/define-collection.ts';
 import { clientOf } from '../../../../client/fixture.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
@@ -45,7 +45,7 @@ async function shell() {
     { id: 1, status: 'open' },
     { id: 2, status: 'done', deletedAt: new Date(0) },
   ]);
-  return { kvorum, file, all };
+  return { client, kvorum, file, all };
 }
 
 const ended = (status: number, text: string) => ({ status, stderr: expect.stringContaining(text) });
@@ -100,6 +100,29 @@ test('delete-many refuses other operators, and a mistyped condition that every d
   expect(await all()).toMatchObject([{ id: 1 }]);
   expect(await purge('deleted=null --force')).toMatchObject(ended(0, 'warning'));
   expect(await all()).toEqual([]);
+});
+
+test('without a shape, delete-many refuses a != that no stored value can fail', async () => {
+  const { client, kvorum, all } = await shell();
+  const indexes = { byTag: { on: [each('tags')] }, bySku: { on: ['lines.sku'] } } as const;
+  const orders = client.collection(defineCollection('orders', { schema: z.any(), key: 'id', indexes }));
+  await orders.insert({ id: 1, tags: ['keep'], lines: [{ sku: 'A' }], paid: true, total: 5, state: 'open' });
+  await orders.insert({ id: 2, tags: [], lines: [], paid: false, total: 6, state: 'done' });
+  const purge = (where: string) => kvorum(`delete-many orders id --yes --where ${where}`);
+  const mistakes = [
+    'tags!=keep',
+    'lines.sku!=A',
+    'lines.sku=null',
+    'paid!=True',
+    'total!=5,6',
+    "state!='open'",
+    'state!=open&&total!=5',
+  ];
+  const statuses = [];
+  for (const where of mistakes) statuses.push([where, (await purge(`${where} --dry-run`)).status]);
+  expect(statuses).toEqual(mistakes.map((where) => [where, 2]));
+  expect(await purge('state!=open')).toMatchObject({ status: 0 });
+  expect(await all('orders')).toMatchObject([{ id: 1 }]);
 });
 
 test('a condition compares values of one type, and null only by equality', () => {
