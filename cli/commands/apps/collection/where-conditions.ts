@@ -62,11 +62,12 @@ export function parseCondition(text: string): Condition {
   const word = space === '' && operator === '=' ? rest : rest.trim();
   if (operator !== '=' && word !== 'null' && /^(?:null|undefined|)$/i.test(word))
     throw badUsage(printable(`--where ${text}: write null for a missing value, and text in double quotes`));
-  if (operator !== '=' && /^(?:'.*'$|[^"{].*[=<>])/s.test(word))
+  const values = readingsOfWord(word);
+  const isPlainText = values[0] === word;
+  if (operator !== '=' && isPlainText && /^(?:'.*'$|"|.+[=<>])/s.test(word))
     throw badUsage(
       printable(`--where ${text}: give one condition to each --where, and put text in double quotes`),
     );
-  const values = readingsOfWord(word);
   const texts = new Set(values.map(toTypedJson));
   const holds = (document: Fieldset): boolean => {
     const value = valueIn(document, path.split('.')) ?? null;
@@ -85,12 +86,10 @@ export function parseCondition(text: string): Condition {
 export async function doubtAbout(condition: Condition, known: KnownFields): Promise<Doubt | undefined> {
   const { text, path, operator, values } = condition;
   const [isDeclared, shape] = [declares(known.shape, path), shapeAt(known.shape, path)];
+  const isOrdered = ORDERS.has(operator);
+  const candidates = isOrdered ? values.filter((value) => !Number.isNaN(compare(value, values[0]))) : values;
   if (isDeclared && !isAny(shape)) {
-    const isOrdered = ORDERS.has(operator);
     const kinds = shape.map(({ kind }) => ({ kind: kind === 'integer' ? ('number' as const) : kind }));
-    const candidates = isOrdered
-      ? values.filter((value) => !Number.isNaN(compare(value, values[0])))
-      : values;
     if (values[0] === null || candidates.some((value) => accepts(isOrdered ? kinds : shape, toJson(value))))
       return undefined;
     return {
@@ -99,14 +98,14 @@ export async function doubtAbout(condition: Condition, known: KnownFields): Prom
     };
   }
   const isNamed = isDeclared || known.indexed.includes(path);
-  const needsType = operator === '!=' && values[0] !== null;
+  const needsType = operator !== '=' && values[0] !== null;
   if (isNamed && !needsType && !path.includes('.')) return undefined;
   let [isStored, problem]: [boolean, string | undefined] = [false, undefined];
   for await (const document of known.scan()) {
     const [value, list] = [valueIn(document, path.split('.')), listOnPath(document, path)];
     isStored ||= value !== undefined;
     if (value === undefined) problem ??= list && `${list} is a list, so it has no field ${path}`;
-    else if (!needsType || values.some((each) => !Number.isNaN(compare(value, each)))) return undefined;
+    else if (!needsType || candidates.some((each) => !Number.isNaN(compare(value, each)))) return undefined;
     else if (value !== null) problem ??= `no document has a value of that type in ${path}`;
   }
   if (problem !== undefined) return { message: `--where ${text}: ${problem}`, isWide: condition.holds({}) };

@@ -117,12 +117,25 @@ test('without a shape, delete-many refuses a != that no stored value can fail', 
     'total!=5,6',
     "state!='open'",
     'state!=open&&total!=5',
+    'state!="open"&&total!=5',
+    'state!="open","done',
   ];
   const statuses = [];
   for (const where of mistakes) statuses.push([where, (await purge(`${where} --dry-run`)).status]);
   expect(statuses).toEqual(mistakes.map((where) => [where, 2]));
   expect(await purge('state!=open')).toMatchObject({ status: 0 });
   expect(await all('orders')).toMatchObject([{ id: 1 }]);
+});
+
+test('without a shape, a bound of another type than the stored values causes a warning', async () => {
+  const { client, kvorum } = await shell();
+  await client
+    .collection(defineCollection('days', { schema: z.any(), key: 'id' }))
+    .insert({ id: '2026-01-01' });
+  expect(await kvorum('count days --where id<2026-02-01')).toMatchObject(
+    ended(0, 'no document has a value of that type in id'),
+  );
+  expect(await kvorum('count days --where id<"2026-02-01"')).toMatchObject({ stdout: '1\n', stderr: '' });
 });
 
 test('a condition compares values of one type, and null only by equality', () => {
