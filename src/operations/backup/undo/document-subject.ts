@@ -4,6 +4,7 @@ import {
   collectionError,
   isCollectionRefusal,
 } from '../../../client/collection/collection-errors.ts';
+import { textOf } from '../../../client/collection/plain-objects.ts';
 import type { CallOptions } from '../../../client/options.ts';
 import {
   COLLECTION_REQUESTS,
@@ -59,6 +60,11 @@ export class DocumentSubject implements UndoSubject {
   read(state: ReadSpaces, id: string): ItemVersion | undefined {
     this.#definition ??= readDefinition(state, this.#name);
     return readDocumentVersion(state, this.#name, keyOf(id));
+  }
+
+  /** Writers store the same fields in different orders. */
+  contentOf({ value }: ItemVersion): Uint8Array {
+    return Buffer.from(textOf(JSON.parse(Buffer.from(value).toString())));
   }
 
   async isPresent(state: ReadSpaces, { isChanged }: { readonly isChanged: boolean }): Promise<boolean> {

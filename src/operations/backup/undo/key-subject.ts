@@ -14,6 +14,7 @@ export function keySubject(kv: KvClient, call: CallOptions, prefix: string): Und
       machine === 'kv' && key.startsWith(wanted) && !skipped.some((each) => key.startsWith(each)),
     changedBy: ({ key }) => ({ id: key }),
     read: readKeyVersion,
+    contentOf: ({ value }) => value,
     async readCurrent(id, known) {
       const found = await kv.get(Buffer.from(id, 'latin1'), call);
       if (found === undefined) return undefined;

@@ -21,6 +21,8 @@ export interface UndoSubject {
   /** Returns the id of the item that an event changes; `all` if it removes all items, and undefined if it changes none. */
   changedBy(event: StoreEvent): { readonly id: string } | 'all' | undefined;
   read(state: ReadSpaces, id: string): ItemVersion | undefined;
+  /** Returns bytes that two versions share exactly if they have equal values. */
+  contentOf(version: ItemVersion): Uint8Array;
   /**
    * Reads an item from the running cluster. Its `expiresMs` is unknown there, and its `revision` may be a later one.
    *

@@ -76,11 +76,11 @@ export async function planUndo(options: UndoOptions): Promise<UndoPlan> {
   const examine = async (id: string): Promise<UndoItem> => {
     const [earlier, last] = [written.get(id) ?? subject.read(replay.records, id), left.get(id)];
     // Values do not show whether a change of the TTL alone is still in effect.
-    const isTtlChange = hasSameValue(earlier, last) && earlier?.expiresMs !== last?.expiresMs;
+    const isTtlChange = hasSameValue(subject, earlier, last) && earlier?.expiresMs !== last?.expiresMs;
     const current = await subject.readCurrent(id, isTtlChange ? last : undefined);
     // An undo of the window's later part has put back a value that the window wrote earlier.
     const isFromWindow = current === undefined ? isGoneBy(last, timeMs()) : changes.hasWritten(id, current);
-    const isUnchanged = hasSameValue(current, earlier) && !(isTtlChange && current === last);
+    const isUnchanged = hasSameValue(subject, current, earlier) && !(isTtlChange && current === last);
     const reversal = { id, current, earlier };
     return {
       ...reversal,
@@ -139,10 +139,14 @@ async function replayToWindowEnd(options: UndoOptions, changes: WindowChanges): 
   return { left, isPresent, timeMs: currentTimeMs.bind(undefined, timeMs, header.takenMs) };
 }
 
-function hasSameValue(one: ItemVersion | undefined, other: ItemVersion | undefined): boolean {
+function hasSameValue(
+  subject: UndoSubject,
+  one: ItemVersion | undefined,
+  other: ItemVersion | undefined,
+): boolean {
   return one === undefined || other === undefined
     ? one === other
-    : Buffer.compare(one.value, other.value) === 0;
+    : Buffer.compare(subject.contentOf(one), subject.contentOf(other)) === 0;
 }
 
 /** Whether an item is missing at this log time without a further write. */

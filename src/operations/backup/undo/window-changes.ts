@@ -58,8 +58,8 @@ export class WindowChanges {
     };
   }
 
-  hasWritten(id: string, { value }: ItemVersion): boolean {
-    return this.#values.has(valueKey(id, value));
+  hasWritten(id: string, version: ItemVersion): boolean {
+    return this.#values.has(valueKey(id, this.#subject.contentOf(version)));
   }
 
   #note(event: StoreEvent, wallMs: number, state: ReadSpaces): void {
@@ -73,7 +73,7 @@ export class WindowChanges {
       const { id } = changed;
       const version = this.#subject.read(state, id);
       this.ids.add(id);
-      if (version !== undefined) this.#values.add(valueKey(id, version.value));
+      if (version !== undefined) this.#values.add(valueKey(id, this.#subject.contentOf(version)));
       if (version !== undefined && this.#keepsVersions) this.written.set(id, version);
     }
     this.firstRevision ??= event.revision;

@@ -262,6 +262,20 @@ test.each(['prefix', 'collection'] as const)(
   },
 );
 
+test('an undo reverts increments, and takes the order of fields for no change', async () => {
+  const { client, windowOf, undo } = await open();
+  const counters = client.collection(defineCollection('counters', { schema: z.any(), key: 'id' }));
+  await counters.insert({ id: 1, n: 0 });
+  await counters.insert({ id: 2, n: 0 }, { ttlMs: 3_600_000 });
+  await counters.insert({ id: 3, n: 0 });
+  const incrementAll = () => Promise.all([1, 2, 3].map((id) => counters.increment(id, 'n')));
+  await incrementAll();
+  const window = await windowOf(incrementAll);
+  await counters.upsert({ n: 2, id: 3 }, { replace: true });
+  expect(await undo('--collection', 'counters', ...window, '--yes')).toMatchObject({ status: 0 });
+  expect(await counters.getMany([1, 2, 3])).toEqual([1, 2, 3].map((id) => ({ id, n: 1 })));
+});
+
 test('an undo of a drop fills the collection as it is now defined, and says truly why it writes nothing', async () => {
   const { client, windowOf, undo } = await open();
   const schema = z.object({ id: z.number(), a: z.number(), b: z.number() });
