@@ -128,14 +128,15 @@ export const SINCE = {
   verifiedBackups: 14,
   workflowRuns: 14,
 
-  // Version 15 (0.15.0): exact texts, lineages of clusters, and shapes of collections.
+  // Version 15 (0.15.0): exact texts, lineages of clusters, shapes of collections, and `defineWorkflow`.
   appliedReports: 15,
+  backupChecks: 15,
   collectionShapes: 15,
+  definedWorkflows: 15,
   exactTexts: 15,
+  lineages: 15,
   memberComparisons: 15,
   snapshotSizes: 15,
-  backupChecks: 15,
-  lineages: 15,
 } as const;
 
 /** Protocol versions of the releases. They identify a release's build; features are gated by `SINCE`. */

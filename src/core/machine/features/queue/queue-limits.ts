@@ -69,3 +69,21 @@ export const HISTORY_SHARE = 0.02;
 export const RUN_OVERHEAD_BYTES = 300;
 /** One command evicts at most this many runs from the history. */
 export const EVICTED_RUNS_MAX = 1_000;
+
+/** Number of times in a row that a job or a run may lose its worker before it is dead-lettered. */
+export const WORKER_LOSSES_MAX = 3;
+/** Time in ms for which the result of a job or a run is retained. */
+export const RESULT_TTL_MS = 3_600_000;
+
+/** Maximum number of calls of one run, and of its unread signals. */
+export const RUN_CALLS_MAX = 20_000;
+/** A run whose records exceed this many bytes takes no further calls or signals. */
+export const RUN_BYTES_MAX: number = 32 * 1_024 * 1_024;
+/** One command stores, begins or cancels at most this many calls of a run. */
+export const TURN_CALLS_MAX = 1_000;
+/** Maximum number of signals that one wait lists. */
+export const WAIT_SIGNALS_MAX = 100;
+/** A run is shown with its results and signal data up to this total size, in bytes. */
+export const SHOWN_VALUE_BYTES_MAX: number = 4 * 1_024 * 1_024;
+/** A list of messages shows this many of each run's latest calls. */
+export const LISTED_CALLS_MAX = 100;

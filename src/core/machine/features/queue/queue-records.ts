@@ -13,7 +13,8 @@
  * - `f<queue><id>`: a dead-lettered message.
  * - `c<queue><id>`, `d<queue><id>`, `w<queue><id>`: a message that is in flight, delayed, or waiting behind another of
  *   its group.
- * - `e<queue><id>`: a delayed message that is held back instead of having a time, see held-messages.ts.
+ * - `e<queue><id>`, `E<queue><version><id>`: a delayed message or run that is held back instead of having a time, see
+ *   held-messages.ts.
  * - `g<queue><group><id>`: all messages of a group, except dead-lettered ones. All but one are in state `behind`.
  * - `k<queue><unique><id>`: a pending message with this deduplication key.
  * - `s<queue><id>`: the steps of a job, see job-steps.ts.
@@ -21,7 +22,7 @@
  * - `a<queue><number>`, `l<log time><queue>`: see queue-waiters.ts.
  * - `i`: the highest id of any message, while it is ahead of the revision.
  * - `q`, `v`, `y`: see limit-keys.ts. `j`: see dead-letter-records.ts. `u`, `U`: see job-results.ts. `z`: see queue-timers.ts.
- * - `A`, `B`, `H`, `O`: see run-history.ts. `I`: see custom-ids.ts.
+ * - `A`, `B`, `H`, `O`: see run-history.ts. `I`: see custom-ids.ts. `R`, `W`: see the directory `workflow`.
  */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
@@ -70,6 +71,8 @@ const INDEX_PREFIXES: Readonly<Record<MessageState, string>> = {
 
 /** The `dueMs` of a delayed message that is held back. */
 export const HELD_MS = -1;
+/** The `dueMs` of a suspended run that has no timer. */
+export const NEVER_MS = -2;
 
 /** Position of the messages' size in the record `n`. */
 const BYTES_AT = STATES.length + 1;
@@ -170,11 +173,24 @@ export function getSteps(
 }
 
 export function putSteps(records: Records, { queue, id }: MessageRecord, steps: readonly StoredStep[]): void {
+  addMessageBytes(records, { queue, id }, sizeOf(steps) - sizeOfSteps(records, { queue, id }));
+  records.put(keyOf('s', queue, id), steps);
+}
+
+export function replaceBody(records: Records, message: MessageRecord, body: Uint8Array): void {
+  addMessageBytes(records, message, body.length - getBody(records, message).length);
+  records.put(keyOf('b', message.queue, message.id), body);
+}
+
+/** Adds to the size of a queue what one of its messages has grown by. */
+export function addMessageBytes(
+  records: Records,
+  { queue, id }: Pick<MessageRecord, 'queue' | 'id'>,
+  added: number,
+): void {
   const row = records.get<readonly number[]>(`n${queue}`) ?? [];
-  const added = sizeOf(steps) - sizeOfSteps(records, { queue, id });
   if (id >= (row[BYTES_AT + 1] ?? Infinity))
     records.put(`n${queue}`, row.with(BYTES_AT, (row[BYTES_AT] ?? 0) + added));
-  records.put(keyOf('s', queue, id), steps);
 }
 
 /** Returns the bytes that deleting a message frees. */
@@ -284,6 +300,18 @@ export function unrankedMessages(records: ReadRecords, queue: string, max: numbe
 /** Returns the first `max` messages that are held back. */
 export function heldMessages(records: ReadRecords, queue: string, max: number): readonly MessageRecord[] {
   return firstMessagesIn(records, 'e', queue, max);
+}
+
+/** Returns the first `max` runs that are held back for a version of their workflow up to this one. */
+export function heldRuns(
+  records: ReadRecords,
+  queue: string,
+  version: number,
+  max: number,
+): readonly MessageRecord[] {
+  const keys = records.range(keyOf('E', queue, 0), keyOf('E', queue, version + 1), { limit: max });
+  const ids = Array.from(keys, ([key]) => fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH)));
+  return ids.flatMap((id) => getMessage(records, queue, id) ?? []);
 }
 
 function firstMessagesIn(
@@ -396,16 +424,20 @@ function scheduleIndexKey({ queue, id }: MessageRecord, dueWallMs: number): stri
 }
 
 /** Returns the index keys that a message has in its current state. */
-function indexKeys(
-  { queue, id, state, dueMs, notes }: MessageRecord,
-  row: readonly number[],
-): readonly string[] {
+function indexKeys(message: MessageRecord, row: readonly number[]): readonly string[] {
+  const { queue, id, state, dueMs, notes } = message;
   const rank = state === 'ready' ? rankKey(queue, id, notes) : undefined;
   if (rank !== undefined) return [keyOf('h', queue, id), rank];
   const keys = isIndexed(state, row) ? [keyOf(INDEX_PREFIXES[state], queue, id)] : [];
-  if (state === 'delayed' && dueMs === HELD_MS) keys.push(keyOf('e', queue, id));
-  else if (state === 'delayed' || state === 'received')
-    keys.push(`t${orderedKey(dueMs)}${lengthPrefixed(queue)}${orderedKey(id)}`);
+  if ((state !== 'delayed' && state !== 'received') || dueMs === NEVER_MS) return keys;
+  if (dueMs === HELD_MS) {
+    const version = notes?.workflowVersion;
+    keys.push(version === undefined ? keyOf('e', queue, id) : keyOf('E', queue, version) + orderedKey(id));
+    return keys;
+  }
+  keys.push(`t${orderedKey(dueMs)}${lengthPrefixed(queue)}${orderedKey(id)}`);
+  if (state === 'delayed' && notes?.wakeWallMs !== undefined)
+    keys.push(scheduleIndexKey(message, notes.wakeWallMs));
   return keys;
 }
 

@@ -72,6 +72,64 @@ const customId = field.optional(
 );
 export const history: Field<HistoryDetail | undefined> = field.optional(field.oneOf('summary', 'full'));
 const address = { queue, id: field.optional(id), customId };
+const keyLimit = field.optional(field.object({ key: queue, concurrency: field.optional(count), rate }));
+const body = field.bytes({ max: limits.MESSAGE_BYTES_MAX });
+const flag = field.optional(field.boolean());
+const stack = field.optional(field.text({ max: limits.STACK_LENGTH_MAX }));
+const text = line({ max: limits.NOTE_LENGTH_MAX });
+const stepNames = (max: number) => field.optional(field.list(stepName, { max }));
+
+/** Version of a workflow's definition. */
+export const workflowVersion: Field<number> = field.integer({ min: 1, max: 2 ** 31 });
+const runStart = { seed: stepName, deadlineMs: delayMs };
+const newCall = field.object({
+  kind: field.oneOf('step', 'child', 'wait'),
+  name: stepName,
+  hasUndo: flag,
+  isPivot: flag,
+  attemptsMax: attempts,
+  signals: stepNames(limits.WAIT_SIGNALS_MAX),
+  delayMs,
+  dueWallMs: field.optional(field.integer({ min: 0, max: 8.64e15 })),
+  child: field.optional(field.object({ ...runStart, queue, body, history, keyLimit })),
+});
+const runUpdate = {
+  report: field.optional(
+    field.object({
+      call: id,
+      value: field.optional(stepValue),
+      error: field.optional(field.object({ name: text, message: text, details: note, stack })),
+      delayMs,
+      isFree: flag,
+      hadNoEffect: flag,
+    }),
+  ),
+  made: field.optional(field.list(newCall, { max: limits.TURN_CALLS_MAX })),
+  offset: field.optional(id),
+  turn: field.optional(
+    field.object({
+      after: field.optional(id),
+      signal: field.optional(stepName),
+      value: field.optional(body),
+      version: workflowVersion,
+    }),
+  ),
+  reopen: field.optional(field.list(id, { max: limits.RUN_CALLS_MAX })),
+  giveUp: field.optional(stepName),
+  failure: field.optional(
+    field.object({
+      reason: text,
+      step: field.optional(stepName),
+      stack,
+      isRefusal: flag,
+      signal: field.optional(stepName),
+    }),
+  ),
+  end: field.optional(field.object({ result: field.optional(stepValue), restart: field.optional(body) })),
+  undo: field.optional(id),
+  begins: flag,
+  dropsWaits: flag,
+};
 
 interface AboutQueue {
   readonly queue: string;
@@ -98,7 +156,7 @@ export const QUEUE_REQUESTS: Requests<
     send: {
       fields: {
         queue,
-        body: field.bytes({ max: limits.MESSAGE_BYTES_MAX }),
+        body,
         group: field.optional(queue),
         delayMs,
         attempts,
@@ -109,9 +167,10 @@ export const QUEUE_REQUESTS: Requests<
         isJoining: field.optional(field.boolean()),
         replace: field.optional(field.boolean()),
         priority: field.optional(field.integer({ min: -limits.PRIORITY_MAX, max: limits.PRIORITY_MAX })),
-        keyLimit: field.optional(field.object({ key: queue, concurrency: field.optional(count), rate })),
+        keyLimit,
         customId,
         history,
+        workflow: field.optional(field.object(runStart)),
       },
       needs: send,
     },
@@ -124,6 +183,7 @@ export const QUEUE_REQUESTS: Requests<
         host: note,
         rate,
         stepsVersion: field.optional(id),
+        workflow: field.optional(field.object({ version: workflowVersion, deadlineMs: delayMs })),
       },
       needs: receive,
     },
@@ -145,18 +205,27 @@ export const QUEUE_REQUESTS: Requests<
         unseen: field.optional(field.boolean()),
         reason: note,
         isFinal: field.optional(field.boolean()),
-        failure: field.optional(
-          field.object({
-            step: field.optional(stepName),
-            stack: field.optional(field.text({ max: limits.STACK_LENGTH_MAX })),
-          }),
-        ),
+        failure: field.optional(field.object({ step: field.optional(stepName), stack })),
       },
       needs: receive,
       isFree: true,
     },
     extend: { fields: { ...receipt, finishMs: ttlMs, progress: note }, needs: receive, isFree: true },
-    return: { fields: { queue, id: field.optional(id), range }, needs: both },
+    return: {
+      fields: {
+        queue,
+        id: field.optional(id),
+        range,
+        retry: field.optional(
+          field.object({
+            steps: stepNames(limits.RUN_CALLS_MAX),
+            from: field.optional(stepName),
+            force: flag,
+          }),
+        ),
+      },
+      needs: both,
+    },
     purge: { since: SINCE.deadLetterRanges, fields: { queue, range }, needs: both },
     configure: {
       since: SINCE.queueBudgets,
@@ -201,14 +270,26 @@ export const QUEUE_REQUESTS: Requests<
     signal: { since: SINCE.workflows, fields: { ...address, name: stepName, value: stepValue }, needs: send },
     cancel: {
       since: SINCE.workflowRuns,
-      fields: { ...address, reason: field.optional(stepName) },
+      fields: { ...address, reason: field.optional(stepName), force: flag },
       needs: send,
     },
     forget: { since: SINCE.workflowRuns, fields: address, needs: both },
+    promote: { since: SINCE.definedWorkflows, fields: address, needs: both },
+    turn: {
+      since: SINCE.definedWorkflows,
+      fields: { ...receipt, epoch: id, ...runUpdate },
+      needs: (request, asked) => {
+        receive(request, asked);
+        for (const { child } of request.made ?? []) if (child !== undefined) send(child, asked);
+      },
+    },
   },
   queries: {
     steps: { since: SINCE.workflows, fields: { queue, id }, needs: receive },
     run: { since: SINCE.workflowRuns, fields: address, needs: receive },
+    turns: { since: SINCE.definedWorkflows, fields: { queue, id, from: id }, needs: receive },
+    calls: { since: SINCE.definedWorkflows, fields: { queue, id, from: id }, needs: receive },
+    outcome: { since: SINCE.definedWorkflows, fields: address, needs: receive },
     history: {
       since: SINCE.workflowRuns,
       fields: {
@@ -260,6 +341,9 @@ export const QUEUE_REQUESTS: Requests<
     hasActed: SINCE.workflowRuns,
     parents: SINCE.workflowRuns,
     tookMs: SINCE.workflowRuns,
+    workflow: SINCE.definedWorkflows,
+    retry: SINCE.definedWorkflows,
+    force: SINCE.definedWorkflows,
   },
   laterTexts: [
     { kind: 'step', field: 'state', pattern: /^(failed|retrying|input)$/, since: SINCE.workflowRuns },
@@ -275,6 +359,7 @@ export const QUEUE_REQUESTS: Requests<
     reason: 'any',
     stepsVersion: 'any',
     failure: 'any',
+    force: false,
   },
   mayRepeat: ({ kind }) => kind === 'send',
   about: (command) => {
@@ -284,17 +369,20 @@ export const QUEUE_REQUESTS: Requests<
       return `${what} message ${command.customId ?? command.id} of ${command.queue}`;
     }
     const isForOne =
-      command.kind === 'step' || command.kind === 'acknowledge' || command.kind === 'give-back';
+      command.kind === 'step' ||
+      command.kind === 'turn' ||
+      command.kind === 'acknowledge' ||
+      command.kind === 'give-back';
     return isForOne ? `command for message ${command.id} of ${command.queue}` : undefined;
   },
-  // An event key is a letter followed by a queue name. An event that wakes one consumer also has that consumer's
-  // waiter number at the end of the key.
+  // An event key is a letter followed by a queue name. An event for one consumer, or about one run, also has that
+  // consumer's or run's number at the end of the key.
   watch: (keys, asked) => {
     const { key } = keys;
-    const isOfWaiter = key.startsWith('w') && key.length > 1 + limits.WAITER_KEY_LENGTH;
+    const hasNumber = /^[wR]/.test(key) && key.length > 1 + limits.WAITER_KEY_LENGTH;
     requireNamedWatch(
       QUEUES,
-      isOfWaiter ? { ...keys, key: key.slice(0, -limits.WAITER_KEY_LENGTH) } : keys,
+      hasNumber ? { ...keys, key: key.slice(0, -limits.WAITER_KEY_LENGTH) } : keys,
       asked,
     );
   },

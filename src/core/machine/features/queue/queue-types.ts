@@ -4,7 +4,18 @@
  */
 
 import type { CancelRun, ForgetRun, HistoryDetail, RunOutcome, RunQuery } from './run-types.ts';
-import type { JobStep, StepCommand, StepResult, StoredStep } from './step-types.ts';
+import type { JobAddress, JobStep, StepCommand, StepResult, StoredStep } from './step-types.ts';
+import type {
+  RunRetry,
+  RunStart,
+  RunView,
+  TurnCommand,
+  TurnResult,
+  WorkflowConsumer,
+  WorkflowDetails,
+  WorkflowQuery,
+  WorkflowQueryResult,
+} from './workflow/workflow-types.ts';
 
 export interface QueueSend {
   readonly kind: 'send';
@@ -44,6 +55,8 @@ export interface QueueSend {
   readonly customId?: string;
   /** What the history retains of the job. By default it retains a summary of workflows, and nothing of other jobs. */
   readonly history?: HistoryDetail;
+  /** Makes the message a run of `defineWorkflow`. */
+  readonly workflow?: RunStart;
 }
 
 /** Receives messages. `finishMs` is the visibility timeout: messages not acknowledged within it are redelivered. */
@@ -60,6 +73,8 @@ export interface QueueReceive {
   readonly rate?: QueueRate;
   /** The protocol version whose records of steps the consumer understands. See held-messages.ts. */
   readonly stepsVersion?: number;
+  /** Set by the worker of a workflow. Only such a consumer gets runs. */
+  readonly workflow?: WorkflowConsumer;
 }
 
 export interface QueueRate {
@@ -131,6 +146,8 @@ export interface JobFailureNote {
   /** Name of the step whose action or compensation failed. */
   readonly step?: string;
   readonly stack?: string;
+  /** Expected wall-clock time of the next attempt, in ms since 1970. */
+  readonly retryWallMs?: number;
 }
 
 export type QueueCommand =
@@ -139,6 +156,9 @@ export type QueueCommand =
   | StepCommand
   | CancelRun
   | ForgetRun
+  | TurnCommand
+  /** Ends the backoff or delay of a job, or the backoff of a run's steps. */
+  | ({ readonly kind: 'promote' } & JobAddress)
   /** Unregisters a waiting consumer. */
   | { readonly kind: 'leave'; readonly queue: string; readonly waiter: number }
   /** Deletes a message because it has been processed. `result` is for the history. */
@@ -159,6 +179,7 @@ export type QueueCommand =
       readonly queue: string;
       readonly id?: number;
       readonly range?: DeadLetterRange;
+      readonly retry?: RunRetry;
     }
   /** Deletes dead-lettered messages. `range` is the `rest` of the previous result. */
   | { readonly kind: 'purge'; readonly queue: string; readonly range?: DeadLetterRange }
@@ -201,16 +222,24 @@ export interface MessageNotes {
   readonly cancelReason?: string;
   /** The protocol version that a worker must understand to replay the job's steps, if it is above 13. */
   readonly stepsVersion?: number;
+  /** Set for a run of `defineWorkflow`: the highest version of its definition that has advanced it, or 0. */
+  readonly workflowVersion?: number;
+  /** Wall-clock time at which a run that is suspended (`delayed`) continues, in ms since 1970. */
+  readonly wakeWallMs?: number;
 }
 
 export interface ReceivedMessage extends Omit<ListedMessage, 'state' | 'attempts'> {
   readonly receipt: number;
   /** Delivery count; 1 for the first delivery. */
   readonly attempt: number;
+  /** Set if the message is a run. */
+  readonly run?: RunView;
 }
 
 export type QueueResult =
   | StepResult
+  | TurnResult
+  | { readonly kind: 'promoted'; readonly isAccepted: boolean }
   | { readonly kind: 'sent'; readonly id: number }
   | {
       readonly kind: 'received';
@@ -234,6 +263,8 @@ export type QueueResult =
       readonly count: number;
       readonly more: boolean;
       readonly rest?: DeadLetterRange;
+      /** Why the run with the given id cannot be retried. */
+      readonly refusal?: string;
     }
   | { readonly kind: 'purged'; readonly count: number; readonly rest?: DeadLetterRange }
   /** Without a claim, `retryMs` is the time until the first claim of another consumer expires, if there is one. */
@@ -248,6 +279,7 @@ export type MessageState = 'ready' | 'delayed' | 'received' | 'behind' | 'failed
 
 export type QueueQuery =
   | RunQuery
+  | WorkflowQuery
   /** Reads the steps of a job, with their results. */
   | { readonly kind: 'steps'; readonly queue: string; readonly id: number }
   /** Lists at most `limit` queues with names above `after`, or only `queue` if it is given. */
@@ -300,6 +332,7 @@ export interface ListedMessage extends MessageNotes {
 
 export type QueueQueryResult =
   | RunQueryResult
+  | WorkflowQueryResult
   | { readonly kind: 'steps'; readonly steps: readonly StoredStep[] }
   | { readonly kind: 'queues'; readonly queues: readonly QueueSummary[]; readonly more: boolean }
   | { readonly kind: 'messages'; readonly messages: readonly ListedMessage[]; readonly more: boolean };
@@ -320,6 +353,8 @@ export interface StoredRun {
   readonly result?: Uint8Array;
   readonly reason?: string;
   readonly failure?: JobFailureNote;
+  /** Set for a run of `defineWorkflow`. */
+  readonly workflow?: WorkflowDetails;
 }
 
 export type RunQueryResult =

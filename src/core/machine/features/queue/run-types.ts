@@ -12,6 +12,8 @@ export type HistoryDetail = 'summary' | 'full';
 export interface CancelRun extends JobAddress {
   readonly kind: 'cancel';
   readonly reason?: string;
+  /** Whether a run of `defineWorkflow` is cancelled even after a pivot step. */
+  readonly force?: boolean;
 }
 
 /** Deletes a finished run from the history, and frees its custom ID. */

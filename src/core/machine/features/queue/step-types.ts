@@ -2,12 +2,14 @@
 
 /**
  * - `done`, `undone`: a step has completed, or has been compensated since.
+ * - `running`: a step or child of `defineWorkflow` has begun.
  * - `failed`: a step has thrown an error, which a replay throws again. `retrying`: a replay runs the step again instead.
  * - `waiting`, `signalled`, `timed-out`: the job waits for a signal, the signal has arrived, or the wait has expired.
  * - `gave-up`: the job is undoing its steps. The name is the reason.
  * - `input`: the defaults that a schema has generated for the job's input. Listings omit this entry.
  */
 export type StepState =
+  | 'running'
   | 'done'
   | 'undone'
   | 'failed'
@@ -24,7 +26,7 @@ export interface JobStep {
   readonly state: StepState;
   /** Wall-clock time at which the entry got its state, in ms since 1970. */
   readonly wallMs: number;
-  /** Expected wall-clock time at which a wait expires, in ms since 1970. An outage of the cluster postpones it. */
+  /** Expected wall-clock time at which a wait expires, or of a step's next attempt, in ms since 1970. */
   readonly untilWallMs?: number;
   /** Wall-clock time at which the wait or the step's last attempt began, in ms since 1970. */
   readonly startedWallMs?: number;
@@ -36,6 +38,12 @@ export interface JobStep {
   readonly hasActed?: boolean;
   /** Names of the steps around a nested step, outermost first. */
   readonly parents?: readonly string[];
+  /** Set if a failed step of `defineWorkflow` may have had an effect. */
+  readonly inDoubt?: boolean;
+  /** The run of a child. */
+  readonly child?: { readonly queue: string; readonly id: number };
+  /** The step's last error, if it has not succeeded since. */
+  readonly error?: { readonly message: string; readonly stack?: string };
 }
 
 export interface StoredStep extends JobStep {
@@ -98,5 +106,5 @@ export type StepResult =
   /** `cancelled`: the job cannot be acknowledged, since it must undo its steps. */
   | {
       readonly kind: 'refused';
-      readonly reason: 'step-known' | 'steps-full' | 'cancelled' | 'id-with-unique';
+      readonly reason: 'step-known' | 'steps-full' | 'run-full' | 'cancelled' | 'id-with-unique';
     };

@@ -1,0 +1,304 @@
+/**
+ * The records of a run, which all start with `W<queue><id>`:
+ * - `z`: the head.
+ * - `c<number>`: a call. `t<index>`: a turn. `s<name><order>`: an unread signal.
+ * - `k<name>`: the idempotency key of a call that a retry has deleted.
+ * - `n<list><name>`: a deleted call that was in doubt or not undone.
+ *
+ * Indexes, whose values are numbers of calls:
+ * - `o<wall clock><order>`: an outcome that the handler has not seen.
+ * - `w<wall clock><number>`: an open wait with a timeout. `a<name>`: the open wait for a signal.
+ * - `d<wall clock><number>`: a step's next attempt. `r<number>`: a running step or undo.
+ * - `x<number>`: a child that has neither ended nor failed.
+ */
+
+import { present } from '../../../../../lib/base/assert.ts';
+import { orderedKey, textKey } from '../../../../../lib/base/binary-string.ts';
+import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
+import { prefixEnd, type ReadRecords, type Records } from '../../../../records/records.ts';
+import { sizeOf } from '../../../../records/size-of.ts';
+import { lengthPrefixed } from '../../../framework/length-prefixed.ts';
+import { addMessageBytes, getMessage, type MessageRecord } from '../queue-records.ts';
+import { moveTimer } from '../queue-timers.ts';
+import type { CallError, NewCall, RunFailure } from './workflow-types.ts';
+
+export interface RunAddress {
+  readonly queue: string;
+  readonly id: number;
+}
+
+export interface RunHead {
+  seed: string;
+  restarts: number;
+  epoch: number;
+  turns: number;
+  version?: number | undefined;
+  /** Number of calls in complete turns. The first `activated` have begun, and `staged` more belong to an incomplete turn. */
+  calls: number;
+  activated: number;
+  staged: number;
+  /** Number of unread signals. */
+  signals: number;
+  /** The last order of an outcome or signal. */
+  order: number;
+  /** Approximate size of the run's records. */
+  bytes: number;
+  /** Log time at which the run is cancelled. */
+  deadlineMs?: number | undefined;
+  hasPivot?: boolean | undefined;
+  parent?: (RunAddress & { readonly call: number }) | undefined;
+  /** Whether the parent's call has failed, because this run has. */
+  isReported?: boolean | undefined;
+  ending?: Ending | undefined;
+  failure?: RunFailure | undefined;
+  reopens?: readonly string[] | undefined;
+}
+
+/** The run undoes its calls from the number `from` on. Without an `outcome`, it then repeats their turns. */
+export interface Ending {
+  readonly outcome?: 'cancelled' | 'gave-up';
+  readonly reason: string;
+  readonly wallMs: number;
+  readonly from: number;
+  /** Number of the first call that may be a child that is not yet cancelled. */
+  readonly cancelled: number;
+  /** Wall-clock time of the next attempt at an undo. */
+  readonly dueWallMs?: number;
+}
+
+/** The attempts at a step or an undo, or the state of a child. */
+export interface Task {
+  readonly state: 'due' | 'running' | 'done' | 'failed';
+  readonly attempts: number;
+  /** Number of attempts that may have had an effect. */
+  readonly doubts: number;
+  /** Wall-clock time at which the task got its state. */
+  readonly wallMs: number;
+  readonly startedWallMs?: number;
+  readonly dueWallMs?: number;
+  readonly error?: CallError;
+}
+
+export interface StoredSignal {
+  readonly name: string;
+  readonly order: number;
+  readonly wallMs: number;
+  readonly value: Uint8Array;
+}
+
+export interface StoredCall extends NewCall {
+  readonly number: number;
+  /** Index of the turn that has made the call. */
+  readonly turn: number;
+  /** Absent until the call has begun. */
+  readonly task?: Task;
+  readonly undo?: Task | undefined;
+  readonly generation?: number;
+  readonly value?: Uint8Array | undefined;
+  /** Order of the outcome of a step or child. */
+  readonly order?: number | undefined;
+  /** Index of the turn that has got the outcome. */
+  readonly seenIn?: number | undefined;
+  /** The signal that has ended a wait. */
+  readonly signal?: StoredSignal | undefined;
+  readonly run?: RunAddress & { readonly isActive: boolean };
+  readonly mayReopen?: boolean | undefined;
+}
+
+export interface StoredTurn {
+  readonly index: number;
+  readonly first: number;
+  readonly count: number;
+  readonly after?: number | undefined;
+  readonly value?: Uint8Array | undefined;
+}
+
+/** Approximate size of a record's key and index entries, in bytes. */
+const RECORD_OVERHEAD_BYTES = 80;
+
+/** Whether a message is a run of `defineWorkflow`. */
+export function isWorkflowRun({ notes }: Pick<MessageRecord, 'notes'>): boolean {
+  return notes?.workflowVersion !== undefined;
+}
+
+/** One run during one command or query. Changes of `head` are stored by `save`. */
+export class StoredWorkflow<Space extends ReadRecords = Records> implements RunAddress {
+  readonly records: Space;
+  readonly queue: string;
+  readonly id: number;
+  readonly head: RunHead;
+  readonly #prefix: string;
+  #savedBytes: number;
+  #isDeleted = false;
+
+  private constructor(records: Space, address: RunAddress, head: RunHead) {
+    this.records = records;
+    this.queue = address.queue;
+    this.id = address.id;
+    this.head = { ...head };
+    this.#prefix = prefixOf(address);
+    this.#savedBytes = head.bytes;
+  }
+
+  /** Returns undefined if there is no such run. */
+  static open<Space extends ReadRecords>(
+    records: Space,
+    address: RunAddress,
+  ): StoredWorkflow<Space> | undefined {
+    const head = records.get<RunHead>(`${prefixOf(address)}z`);
+    return head && new StoredWorkflow(records, address, head);
+  }
+
+  /** @param deadlineMs - log time at which the run is cancelled */
+  static create(records: Records, address: RunAddress, seed: string, deadlineMs: number | undefined): void {
+    const counts = { restarts: 0, epoch: 0, turns: 0, calls: 0, activated: 0, staged: 0, signals: 0 };
+    const run = new StoredWorkflow(records, address, { seed, ...counts, order: 0, bytes: 0 });
+    run.setDeadline(deadlineMs);
+    run.save();
+  }
+
+  get message(): MessageRecord {
+    return present(getMessage(this.records, this.queue, this.id), 'a run has its message');
+  }
+
+  get isDeleted(): boolean {
+    return this.#isDeleted;
+  }
+
+  get<Value>(key: string): Value | undefined {
+    return this.records.get<Value>(this.#prefix + key);
+  }
+
+  /** Yields the values of the records whose keys start with `list`, from the key `list + from` on. */
+  *values<Value>(list: string, from: string = ''): Generator<Value> {
+    const start = this.#prefix + list;
+    for (const [, value] of this.records.range<Value>(start + from, prefixEnd(start))) yield value;
+  }
+
+  /** Returns the first call in an index; undefined if there is none. */
+  firstIn(index: 'o' | 'w' | 'd' | 'r' | 'x', from: string = ''): StoredCall | undefined {
+    const start = this.#prefix + index;
+    const [first] = this.records.range<number>(start + from, `${start}\xff`, { limit: 1 });
+    return first && this.call(first[1]);
+  }
+
+  call(number: number): StoredCall | undefined {
+    return this.get<StoredCall>(`c${orderedKey(number)}`);
+  }
+
+  /** Yields the calls of complete turns. The records may change in the meantime. */
+  *calls(from: number = 0): Generator<StoredCall> {
+    for (let number = from; number < this.head.calls; number++)
+      yield present(this.call(number), 'calls are contiguous');
+  }
+
+  /** Returns the oldest unread signal of a name; undefined if there is none. */
+  firstSignal(name: string): StoredSignal | undefined {
+    const [first] = this.values<StoredSignal>(`s${lengthPrefixed(textKey(name))}`);
+    return first;
+  }
+
+  putCall(this: StoredWorkflow, call: StoredCall): void {
+    this.#replaceCall(call.number, call);
+  }
+
+  deleteCall(this: StoredWorkflow, number: number): void {
+    this.#replaceCall(number, undefined);
+  }
+
+  putSignal(this: StoredWorkflow, signal: StoredSignal): void {
+    this.head.signals++;
+    this.set(signalKey(signal), signal);
+  }
+
+  deleteSignal(this: StoredWorkflow, signal: StoredSignal): void {
+    this.head.signals--;
+    this.set(signalKey(signal), undefined);
+  }
+
+  /** Stores a record, or deletes it if the value is undefined. Returns its previous value. */
+  set<Value extends object>(this: StoredWorkflow, key: string, value: Value | undefined): Value | undefined {
+    const before = this.get<Value>(key);
+    const after = value && withoutUndefined(value);
+    this.head.bytes += sizeOfRecord(after) - sizeOfRecord(before);
+    if (after === undefined) this.records.delete(this.#prefix + key);
+    else this.records.put(this.#prefix + key, after);
+    return before;
+  }
+
+  /** Deletes the records of a list that has no index. */
+  clear(this: StoredWorkflow, list: 'k'): void {
+    for (const key of this.#keys(list)) this.set(key.slice(this.#prefix.length), undefined);
+  }
+
+  setDeadline(this: StoredWorkflow, timeMs: number | undefined): void {
+    const timer = { kind: 'deadline', queue: this.queue, key: orderedKey(this.id) } as const;
+    moveTimer(this.records, timer, this.head.deadlineMs, timeMs);
+    this.head.deadlineMs = timeMs;
+  }
+
+  save(this: StoredWorkflow): void {
+    if (this.#isDeleted) return;
+    addMessageBytes(this.records, this, this.head.bytes - this.#savedBytes);
+    this.#savedBytes = this.head.bytes;
+    this.records.put(`${this.#prefix}z`, withoutUndefined(this.head));
+  }
+
+  /** Deletes all records of the run, but not its message. */
+  delete(this: StoredWorkflow): void {
+    this.setDeadline(undefined);
+    addMessageBytes(this.records, this, -this.#savedBytes);
+    for (const key of this.#keys('')) this.records.delete(key);
+    this.#isDeleted = true;
+  }
+
+  #keys(list: string): readonly string[] {
+    const start = this.#prefix + list;
+    return Array.from(this.records.range(start, `${start}\xff`), ([key]) => key);
+  }
+
+  #replaceCall(this: StoredWorkflow, number: number, call: StoredCall | undefined): void {
+    const [old, now] = [indexKeys(this.set(`c${orderedKey(number)}`, call)), indexKeys(call)];
+    for (const key of old) if (!now.includes(key)) this.records.delete(this.#prefix + key);
+    for (const key of now) if (!old.includes(key)) this.records.put(this.#prefix + key, number);
+  }
+}
+
+function indexKeys(call: StoredCall | undefined): readonly string[] {
+  if (call?.task === undefined) return [];
+  const { kind, task, undo, seenIn, order, dueWallMs, signals = [], run } = call;
+  const number = orderedKey(call.number);
+  if (kind === 'wait') {
+    if (seenIn !== undefined) return [];
+    const keys = signals.map(awaitedKey);
+    return dueWallMs === undefined ? keys : [...keys, `w${orderedKey(dueWallMs)}${number}`];
+  }
+  const keys: string[] = [];
+  if (order !== undefined && seenIn === undefined)
+    keys.push(`o${orderedKey(task.wallMs)}${orderedKey(order)}`);
+  if (task.state === 'due') keys.push(`d${orderedKey(task.dueWallMs ?? 0)}${number}`);
+  if ((kind === 'step' && task.state === 'running') || undo?.state === 'running') keys.push(`r${number}`);
+  if (run?.isActive === true) keys.push(`x${number}`);
+  return keys;
+}
+
+/** Returns the key of the record that exists while the run waits for this signal. */
+export function awaitedKey(signal: string): string {
+  return `a${textKey(signal)}`;
+}
+
+export function turnKey(index: number): string {
+  return `t${orderedKey(index)}`;
+}
+
+function signalKey({ name, order }: StoredSignal): string {
+  return `s${lengthPrefixed(textKey(name))}${orderedKey(order)}`;
+}
+
+function sizeOfRecord(value: object | undefined): number {
+  return value === undefined ? 0 : RECORD_OVERHEAD_BYTES + sizeOf(value);
+}
+
+function prefixOf({ queue, id }: RunAddress): string {
+  return `W${lengthPrefixed(queue)}${orderedKey(id)}`;
+}
