@@ -6,15 +6,18 @@
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { resolveId } from './custom-ids.ts';
-import { requeue } from './dead-letters.ts';
-import { finish, makeReady } from './message-states.ts';
+import { finish, makeReady, requeue } from './message-states.ts';
 import { changeMessage, getMessage, getSteps, type MessageRecord, putSteps } from './queue-records.ts';
 import { needsUndo } from './queue-requests.ts';
 import type { QueueResult } from './queue-types.ts';
 import type { CancelRun } from './run-types.ts';
+import { cancelRunOnRequest } from './workflow/run-commands.ts';
+import { isWorkflowRun } from './workflow/stored-workflow.ts';
 
 export function cancelRun(records: Records, command: CancelRun, at: At): Applied<QueueResult> {
   const message = getMessage(records, command.queue, resolveId(records, command) ?? 0);
+  if (message !== undefined && isWorkflowRun(message))
+    return cancelRunOnRequest(records, message, command, at);
   if (message === undefined || (message.state !== 'failed' && isEnding(records, message)))
     return { result: { kind: 'cancelled', isAccepted: false }, events: [] };
   const cancelled = { ...message, notes: { ...message.notes, cancelReason: command.reason ?? 'cancelled' } };

@@ -3,19 +3,17 @@
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
-import { nextScan, removeReport, setRetentionScan } from './dead-letter-records.ts';
-import { finish, makeReady } from './message-states.ts';
-import { REQUEUE_MAX } from './queue-limits.ts';
+import { nextScan, setRetentionScan } from './dead-letter-records.ts';
+import { finish, requeue } from './message-states.ts';
+import { REQUEUE_MAX, RUN_CALLS_MAX } from './queue-limits.ts';
 import { getQueueMetadata } from './queue-metadata.ts';
-import {
-  enterGroup,
-  getCounts,
-  isGroupFree,
-  lastFailedId,
-  type MessageRecord,
-  messagesOf,
-} from './queue-records.ts';
+import { getCounts, lastFailedId, type MessageRecord, messagesOf } from './queue-records.ts';
 import type { DeadLetterRange, QueueCommand, QueueResult } from './queue-types.ts';
+import { retryRun } from './workflow/retry-run.ts';
+import { RunChanges } from './workflow/run-changes.ts';
+import { deleteRun } from './workflow/run-commands.ts';
+import { isWorkflowRun, StoredWorkflow } from './workflow/stored-workflow.ts';
+import type { RunRetry } from './workflow/workflow-types.ts';
 
 interface Page {
   readonly messages: readonly MessageRecord[];
@@ -25,29 +23,37 @@ interface Page {
 
 export function requeueDeadLetters(
   records: Records,
-  { queue, id, range }: Extract<QueueCommand, { kind: 'return' }>,
+  { queue, id, range, retry }: Extract<QueueCommand, { kind: 'return' }>,
   at: At,
 ): Applied<QueueResult> {
   const wanted = id === undefined ? range : { after: id - 1, upTo: id };
   const { messages, rest } = readPage(records, queue, wanted, REQUEUE_MAX);
-  const events = messages.flatMap((message) => requeue(records, message, at));
-  const result = { kind: 'returned', count: messages.length, more: rest !== undefined } as const;
+  const changes = new RunChanges(records, at);
+  const refusals = messages.flatMap((message) => retryMessage(changes, message, retry) ?? []);
+  const events = changes.save();
+  const [refusal] = id === undefined ? [] : refusals;
+  const count = messages.length - refusals.length;
+  const result = { kind: 'returned', count, more: rest !== undefined, ...(refusal && { refusal }) } as const;
   return {
     result: rest === undefined || at.clusterVersion < SINCE.deadLetterRanges ? result : { ...result, rest },
     events,
   };
 }
 
-/** Returns a dead letter to its queue, with all its attempts. */
-export function requeue(records: Records, message: MessageRecord, at: At): readonly MachineEvent[] {
-  const { queue, group } = message;
-  const isBehind = group !== undefined && !isGroupFree(records, queue, group);
-  enterGroup(records, message);
-  removeReport(records, message);
-  const state = isBehind ? 'behind' : 'ready';
-  const notes = message.notes === undefined ? undefined : { ...message.notes, lost: 0 };
-  const fresh = { state, attempts: 0, receipt: 0, dueMs: at.timeMs, notes } as const;
-  return makeReady(records, message, { ...message, ...fresh }, at);
+/** Returns why a dead letter cannot be retried; undefined if it is. */
+function retryMessage(changes: RunChanges, message: MessageRecord, retry: RunRetry = {}): string | undefined {
+  const run = isWorkflowRun(message) ? changes.open(message) : undefined;
+  if (run !== undefined) return retryRun(changes, run, retry);
+  if ((retry.steps ?? retry.from) !== undefined) return 'only a run of `defineWorkflow` is retried by step';
+  changes.emit(requeue(changes.records, message, changes.at));
+  return undefined;
+}
+
+/** Deletes a message that has not been processed. */
+export function deleteMessage(records: Records, message: MessageRecord, at: At): readonly MachineEvent[] {
+  return isWorkflowRun(message)
+    ? deleteRun(records, message, at)
+    : finish(records, message, at, { isDeleted: true });
 }
 
 export function purgeDeadLetters(
@@ -56,19 +62,24 @@ export function purgeDeadLetters(
   at: At,
 ): Applied<QueueResult> {
   const { messages, rest } = readPage(records, queue, range, REQUEUE_MAX);
-  const events = messages.flatMap((message) => finish(records, message, at, { isDeleted: true }));
+  const events = messages.flatMap((message) => deleteMessage(records, message, at));
   return { result: { kind: 'purged', count: messages.length, ...(rest && { rest }) }, events };
 }
 
-/** Examines at most `limit` dead letters, deletes those whose retention has expired, and returns how many it examined. */
-export function expireDeadLetters(records: Records, queue: string, limit: number, at: At): number {
+/** Examines at most `limit` dead letters, and deletes those whose retention has expired. */
+export function expireDeadLetters(
+  records: Records,
+  queue: string,
+  limit: number,
+  at: At,
+): { readonly examined: number; readonly events: readonly MachineEvent[] } {
   const { failedTtlMs = Infinity, scan } = getQueueMetadata(records, queue);
   const { messages, rest } = readPage(records, queue, { after: scan?.after ?? 0, upTo: Infinity }, limit);
-  for (const message of messages)
-    if (message.dueMs + failedTtlMs <= at.timeMs) finish(records, message, at, { isDeleted: true });
+  const expired = messages.filter(({ dueMs }) => dueMs + failedTtlMs <= at.timeMs);
+  const events = expired.flatMap((message) => deleteMessage(records, message, at));
   const again = getCounts(records, queue).failed > 0 ? nextScan(failedTtlMs, at) : undefined;
   setRetentionScan(records, queue, rest === undefined ? again : { dueMs: at.timeMs + 1, after: rest.after });
-  return messages.length;
+  return { examined: messages.length, events };
 }
 
 /** @param range - by default, all that are in the dead-letter queue now */
@@ -80,10 +91,13 @@ function readPage(
 ): Page {
   const { after, upTo } = range ?? { after: 0, upTo: lastFailedId(records, queue) };
   const messages: MessageRecord[] = [];
+  let calls = 0;
   for (const message of messagesOf(records, 'failed', queue, after)) {
     if (message.id > upTo) break;
-    if (messages.length === limit) return { messages, rest: { after: message.id - 1, upTo } };
+    if (messages.length === limit || calls >= RUN_CALLS_MAX)
+      return { messages, rest: { after: message.id - 1, upTo } };
     messages.push(message);
+    if (isWorkflowRun(message)) calls += StoredWorkflow.open(records, message)?.head.calls ?? 0;
   }
   return { messages };
 }

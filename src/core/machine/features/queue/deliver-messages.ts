@@ -14,6 +14,8 @@ import {
 } from './queue-records.ts';
 import { mustRunAlone } from './queue-requests.ts';
 import type { QueueReceive, ReceivedMessage } from './queue-types.ts';
+import { adoptMessage, deliverRun } from './workflow/deliver-run.ts';
+import { isWorkflowRun } from './workflow/stored-workflow.ts';
 
 /**
  * Hands at most `command.max` ready messages to a consumer.
@@ -26,7 +28,7 @@ export function deliverMessages(
   held: number[],
   at: At,
 ): readonly ReceivedMessage[] {
-  const { queue, max, stepsVersion = 0 } = command;
+  const { queue, max } = command;
   const delivered: ReceivedMessage[] = [];
   let bytes = 0;
   while (delivered.length < max && getCounts(records, queue).ready > 0) {
@@ -34,7 +36,7 @@ export function deliverMessages(
     const next = nextMessages(records, queue, key ?? NO_KEY, key === undefined ? max - delivered.length : 1);
     if (next.length === 0) break;
     for (const message of next) {
-      if ((message.notes?.stepsVersion ?? 0) > stepsVersion) {
+      if (isTooOld(command, message)) {
         changeMessage(records, message, { ...message, state: 'delayed', dueMs: HELD_MS });
         if (held.push(message.id) === RECEIVE_MAX) return delivered;
         continue;
@@ -43,12 +45,21 @@ export function deliverMessages(
       const isAlone = mustRunAlone(message.notes ?? {}) && at.clusterVersion >= SINCE.suspectJobsRunAlone;
       bytes += body.length;
       if (delivered.length > 0 && (isAlone || bytes > RECEIVE_BYTES_MAX)) return delivered;
-      delivered.push(deliver(records, message, body, command, at));
+      const received = deliver(records, message, body, command, at);
+      bytes += received.run?.next?.value?.length ?? 0;
+      delivered.push(received);
       if (key !== undefined) endTurn(records, queue, key, at);
       if (isAlone) return delivered;
     }
   }
   return delivered;
+}
+
+/** Whether a consumer does not know the records of a job, or has an older version of a run's workflow, or none. */
+function isTooOld({ stepsVersion = 0, workflow }: QueueReceive, { notes }: MessageRecord): boolean {
+  return (
+    (notes?.stepsVersion ?? 0) > stepsVersion || (notes?.workflowVersion ?? -1) > (workflow?.version ?? -1)
+  );
 }
 
 /** Whether a message is ready, and not held back by the limits of its key. */
@@ -79,16 +90,20 @@ function nextMessages(
 
 function deliver(
   records: Records,
-  message: MessageRecord,
+  before: MessageRecord,
   body: Uint8Array,
-  { finishMs, host }: QueueReceive,
+  { finishMs, host, workflow }: QueueReceive,
   at: At,
 ): ReceivedMessage {
+  const message = workflow === undefined ? before : adoptMessage(records, before, workflow, at);
   const { id, group, sentWallMs } = message;
   const attempt = message.attempts + 1;
   const given = { state: 'received', attempts: attempt, receipt: at.index } as const;
-  const notes = host === undefined ? message.notes : { ...message.notes, host };
-  changeMessage(records, message, { ...message, ...given, dueMs: at.timeMs + finishMs, notes });
-  const received = { id, receipt: at.index, body, attempt, sentWallMs, ...message.notes };
+  const isRun = isWorkflowRun(message);
+  const started = isRun ? { ...message.notes, hasSteps: true } : message.notes;
+  const notes = host === undefined ? started : { ...started, host };
+  changeMessage(records, before, { ...message, ...given, dueMs: at.timeMs + finishMs, notes });
+  const run = isRun ? { run: deliverRun(records, message, at) } : undefined;
+  const received = { id, receipt: at.index, body, attempt, sentWallMs, ...message.notes, ...run };
   return group === undefined ? received : { ...received, group };
 }

@@ -1,6 +1,7 @@
 /**
  * A worker of release 0.13 ignores the records of a job that it does not know, and would replay it along another path. If
  * such a job is next in line for such a consumer, it is held back: delayed until a consumer announces a later version.
+ * Likewise, a run is held back from all consumers but the workers of its workflow with a high enough `version`.
  */
 
 import type { Records } from '../../../records/records.ts';
@@ -8,7 +9,8 @@ import type { At, MachineEvent } from '../../framework/machine.ts';
 import { makeReady } from './message-states.ts';
 import { WAITERS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, putQueueMetadata } from './queue-metadata.ts';
-import { heldMessages } from './queue-records.ts';
+import { heldMessages, heldRuns, type MessageRecord } from './queue-records.ts';
+import type { QueueReceive } from './queue-types.ts';
 import { wake } from './queue-waiters.ts';
 
 /** Notes that a queue has held messages back, and wakes all consumers, since any of them may be able to take those. */
@@ -22,5 +24,19 @@ export function releaseHeld(records: Records, queue: string, max: number, at: At
   const held = heldMessages(records, queue, max);
   if (held.length < max)
     putQueueMetadata(records, queue, { ...getQueueMetadata(records, queue), hasHeld: false });
-  return held.flatMap((each) => makeReady(records, each, { ...each, state: 'ready', dueMs: at.timeMs }, at));
+  return held.flatMap((each) => release(records, each, at));
+}
+
+/** Makes up to `max` held runs ready again that a worker with this version of their workflow can take. */
+export function releaseRuns(
+  records: Records,
+  { queue, max, workflow }: QueueReceive,
+  at: At,
+): readonly MachineEvent[] {
+  const held = workflow === undefined ? [] : heldRuns(records, queue, workflow.version, max);
+  return held.flatMap((each) => release(records, each, at));
+}
+
+function release(records: Records, message: MessageRecord, at: At): readonly MachineEvent[] {
+  return makeReady(records, message, { ...message, state: 'ready', dueMs: at.timeMs }, at);
 }

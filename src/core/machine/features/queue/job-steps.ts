@@ -15,6 +15,8 @@ import { changeMessage, getMessage, getSteps, type MessageRecord, putSteps } fro
 import { isSignal, isStep } from './queue-requests.ts';
 import type { QueueResult } from './queue-types.ts';
 import type { RecordStep, SendSignal, StepCommand, StoredStep, WaitForSignal } from './step-types.ts';
+import { signalRun } from './workflow/run-commands.ts';
+import { isWorkflowRun } from './workflow/stored-workflow.ts';
 
 /** What a command responds, and what it changes. */
 interface Decision {
@@ -35,12 +37,17 @@ const IGNORED: Decision = { result: { kind: 'signalled', isAccepted: false } };
 
 /** Whether a command adds to the steps of a job. That is existing work, which may use the store's reserve. */
 export function isOfWorkflow(kind: string): boolean {
-  return kind === 'step' || kind === 'wait' || kind === 'signal';
+  return kind === 'step' || kind === 'wait' || kind === 'signal' || kind === 'turn';
 }
 
 export function applyStepCommand(records: Records, command: StepCommand, at: At): Applied<QueueResult> {
   const message = getMessage(records, command.queue, resolveId(records, command) ?? 0);
-  if (command.kind !== 'signal' && (message?.state !== 'received' || message.receipt !== command.receipt))
+  const isRun = message !== undefined && isWorkflowRun(message);
+  if (isRun && command.kind === 'signal') return signalRun(records, message, command, at);
+  if (
+    command.kind !== 'signal' &&
+    (isRun || message?.state !== 'received' || message.receipt !== command.receipt)
+  )
     return { result: { kind: 'refused', reason: 'message-gone' }, events: [], refused: true };
   if (message === undefined) return { result: IGNORED.result, events: [] };
   if (command.kind === 'wait' && isCancelPending(records, message)) {

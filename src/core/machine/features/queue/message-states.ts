@@ -8,7 +8,9 @@ import { addDeadLetter, removeReport } from './dead-letter-records.ts';
 import { hasFreeSlot } from './limit-keys.ts';
 import {
   changeMessage,
+  enterGroup,
   getCounts,
+  isGroupFree,
   leaveGroup,
   type MessageRecord,
   messagesOfGroup,
@@ -48,12 +50,13 @@ export function nack(
   at: At,
 ): readonly MachineEvent[] {
   const attempts = message.attempts - (unseen ? 1 : 0);
+  const isLast = isFinal || attempts >= message.attemptsMax;
+  const hasBackoff = !isLast && delayMs > 0 && at.clusterVersion >= SINCE.definedWorkflows;
+  const details = hasBackoff ? { ...failure, retryWallMs: at.wallMs + delayMs } : failure;
   const notes =
-    reason === undefined ? message.notes : { ...message.notes, ...failureNotes(reason, failure, at) };
+    reason === undefined ? message.notes : { ...message.notes, ...failureNotes(reason, details, at) };
   const given = { ...message, attempts, receipt: 0, notes };
-  return isFinal || attempts >= message.attemptsMax
-    ? deadLetter(records, given, at)
-    : redeliver(records, given, delayMs, at);
+  return isLast ? deadLetter(records, given, at) : redeliver(records, given, delayMs, at);
 }
 
 /** Redelivers or dead-letters a message whose consumer was lost, that is, whose visibility timeout expired. */
@@ -110,6 +113,18 @@ function deadLetter(records: Records, message: MessageRecord, at: At): readonly 
     ...unblockGroup(records, message, at),
     ...unblockKey(records, message, at),
   ];
+}
+
+/** Returns a dead letter to its queue, with all its attempts. */
+export function requeue(records: Records, message: MessageRecord, at: At): readonly MachineEvent[] {
+  const { queue, group } = message;
+  const isBehind = group !== undefined && !isGroupFree(records, queue, group);
+  enterGroup(records, message);
+  removeReport(records, message);
+  const state = isBehind ? 'behind' : 'ready';
+  const notes = message.notes === undefined ? undefined : { ...message.notes, lost: 0 };
+  const fresh = { state, attempts: 0, receipt: 0, dueMs: at.timeMs, notes } as const;
+  return makeReady(records, message, { ...message, ...fresh }, at);
 }
 
 function unblockGroup(records: Records, { queue, group }: MessageRecord, at: At): readonly MachineEvent[] {

@@ -3,6 +3,7 @@ import type { ReadRecords } from '../../../records/records.ts';
 import { page } from '../../framework/page.ts';
 import type { Steps } from '../../framework/steps.ts';
 import { queuesWithResults, resultBytes } from '../../store/keys/job-results.ts';
+import { LISTED_CALLS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, queuesWithMetadata } from './queue-metadata.ts';
 import {
   getBody,
@@ -23,6 +24,9 @@ import type {
   QueueSummary,
 } from './queue-types.ts';
 import { findRun, listHistory } from './run-history.ts';
+import { stepsOf } from './workflow/describe-run.ts';
+import { queryWorkflow } from './workflow/query-workflow.ts';
+import { StoredWorkflow } from './workflow/stored-workflow.ts';
 
 export function queryQueue(
   records: ReadRecords,
@@ -32,6 +36,7 @@ export function queryQueue(
   if (query.kind === 'messages') return listMessages(records, query);
   if (query.kind === 'run') return findRun(records, query);
   if (query.kind === 'history') return listHistory(records, query);
+  if (query.kind !== 'queues') return queryWorkflow(records, query);
   if (query.queue !== undefined)
     return { kind: 'queues', queues: [summarize(records, query.queue)], more: false };
   const queues = summarizeQueues(records, query.after, query.limit + 1);
@@ -90,7 +95,10 @@ function* withSteps(
   for (const message of messages) {
     if (message?.hasSteps !== true) yield message;
     else {
-      const stored = getSteps(records, { queue, id: message.id }).filter(({ state }) => state !== 'input');
+      const address = { queue, id: message.id };
+      const run = message.workflowVersion === undefined ? undefined : StoredWorkflow.open(records, address);
+      const all = run === undefined ? getSteps(records, address) : stepsOf(run, LISTED_CALLS_MAX);
+      const stored = all.filter(({ state }) => state !== 'input');
       yield { ...message, steps: stored.map(({ value, dueMs, ...step }) => step) };
     }
   }

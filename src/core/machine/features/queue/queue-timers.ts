@@ -7,9 +7,10 @@ import { lengthPrefixed } from '../../framework/length-prefixed.ts';
 export interface QueueTimer {
   /**
    * `pause`: a timed pause expires. `rate`: the rate limit of `key` changes. `retention`: dead letters may have expired.
-   * `history`, `custom-id`: the finished run or the custom ID in `key` expires.
+   * `history`, `custom-id`: the finished run or the custom ID in `key` expires. `deadline`, `result`: the deadline or the
+   * result of the run in `key` expires.
    */
-  readonly kind: 'pause' | 'rate' | 'retention' | 'history' | 'custom-id';
+  readonly kind: 'pause' | 'rate' | 'retention' | 'history' | 'custom-id' | 'deadline' | 'result';
   readonly queue: string;
   readonly key?: string;
 }

@@ -5,11 +5,11 @@ import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-m
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { beginCompensation, cancelRun, isCancelPending, mustCompensate } from './cancel-run.ts';
-import { expireCustomId } from './custom-ids.ts';
+import { expireCustomId, resolveId } from './custom-ids.ts';
 import { claimReport, setRetentionScan } from './dead-letter-records.ts';
-import { expireDeadLetters, purgeDeadLetters, requeueDeadLetters } from './dead-letters.ts';
+import { deleteMessage, expireDeadLetters, purgeDeadLetters, requeueDeadLetters } from './dead-letters.ts';
 import { deliverMessages } from './deliver-messages.ts';
-import { announceHeld, releaseHeld } from './held-messages.ts';
+import { announceHeld, releaseHeld, releaseRuns } from './held-messages.ts';
 import { applyStepCommand, isOfWorkflow } from './job-steps.ts';
 import { refreshKeyRate } from './limit-keys.ts';
 import { growth, messagesShare, overBudget } from './message-budget.ts';
@@ -30,6 +30,8 @@ import {
   firstDueMs,
   getCounts,
   getMessage,
+  getSteps,
+  HELD_MS,
   type MessageRecord,
 } from './queue-records.ts';
 import { QUEUE_REQUESTS } from './queue-requests.ts';
@@ -45,7 +47,12 @@ import {
 } from './queue-waiters.ts';
 import { dueHistoryLimit, forgetRun, limitRunHistory, removeRun } from './run-history.ts';
 import { sendMessage } from './send-message.ts';
+import type { JobAddress } from './step-types.ts';
 import { recheckQueue, wakeConsumers } from './wake-consumers.ts';
+import { applyTurn } from './workflow/apply-turn.ts';
+import { expireDeadline, promoteRun, reclaimRun } from './workflow/run-commands.ts';
+import { deleteResult } from './workflow/run-results.ts';
+import { isWorkflowRun } from './workflow/stored-workflow.ts';
 
 /**
  * The state machine `kvorum-queue`: message queues with at-least-once delivery. A message stays in the queue until a
@@ -59,6 +66,8 @@ import { recheckQueue, wakeConsumers } from './wake-consumers.ts';
  * An event key is a letter followed by the queue name. The letter is `r` if the queue had no ready message before, and `s`
  * otherwise. An `r` event wakes waiting consumers. The event kinds are `send`, `ready`, `fail` and `cancel`. Consumers registered as
  * waiters are woken individually, see queue-waiters.ts. A queue with a dead-letter hook also emits `fail` with the letter `f`.
+ * For runs of `defineWorkflow`, `wake` with the letter `n` notifies the worker that has one, and `end` with the key
+ * `R<queue><id>` says that one has ended or failed.
  */
 export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEUE_REQUESTS, {
   apply: applyQueue,
@@ -127,12 +136,16 @@ function applyQueue(records: Records, command: QueueCommand, at: At): Applied<Qu
       return requeueDeadLetters(records, command, at);
     case 'remove': {
       const message = getMessage(records, command.queue, command.id);
-      return message === undefined ? GONE : done(finish(records, message, at, { isDeleted: true }));
+      return message === undefined ? GONE : done(deleteMessage(records, message, at));
     }
     case 'cancel':
       return cancelRun(records, command, at);
     case 'forget':
       return forgetRun(records, command) ? done([]) : GONE;
+    case 'turn':
+      return applyTurn(records, command, at);
+    case 'promote':
+      return promote(records, command, at);
     case 'step':
     case 'wait':
     case 'signal':
@@ -155,7 +168,7 @@ function acknowledgeAll(
 ): readonly MachineEvent[] {
   return receipts.flatMap((receipt) => {
     const message = findByReceipt(records, { queue, ...receipt });
-    if (message === undefined) return [];
+    if (message === undefined || isWorkflowRun(message)) return [];
     return mustCompensate(records, message)
       ? beginCompensation(records, message, at)
       : finish(records, message, at);
@@ -169,18 +182,38 @@ function settle(
 ): Applied<QueueResult> {
   const found = findByReceipt(records, command);
   if (found === undefined) return GONE;
+  const isRun = isWorkflowRun(found);
+  if (command.kind === 'acknowledge' && isRun) return GONE;
   if (command.kind === 'acknowledge')
     return mustCompensate(records, found) ? CANCELLED : done(finish(records, found, at, command));
   if (found.state === 'failed') return GONE;
-  if (command.kind === 'give-back' && isCancelPending(records, found))
+  if (command.kind === 'give-back' && !isRun && isCancelPending(records, found))
     return done(beginCompensation(records, found, at));
   const message = undoConsumerLoss(found);
-  if (command.kind === 'give-back') return done(nack(records, message, command, at));
+  if (command.kind === 'give-back') {
+    // A run fails only by its `turn` command, which also notifies its parent.
+    const { kind, queue, id, receipt } = command;
+    return done(nack(records, message, isRun ? { kind, queue, id, receipt, unseen: true } : command, at));
+  }
   const dueMs = at.timeMs + command.finishMs;
   const { progress } = command;
   const notes = progress === undefined ? message.notes : { ...message.notes, progress };
   changeMessage(records, message, { ...message, state: 'received', dueMs, notes });
   return done([]);
+}
+
+/** Makes a delayed job ready, unless it waits for a signal or is held back. */
+function promote(records: Records, address: JobAddress, at: At): Applied<QueueResult> {
+  const message = getMessage(records, address.queue, resolveId(records, address) ?? 0);
+  if (message !== undefined && isWorkflowRun(message)) return promoteRun(records, message, at);
+  const isAccepted =
+    message?.state === 'delayed' &&
+    message.dueMs !== HELD_MS &&
+    !getSteps(records, message).some(({ state }) => state === 'waiting');
+  const events = isAccepted
+    ? makeReady(records, message, { ...message, state: 'ready', dueMs: at.timeMs }, at)
+    : [];
+  return { result: { kind: 'promoted', isAccepted }, events };
 }
 
 function done(events: readonly MachineEvent[]): Applied<QueueResult> {
@@ -231,7 +264,10 @@ function receive(records: Records, command: QueueReceive, at: At): Applied<Queue
   const allowed = rate === undefined ? Infinity : rateAllowance(notes, at).count;
   const max = isStopped(known) ? 0 : Math.min(command.max, allowed);
   const releases = known.hasHeld === true && stepsVersion !== undefined && max > 0;
-  const released = releases ? releaseHeld(records, queue, max, at) : [];
+  const released = [
+    ...(releases ? releaseHeld(records, queue, max, at) : []),
+    ...releaseRuns(records, command, at),
+  ];
   const held: number[] = [];
   const messages = max === 0 ? [] : deliverMessages(records, { ...command, max }, held, at);
   if (rate !== undefined) {
@@ -262,11 +298,21 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
   const limit = expireRecordsMax(at);
   const begin = (message: MessageRecord): readonly MachineEvent[] =>
     makeReady(records, message, { ...message, state: 'ready' }, at);
-  const reclaim = (message: MessageRecord): readonly MachineEvent[] =>
-    (isCancelPending(records, message) ? beginCompensation : reclaimFromLostConsumer)(records, message, at);
-  const events = dueMessages(records, 't', at.timeMs, limit).flatMap((message) =>
-    message.state === 'received' ? reclaim(message) : begin(message),
-  );
+  const reclaim = (message: MessageRecord): readonly MachineEvent[] => {
+    if (isWorkflowRun(message)) return reclaimRun(records, message, at);
+    return (isCancelPending(records, message) ? beginCompensation : reclaimFromLostConsumer)(
+      records,
+      message,
+      at,
+    );
+  };
+  // A child that is dead-lettered may wake its parent, so each message is read again.
+  const isDue = ({ queue, id, state }: MessageRecord): boolean =>
+    getMessage(records, queue, id)?.state === state;
+  const events = dueMessages(records, 't', at.timeMs, limit).flatMap((message) => {
+    if (isWorkflowRun(message) && !isDue(message)) return [];
+    return message.state === 'received' ? reclaim(message) : begin(message);
+  });
   events.push(...dueMessages(records, 'p', at.wallMs, limit).flatMap(begin));
   events.push(...runTimers(records, limit, at));
   return [
@@ -280,7 +326,13 @@ function runTimers(records: Records, limit: number, at: At): readonly MachineEve
   let left = limit;
   for (const { kind, queue, key = '' } of dueTimers(records, at.timeMs, limit)) {
     if (left <= 0) break;
-    if (kind === 'retention') left -= expireDeadLetters(records, queue, left, at);
+    if (kind === 'retention') {
+      const expired = expireDeadLetters(records, queue, left, at);
+      left -= expired.examined;
+      events.push(...expired.events);
+    } else if (kind === 'deadline')
+      events.push(...expireDeadline(records, { queue, id: fromOrderedKey(key) }, at));
+    else if (kind === 'result') deleteResult(records, { queue, id: fromOrderedKey(key) });
     else if (kind === 'history') removeRun(records, queue, fromOrderedKey(key));
     else if (kind === 'custom-id') expireCustomId(records, queue, key);
     else {

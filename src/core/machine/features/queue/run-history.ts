@@ -24,6 +24,9 @@ import { moveTimer } from './queue-timers.ts';
 import type { RunQueryResult, StoredRun } from './queue-types.ts';
 import type { ForgetRun, RunOutcome, RunQuery } from './run-types.ts';
 import type { JobAddress, StoredStep } from './step-types.ts';
+import { detailsOf, stepsOf } from './workflow/describe-run.ts';
+import { deleteResult } from './workflow/run-results.ts';
+import { isWorkflowRun, StoredWorkflow } from './workflow/stored-workflow.ts';
 
 type HistoryRow = readonly [endedMs: number, expiresMs: number, run: StoredRun];
 type BudgetRow = readonly [bytes: number, bytesMax?: number];
@@ -41,7 +44,7 @@ interface LimitRunHistory {
 
 /** Whether a message leaves a run in the history. */
 export function leavesHistory({ notes }: MessageRecord): boolean {
-  return (notes?.hasSteps ?? notes?.history ?? notes?.customId) !== undefined;
+  return (notes?.hasSteps ?? notes?.history ?? notes?.customId ?? notes?.workflowVersion) !== undefined;
 }
 
 /** Adds the run of a message that is about to be removed, and starts the retention period of its custom ID. */
@@ -65,13 +68,17 @@ export function addToHistory(records: Records, message: MessageRecord, end: RunE
 }
 
 function finishedRun(records: ReadRecords, message: MessageRecord, end: RunEnd, at: At): StoredRun {
-  const { body, reason, failure, ...run } = runOf(records, message);
+  const { body, reason, failure, ...run } = runOf(
+    records,
+    message,
+    end.isDeleted === true ? 'deleted' : 'ended',
+  );
   const state = end.isDeleted === true ? 'deleted' : outcomeOf(message, run.steps);
   const ended = { ...run, state, endedWallMs: at.wallMs } as const;
   if (message.notes?.history === 'full' && state !== 'deleted')
     return { ...ended, ...withoutUndefined({ body, reason, failure, result: end.result }) };
   // The name of the entry `gave-up` is a reason, which may hold personal data like any error text.
-  const steps = run.steps.map(({ value, ...step }) =>
+  const steps = run.steps.map(({ value, error, ...step }) =>
     step.state === 'gave-up' ? { ...step, name: state === 'cancelled' ? 'cancelled' : 'gave up' } : step,
   );
   return { ...ended, steps };
@@ -82,11 +89,12 @@ function outcomeOf({ notes }: MessageRecord, steps: readonly StoredStep[]): RunO
   return notes?.cancelReason === undefined ? 'gave-up' : 'cancelled';
 }
 
-function runOf(records: ReadRecords, message: MessageRecord): StoredRun {
+function runOf(records: ReadRecords, message: MessageRecord, stage: 'open' | 'ended' | 'deleted'): StoredRun {
   const { id, state, attempts, sentWallMs, notes: { customId, reason, failure } = {} } = message;
-  const steps = getSteps(records, message).filter((step) => step.state !== 'input');
-  const body = getBody(records, message);
-  return { id, state, attempts, sentWallMs, steps, body, ...withoutUndefined({ customId, reason, failure }) };
+  const run = isWorkflowRun(message) ? StoredWorkflow.open(records, message) : undefined;
+  const steps = run ? stepsOf(run) : getSteps(records, message).filter((step) => step.state !== 'input');
+  const optional = withoutUndefined({ customId, reason, failure, workflow: run && detailsOf(run, stage) });
+  return { id, state, attempts, sentWallMs, steps, body: getBody(records, message), ...optional };
 }
 
 /** Deletes a run from the history. Returns it; undefined if there is none. */
@@ -99,24 +107,27 @@ export function removeRun(records: Records, queue: string, id: number): StoredRu
   return row[2];
 }
 
-/** Deletes a finished run and its custom ID. Returns whether either existed. */
+/** Deletes a finished run, its result and its custom ID. Returns whether any of them existed. */
 export function forgetRun(records: Records, command: ForgetRun): boolean {
   const { queue } = command;
   const id = resolveId(records, command);
   if (id === undefined) return false;
   const run = removeRun(records, queue, id);
+  const hadResult = deleteResult(records, { queue, id });
   const customId = command.customId ?? run?.customId;
   // The custom ID of an old run may belong to a later run by now.
   const isOwn = customId !== undefined && resolveId(records, { queue, customId }) === id;
-  return (isOwn && freeCustomId(records, queue, customId)) || run !== undefined;
+  return (isOwn && freeCustomId(records, queue, customId)) || run !== undefined || hadResult;
 }
 
 /** Finds a run in its queue or in the history. */
-export function findRun(records: ReadRecords, address: JobAddress): RunQueryResult {
+export function findRun(records: ReadRecords, address: JobAddress): Extract<RunQueryResult, { kind: 'run' }> {
   const id = resolveId(records, address);
   if (id === undefined) return { kind: 'run' };
   const message = getMessage(records, address.queue, id);
-  const run = message ? runOf(records, message) : records.get<HistoryRow>(runKey(address.queue, id))?.[2];
+  const run = message
+    ? runOf(records, message, 'open')
+    : records.get<HistoryRow>(runKey(address.queue, id))?.[2];
   return { kind: 'run', id, ...(run && { run }) };
 }
 

@@ -23,6 +23,8 @@ import {
 import { SCHEDULE_GROUP } from './queue-requests.ts';
 import type { MessageNotes, QueueResult, QueueSend } from './queue-types.ts';
 import { wakeConsumers } from './wake-consumers.ts';
+import { asRun } from './workflow/deliver-run.ts';
+import { isWorkflowRun, StoredWorkflow } from './workflow/stored-workflow.ts';
 
 /** Adds a message, unless it duplicates a waiting message or a scheduled time. */
 export function sendMessage(records: Records, command: QueueSend, at: At): Applied<QueueResult> {
@@ -37,7 +39,8 @@ export function sendMessage(records: Records, command: QueueSend, at: At): Appli
   if (taken === 'known') return { result: { kind: 'skipped' }, events: [] };
   if (taken === 'too-early') return { result: { kind: 'skipped', wallMs: at.wallMs }, events: [] };
   const waiting = findDuplicate(records, command, at);
-  if (waiting !== undefined && command.replace === true) return replace(records, command, waiting, at);
+  if (waiting !== undefined && command.replace === true && !isWorkflowRun(waiting))
+    return replace(records, command, waiting, at);
   const retried = cancelBackoff(records, command, waiting, at);
   if (waiting !== undefined) return { result: { kind: 'sent', id: waiting.id }, events: retried };
   const group = groupOf(records, command, at);
@@ -71,7 +74,7 @@ function add(
   { id, group, isBehind }: Position,
   at: At,
 ): Applied<QueueResult> {
-  const { queue, body, attempts: attemptsMax = ATTEMPTS_DEFAULT, keyLimit: limit } = command;
+  const { queue, body, attempts: attemptsMax = ATTEMPTS_DEFAULT, keyLimit: limit, workflow } = command;
   const dueMs = at.timeMs + delayOf(command, at);
   const state = isBehind ? 'behind' : stateAt(dueMs, at);
   const isFirst = state === 'ready' && getCounts(records, queue).ready === 0;
@@ -87,7 +90,14 @@ function add(
     sentWallMs: at.wallMs,
     notes: notesOf(command),
   };
-  addMessage(records, message, body, at);
+  addMessage(records, workflow === undefined ? message : asRun(message), body, at);
+  if (workflow !== undefined)
+    StoredWorkflow.create(
+      records,
+      message,
+      workflow.seed,
+      workflow.deadlineMs && dueMs + workflow.deadlineMs,
+    );
   if (limit !== undefined) setKeyLimit(records, queue, limit, at);
   const event = { kind: 'send', key: `${isFirst ? 'r' : 's'}${queue}`, value: { id } };
   // A higher limit may release earlier messages of the key, even if this one is not ready.
@@ -142,7 +152,7 @@ function cancelBackoff(
   const isLegacy = at.clusterVersion < SINCE.serialSchedules;
   if (isLegacy && waiting === undefined) return [];
   const message = getGroupHead(records, queue, group) ?? waiting;
-  if (message?.state !== 'delayed') return [];
+  if (message?.state !== 'delayed' || isWorkflowRun(message)) return [];
   // A workflow that waits for a signal has not failed.
   if (getSteps(records, message).some(({ state }) => state === 'waiting')) return [];
   const ready = { ...message, state: 'ready', dueMs: at.timeMs } as const;

@@ -1,0 +1,209 @@
+/** The command `turn`, with which a worker advances a run. See workflow-types.ts. */
+
+import { present } from '../../../../../lib/base/assert.ts';
+import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
+import type { Records } from '../../../../records/records.ts';
+import type { Applied, At } from '../../../framework/machine.ts';
+import { makeReady, unblockKey } from '../message-states.ts';
+import * as limits from '../queue-limits.ts';
+import { changeMessage, NEVER_MS, replaceBody } from '../queue-records.ts';
+import type { QueueResult, QueueSend } from '../queue-types.ts';
+import { sendMessage } from '../send-message.ts';
+import { beginEnding, cancelWorkflow, endRun, failRun } from './end-run.ts';
+import { inheritKey, reopenCalls, truncateLog } from './retry-run.ts';
+import { beginAttempt, reportAttempt } from './run-attempts.ts';
+import { RunChanges } from './run-changes.ts';
+import { isIdle, viewOf } from './run-view.ts';
+import { type StoredCall, type StoredTurn, type StoredWorkflow, turnKey } from './stored-workflow.ts';
+import type { BegunAttempt, ChildStart, NewTurn, RunUpdate, RunView, TurnCommand } from './workflow-types.ts';
+
+const GONE: Applied<QueueResult> = {
+  result: { kind: 'refused', reason: 'message-gone' },
+  events: [],
+  refused: true,
+};
+
+const TOO_LARGE =
+  `a run holds at most ${limits.RUN_CALLS_MAX} calls and ${limits.RUN_BYTES_MAX} bytes: ` +
+  'return run.restart(), use children, or store large values under keys';
+
+export function applyTurn(records: Records, command: TurnCommand, at: At): Applied<QueueResult> {
+  const changes = new RunChanges(records, at);
+  const run = changes.open(command);
+  const { state, receipt } = run?.message ?? {};
+  if (run === undefined || state !== 'received' || receipt !== command.receipt) return GONE;
+  if (command.report !== undefined && !reportAttempt(run, command.report, at.wallMs)) return GONE;
+  const isAccepted = command.epoch === run.head.epoch;
+  const begun = isAccepted ? update(changes, run, command) : [];
+  const isOver = run.isDeleted || run.message.state !== 'received';
+  const view = isOver ? undefined : settle(changes, run, isAccepted && command.dropsWaits === true);
+  return { result: { kind: 'turned', isAccepted, begun, ...(view && { view }) }, events: changes.save() };
+}
+
+function update(changes: RunChanges, run: StoredWorkflow, command: RunUpdate): readonly BegunAttempt[] {
+  const { head } = run;
+  const { made = [], offset = 0, turn, reopen, giveUp, failure, end, undo, begins } = command;
+  if (failure !== undefined) {
+    head.failure ??= failure;
+    const rejected = failure.signal === undefined ? undefined : run.firstSignal(failure.signal);
+    if (rejected !== undefined) run.deleteSignal(rejected);
+  }
+  if (head.failure !== undefined) return [];
+  if (head.ending !== undefined) return continueEnding(changes, run, { undo, end });
+  if (
+    made.length > 0 &&
+    (head.calls + offset + made.length > limits.RUN_CALLS_MAX || head.bytes > limits.RUN_BYTES_MAX)
+  ) {
+    head.failure = { reason: TOO_LARGE, isRefusal: true };
+    return [];
+  }
+  if (offset === 0) discardStaged(run);
+  for (const call of made) run.putCall({ ...call, number: head.calls + head.staged++, turn: head.turns });
+  if (turn !== undefined) addTurn(run, turn);
+  if (reopen !== undefined) reopenCalls(changes, run, reopen);
+  if (giveUp !== undefined) beginEnding(changes, run, { outcome: 'gave-up', reason: giveUp, from: 0 });
+  else if (end?.restart !== undefined) restart(changes, run, end.restart);
+  else if (end !== undefined) endRun(changes, run, 'completed', end.result);
+  else if (begins === true) return beginCalls(changes, run);
+  return [];
+}
+
+/** Deletes the calls of a turn that its worker has not completed. */
+function discardStaged(run: StoredWorkflow): void {
+  for (const { head } = run; head.staged > 0;) run.deleteCall(head.calls + --head.staged);
+}
+
+function addTurn(run: StoredWorkflow, { after, signal: name, value, version }: NewTurn): void {
+  const { head, message } = run;
+  const index = head.turns++;
+  const seen = after === undefined ? undefined : run.call(after);
+  const signal = name === undefined ? undefined : run.firstSignal(name);
+  if (signal !== undefined) run.deleteSignal(signal);
+  if (seen !== undefined) run.putCall({ ...seen, seenIn: index, signal });
+  run.set<StoredTurn>(turnKey(index), { index, first: head.calls, count: head.staged, after, value });
+  head.calls += head.staged;
+  head.staged = 0;
+  head.version ??= version;
+  // A run that makes progress has not caused the loss of its earlier workers.
+  const { lost = 0, ...notes } = message.notes ?? {};
+  if (lost > 0 || version > (notes.workflowVersion ?? 0))
+    changeMessage(run.records, message, { ...message, notes: { ...notes, workflowVersion: version } });
+}
+
+/** Begins new calls, and then steps whose next attempt is due. */
+function beginCalls(changes: RunChanges, run: StoredWorkflow): readonly BegunAttempt[] {
+  const { head } = run;
+  const { wallMs } = changes.at;
+  const begun: BegunAttempt[] = [];
+  let left = limits.TURN_CALLS_MAX;
+  for (; left > 0 && head.activated < head.calls; left--) {
+    const { child, delayMs, ...call } = present(run.call(head.activated++), 'calls are contiguous');
+    if (call.kind === 'wait') {
+      const dueWallMs = delayMs === undefined ? call.dueWallMs : wallMs + delayMs;
+      run.putCall({ ...call, dueWallMs, task: { state: 'running', attempts: 0, doubts: 0, wallMs } });
+      continue;
+    }
+    const { generation, isInDoubt } = inheritKey(run, call.name);
+    const task = { state: 'due', attempts: 0, doubts: Number(isInDoubt), wallMs } as const;
+    if (child === undefined)
+      begun.push(beginAttempt(run, { ...call, kind: 'step', generation, task }, wallMs));
+    else startChild(changes, run, { ...call, generation }, child);
+  }
+  for (let call; left-- > 0 && (call = run.firstIn('d')) !== undefined;) {
+    if ((call.task?.dueWallMs ?? 0) > wallMs) break;
+    begun.push(beginAttempt(run, call, wallMs));
+  }
+  return begun;
+}
+
+function startChild(changes: RunChanges, parent: StoredWorkflow, call: StoredCall, start: ChildStart): void {
+  const { records, at } = changes;
+  const { queue, body, seed, deadlineMs, history, keyLimit } = start;
+  const workflow = { seed: `${seed}/${call.generation}`, deadlineMs };
+  const send: QueueSend = { kind: 'send', queue, body, workflow, ...withoutUndefined({ history, keyLimit }) };
+  const { result, events } = sendMessage(records, send, at);
+  changes.emit(events);
+  const address = { queue, id: result.kind === 'sent' ? result.id : 0 };
+  const child = present(changes.open(address), 'a child is sent without deduplication');
+  child.head.parent = { queue: parent.queue, id: parent.id, call: call.number };
+  const task = {
+    state: 'running',
+    attempts: 1,
+    doubts: 1,
+    wallMs: at.wallMs,
+    startedWallMs: at.wallMs,
+  } as const;
+  parent.putCall({ ...call, kind: 'child', task, run: { ...address, isActive: true } });
+}
+
+/** Rule 6: cancels the children, and once they and the actions have ended, undoes one call at a time. */
+function continueEnding(
+  changes: RunChanges,
+  run: StoredWorkflow,
+  { undo, end }: RunUpdate,
+): readonly BegunAttempt[] {
+  const { wallMs } = changes.at;
+  const ending = cancelChildren(changes, run);
+  if (viewOf(run, wallMs).ending?.isReady !== true) return [];
+  const call = undo === undefined ? undefined : run.call(undo);
+  if (call?.task?.state === 'done' && call.undo?.state !== 'done') return [beginAttempt(run, call, wallMs)];
+  if (end === undefined) return [];
+  if (ending.outcome !== undefined) endRun(changes, run, ending.outcome);
+  else {
+    discardStaged(run);
+    truncateLog(run, ending.from, { isRestart: false });
+    release(changes, run, changes.at.wallMs);
+  }
+  return [];
+}
+
+function cancelChildren(
+  changes: RunChanges,
+  run: StoredWorkflow,
+): NonNullable<StoredWorkflow['head']['ending']> {
+  const { head } = run;
+  const ending = present(head.ending, 'the run is ending');
+  const cancelled = Math.max(
+    ending.cancelled,
+    Math.min(head.activated, ending.cancelled + limits.TURN_CALLS_MAX),
+  );
+  for (let number = ending.cancelled; number < cancelled; number++) {
+    const child = changes.open(run.call(number)?.run);
+    if (child !== undefined) cancelWorkflow(changes, child, { reason: 'cancelled by its parent' });
+  }
+  return (head.ending = { ...ending, cancelled });
+}
+
+function restart(changes: RunChanges, run: StoredWorkflow, input: Uint8Array): void {
+  truncateLog(run, 0, { isRestart: true });
+  replaceBody(run.records, run.message, input);
+  release(changes, run, changes.at.wallMs);
+}
+
+/** Dead-letters or suspends a run if its worker has nothing more to do. Otherwise returns what it has to do. */
+function settle(changes: RunChanges, run: StoredWorkflow, dropsWaits: boolean): RunView | undefined {
+  const { failure } = run.head;
+  const view = viewOf(run, changes.at.wallMs, { dropsWaits });
+  if (failure === undefined ? !isIdle(run, view) : run.firstIn('r') !== undefined) return view;
+  if (failure === undefined) release(changes, run, view.wakeWallMs);
+  else failRun(changes, run, failure);
+  return undefined;
+}
+
+/** Takes a run from its worker, and delivers it again at a wall-clock time, or else when something arrives. */
+function release(changes: RunChanges, run: StoredWorkflow, wakeWallMs: number | undefined): void {
+  const { records, at } = changes;
+  const { message } = run;
+  const { lost, wakeWallMs: earlier, ...notes } = message.notes ?? {};
+  const delayMs = wakeWallMs === undefined ? Infinity : wakeWallMs - at.wallMs;
+  const after = {
+    ...message,
+    state: delayMs > 0 ? 'delayed' : 'ready',
+    dueMs: delayMs === Infinity ? NEVER_MS : at.timeMs + delayMs,
+    receipt: 0,
+    attempts: 0,
+    notes: { ...notes, ...withoutUndefined({ wakeWallMs }) },
+  } as const;
+  changes.emit(makeReady(records, message, after, at));
+  if (delayMs > 0) changes.emit(unblockKey(records, message, at));
+}

@@ -1,0 +1,43 @@
+/** How a message becomes a run, and how a run is handed to a worker. */
+
+import { present } from '../../../../../lib/base/assert.ts';
+import type { Records } from '../../../../records/records.ts';
+import type { At } from '../../../framework/machine.ts';
+import { ATTEMPTS_MAX, WORKER_LOSSES_MAX } from '../queue-limits.ts';
+import type { MessageRecord } from '../queue-records.ts';
+import { loseAttempts } from './run-attempts.ts';
+import { viewOf } from './run-view.ts';
+import { isWorkflowRun, StoredWorkflow } from './stored-workflow.ts';
+import type { RunView, WorkflowConsumer } from './workflow-types.ts';
+
+/** Returns a message as a run. Only its steps count attempts. */
+export function asRun(message: MessageRecord): MessageRecord {
+  const notes = { ...message.notes, losses: WORKER_LOSSES_MAX, workflowVersion: 0 };
+  return { ...message, attemptsMax: ATTEMPTS_MAX, notes };
+}
+
+/**
+ * Makes a plain message a run, since the command line and other languages send only those. A job that has steps or signals
+ * stays what it is.
+ */
+export function adoptMessage(
+  records: Records,
+  message: MessageRecord,
+  { deadlineMs }: WorkflowConsumer,
+  at: At,
+): MessageRecord {
+  if (isWorkflowRun(message) || message.notes?.hasSteps === true) return message;
+  const deadline = deadlineMs === undefined ? undefined : Math.max(at.timeMs + 1, message.dueMs + deadlineMs);
+  StoredWorkflow.create(records, message, `${message.sentWallMs}/${message.id}`, deadline);
+  return asRun(message);
+}
+
+/** Returns what a worker must know about the run that it has just received. */
+export function deliverRun(records: Records, message: MessageRecord, { wallMs }: At): RunView {
+  const run = present(StoredWorkflow.open(records, message), 'a run has its head');
+  if (run.firstIn('r') !== undefined) {
+    loseAttempts(run, wallMs);
+    run.save();
+  }
+  return viewOf(run, wallMs);
+}

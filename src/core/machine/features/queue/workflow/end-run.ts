@@ -1,0 +1,132 @@
+/** Rules 6 to 8: how a run is stopped, ends or fails, and what its parent learns of that. */
+
+import { orderedKey } from '../../../../../lib/base/binary-string.ts';
+import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
+import { finish, nack, requeue } from '../message-states.ts';
+import { changeMessage } from '../queue-records.ts';
+import type { RunOutcome } from '../run-types.ts';
+import { leftovers } from './describe-run.ts';
+import type { RunChanges } from './run-changes.ts';
+import { putResult } from './run-results.ts';
+import type { Ending, StoredWorkflow } from './stored-workflow.ts';
+import type { CallError, RunFailure } from './workflow-types.ts';
+
+/** What a child reports to its parent's call. */
+interface ChildReport {
+  readonly isActive: boolean;
+  readonly isInDoubt?: boolean;
+  readonly outcome?: { readonly value: Uint8Array | undefined } | { readonly error: CallError };
+}
+
+/** Cancels a run. Returns false if it is already stopped, or has begun a pivot step and `force` is not set. */
+export function cancelWorkflow(
+  changes: RunChanges,
+  run: StoredWorkflow,
+  { reason, force = false }: { readonly reason: string; readonly force?: boolean | undefined },
+): boolean {
+  const { head, message } = run;
+  if (head.ending?.outcome !== undefined || (head.hasPivot === true && !force)) return false;
+  changeMessage(run.records, message, { ...message, notes: { ...message.notes, cancelReason: reason } });
+  beginEnding(changes, run, { outcome: 'cancelled', reason, from: 0 });
+  if (head.calls === 0 && message.state !== 'received') endRun(changes, run, 'cancelled');
+  else if (message.state === 'failed') resumeRun(changes, run);
+  else changes.wake(run);
+  return true;
+}
+
+/** Stops the handler. The run's worker then cancels the children, and undoes the steps. */
+export function beginEnding(
+  { at }: RunChanges,
+  { head }: StoredWorkflow,
+  ending: Pick<Ending, 'outcome' | 'reason' | 'from'>,
+): void {
+  head.ending = { ...ending, wallMs: at.wallMs, cancelled: ending.from };
+  head.failure = undefined;
+  head.reopens = undefined;
+  head.epoch++;
+}
+
+/** Takes a run out of the dead-letter queue. */
+export function resumeRun(changes: RunChanges, run: StoredWorkflow): void {
+  const { message } = run;
+  const { reason, failure, ...notes } = message.notes ?? {};
+  changes.emit(requeue(run.records, { ...message, notes }, changes.at));
+  reportToParent(changes, run, { isActive: true });
+}
+
+/** Deletes a run, and stores its outcome. Nothing is undone if it is `deleted`. */
+export function endRun(
+  changes: RunChanges,
+  run: StoredWorkflow,
+  state: RunOutcome,
+  result?: Uint8Array,
+): void {
+  const { records, at } = changes;
+  if (run.head.parent !== undefined) {
+    const { inDoubt, notUndone } = leftovers(run, { isStopped: state !== 'completed' });
+    const error = { name: state, message: run.head.ending?.reason ?? 'it was deleted' };
+    reportToParent(changes, run, {
+      isActive: false,
+      isInDoubt: inDoubt.length + notUndone.length > 0,
+      outcome: state === 'completed' ? { value: result } : { error },
+    });
+  }
+  if (state === 'completed') putResult(records, run, result ?? new Uint8Array(), at);
+  run.save();
+  changes.emit(finish(records, run.message, at, { isDeleted: state === 'deleted', result }));
+  run.delete();
+  announceOutcome(changes, run);
+}
+
+/** Moves a run that its worker has to the dead-letter queue. */
+export function failRun(changes: RunChanges, run: StoredWorkflow, failure: RunFailure): void {
+  const { reason, step, stack, isRefusal } = failure;
+  const { queue, id, message } = run;
+  const where = withoutUndefined({ step, stack });
+  const command = {
+    kind: 'give-back',
+    queue,
+    id,
+    receipt: 0,
+    isFinal: true,
+    reason,
+    failure: where,
+  } as const;
+  changes.emit(nack(run.records, message, command, changes.at));
+  onDeadLetter(changes, run, isRefusal === true ? undefined : { name: 'failed', message: reason });
+}
+
+/** @param error - what the parent's call fails with; undefined if it keeps waiting */
+export function onDeadLetter(changes: RunChanges, run: StoredWorkflow, error: CallError | undefined): void {
+  const isKnown = reportToParent(changes, run, { isActive: false, ...(error && { outcome: { error } }) });
+  if (isKnown && error !== undefined) run.head.isReported = true;
+  announceOutcome(changes, run);
+}
+
+function announceOutcome({ events }: RunChanges, { queue, id }: StoredWorkflow): void {
+  events.push({ kind: 'end', key: `R${queue}${orderedKey(id)}`, value: null });
+}
+
+/** Updates the parent's call, whose first outcome stays. Returns false if there is no such call. */
+function reportToParent(changes: RunChanges, child: StoredWorkflow, report: ChildReport): boolean {
+  const { isActive, isInDoubt = true, outcome } = report;
+  const parent = changes.open(child.head.parent);
+  const call = parent?.call(child.head.parent?.call ?? 0);
+  if (parent === undefined || call?.task === undefined) return false;
+  if (call.run?.id !== child.id || call.run.queue !== child.queue) return false;
+  const run = { ...call.run, isActive };
+  const task = { ...call.task, doubts: Number(isInDoubt) };
+  if (outcome === undefined || call.order !== undefined) parent.putCall({ ...call, run, task });
+  else {
+    const ended =
+      'error' in outcome ? ({ state: 'failed', ...outcome } as const) : ({ state: 'done' } as const);
+    const value = 'value' in outcome ? outcome.value : undefined;
+    const order = ++parent.head.order;
+    parent.putCall({ ...call, run, value, order, task: { ...task, ...ended, wallMs: changes.at.wallMs } });
+  }
+  const { ending } = parent.head;
+  const matters =
+    ending === undefined ? outcome !== undefined : parent.firstIn('x', orderedKey(ending.from)) === undefined;
+  if (matters) changes.wake(parent);
+  return true;
+}

@@ -1,0 +1,135 @@
+/** Rules 7 and 8: how a run continues after a failure or a restart. */
+
+import { present } from '../../../../../lib/base/assert.ts';
+import { textKey } from '../../../../../lib/base/binary-string.ts';
+import { type Leftover, leftoverOf } from './describe-run.ts';
+import { beginEnding, resumeRun } from './end-run.ts';
+import type { RunChanges } from './run-changes.ts';
+import { type StoredCall, type StoredTurn, type StoredWorkflow, turnKey } from './stored-workflow.ts';
+import type { RunRetry } from './workflow-types.ts';
+
+/** What a call that is made again inherits from the deleted call of its name. */
+interface KeptKey {
+  readonly generation: number;
+  /** Whether the deleted call may have had an effect under this key. */
+  readonly isInDoubt: boolean;
+}
+
+/** Retries a dead-lettered run. Returns why it cannot be retried; undefined if it is. */
+export function retryRun(changes: RunChanges, run: StoredWorkflow, options: RunRetry): string | undefined {
+  const { head } = run;
+  const { steps = [], from } = options;
+  if (head.isReported === true && head.ending === undefined)
+    return 'its parent has been given its failure: retry the parent instead';
+  const calls = [...run.calls()].filter(({ kind }) => kind !== 'wait');
+  if (from !== undefined) return retryFrom(changes, run, calls, { ...options, from });
+  const failed = new Set(calls.filter(({ task }) => task?.state === 'failed').map(({ name }) => name));
+  const unknown = steps.find((name) => !failed.has(name));
+  if (unknown !== undefined) return `it has no failed step ${JSON.stringify(unknown)}`;
+  for (const call of calls) {
+    const { task, undo } = call;
+    if (task?.state === 'failed') run.putCall({ ...call, mayReopen: true });
+    if (undo?.state === 'failed') run.putCall({ ...call, undo: { ...undo, state: 'due', attempts: 0 } });
+  }
+  head.failure = undefined;
+  head.reopens = steps;
+  head.epoch++;
+  resumeRun(changes, run);
+  return undefined;
+}
+
+function retryFrom(
+  changes: RunChanges,
+  run: StoredWorkflow,
+  calls: readonly StoredCall[],
+  { from, force = false }: RunRetry & { readonly from: string },
+): string | undefined {
+  if (run.head.ending !== undefined) return 'it is undoing its steps: retry it without `from`';
+  const { turn } = calls.find(({ name }) => name === from) ?? {};
+  if (turn === undefined) return `it has no step ${JSON.stringify(from)}`;
+  const repeated = calls.find(
+    (call) =>
+      call.turn >= turn && (call.task?.state === 'done' ? call.hasUndo !== true : call.run !== undefined),
+  );
+  if (repeated !== undefined && !force)
+    return `${JSON.stringify(repeated.name)} would run again without being undone, which needs \`force\``;
+  const { first } = present(run.get<StoredTurn>(turnKey(turn)), 'a call has its turn');
+  beginEnding(changes, run, { reason: `retried from ${from}`, from: first });
+  resumeRun(changes, run);
+  return undefined;
+}
+
+/** Whether a call had failed before the run was last retried, and can run again. A child that has ended cannot. */
+export function mayReopen(call: StoredCall, isChildDead: (call: StoredCall) => boolean): boolean {
+  return call.mayReopen === true && (call.run === undefined || isChildDead(call));
+}
+
+/** Lets failed calls run again under their keys. The worker has checked that no recorded call depends on their failures. */
+export function reopenCalls(changes: RunChanges, run: StoredWorkflow, numbers: readonly number[]): void {
+  const { wallMs } = changes.at;
+  for (const number of numbers) {
+    const call = run.call(number);
+    const child = changes.open(call?.run);
+    if (call?.task === undefined || !mayReopen(call, () => child?.message.state === 'failed')) continue;
+    const seen = call.seenIn === undefined ? undefined : run.get<StoredTurn>(turnKey(call.seenIn));
+    if (seen !== undefined && seen.count > 0) continue;
+    if (seen !== undefined) run.set(turnKey(seen.index), undefined);
+    const next = child === undefined ? ({ state: 'due', dueWallMs: wallMs } as const) : undefined;
+    const task = { state: 'running', ...next, attempts: 0, doubts: call.task.doubts, wallMs } as const;
+    run.putCall({ ...call, task, order: undefined, seenIn: undefined, mayReopen: undefined });
+    if (child === undefined) continue;
+    child.head.isReported = undefined;
+    retryRun(changes, child, {});
+  }
+  run.head.reopens = [];
+  run.head.epoch++;
+}
+
+/**
+ * Deletes the calls from the number `from` on, with their turns. Earlier calls are open again if one of those turns has
+ * got their outcome. With `isRestart`, signals stay read.
+ */
+export function truncateLog(run: StoredWorkflow, from: number, { isRestart }: { isRestart: boolean }): void {
+  const { head } = run;
+  const turn = isRestart ? 0 : present(run.call(from), 'a retry begins at a call').turn;
+  const turns = [...run.values<StoredTurn>('t', turnKey(turn).slice(1))];
+  const seen = turns.flatMap(({ after }) => (after === undefined ? [] : (run.call(after) ?? [])));
+  for (const call of run.calls(from)) {
+    const left = leftoverOf(call, { isStopped: !isRestart });
+    if (left !== undefined) run.set(leftoverKey(left), left);
+    if (!isRestart && call.kind !== 'wait') keepKey(run, call);
+    run.deleteCall(call.number);
+  }
+  for (const { index } of turns) run.set(turnKey(index), undefined);
+  for (const call of isRestart ? [] : seen) {
+    if (call.signal !== undefined) run.putSignal(call.signal);
+    if (call.number < from) run.putCall({ ...call, seenIn: undefined, signal: undefined });
+  }
+  Object.assign(head, { turns: turn, calls: from, activated: from, staged: 0, epoch: head.epoch + 1 });
+  head.ending = undefined;
+  head.reopens = undefined;
+  if (!isRestart) return;
+  run.clear('k');
+  head.restarts++;
+  head.version = undefined;
+  head.hasPivot = undefined;
+}
+
+/** A call that runs again gets a new key only if it was undone or declined, or is a child that did not complete. */
+function keepKey(run: StoredWorkflow, { kind, name, task, undo, generation = 0 }: StoredCall): void {
+  if (task === undefined) return;
+  const isInDoubt = undo?.state !== 'done' && (task.state === 'done' || (kind === 'step' && task.doubts > 0));
+  run.set<KeptKey>(`k${textKey(name)}`, { generation: generation + Number(!isInDoubt), isInDoubt });
+}
+
+/** Returns the key of a call that begins. If it keeps that of a deleted call, it now answers for that call's effect. */
+export function inheritKey(run: StoredWorkflow, name: string): KeptKey {
+  const kept = run.head.epoch === 0 ? undefined : run.get<KeptKey>(`k${textKey(name)}`);
+  if (kept?.isInDoubt === true)
+    for (const list of ['inDoubt', 'notUndone'] as const) run.set(leftoverKey({ list, name }), undefined);
+  return kept ?? { generation: 0, isInDoubt: false };
+}
+
+function leftoverKey({ list, name }: Leftover): string {
+  return `n${list === 'inDoubt' ? 'd' : 'u'}${textKey(name)}`;
+}

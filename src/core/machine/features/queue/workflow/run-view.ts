@@ -1,0 +1,93 @@
+import { orderedKey } from '../../../../../lib/base/binary-string.ts';
+import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
+import type { ReadRecords } from '../../../../records/records.ts';
+import type { RunHead, StoredCall, StoredSignal, StoredWorkflow } from './stored-workflow.ts';
+import type { CallOutcome, RunIdentity, RunView } from './workflow-types.ts';
+
+type Run = StoredWorkflow<ReadRecords>;
+
+/** An outcome that the handler has not seen, and when it was recorded. */
+interface Candidate {
+  readonly outcome: CallOutcome;
+  readonly wallMs: number;
+  readonly order: number;
+}
+
+/** Returns what a worker needs to know to continue a run. */
+export function viewOf(
+  run: Run,
+  wallMs: number,
+  { dropsWaits = false }: { dropsWaits?: boolean } = {},
+): RunView {
+  const { ending, failure, reopens, calls, activated } = run.head;
+  const view = { ...identityOf(run.head), wallMs, hasWork: false };
+  if (failure !== undefined) return { ...view, isFailing: true };
+  if (ending !== undefined) {
+    const { from, cancelled, dueWallMs = 0 } = ending;
+    const hasWork = cancelled < activated;
+    const isBlocked = (run.firstIn('r') ?? run.firstIn('x', orderedKey(from))) !== undefined;
+    const isReady = !hasWork && !isBlocked && dueWallMs <= wallMs;
+    return {
+      ...view,
+      hasWork,
+      ending: { from, isReady },
+      ...(dueWallMs > wallMs && { wakeWallMs: dueWallMs }),
+    };
+  }
+  if (activated < calls) return { ...view, hasWork: true };
+  const attemptMs = run.firstIn('d')?.task?.dueWallMs ?? Infinity;
+  const timed = dropsWaits ? undefined : run.firstIn('w');
+  const wakeWallMs = Math.min(attemptMs, timed?.dueWallMs ?? Infinity);
+  const candidates = [...firstResult(run), ...(dropsWaits ? [] : endedWaits(run, timed, wallMs))];
+  const [first] = candidates.sort((left, right) => left.wallMs - right.wallMs || left.order - right.order);
+  return {
+    ...view,
+    hasWork: attemptMs <= wallMs,
+    ...withoutUndefined({ next: first?.outcome, reopens }),
+    ...(wakeWallMs < Infinity && { wakeWallMs }),
+  };
+}
+
+/** Whether nothing happens in a run until a time, a signal or a child's outcome. */
+export function isIdle(run: Run, view: RunView): boolean {
+  if (view.hasWork || run.firstIn('r') !== undefined) return false;
+  if (view.ending !== undefined) return !view.ending.isReady;
+  return view.turns > 0 && view.next === undefined && (view.reopens ?? []).length === 0;
+}
+
+export function identityOf({ seed, restarts, epoch, turns, version }: RunHead): RunIdentity {
+  return { seed, restarts, epoch, turns, ...(version !== undefined && { version }) };
+}
+
+/** Returns the outcome of a step or child that has one, or of a wait that the handler has seen. */
+export function outcomeOf({ number: call, task, value, signal }: StoredCall): CallOutcome {
+  if (signal !== undefined) return { call, signal: signal.name, value: signal.value };
+  if (task?.state === 'failed' && task.error !== undefined)
+    return { call, error: task.error, inDoubt: task.doubts > 0 };
+  return value === undefined ? { call } : { call, value };
+}
+
+function firstResult(run: Run): readonly Candidate[] {
+  const call = run.firstIn('o');
+  return call === undefined
+    ? []
+    : [{ outcome: outcomeOf(call), wallMs: call.task?.wallMs ?? 0, order: call.order ?? 0 }];
+}
+
+/** Recorded times decide between signals and timeouts, so it does not matter when a worker looks. */
+function endedWaits(run: Run, timed: StoredCall | undefined, nowWallMs: number): readonly Candidate[] {
+  const signalled = [...new Set(run.values<number>('a'))].flatMap((number) => {
+    const { signals = [], dueWallMs = Infinity } = run.call(number) ?? {};
+    return signals
+      .map((name) => run.firstSignal(name))
+      .filter((signal): signal is StoredSignal => signal !== undefined && signal.wallMs <= dueWallMs)
+      .map(({ name, value, wallMs, order }) => ({
+        outcome: { call: number, signal: name, value },
+        wallMs,
+        order,
+      }));
+  });
+  const { number: call = 0, dueWallMs: wallMs = Infinity } = timed ?? {};
+  const timeout = { outcome: { call }, wallMs, order: Number.MAX_SAFE_INTEGER };
+  return wallMs <= nowWallMs ? [...signalled, timeout] : signalled;
+}
