@@ -83,6 +83,21 @@ export function defineJob<
   ResultOf<Result, 'input'>
 > {
   checkOptionNames(options, { call: 'defineJob()', known: KNOWN_OPTIONS });
+  return makeDefinition(`the job ${JSON.stringify(name)}`, name, options) as ReturnType<
+    typeof defineJob<Input, Result>
+  >;
+}
+
+/**
+ * Validates the options that jobs and workflows share.
+ *
+ * @param what - names the job or workflow in error messages
+ */
+export function makeDefinition(
+  what: string,
+  name: string,
+  options: JobOptions<JobSchema, JobSchema>,
+): DefinedJob<unknown, unknown> {
   const {
     fields,
     result,
@@ -93,11 +108,11 @@ export function defineJob<
     everyMs,
     timeZone,
   } = options;
-  checkValues(name, { attempts, timeoutMs, rate, history: options.history });
+  checkValues(what, { attempts, timeoutMs, rate, history: options.history });
   if (options.limit !== undefined) checkLimit(name, options.limit, fields);
   const isScheduled = cron !== undefined || everyMs !== undefined || timeZone !== undefined;
-  const input = shapeOf(`the job ${JSON.stringify(name)}`, fields);
-  if (isScheduled) checkEmpty(name, input);
+  const input = shapeOf(what, fields);
+  if (isScheduled) checkEmpty(what, input);
   return {
     name,
     schedule: isScheduled ? makeSchedule({ cron, everyMs, timeZone }) : undefined,
@@ -107,8 +122,8 @@ export function defineJob<
     history: options.history,
     timeoutMs,
     hasResult: result !== undefined,
-    input: input as Shape<JobValueOf<Input, 'output'>, unknown>,
-    output: shapeOf(`the result of ${JSON.stringify(name)}`, result) as Shape<ResultOf<Result>, unknown>,
+    input,
+    output: shapeOf(`the result of ${JSON.stringify(name)}`, result),
   };
 }
 
@@ -129,12 +144,12 @@ const VALUES = { attempts: count, timeoutMs: field.integer({ min: 1 }), rate, hi
 
 /** Validates the options when the job is defined, rather than when the first job is sent. */
 function checkValues(
-  name: string,
+  what: string,
   { timeoutMs, ...others }: Pick<DefinedJob<unknown, unknown>, keyof typeof VALUES>,
 ): void {
   // Caps the timeout, so that Infinity means the maximum. Rounds it, since 1.1 * 60_000 is not exactly an integer.
   const wholeMs = Math.ceil(Math.min(timeoutMs, TIMER_MS_MAX));
-  shapeOf(`the job ${JSON.stringify(name)}`, VALUES).write({
+  shapeOf(what, VALUES).write({
     ...withoutUndefined(others),
     timeoutMs: wholeMs,
   });
@@ -154,11 +169,11 @@ function checkLimit(name: string, limit: JobLimit, fields: object = {}): void {
 }
 
 /** Checks that the job accepts empty input, since a schedule passes no input to its jobs. */
-function checkEmpty(name: string, input: Shape<unknown>): void {
+function checkEmpty(what: string, input: Shape<unknown>): void {
   try {
     input.read('{}');
   } catch (error) {
-    const message = `the job ${JSON.stringify(name)} has a schedule, which provides no input`;
+    const message = `${what} has a schedule, which provides no input`;
     throw new StoreError('BAD_REQUEST', message, { advice: 'Make its fields optional.', cause: error });
   }
 }

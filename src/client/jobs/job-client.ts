@@ -1,3 +1,4 @@
+import { WORKER_LOSSES_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
 import type { QueueResult, QueueSend } from '../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
@@ -15,7 +16,6 @@ import { limitOf } from './job-limit.ts';
 import { waitForResult } from './job-result.ts';
 import { cancelCommand, isAccepted, sendSignal, signalCommand } from './job-signal.ts';
 import { type JobHandler, JobWorker, type WorkOptions } from './job-worker.ts';
-import { WORKER_LOSSES_MAX } from './run-job-schedule.ts';
 
 /** Options for sending a single job. */
 export interface JobSendOptions {
@@ -140,24 +140,34 @@ export class JobClient<Input, Result, Sent = Input, Returned = Result> {
 
   #command(input: Sent, options: JobSendOptions): QueueSend {
     refuseUnknownOptions(options, { call: 'sending a job', known: KNOWN_OPTIONS });
-    const { id, unique, at, delayMs, group, replace, priority } = options;
-    if (at !== undefined && delayMs !== undefined)
-      throw new StoreError('BAD_REQUEST', 'a job takes either `at` or `delayMs`, not both');
-    const { name, attempts, history } = this.#job;
-    return {
-      kind: 'send',
-      queue: toBinary(name),
-      body: toValue(this.#job.input.write(input)),
-      attempts,
-      losses: WORKER_LOSSES_MAX,
-      ...(at !== undefined && dueAt(this.#channel, at)),
-      ...(delayMs !== undefined && { delayMs: typeof delayMs === 'number' ? Math.ceil(delayMs) : delayMs }),
-      ...(unique !== undefined && { unique: toBinary(unique) }),
-      ...(group !== undefined && { group: toBinary(group) }),
-      ...(history && { history }),
-      ...deliveryFields({ id, unique, replace, priority, limit: limitOf(this.#job, input) }),
-    };
+    return sendCommand(this.#channel, this.#job, input, options);
   }
+}
+
+/** Returns the command that sends a job. */
+export function sendCommand<Sent>(
+  channel: ClusterChannel,
+  job: DefinedJob<unknown, unknown, Sent, never>,
+  input: Sent,
+  options: JobSendOptions,
+): QueueSend {
+  const { id, unique, at, delayMs, group, replace, priority } = options;
+  if (at !== undefined && delayMs !== undefined)
+    throw new StoreError('BAD_REQUEST', 'a job takes either `at` or `delayMs`, not both');
+  const { name, attempts, history } = job;
+  return {
+    kind: 'send',
+    queue: toBinary(name),
+    body: toValue(job.input.write(input)),
+    attempts,
+    losses: WORKER_LOSSES_MAX,
+    ...(at !== undefined && dueAt(channel, at)),
+    ...(delayMs !== undefined && { delayMs: typeof delayMs === 'number' ? Math.ceil(delayMs) : delayMs }),
+    ...(unique !== undefined && { unique: toBinary(unique) }),
+    ...(group !== undefined && { group: toBinary(group) }),
+    ...(history && { history }),
+    ...deliveryFields({ id, unique, replace, priority, limit: limitOf(job, input) }),
+  };
 }
 
 const KNOWN_OPTIONS = {

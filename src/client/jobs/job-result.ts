@@ -1,3 +1,4 @@
+import { RESULT_TTL_MS } from '../../core/machine/features/queue/queue-limits.ts';
 import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import type { JobAddress } from '../../core/machine/features/queue/step-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
@@ -22,9 +23,10 @@ import { JOB_VISIBILITY_TIMEOUT_MS, type JobRun, type ResultNotice } from './job
 
 /** Start of the text that replaces the result of a job that gave up. No JSON text starts like this. */
 export const GAVE_UP = 'gave up: ';
-const RESULT_TTL_MS = 3_600_000;
 /** Interval in ms at which a waiting caller polls the job, since no event reports a removed job or a lost worker. */
 const POLL_INTERVAL_MS = 10_000;
+
+const LATE = Symbol('late');
 
 interface Finished {
   readonly message: QueueMessage;
@@ -65,54 +67,71 @@ export async function finishWithResult(
  *
  * @throws StoreError JOB_FAILED if the job was dead-lettered, gave up or was cancelled, and JOB_UNKNOWN if it left no result
  */
-export async function waitForResult(
+export function waitForResult(
   channel: ClusterChannel,
   job: string,
   given: JobId,
   options: CallOptions,
 ): Promise<string> {
+  return waitWithin(`job ${JSON.stringify(given)}`, options, (signal) =>
+    pollResult(channel, job, given, signal),
+  );
+}
+
+/** Waits for a result within the timeout of a call to `result()`, which has none by default. */
+export async function waitWithin(
+  what: string,
+  options: CallOptions,
+  wait: (signal: AbortSignal) => Promise<string>,
+): Promise<string> {
   checkOptionNames(options, { call: 'result()', known: CALL_OPTIONS });
   const { signal, timeoutMs = Infinity } = options;
-  const kv = new KvClient(channel);
-  const jobs = builtInMachineClient(channel, QUEUE_REQUESTS);
-  const what = `job ${JSON.stringify(given)} of ${JSON.stringify(job)}`;
   const over = new AbortController();
   const unlisten = signal && onAbort(signal, () => over.abort(signal.reason));
-  const late = new StoreError(
-    'TIMEOUT',
-    `job ${JSON.stringify(given)} did not finish within ${timeoutMs} ms`,
-  );
-  const timer = timeoutMs > TIMER_MS_MAX ? undefined : setTimeout(() => over.abort(late), timeoutMs);
-  const call = { timeoutMs: Infinity, signal: over.signal };
+  const late = (): void => over.abort(LATE);
+  const timer = timeoutMs > TIMER_MS_MAX ? undefined : setTimeout(late, timeoutMs);
   try {
-    const { id } =
-      typeof given === 'number'
-        ? { id: given }
-        : await findRun(channel, addressOf(toBinary(job), given), call);
-    if (id === undefined) throw new StoreError('JOB_UNKNOWN', `${what} does not exist`);
-    const query = { kind: 'messages', queue: toBinary(job), after: Math.max(0, id - 1), limit: 1 } as const;
-    const key = resultKey(job, id);
-    for (;;) {
-      const { result, revision } = await jobs.query(query, call);
-      const message = expectKind(result, 'messages').messages.find((each) => each.id === id);
-      const entry = await kv.get(key, call);
-      const text = entry?.text();
-      if (text?.startsWith(GAVE_UP) === true) throw undoneError(`${what} ${text}`);
-      if (text !== undefined) return text;
-      if (message === undefined && (await kv.get(noticeKey(job, id), call)) === undefined)
-        return await resultInHistory(channel, { queue: toBinary(job), id }, what, call);
-      if (message?.state === 'failed')
-        throw new StoreError(
-          'JOB_FAILED',
-          `${what} was moved to the dead-letter queue: ${message.reason ?? 'too many attempts'}`,
-        );
-      await waitForJobEvent(channel, job, { key, after: revision }, over.signal);
-    }
+    return await wait(over.signal);
   } catch (error) {
-    throw over.signal.reason === late ? late : error;
+    throw over.signal.reason === LATE
+      ? new StoreError('TIMEOUT', `${what} did not finish within ${timeoutMs} ms`)
+      : error;
   } finally {
     clearTimeout(timer);
     unlisten?.();
+  }
+}
+
+async function pollResult(
+  channel: ClusterChannel,
+  job: string,
+  given: JobId,
+  signal: AbortSignal,
+): Promise<string> {
+  const kv = new KvClient(channel);
+  const jobs = builtInMachineClient(channel, QUEUE_REQUESTS);
+  const what = `job ${JSON.stringify(given)} of ${JSON.stringify(job)}`;
+  const call = { timeoutMs: Infinity, signal };
+  const { id } =
+    typeof given === 'number' ? { id: given } : await findRun(channel, addressOf(toBinary(job), given), call);
+  if (id === undefined) throw new StoreError('JOB_UNKNOWN', `${what} does not exist`);
+  const query = { kind: 'messages', queue: toBinary(job), after: Math.max(0, id - 1), limit: 1 } as const;
+  const key = resultKey(job, id);
+  for (;;) {
+    const { result, revision } = await jobs.query(query, call);
+    const message = expectKind(result, 'messages').messages.find((each) => each.id === id);
+    const entry = await kv.get(key, call);
+    const text = entry?.text();
+    if (text?.startsWith(GAVE_UP) === true) throw undoneError(`${what} ${text}`);
+    if (text !== undefined) return text;
+    if (message === undefined && (await kv.get(noticeKey(job, id), call)) === undefined)
+      return await resultInHistory(channel, { queue: toBinary(job), id }, what, call);
+    if (message?.state === 'failed')
+      throw new StoreError(
+        'JOB_FAILED',
+        `${what} was moved to the dead-letter queue: ${message.reason ?? 'too many attempts'}`,
+      );
+    await waitForJobEvent(channel, job, { key, after: revision }, signal);
   }
 }
 

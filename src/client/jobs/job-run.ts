@@ -297,7 +297,7 @@ function waitMs(needs: string, ms: number): number {
   throw new StoreError('BAD_REQUEST', `${needs} up to ${TTL_MAX_MS} ms, not ${ms}`);
 }
 
-function takenOverError(): StoreError {
+export function takenOverError(): StoreError {
   return new StoreError(
     'LOCK_GONE',
     'another worker took over this job, because this one sent no heartbeat for too long',

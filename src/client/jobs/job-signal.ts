@@ -1,4 +1,6 @@
 import {
+  RUN_BYTES_MAX,
+  RUN_CALLS_MAX,
   STEP_BYTES_MAX,
   STEP_NAME_LENGTH_MAX,
   STEPS_MAX,
@@ -45,7 +47,7 @@ export async function sendSignal(
 /** Reads the result of a signal or a cancellation. */
 export function isAccepted(result: unknown): boolean {
   const reply = expectKind(result as QueueResult, 'signalled', 'cancelled', 'refused');
-  if (reply.kind === 'refused') throw stepsFullError();
+  if (reply.kind === 'refused') throw reply.reason === 'run-full' ? runFullError() : stepsFullError();
   return reply.isAccepted;
 }
 
@@ -53,5 +55,12 @@ export function stepsFullError(): StoreError {
   const message = `a job holds at most ${STEPS_MAX} steps and signals, with ${STEP_BYTES_MAX} bytes in total`;
   return new StoreError('BAD_REQUEST', message, {
     advice: 'Store large values under keys, and let a long workflow send a job that continues it.',
+  });
+}
+
+function runFullError(): StoreError {
+  const message = `a run holds at most ${RUN_CALLS_MAX} unread signals, and ${RUN_BYTES_MAX} bytes in total`;
+  return new StoreError('BAD_REQUEST', message, {
+    advice: 'Let its handler read the signals, and return run.restart().',
   });
 }

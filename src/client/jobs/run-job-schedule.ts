@@ -1,5 +1,7 @@
+import { WORKER_LOSSES_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { QUEUE_REQUESTS, SCHEDULE_GROUP } from '../../core/machine/features/queue/queue-requests.ts';
 import type { HistoryDetail } from '../../core/machine/features/queue/run-types.ts';
+import type { RunStart } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import type { Schedule } from '../../lib/calendar/schedule.ts';
 import { toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -13,14 +15,13 @@ interface ScheduledJob {
   readonly schedule: Schedule;
   readonly attempts: number;
   readonly history?: HistoryDetail | undefined;
+  readonly newRun?: () => RunStart;
 }
 
 /** Timeout in ms for submitting a scheduled run, so that after an outage only the latest due run is submitted. */
 const SUBMIT_TIMEOUT_MS = 10_000;
 /** Body of the message for each scheduled run. */
 export const SCHEDULED_BODY = '{}';
-/** Number of times that a job may lose its worker before it is dead-lettered. */
-export const WORKER_LOSSES_MAX = 3;
 
 /**
  * Sends a job at each scheduled time until the signal is aborted. Every worker does this, and the cluster accepts
@@ -28,7 +29,7 @@ export const WORKER_LOSSES_MAX = 3;
  */
 export async function runJobSchedule(
   channel: ClusterChannel,
-  { name, schedule, attempts, history }: ScheduledJob,
+  { name, schedule, attempts, history, newRun }: ScheduledJob,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock = hostClock } = channel;
@@ -45,6 +46,7 @@ export async function runJobSchedule(
       dueWallMs,
       schedule: schedule.text,
       ...(history && { history }),
+      ...(newRun && { workflow: newRun() }),
       ...(isJoining && { isJoining }),
     } as const;
     const { result } = await machine.command(command, { timeoutMs: SUBMIT_TIMEOUT_MS, signal });

@@ -5,6 +5,7 @@ import type {
   QueueReceipt,
   ReceivedMessage,
 } from '../../core/machine/features/queue/queue-types.ts';
+import type { RunView } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
@@ -83,6 +84,12 @@ export class QueueMessage {
    * @internal
    */
   readonly hasRunRecords: boolean;
+  /**
+   * Set if the message is a run of `defineWorkflow`.
+   *
+   * @internal
+   */
+  readonly run: RunView | undefined;
   readonly #retainsResult: boolean;
   readonly #delivery: QueueReceipt;
   readonly #machine;
@@ -95,6 +102,7 @@ export class QueueMessage {
     this.customId = message.customId;
     this.hasRunRecords = clusterVersion >= SINCE.workflowRuns;
     this.#retainsResult = message.history === 'full';
+    this.run = message.run;
     this.body = body;
     this.attempt = attempt;
     this.group = group === undefined ? undefined : binaryText(group);

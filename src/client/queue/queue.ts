@@ -266,6 +266,15 @@ export class Queue {
     return count;
   }
 
+  /**
+   * Runs a job now that is delayed or in backoff, or lets a run's steps that are in backoff make their next attempts.
+   * Resolves to false if there is nothing of that kind. It never ends a wait or a sleep.
+   */
+  async promote(id: JobId, options: WriteOptions = {}): Promise<boolean> {
+    const { result } = await this.#machine.command({ kind: 'promote', ...addressOf(this.#key, id) }, options);
+    return expectKind(result, 'promoted').isAccepted;
+  }
+
   /** Deletes all dead-lettered messages. Resolves to their number. */
   async purgeFailed(options: CallOptions = {}): Promise<number> {
     const call = timeLeft(options);

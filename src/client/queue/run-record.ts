@@ -11,8 +11,9 @@ import type {
   StepState,
   StoredStep,
 } from '../../core/machine/features/queue/step-types.ts';
+import type { WorkflowDetails } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
-import { bytesText } from '../bytes.ts';
+import { binaryText, bytesText } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { reasonOf, stackOf } from '../jobs/job-failure.ts';
 import { ErrorClasses } from '../jobs/stored-error.ts';
@@ -23,10 +24,10 @@ import type { ReadOptions } from '../options.ts';
 export type JobId = number | string;
 
 /** A job in its queue, or in the history. A finished run has its input, results and error texts only with `history: 'full'`. */
-export interface RunRecord extends Pick<
-  ListedMessage,
-  'id' | 'customId' | 'attempts' | 'sentWallMs' | 'reason' | 'failure'
-> {
+export interface RunRecord
+  extends
+    Pick<ListedMessage, 'id' | 'customId' | 'attempts' | 'sentWallMs' | 'reason' | 'failure'>,
+    Partial<WorkflowDetails> {
   /** The job's state in its queue, or how it has ended. */
   readonly state: MessageState | RunOutcome;
   /** Wall-clock time at which the run ended, in ms since 1970. */
@@ -47,8 +48,6 @@ export interface RunStep extends Omit<JobStep, 'state'> {
   readonly state: StepState | 'cancelled';
   /** The step's result or the signal's data, as JSON. */
   readonly result?: string;
-  /** The step's last error, if it has not succeeded since. */
-  readonly error?: { readonly message: string; readonly stack?: string };
 }
 
 /** @param queue - queue name as a binary string */
@@ -69,7 +68,7 @@ export async function findRun(
   return expectKind(result, 'run');
 }
 
-export function toRunRecord({ steps, body, result, ...run }: StoredRun): RunRecord {
+export function toRunRecord({ steps, body, result, workflow, ...run }: StoredRun): RunRecord {
   const isUndoing = run.state === 'deleted' || steps.some(({ state }) => state === 'gave-up');
   return {
     ...run,
@@ -77,6 +76,8 @@ export function toRunRecord({ steps, body, result, ...run }: StoredRun): RunReco
     notUndone: steps
       .filter((step) => step.hasActed === true || (isUndoing && needsUndo(step)))
       .map(({ name }) => name),
+    ...workflow,
+    ...(workflow?.parent && { parent: withQueueName(workflow.parent) }),
     ...withoutUndefined({ input: body && bytesText(body), result: result && bytesText(result) }),
   };
 }
@@ -95,7 +96,12 @@ export function withCancelledWaits(
   );
 }
 
-function toRunStep({ value, dueMs, ...step }: StoredStep): RunStep {
+function withQueueName({ queue, id }: NonNullable<JobStep['child']>): NonNullable<JobStep['child']> {
+  return { queue: binaryText(queue), id };
+}
+
+function toRunStep({ value, dueMs, child, ...stored }: StoredStep): RunStep {
+  const step = child === undefined ? stored : { ...stored, child: withQueueName(child) };
   if (value === undefined || value.length === 0) return step;
   if (step.state !== 'failed' && step.state !== 'retrying') return { ...step, result: bytesText(value) };
   const { error } = new ErrorClasses().decode(value);

@@ -285,6 +285,33 @@ export class Transaction {
   }
 
   /**
+   * Refuses further writes. Returns whether anything was read or written.
+   *
+   * @internal
+   */
+  seal(): boolean {
+    this.#isOver = true;
+    return this.#compare.length + this.#writes.size + this.#others.length > 0;
+  }
+
+  /**
+   * Like `commit`, with one more operation. Returns its result; undefined on a conflict. If it fails, it can be called
+   * again with another operation.
+   *
+   * @internal
+   */
+  async commitWith(request: object): Promise<{ readonly result: unknown } | undefined> {
+    let reply: { readonly result: unknown } | undefined;
+    this.#onResults.set(this.#others.push({ request }) - 1, (result) => (reply = { result }));
+    try {
+      await this.commit();
+      return reply;
+    } finally {
+      this.#others.pop();
+    }
+  }
+
+  /**
    * Returns whether everything that was read is unchanged.
    *
    * @internal
