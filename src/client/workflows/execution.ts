@@ -1,0 +1,353 @@
+/** Rules 1 and 2: one call of a handler. It runs only in turns, in each of which it gets one outcome. */
+
+import { AsyncResource } from 'node:async_hooks';
+import type {
+  CallOutcome,
+  ChildStart,
+  NewCall,
+  RecordedTurn,
+  RunIdentity,
+} from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { present } from '../../lib/base/assert.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { fromTypedJson } from '../../lib/codec/typed-json.ts';
+import { bytesText, toBinary, toValue } from '../bytes.ts';
+import { reasonOf } from '../jobs/job-failure.ts';
+import { limitOf } from '../jobs/job-limit.ts';
+import { serialize, type Shape } from '../jobs/job-shape.ts';
+import { deliveryFields } from '../queue/queue.ts';
+import { type DefinedWorkflow, newRun, type WorkflowTypes } from './define-workflow.ts';
+import { idempotencyKey } from './idempotency-key.ts';
+import * as calls from './new-calls.ts';
+import { ignore, runTurn } from './run-turn.ts';
+import {
+  Restart,
+  type StepContext,
+  StepError,
+  type WorkflowHandler,
+  type WorkflowRun,
+  type WorkflowStepOptions,
+} from './workflow-run.ts';
+
+/** A workflow with its handler. */
+export interface WorkflowCode {
+  readonly workflow: DefinedWorkflow;
+  readonly handler: WorkflowHandler<WorkflowTypes>;
+  /** Whether a handler that sets a timer is refused. */
+  readonly refusesTimers?: boolean;
+}
+
+/** The run that is executed. */
+export interface ExecutedRun extends RunIdentity {
+  readonly id: number;
+  readonly customId: string | undefined;
+  readonly body: Uint8Array;
+}
+
+/** A call that the handler has made. */
+export interface MadeCall {
+  readonly record: NewCall;
+  readonly options: WorkflowStepOptions<unknown>;
+  readonly action?: (step: StepContext) => unknown;
+  /** Reads the result of a child. */
+  readonly output?: Shape<unknown>;
+  /** Whether a wait lists its signals, and so returns the name too. */
+  readonly isList?: boolean;
+}
+
+interface OpenCall extends MadeCall {
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: StepError) => void;
+}
+
+export type HandlerEnd =
+  | { readonly kind: 'returned'; readonly result: unknown }
+  | { readonly kind: 'threw'; readonly error: unknown }
+  | { readonly kind: 'gave-up'; readonly reason: string };
+
+/** Dead-letters a run without its handler's knowledge. */
+export class Refusal extends Error {
+  /** The unread signal that has caused it, if one has. */
+  readonly signal: string | undefined;
+
+  constructor(message: string, signal?: string) {
+    super(message);
+    this.signal = signal;
+  }
+}
+
+const FOREIGN = 'the handler awaits something that `run` did not return: move that into a step';
+const OUTSIDE =
+  '`run` was used in an action, in an undo, or after awaiting something that `run` did not return: ' +
+  'move that into a step, and call `run` only from the handler';
+const TIMER = 'the handler sets a timer: use run.sleep, or the `timeoutMs` of a step';
+/** Number of calls that a message lists. */
+const LISTED_MAX = 5;
+
+export class Execution {
+  readonly run: ExecutedRun;
+  /** The calls of the turns that are recorded or about to be, by number. */
+  readonly calls: Map<number, MadeCall> = new Map();
+  /** Index of the next turn. */
+  position = 0;
+  end: HandlerEnd | undefined;
+  /** Set if `run` was used, or the handler has ended, between two turns. */
+  lateRefusal: Refusal | undefined;
+  onLateRefusal: (refusal: Refusal) => void = ignore;
+  readonly #code: WorkflowCode;
+  /** The turn that is running. Only a live turn needs all that the cluster records of a call. */
+  #turn: { readonly made: OpenCall[]; readonly isLive: boolean; refusal?: Refusal } | undefined;
+  readonly #names = new Set<string>();
+  readonly #awaited = new Set<string>();
+  readonly #open = { waits: 0, others: 0 };
+
+  constructor(code: WorkflowCode, run: ExecutedRun) {
+    this.#code = code;
+    this.run = run;
+  }
+
+  /** Whether the handler has not yet got the outcome of some step or child. */
+  get hasOpenCalls(): boolean {
+    return this.#open.others > 0;
+  }
+
+  /** @throws Refusal if the handler can never continue */
+  checkProgress(): void {
+    if (this.end === undefined && this.#open.waits + this.#open.others === 0) throw new Refusal(FOREIGN);
+  }
+
+  /**
+   * Runs the schema of the input, a signal or a child's result.
+   *
+   * @param outcome - undefined for the input
+   * @returns what the handler gets; undefined if that is what is stored
+   * @throws Refusal
+   */
+  parse(outcome: CallOutcome | undefined): Uint8Array | undefined {
+    const { job, signals } = this.#code.workflow;
+    const { call = 0, signal, value } = outcome ?? { value: this.run.body };
+    const ofCall = signal === undefined ? this.calls.get(call)?.output : signals.get(signal);
+    const shape = outcome === undefined ? job.input : ofCall;
+    if (shape === undefined || outcome?.error !== undefined) return undefined;
+    const stored = value === undefined ? '' : bytesText(value);
+    try {
+      const text = serialize(`a value of the workflow ${JSON.stringify(job.name)}`, shape.read(stored));
+      return text === stored ? undefined : toValue(text);
+    } catch (error) {
+      if (signal === undefined)
+        throw new Refusal(`${reasonOf(error)}: correct the schema and retry the run, or cancel it`);
+      throw new Refusal(
+        `${reasonOf(error)}: retry the run, and send the signal again instead of ${stored}`,
+        signal,
+      );
+    }
+  }
+
+  /**
+   * Runs a new turn, and returns its calls.
+   *
+   * @param value - the result of `parse`
+   * @throws Refusal
+   */
+  async advance(
+    outcome: CallOutcome | undefined,
+    value: Uint8Array | undefined,
+  ): Promise<readonly NewCall[]> {
+    const made = await this.#runTurn(outcome, value, { isLive: true });
+    for (const call of made) this.calls.set(this.calls.size, call);
+    return made.map(({ record }) => record);
+  }
+
+  /** @throws Refusal unless the handler makes the recorded calls again, in any order */
+  async replay({ index, first, calls: recorded, outcome, input }: RecordedTurn): Promise<void> {
+    const made = await this.#runTurn(outcome, input, { isLive: false });
+    const unmatched = new Map<string, OpenCall[]>();
+    for (const call of made.toReversed()) {
+      const label = labelOf(call.record);
+      if (unmatched.get(label)?.push(call) === undefined) unmatched.set(label, [call]);
+    }
+    const matched = recorded.map((each) => unmatched.get(labelOf(each))?.pop());
+    if (made.length !== recorded.length || matched.includes(undefined)) {
+      const after = outcome === undefined ? 'at its start' : `after ${labelOf(this.#call(outcome).record)}`;
+      const missing = listCalls(recorded.filter((_, at) => matched[at] === undefined));
+      const added = listCalls([...unmatched.values()].flat().map(({ record }) => record));
+      throw new Refusal(
+        `${after}, the run called ${missing}, but the handler now calls ${added}: ` +
+          'guard a change with run.version, and move what varies into a step',
+      );
+    }
+    for (const [at, call] of matched.entries()) this.calls.set(first + at, present(call, 'all calls match'));
+    this.position = index + 1;
+  }
+
+  /** Gives the handler an outcome that no turn will record, so that it sets the variables that an undo may use. */
+  async reveal(outcome: CallOutcome): Promise<void> {
+    await this.#runTurn(outcome, this.parse(outcome), { isLive: false });
+  }
+
+  #call({ call }: CallOutcome): OpenCall {
+    return present(this.calls.get(call), 'an outcome follows its call') as OpenCall;
+  }
+
+  async #runTurn(
+    outcome: CallOutcome | undefined,
+    value: Uint8Array | undefined,
+    { isLive }: { readonly isLive: boolean },
+  ): Promise<readonly OpenCall[]> {
+    const turn: { made: OpenCall[]; isLive: boolean; refusal?: Refusal } = { made: [], isLive };
+    const call = outcome && this.#call(outcome);
+    const data = fromTypedJson(
+      bytesText(value ?? (outcome === undefined ? this.run.body : outcome.value) ?? EMPTY),
+    );
+    let timers = 0;
+    await runTurn(
+      () => {
+        timers = this.#countTimers();
+        this.#turn = turn;
+        if (outcome === undefined || call === undefined) void this.#callHandler(data);
+        else this.#settle(call, outcome, data);
+      },
+      () => {
+        if (this.#countTimers() > timers) turn.refusal ??= new Refusal(TIMER);
+        this.#turn = undefined;
+      },
+    );
+    const refusal = turn.refusal ?? this.lateRefusal;
+    if (refusal !== undefined) throw refusal;
+    return this.end?.kind === 'gave-up' ? [] : turn.made;
+  }
+
+  #countTimers(): number {
+    if (this.#code.refusesTimers !== true) return 0;
+    return process.getActiveResourcesInfo?.().filter((kind) => kind === 'Timeout').length ?? 0;
+  }
+
+  async #callHandler(input: unknown): Promise<void> {
+    let end: HandlerEnd;
+    try {
+      end = { kind: 'returned', result: await this.#code.handler(input, this.#makeRun()) };
+    } catch (error) {
+      end = { kind: 'threw', error };
+    }
+    if (this.#turn === undefined) this.#refuse(FOREIGN);
+    else this.end ??= end;
+  }
+
+  #settle({ record, isList, resolve, reject }: OpenCall, outcome: CallOutcome, data: unknown): void {
+    const { signal: name, error, inDoubt = false } = outcome;
+    this.#open[record.kind === 'wait' ? 'waits' : 'others']--;
+    for (const signal of record.signals ?? []) this.#awaited.delete(signal);
+    if (error === undefined) return resolve(isList === true && name !== undefined ? { name, data } : data);
+    const details = fromTypedJson(error.details ?? '{}') as object;
+    reject(new StepError(record.name, { name: error.name, message: error.message, ...details }, { inDoubt }));
+  }
+
+  #makeRun(): WorkflowRun {
+    const { workflow } = this.#code;
+    const { id, customId, version = workflow.version } = this.run;
+    const run = {
+      id,
+      customId,
+      version,
+      step: (name: string, action: (step: StepContext) => unknown, options = {}) =>
+        this.#add(name, () => ({
+          record: calls.newStep(name, action, options),
+          options,
+          action: bound(action),
+        })),
+      child: (name: string, child: DefinedWorkflow, input: unknown, options = {}) =>
+        this.#add(name, (isLive) => {
+          if (child?.job === undefined) throw new TypeError('it needs the result of defineWorkflow()');
+          const start = isLive ? { child: this.#childStart(name, child, input) } : undefined;
+          return {
+            record: { ...calls.newChild(name, options), ...start },
+            options,
+            output: child.job.output,
+          };
+        }),
+      waitFor: (names: string | readonly string[], options = {}) =>
+        this.#add('waitFor', () => {
+          const record = calls.newWait([...new Set([names].flat())], options, workflow.signals);
+          return { record, options: {}, isList: Array.isArray(names) };
+        }),
+      sleep: (name: string, ms: number) =>
+        this.#add(name, () => ({ record: calls.newSleep(name, ms), options: {} })),
+      sleepUntil: (name: string, time: Date) =>
+        this.#add(name, () => ({ record: calls.newSleepUntil(name, time), options: {} })),
+      giveUp: (reason: unknown): Error => {
+        const text = typeof reason === 'string' ? reason : reasonOf(reason);
+        if (this.#turn === undefined) this.#refuse(`giveUp: ${OUTSIDE}`);
+        else if (this.end?.kind !== 'gave-up') this.end = { kind: 'gave-up', reason: text };
+        return new Error(text);
+      },
+      restart: (input: unknown): Restart => new Restart(workflow.job.input.write(input)),
+    };
+    return run as WorkflowRun;
+  }
+
+  #childStart(name: string, child: DefinedWorkflow, input: unknown): ChildStart {
+    const { job } = child;
+    const seed = idempotencyKey(this.#code.workflow.name, this.run, { name, role: 'child', generation: 0 });
+    const body = calls.inputBytes(job.input.write(input));
+    const unset = { id: undefined, unique: undefined, replace: undefined, priority: undefined };
+    const { keyLimit } = deliveryFields({ ...unset, limit: limitOf(job, input) });
+    const optional = withoutUndefined({ history: job.history, keyLimit });
+    return { ...newRun(child, seed), queue: toBinary(job.name), body, ...optional };
+  }
+
+  /** A call that is refused never settles, so no `catch` can see that, or spin on it. */
+  #add(name: string, make: (isLive: boolean) => MadeCall): Promise<unknown> {
+    const promise = new Promise((resolve, reject) => {
+      const turn = this.#turn;
+      const nameError = calls.findNameError(name);
+      if (nameError !== undefined) return this.#refuse(nameError);
+      if (turn === undefined) return this.#refuse(`${JSON.stringify(name)}: ${OUTSIDE}`);
+      try {
+        const call = make(turn.isLive);
+        this.#claim(call.record);
+        turn.made.push({ ...call, resolve, reject });
+      } catch (error) {
+        this.#refuse(
+          `${JSON.stringify(name)}: ${error instanceof TypeError ? error.message : reasonOf(error)}`,
+        );
+      }
+    });
+    promise.catch(ignore);
+    return promise;
+  }
+
+  #claim({ kind, name, signals = [] }: NewCall): void {
+    if (kind !== 'wait' && this.#names.has(name))
+      throw new TypeError("this name is used twice: add the item's ID to it");
+    const awaited = signals.find((signal) => this.#awaited.has(signal));
+    if (awaited !== undefined)
+      throw new TypeError(
+        `an earlier wait for ${JSON.stringify(awaited)} is still open: reuse its promise, or list the names in one waitFor`,
+      );
+    if (kind !== 'wait') this.#names.add(name);
+    for (const signal of signals) this.#awaited.add(signal);
+    this.#open[kind === 'wait' ? 'waits' : 'others']++;
+  }
+
+  #refuse(message: string): void {
+    if (this.#turn !== undefined) this.#turn.refusal ??= new Refusal(message);
+    else this.onLateRefusal((this.lateRefusal ??= new Refusal(message)));
+  }
+}
+
+const EMPTY = new Uint8Array();
+
+/** Lets an action run in the asynchronous context of its call, such as the caller's trace. */
+function bound(action: (step: StepContext) => unknown): (step: StepContext) => unknown {
+  const context = new AsyncResource('KvorumStep', { requireManualDestroy: true });
+  return (step) => context.runInAsyncScope(action, undefined, step);
+}
+
+function labelOf({ kind, name }: Pick<NewCall, 'kind' | 'name'>): string {
+  return `the ${kind} ${JSON.stringify(name)}`;
+}
+
+function listCalls(listed: readonly Pick<NewCall, 'kind' | 'name'>[]): string {
+  const more = listed.length > LISTED_MAX ? ` and ${listed.length - LISTED_MAX} more` : '';
+  return listed.slice(0, LISTED_MAX).map(labelOf).join(', ') + more || 'nothing else';
+}

@@ -1,0 +1,90 @@
+/** Validates the arguments of `run`'s calls, and returns what the cluster records of them. */
+
+import {
+  ATTEMPTS_MAX,
+  MESSAGE_BYTES_MAX,
+  STEP_NAME_LENGTH_MAX,
+  WAIT_SIGNALS_MAX,
+} from '../../core/machine/features/queue/queue-limits.ts';
+import type { NewCall } from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { TTL_MAX_MS } from '../../core/machine/store/keys/kv-limits.ts';
+import { toValue } from '../bytes.ts';
+import { refuseUnknownOptions } from '../calls/option-names.ts';
+import { JOB_ATTEMPTS_DEFAULT } from '../jobs/define-job.ts';
+import { toStepName } from '../jobs/job-signal.ts';
+import type { WorkflowStepOptions } from './workflow-run.ts';
+
+const STEP_OPTIONS = { undo: true, attempts: true, retryMs: true, timeoutMs: true, pivot: true } as const;
+
+/** Returns what is wrong with the name of a call or a signal; undefined if nothing is. */
+export function findNameError(name: unknown): string | undefined {
+  return typeof name === 'string' && name.length <= STEP_NAME_LENGTH_MAX && /^[^\p{Cc}\p{Cs}]+$/u.test(name)
+    ? undefined
+    : `a name is one line of 1 to ${STEP_NAME_LENGTH_MAX} characters, not ${typeof name === 'string' ? JSON.stringify(name) : typeof name}`;
+}
+
+export function newStep(name: string, action: unknown, options: WorkflowStepOptions<never>): NewCall {
+  refuseUnknownOptions(options, { call: 'run.step()', known: STEP_OPTIONS });
+  const { attempts = JOB_ATTEMPTS_DEFAULT, retryMs, timeoutMs = 1, pivot = false } = options;
+  demand(typeof action === 'function', 'a function as its action');
+  demand(
+    Number.isInteger(attempts) && attempts >= 1 && attempts <= ATTEMPTS_MAX,
+    `\`attempts\` from 1 to ${ATTEMPTS_MAX}`,
+  );
+  demand(retryMs === undefined || typeof retryMs === 'function', 'a function as `retryMs`');
+  demand(typeof timeoutMs === 'number' && timeoutMs > 0, 'a positive `timeoutMs`');
+  demand(typeof pivot === 'boolean', 'true or false as `pivot`');
+  return { kind: 'step', name, attemptsMax: attempts, ...undoOf(options), ...(pivot && { isPivot: true }) };
+}
+
+export function newChild(name: string, options: Pick<WorkflowStepOptions<never>, 'undo'>): NewCall {
+  refuseUnknownOptions(options, { call: 'run.child()', known: { undo: true } });
+  return { kind: 'child', name, attemptsMax: JOB_ATTEMPTS_DEFAULT, ...undoOf(options) };
+}
+
+export function newWait(
+  signals: readonly string[],
+  options: { readonly timeoutMs?: number | undefined },
+  declared: ReadonlyMap<string, unknown>,
+): NewCall {
+  refuseUnknownOptions(options, { call: 'run.waitFor()', known: { timeoutMs: true } });
+  const { timeoutMs = Infinity } = options;
+  demand(signals.length >= 1 && signals.length <= WAIT_SIGNALS_MAX, `1 to ${WAIT_SIGNALS_MAX} signals`);
+  for (const name of signals)
+    demand(declared.has(name), `the signal ${JSON.stringify(name)} in the \`signals\` of its definition`);
+  const timeout = timeoutMs === Infinity ? undefined : { delayMs: wholeMs(timeoutMs) };
+  return { kind: 'wait', name: toStepName(signals.join(' or ')), signals, ...timeout };
+}
+
+export function newSleep(name: string, durationMs: number): NewCall {
+  return { kind: 'wait', name, delayMs: wholeMs(durationMs) };
+}
+
+export function newSleepUntil(name: string, time: Date): NewCall {
+  // Untyped callers may also pass a string or a number.
+  const wallMs = new Date(time ?? Number.NaN).getTime();
+  demand(!Number.isNaN(wallMs), `a valid date, not ${String(time)}`);
+  return { kind: 'wait', name, dueWallMs: Math.max(0, wallMs) };
+}
+
+/** Returns the serialized input of a child or a restart as bytes. */
+export function inputBytes(text: string): Uint8Array {
+  const body = toValue(text);
+  demand(body.length <= MESSAGE_BYTES_MAX, `an input of at most ${MESSAGE_BYTES_MAX} bytes`);
+  return body;
+}
+
+function undoOf({ undo }: Pick<WorkflowStepOptions<never>, 'undo'>): Pick<NewCall, 'hasUndo'> {
+  demand(undo === undefined || typeof undo === 'function', 'a function as `undo`');
+  return undo === undefined ? {} : { hasUndo: true };
+}
+
+/** A negative duration is no error, since it may be computed from a time that has passed. */
+function wholeMs(ms: number): number {
+  demand(typeof ms === 'number' && ms <= TTL_MAX_MS, `a duration of up to ${TTL_MAX_MS} ms, not ${ms}`);
+  return Math.max(0, Math.ceil(ms));
+}
+
+function demand(isMet: boolean, needed: string): void {
+  if (!isMet) throw new TypeError(`it needs ${needed}`);
+}

@@ -1,0 +1,193 @@
+/** What a worker records, and what it does next. These functions are synchronous, and change nothing. */
+
+import { STEP_BYTES_MAX, TURN_CALLS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import type {
+  AttemptReport,
+  BegunAttempt,
+  CallError,
+  CallOutcome,
+  NewCall,
+  RunFailure,
+  RunUpdate,
+  RunView,
+} from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { toValue } from '../bytes.ts';
+import { JOB_ATTEMPTS_DEFAULT } from '../jobs/define-job.ts';
+import { reasonOf, retryAfterMs, stackOf } from '../jobs/job-failure.ts';
+import type { Shape } from '../jobs/job-shape.ts';
+import { toStepName } from '../jobs/job-signal.ts';
+import { toNote } from '../queue/queue-message.ts';
+import { RetryAfter } from '../queue/retry-after.ts';
+import { type HandlerEnd, Refusal } from './execution.ts';
+import { inputBytes } from './new-calls.ts';
+import { Declined, Restart, StepError, type WorkflowStepOptions } from './workflow-run.ts';
+
+export type AttemptEnd =
+  | { readonly kind: 'done'; readonly value: Uint8Array }
+  /** The action has thrown, or timed out. */
+  | { readonly kind: 'threw'; readonly error: unknown }
+  /** It has completed, but its writes or its result cannot be stored. */
+  | { readonly kind: 'refused'; readonly error: unknown }
+  /** What it has read has changed since. */
+  | { readonly kind: 'conflict' }
+  /** Its worker does not wait for it. */
+  | { readonly kind: 'interrupted'; readonly error: unknown }
+  | { readonly kind: 'unstarted'; readonly error: unknown };
+
+/** What a worker knows besides the cluster's view of a run. */
+export interface LocalState {
+  readonly isRefused: boolean;
+  readonly isClosing: boolean;
+  /** Whether something may have arrived since the view. */
+  readonly isStale: boolean;
+  /** Number of attempts that are not reported, and whether one of them has ended. */
+  readonly attempts: number;
+  readonly hasEndedAttempt: boolean;
+}
+
+/**
+ * - `report`: record an attempt that has ended, and nothing else. `sync`: send an empty command.
+ * - `refuse`, `reopen`, `undo`: see rules 2, 8 and 6. `advance`: run the handler.
+ * - `wait`: for an attempt, an event or a timer. `release`: give the run back.
+ */
+export type Action = 'report' | 'sync' | 'refuse' | 'reopen' | 'undo' | 'advance' | 'wait' | 'release';
+
+const CONFLICT = {
+  name: 'Error',
+  message: 'another client changed what it had read',
+  details: '{"code":"CONFLICT"}',
+};
+/** Maximum number of nested causes that are searched for a `StepError`. */
+const CAUSES_MAX = 8;
+/** Approximate size of the calls in one command, in bytes. */
+const COMMAND_BYTES_MAX = 512 * 1_024;
+
+export function nextAction(view: RunView, local: LocalState): Action {
+  const { ending, isFailing = false, reopens = [] } = view;
+  const isStopping = local.isRefused || local.isClosing || isFailing || ending !== undefined;
+  if (!isStopping) return reopens.length > 0 && local.attempts === 0 ? 'reopen' : 'advance';
+  if (local.hasEndedAttempt) return 'report';
+  if (local.isRefused) return 'refuse';
+  if (local.isClosing) return local.attempts === 0 ? 'release' : 'wait';
+  if (ending?.isReady === true) return 'undo';
+  return local.attempts === 0 || view.hasWork || local.isStale ? 'sync' : 'wait';
+}
+
+/** Rules 3 and 4: returns what to record about an attempt that has ended. */
+export function reportOf(
+  { call, attempt }: BegunAttempt,
+  end: AttemptEnd,
+  { attempts, retryMs }: WorkflowStepOptions<never>,
+): AttemptReport {
+  if (end.kind === 'done') return { call, value: end.value };
+  const error = end.kind === 'conflict' ? CONFLICT : callErrorOf(end.error);
+  if (end.kind === 'unstarted') return { call, error, delayMs: 0, isFree: true, hadNoEffect: true };
+  if (end.kind === 'conflict' && attempts === undefined) return { call, error, delayMs: 0, isFree: true };
+  if (end.kind === 'threw' && end.error instanceof Declined) return { call, error, hadNoEffect: true };
+  if (end.kind === 'threw' && end.error instanceof RetryAfter)
+    return { call, error, delayMs: end.error.delayMs, isFree: true, hadNoEffect: true };
+  if (end.kind === 'refused' || attempt >= (attempts ?? JOB_ATTEMPTS_DEFAULT)) return { call, error };
+  const delayMs = end.kind === 'threw' ? retryAfterMs(attempt, end.error, retryMs) : 0;
+  return { call, error, ...withoutUndefined({ delayMs }) };
+}
+
+/** Returns the outcome that the cluster will record for a report; undefined if the step has a further attempt. */
+export function outcomeOf({ doubts }: BegunAttempt, report: AttemptReport): CallOutcome | undefined {
+  const { call, value, error, delayMs, hadNoEffect = false } = report;
+  if (error === undefined) return { call, ...(value && { value }) };
+  return delayMs === undefined ? { call, error, inDoubt: doubts > Number(hadNoEffect) } : undefined;
+}
+
+/**
+ * Rules 6 and 7: returns what to record about a handler that has not thrown.
+ *
+ * @throws Refusal if its result cannot be stored
+ */
+export function updateOf(
+  end: HandlerEnd | undefined,
+  hasOpenCalls: boolean,
+  output: Shape<unknown>,
+): RunUpdate {
+  if (end?.kind === 'gave-up') return { giveUp: toStepName(end.reason) || 'no reason' };
+  if (end?.kind !== 'returned') return { begins: true };
+  if (hasOpenCalls) return { begins: true, dropsWaits: true };
+  try {
+    if (end.result instanceof Restart) return { end: { restart: inputBytes(end.result.input) } };
+    return { end: { result: resultBytes(output.write(end.result)) } };
+  } catch (error) {
+    throw new Refusal(`what the handler has returned cannot be stored: ${reasonOf(error)}`);
+  }
+}
+
+/** Returns the serialized result of a step or a run as bytes. */
+export function resultBytes(text: string): Uint8Array {
+  const value = toValue(text);
+  if (value.length <= STEP_BYTES_MAX) return value;
+  throw new Error(`a result has at most ${STEP_BYTES_MAX} bytes: store a larger value under a key`);
+}
+
+/** Rule 8: returns what to record about an error that the handler has thrown. */
+export function failureOf(error: unknown): RunFailure {
+  const [step] = stepsIn(error);
+  return { reason: reasonOf(error), ...withoutUndefined({ step, stack: stackOf(error) }) };
+}
+
+/** Returns the names of the steps whose `StepError`s are within an error. */
+export function stepsIn(error: unknown, depth: number = CAUSES_MAX): readonly string[] {
+  if (error instanceof StepError) return [error.step];
+  const { cause, errors } = Object(error) as { readonly cause?: unknown; readonly errors?: unknown };
+  const causes: readonly unknown[] = Array.isArray(errors) ? [cause, ...errors] : [cause];
+  return depth === 0 ? [] : causes.flatMap((each) => (each === undefined ? [] : stepsIn(each, depth - 1)));
+}
+
+/** Splits the calls of a turn into those of several commands. There is always one. */
+export function batchesOf(made: readonly NewCall[]): readonly Pick<RunUpdate, 'made' | 'offset'>[] {
+  if (made.length === 0) return [{}];
+  const batches: { made: NewCall[]; offset: number }[] = [];
+  let bytes = 0;
+  for (const [offset, call] of made.entries()) {
+    const size = call.name.length + (call.child?.body.length ?? 0);
+    const last = batches.at(-1);
+    const fits = last !== undefined && last.made.length < TURN_CALLS_MAX && bytes + size <= COMMAND_BYTES_MAX;
+    if (fits) last.made.push(call);
+    else batches.push({ made: [call], offset });
+    bytes = fits ? bytes + size : size;
+  }
+  return batches;
+}
+
+/** An action may throw any value, even one whose getters throw. */
+function callErrorOf(error: unknown): CallError {
+  const fallback = {
+    name: 'Error',
+    message: reasonOf(error),
+    ...withoutUndefined({ stack: stackOf(error) }),
+  };
+  try {
+    const { name, message, code, status, statusCode, response, cause } = Object(error) as Record<
+      string,
+      unknown
+    >;
+    const details = {
+      code: [code, Object(cause).code].find(
+        (each) => typeof each === 'number' || isShortText(each),
+      ) as unknown,
+      status: [status, statusCode, Object(response).status, Object(response).statusCode].find(
+        Number.isInteger,
+      ) as unknown,
+    };
+    return {
+      ...fallback,
+      ...(isShortText(name) && { name: toNote(name) }),
+      ...(typeof message === 'string' && message !== '' && { message: toNote(message) }),
+      details: toNote(JSON.stringify(details)),
+    };
+  } catch {
+    return fallback;
+  }
+}
+
+function isShortText(value: unknown): value is string {
+  return typeof value === 'string' && value.length <= 100;
+}

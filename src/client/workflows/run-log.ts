@@ -1,0 +1,74 @@
+import { QUEUE_REQUESTS } from '../../core/machine/features/queue/queue-requests.ts';
+import type {
+  RecordedTurn,
+  RunIdentity,
+  SettledCall,
+} from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { setImmediate } from '../../lib/process/node-globals.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import { builtInMachineClient, expectKind } from '../machine-client.ts';
+import type { CallOptions } from '../options.ts';
+import type { Execution } from './execution.ts';
+
+/** A replay lets timers and I/O callbacks run after this many turns. */
+const TURNS_PER_MACROTASK = 500;
+
+/** Reads what a run has recorded. */
+export class RunLog {
+  readonly #machine;
+  readonly #address: { readonly queue: string; readonly id: number };
+  readonly #options: CallOptions;
+
+  /** @param queue - queue name as a binary string */
+  constructor(channel: ClusterChannel, queue: string, id: number, options: CallOptions) {
+    this.#machine = builtInMachineClient(channel, QUEUE_REQUESTS);
+    this.#address = { queue, id };
+    this.#options = options;
+  }
+
+  /** Reads the turns from an index on. Returns undefined if the run has ended, or its log was rewritten meanwhile. */
+  async turns(
+    from: number,
+  ): Promise<{ readonly run: RunIdentity; readonly turns: readonly RecordedTurn[] } | undefined> {
+    const turns: RecordedTurn[] = [];
+    for (let next = from, epoch; ;) {
+      const { result } = await this.#machine.query(
+        { kind: 'turns', ...this.#address, from: next },
+        this.#options,
+      );
+      const page = expectKind(result, 'turns');
+      if (page.run === undefined || page.run.epoch !== (epoch ??= page.run.epoch)) return undefined;
+      turns.push(...page.turns);
+      if (page.next === undefined) return { run: page.run, turns };
+      ({ next } = page);
+    }
+  }
+
+  /** Reads the steps and children that have an outcome, in the order in which they got it. */
+  async settledCalls(): Promise<readonly SettledCall[]> {
+    const calls: SettledCall[] = [];
+    for (let from: number | undefined = 0; from !== undefined;) {
+      const query = { kind: 'calls', ...this.#address, from } as const;
+      const page: { readonly calls: readonly SettledCall[]; readonly next?: number } = expectKind(
+        (await this.#machine.query(query, this.#options)).result,
+        'calls',
+      );
+      calls.push(...page.calls);
+      from = page.next;
+    }
+    return calls.sort((left, right) => left.order - right.order);
+  }
+}
+
+/** @throws Refusal if the handler does not make the recorded calls */
+export async function replayTurns(execution: Execution, turns: readonly RecordedTurn[]): Promise<void> {
+  for (const [at, turn] of turns.entries()) {
+    if (at % TURNS_PER_MACROTASK === 0) await nextMacrotask();
+    await execution.replay(turn);
+  }
+}
+
+/** A turn begins in a macrotask of its own, so that no action runs during it. */
+export function nextMacrotask(): Promise<void> {
+  return new Promise((resolve) => void setImmediate(resolve));
+}
