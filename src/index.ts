@@ -171,6 +171,37 @@ export type { HistoryDetail, RunOutcome } from './core/machine/features/queue/ru
 export type { JobStep, StepState } from './core/machine/features/queue/step-types.ts';
 export { JobWorker } from './client/jobs/job-worker.ts';
 export type { JobHandler, WorkOptions } from './client/jobs/job-worker.ts';
+export { defineWorkflow } from './client/workflows/define-workflow.ts';
+export type {
+  DefinedWorkflow,
+  SignalSchemas,
+  SignalsOf,
+  WorkflowOptions,
+  WorkflowTypes,
+} from './client/workflows/define-workflow.ts';
+export { WorkflowClient } from './client/workflows/workflow-client.ts';
+export type {
+  RetryOptions,
+  SignalData,
+  StartOptions,
+  WorkflowCancelOptions,
+  WorkflowOperations,
+  WorkflowRunRecord,
+} from './client/workflows/workflow-client.ts';
+export { Declined, StepError } from './client/workflows/workflow-run.ts';
+export type {
+  ChildOptions,
+  NamedSignal,
+  Restart,
+  StepContext,
+  StepErrorCause,
+  WorkflowHandler,
+  WorkflowRun,
+  WorkflowStepOptions,
+} from './client/workflows/workflow-run.ts';
+export type { WorkflowWorker, WorkflowWorkOptions } from './client/workflows/workflow-worker.ts';
+export type { WorkflowCheck } from './client/workflows/check-runs.ts';
+export type { WorkflowDetails } from './core/machine/features/queue/workflow/workflow-types.ts';
 export type { Schedule, ScheduleOptions } from './lib/calendar/schedule.ts';
 export { Queue } from './client/queue/queue.ts';
 export type {

@@ -41,6 +41,8 @@ import { transactInterruptibly, type TransactOptions, type Transaction } from '.
 import { Txn } from './txn/txn.ts';
 import { type KvWatchOptions, type WatchWithState, watchWithState } from './watch-with-state.ts';
 import type { Watch } from './watch.ts';
+import type { DefinedWorkflow, WorkflowTypes } from './workflows/define-workflow.ts';
+import { WorkflowClient } from './workflows/workflow-client.ts';
 
 export type { NodeReport } from './fetch-all-statuses.ts';
 export { op } from './txn/operations.ts';
@@ -201,6 +203,11 @@ export class Client implements AsyncDisposable {
     job: DefinedJob<Input, Result, Sent, Returned>,
   ): JobClient<Input, Result, Sent, Returned> {
     return new JobClient(this.#channel, job, this.#workers);
+  }
+
+  /** Returns a client for a workflow, defined with `defineWorkflow`: steps, waits and children that survive crashes. */
+  workflow<Types extends WorkflowTypes>(workflow: DefinedWorkflow<Types>): WorkflowClient<Types> {
+    return new WorkflowClient(this.#channel, workflow, this.#workers);
   }
 
   /** Returns the client for a collection, defined with `defineCollection`: documents with indexes and live queries. */

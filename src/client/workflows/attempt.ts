@@ -1,0 +1,128 @@
+import type {
+  AttemptReport,
+  BegunAttempt,
+} from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
+import { serialize } from '../jobs/job-shape.ts';
+import type { Transaction } from '../txn/transact.ts';
+import { type AttemptEnd, reportOf, resultBytes } from './run-decisions.ts';
+import type { StepContext, WorkflowStepOptions } from './workflow-run.ts';
+
+/** What an attempt needs of its run. Most actions use neither a transaction nor a key, so those are made on demand. */
+export interface AttemptHost {
+  readonly name: string;
+  readonly options: WorkflowStepOptions<never>;
+  readonly makeTransaction: () => Transaction;
+  readonly makeKey: () => string;
+  readonly onEnd: () => void;
+}
+
+const STEP_TIMEOUT_MS = 3_600_000;
+
+/** One call of an action or an undo, from its start until its end is recorded. */
+export class Attempt {
+  readonly begun: BegunAttempt;
+  readonly name: string;
+  /** Both are set once the attempt has ended. */
+  end: AttemptEnd | undefined;
+  report: AttemptReport | undefined;
+  /** Set if a command with its report and the next turn was refused, to find out which of them was the cause. */
+  isReportedAlone = false;
+  readonly #host: AttemptHost;
+  readonly #over = new AbortController();
+  #isAborted = false;
+  #tx: Transaction | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(begun: BegunAttempt, host: AttemptHost) {
+    this.begun = begun;
+    this.name = host.name;
+    this.#host = host;
+  }
+
+  /** The transaction that must commit together with the report; undefined if there is none. */
+  get transaction(): Transaction | undefined {
+    return this.end?.kind === 'done' && this.#tx?.seal() === true ? this.#tx : undefined;
+  }
+
+  /** Whether the run no longer wants the action's result. */
+  get isAborted(): boolean {
+    return this.#isAborted;
+  }
+
+  start(action: (step: StepContext) => unknown): void {
+    const { timeoutMs = STEP_TIMEOUT_MS } = this.#host.options;
+    const onTimeout = (): void => {
+      const error = new StoreError('TIMEOUT', `it took longer than ${timeoutMs} ms`);
+      this.#finish({ kind: 'threw', error });
+      this.#over.abort(error);
+    };
+    if (timeoutMs <= TIMER_MS_MAX) this.#timer = setTimeout(onTimeout, timeoutMs);
+    void this.#call(action).then((end) => this.#finish(end));
+  }
+
+  /** Aborts the action's signal. A result still counts. */
+  abort(reason: Error): void {
+    this.#isAborted = true;
+    if (this.end === undefined) this.#over.abort(reason);
+  }
+
+  /** Aborts the action, and does not wait for it. */
+  interrupt(error: Error): void {
+    this.abort(error);
+    this.#finish({ kind: 'interrupted', error });
+  }
+
+  /** Sets how the attempt has ended, or corrects that after its commit was refused. */
+  setEnd(end: AttemptEnd): void {
+    clearTimeout(this.#timer);
+    this.#tx?.seal();
+    this.end = end;
+    this.report = reportOf(this.begun, end, this.#host.options);
+    this.#host.onEnd();
+  }
+
+  #finish(end: AttemptEnd): void {
+    if (this.end === undefined) this.setEnd(end);
+  }
+
+  async #call(action: (step: StepContext) => unknown): Promise<AttemptEnd> {
+    const { makeTransaction, makeKey, name } = this.#host;
+    const getTransaction = (): Transaction => {
+      this.#tx ??= makeTransaction();
+      if (this.end !== undefined) this.#tx.seal();
+      return this.#tx;
+    };
+    const over = this.#over;
+    let result: unknown;
+    try {
+      result = await action({
+        attempt: this.begun.attempt,
+        get tx() {
+          return getTransaction();
+        },
+        get idempotencyKey() {
+          return makeKey();
+        },
+        get signal() {
+          return over.signal;
+        },
+      });
+    } catch (error) {
+      // An inconsistent read may have caused the error.
+      const holds = (await this.#tx?.holds().catch(() => true)) ?? true;
+      return holds ? { kind: 'threw', error } : { kind: 'conflict' };
+    }
+    try {
+      await this.#tx?.completeWrites();
+      const text = this.begun.isUndo
+        ? ''
+        : serialize(`the result of the step ${JSON.stringify(name)}`, result);
+      return { kind: 'done', value: resultBytes(text) };
+    } catch (error) {
+      return { kind: 'refused', error };
+    }
+  }
+}

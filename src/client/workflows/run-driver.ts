@@ -1,0 +1,451 @@
+/** The asynchronous part of the engine: it carries out the decisions of run-decisions.ts while a worker has a run. */
+
+import type {
+  BegunAttempt,
+  CallOutcome,
+  RecordedTurn,
+  RunFailure,
+  RunUpdate,
+  RunView,
+  SettledCall,
+} from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { present, unreachable } from '../../lib/base/assert.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { fromTypedJson } from '../../lib/codec/typed-json.ts';
+import { bytesText, toBinary } from '../bytes.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import { hostClock } from '../jobs/host-clock.ts';
+import { reasonOf } from '../jobs/job-failure.ts';
+import { JOB_VISIBILITY_TIMEOUT_MS, takenOverError } from '../jobs/job-run.ts';
+import type { Delivery } from '../jobs/queue-worker.ts';
+import { type QueueMessage, toNote } from '../queue/queue-message.ts';
+import { Transaction } from '../txn/transact.ts';
+import { Attempt } from './attempt.ts';
+import { commitTurn } from './commit-turn.ts';
+import { Execution, Refusal, type WorkflowCode } from './execution.ts';
+import { idempotencyKey } from './idempotency-key.ts';
+import * as decide from './run-decisions.ts';
+import { nextMacrotask, replayTurns, RunLog } from './run-log.ts';
+import { ignore } from './run-turn.ts';
+import type { StepContext, WorkflowStepOptions } from './workflow-run.ts';
+
+/** What a run needs of its worker. */
+export interface DriverHost extends WorkflowCode {
+  readonly channel: ClusterChannel;
+  readonly retryMs: WorkflowStepOptions<never>['retryMs'];
+  /** Aborted when the worker shuts down. */
+  readonly closing: AbortSignal;
+  /** A run with fewer turns is replayed from its start before each turn and action. */
+  readonly replayedTurnsMax: number;
+  /** Reports an attempt that has failed. */
+  readonly onAttemptFailure: (id: number, attempt: Attempt) => void;
+  readonly onRunFailure: (id: number, failure: RunFailure, error: unknown) => void;
+}
+
+/** The undos that remain, the next one last, and the calls that could not be undone. */
+interface UndoPlan {
+  readonly execution: Execution;
+  readonly left: SettledCall[];
+  readonly stuck: string[];
+}
+
+const STOPPED = new StoreError('ABORTED', 'the run was stopped');
+
+export class RunDriver implements Delivery {
+  /** The execution that has run the recorded turns so far; undefined if there is none that can be reused. */
+  execution: Execution | undefined;
+  readonly #host: DriverHost;
+  readonly #message: QueueMessage;
+  readonly #queue: string;
+  readonly #log: RunLog;
+  /** Aborted when the worker has lost the run. */
+  readonly #over = new AbortController();
+  readonly #attempts = new Set<Attempt>();
+  readonly #ended = new Set<Attempt>();
+  #view: RunView;
+  #isHeld = true;
+  #isStale = false;
+  #refusal: Refusal | undefined;
+  #plan: UndoPlan | undefined;
+  #wake: () => void = ignore;
+
+  /** @param cached - an execution from an earlier delivery */
+  constructor(host: DriverHost, message: QueueMessage, view: RunView, cached: Execution | undefined) {
+    this.#host = host;
+    this.#message = message;
+    this.#queue = toBinary(host.workflow.name);
+    this.#view = view;
+    this.#log = new RunLog(host.channel, this.#queue, message.id, this.#callOptions());
+    this.execution = cached && this.#adopt(cached);
+  }
+
+  /** Works until the run has ended, failed or been suspended, or the worker has given it back or lost it. */
+  async drive(): Promise<void> {
+    try {
+      while (this.#isHeld) {
+        this.#over.signal.throwIfAborted();
+        await this.#act().catch((error: unknown) => {
+          if (!(error instanceof Refusal)) throw error;
+          this.#refuse(error);
+        });
+      }
+    } catch (error) {
+      this.execution = undefined;
+      if (!this.#over.signal.aborted) throw error;
+    } finally {
+      this.#lose();
+    }
+  }
+
+  /** Notes that a signal, a child's outcome or a cancellation may have arrived. */
+  notify(): void {
+    this.#isStale = true;
+    this.#wake();
+  }
+
+  async renew(): Promise<void> {
+    // While the cluster is unavailable, no other worker can get the run, so work continues.
+    if (await this.#message.extend(JOB_VISIBILITY_TIMEOUT_MS).catch(() => true)) this.notify();
+    // Without attempts, the next command notices the loss, unless the last one has just ended the delivery.
+    else if (this.#attempts.size > this.#ended.size) this.#lose();
+  }
+
+  end(reason: StoreError): void {
+    for (const attempt of this.#attempts) attempt.interrupt(reason);
+  }
+
+  /** Stops all commands. */
+  abandon(): void {
+    this.#lose();
+  }
+
+  async #act(): Promise<void> {
+    const [ended] = this.#ended;
+    const action = decide.nextAction(this.#view, {
+      isRefused: this.#refusal !== undefined,
+      isClosing: this.#host.closing.aborted,
+      isStale: this.#isStale,
+      attempts: this.#attempts.size,
+      hasEndedAttempt: ended !== undefined,
+    });
+    switch (action) {
+      case 'advance':
+        return this.#advance();
+      case 'report':
+      case 'sync':
+        return this.#commit({}, ended);
+      case 'refuse':
+        return this.#commitRefusal(present(this.#refusal, 'the run is refused'));
+      case 'reopen':
+        return this.#reopen(this.#view.reopens ?? [], await this.#log.settledCalls());
+      case 'undo':
+        return this.#undo();
+      case 'wait':
+        return this.#wait();
+      case 'release':
+        this.#isHeld = false;
+        return void (await this.#message.giveBackUnseen(this.#callOptions()));
+      default:
+        return unreachable(action);
+    }
+  }
+
+  /** Gives the handler its next outcome, if there is one, and records what follows from that. */
+  async #advance(): Promise<void> {
+    const view = this.#view;
+    const isWaiting = this.#attempts.size > 0 && this.#ended.size === 0 && !this.#isStale && !view.hasWork;
+    if (isWaiting && view.next === undefined) return this.#wait();
+    const execution = await this.#replay();
+    if (execution === undefined) return this.#commit({});
+    const [ended] = this.#ended;
+    // The handler sees a result before its commit, so that the same commit can record the start of the next steps.
+    const isNext = ended !== undefined && view.next === undefined && !view.hasWork && !this.#isStale;
+    const fresh =
+      isNext && !ended.isReportedAlone ? decide.outcomeOf(ended.begun, reportOf(ended)) : undefined;
+    const outcome = ended === undefined ? view.next : fresh;
+    if (ended !== undefined && fresh === undefined) return this.#commit(resumeOf(execution), ended);
+    const isDropped =
+      execution.calls.get(outcome?.call ?? -1)?.record.kind === 'wait' && execution.end !== undefined;
+    const goesOn = execution.end === undefined || execution.end.kind === 'returned';
+    const hasTurn = view.turns === 0 || (outcome !== undefined && goesOn && !isDropped);
+    const batches = hasTurn ? await this.#runTurn(execution, outcome) : [{}];
+    execution.checkProgress();
+    if (execution.end?.kind === 'threw') return this.#onThrow(execution.end.error, ended);
+    const last = decide.updateOf(execution.end, execution.hasOpenCalls, this.#host.workflow.job.output);
+    for (const batch of batches.slice(0, -1)) {
+      await this.#commit(batch);
+      if (!this.#isHeld || this.execution !== execution || this.#view.isFailing === true) return;
+    }
+    await this.#commit({ ...batches.at(-1), ...last }, ended);
+  }
+
+  /** Runs a live turn, and returns the updates that record it. */
+  async #runTurn(execution: Execution, outcome: CallOutcome | undefined): Promise<readonly RunUpdate[]> {
+    const value = execution.parse(outcome);
+    await nextMacrotask();
+    const batches = decide.batchesOf(await execution.advance(outcome, value));
+    execution.position = this.#view.turns + 1;
+    const { version } = this.#host.workflow;
+    const turn = { version, ...withoutUndefined({ after: outcome?.call, signal: outcome?.signal, value }) };
+    return batches.with(-1, { ...batches.at(-1), turn } as RunUpdate);
+  }
+
+  /** Rule 8. The turn in which the handler has thrown is not recorded. */
+  async #onThrow(error: unknown, ended: Attempt | undefined): Promise<void> {
+    this.execution = undefined;
+    const thrown = new Set(decide.stepsIn(error));
+    const settled =
+      this.#view.reopens === undefined || thrown.size === 0 ? [] : await this.#log.settledCalls();
+    const names = settled
+      .filter(({ name, mayReopen }) => mayReopen && thrown.has(name))
+      .map(({ name }) => name);
+    if (names.length > 0) return this.#reopen(names, settled);
+    await this.#fail(decide.failureOf(error), error, ended);
+  }
+
+  /** Rule 8: failed calls run again only if the handler makes all its recorded calls without their failures. */
+  async #reopen(names: readonly string[], settled: readonly SettledCall[]): Promise<void> {
+    const wanted = new Set(names);
+    const reopen = new Set(
+      settled.filter(({ name, mayReopen }) => mayReopen && wanted.has(name)).map(({ call }) => call),
+    );
+    const turns = await this.#readTurns(0);
+    if (turns === undefined) return this.#commit({});
+    const isKept = ({ outcome }: RecordedTurn): boolean => outcome === undefined || !reopen.has(outcome.call);
+    const isFree =
+      reopen.size === wanted.size && turns.every((turn) => isKept(turn) || turn.calls.length === 0);
+    if (isFree && (await this.#tryReplay(turns.filter(isKept))).isMatch)
+      return this.#commit({ reopen: [...reopen] });
+    const reason = `${quote(names)} cannot run again, since it has ended or later calls depend on its failure: cancel the run, or retry it with \`from\``;
+    await this.#fail({ reason: toNote(reason), step: names[0] ?? '' });
+  }
+
+  /** Rule 6: begins the undo of the last completed call that has one, or ends the run. */
+  async #undo(): Promise<void> {
+    if (this.#plan?.execution.run.epoch !== this.#view.epoch) this.#plan = await this.#planUndos();
+    if (this.#plan === undefined) return this.#commit({});
+    const { left, stuck } = this.#plan;
+    const next = left.at(-1);
+    if (next !== undefined) return this.#commit({ undo: next.call });
+    const [step] = stuck;
+    if (step === undefined) return this.#commit({ end: {} });
+    const reason = `could not undo ${quote(stuck)}: its undo has failed, or the handler no longer makes that call. Correct that, and retry the run`;
+    await this.#fail({ reason: toNote(reason), step });
+  }
+
+  /** A plain replay finds the current `undo` functions, as far as it matches. No action runs. */
+  async #planUndos(): Promise<UndoPlan | undefined> {
+    const from = this.#view.ending?.from ?? 0;
+    const completed = (await this.#log.settledCalls()).filter(({ error }) => error === undefined);
+    const open = completed.filter(({ call, undo }) => call >= from && undo !== 'done');
+    const turns = open.length === 0 ? [] : await this.#readTurns(0);
+    if (turns === undefined) return undefined;
+    const unseen = open.length === 0 ? [] : completed.filter(({ isSeen }) => !isSeen);
+    const { execution } = await this.#tryReplay(turns, unseen);
+    const { calls } = execution;
+    const isStuck = ({ call, undo, hasUndo }: SettledCall): boolean =>
+      undo === 'failed' || (hasUndo && !calls.has(call));
+    const left = open.filter((each) => !isStuck(each) && calls.get(each.call)?.options.undo !== undefined);
+    return { execution, left, stuck: open.filter(isStuck).map(({ name }) => name) };
+  }
+
+  async #tryReplay(
+    turns: readonly RecordedTurn[],
+    unseen: readonly CallOutcome[] = [],
+  ): Promise<{ readonly execution: Execution; readonly isMatch: boolean }> {
+    const execution = this.#execute();
+    try {
+      await replayTurns(execution, turns);
+      for (const outcome of unseen) await execution.reveal(outcome);
+      return { execution, isMatch: true };
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      return { execution, isMatch: false };
+    }
+  }
+
+  /** Returns an execution that has run all recorded turns; undefined if the view is outdated. */
+  async #replay(): Promise<Execution | undefined> {
+    const { epoch, seed, turns: count } = this.#view;
+    const { run, position = 0 } = this.execution ?? {};
+    const isReusable =
+      run?.epoch === epoch && run.seed === seed && position <= count && count >= this.#host.replayedTurnsMax;
+    const execution = (this.execution = (isReusable ? this.execution : undefined) ?? this.#execute());
+    if (execution.lateRefusal !== undefined) throw execution.lateRefusal;
+    if (execution.position === count) return execution;
+    const turns = await this.#readTurns(execution.position);
+    if (turns === undefined) return undefined;
+    await replayTurns(execution, turns);
+    execution.position = count;
+    return execution;
+  }
+
+  async #readTurns(from: number): Promise<readonly RecordedTurn[] | undefined> {
+    const log = await this.#log.turns(from);
+    return log?.run.epoch === this.#view.epoch && log.run.turns === this.#view.turns ? log.turns : undefined;
+  }
+
+  #execute(): Execution {
+    const { id, customId, body } = this.#message;
+    const { seed, restarts, epoch, turns, version } = this.#view;
+    const run = { id, customId, body, seed, restarts, epoch, turns, ...withoutUndefined({ version }) };
+    return this.#adopt(new Execution(this.#host, run));
+  }
+
+  #adopt(execution: Execution): Execution {
+    execution.onLateRefusal = (refusal) => this.#refuse(refusal);
+    return execution;
+  }
+
+  /** An action that has called `run` never returns, so no action is waited for. Results that have arrived are kept. */
+  #refuse(refusal: Refusal): void {
+    this.execution = undefined;
+    this.#refusal ??= refusal;
+    for (const attempt of this.#attempts) attempt.interrupt(refusal);
+    this.#wake();
+  }
+
+  async #commitRefusal({ message, signal }: Refusal): Promise<void> {
+    await this.#fail({ reason: toNote(message), isRefusal: true, ...withoutUndefined({ signal }) });
+    this.#refusal = undefined;
+  }
+
+  async #fail(failure: RunFailure, error?: unknown, ended?: Attempt): Promise<void> {
+    const { epoch } = this.#view;
+    await this.#commit({ failure }, ended);
+    const isRecorded = this.#view.isFailing === true || (!this.#isHeld && this.#view.epoch === epoch);
+    if (isRecorded) this.#host.onRunFailure(this.#message.id, failure, error);
+  }
+
+  /** Sends the `turn` command, with the report and the writes of an attempt that has ended. */
+  async #commit(update: RunUpdate, ended?: Attempt): Promise<void> {
+    const { id, receipt } = this.#message;
+    const address = { queue: this.#queue, id, receipt, epoch: this.#view.epoch };
+    const command = {
+      kind: 'turn',
+      ...address,
+      ...update,
+      ...(ended && { report: reportOf(ended) }),
+    } as const;
+    const tx = ended?.transaction;
+    this.#isStale = false;
+    const result = await commitTurn(this.#host.channel, command, tx, this.#over.signal);
+    if (result.kind === 'gone') return this.#lose();
+    this.#isStale ||= result.kind !== 'turned';
+    const hasRunHandler = update.turn !== undefined || update.made !== undefined || update.end !== undefined;
+    if (hasRunHandler && (result.kind !== 'turned' || !result.isAccepted)) this.execution = undefined;
+    if (result.kind === 'turned') {
+      if (ended !== undefined) this.#onReported(ended);
+      if (result.view === undefined) this.#isHeld = false;
+      else await this.#onView(result.view, result.begun);
+    } else if (result.kind === 'conflict') ended?.setEnd(result);
+    else if (ended !== undefined && hasRunHandler) ended.isReportedAlone = true;
+    else if (ended !== undefined && tx !== undefined) ended.setEnd(result);
+    else
+      throw hasRunHandler ? new Refusal(`its calls were refused: ${reasonOf(result.error)}`) : result.error;
+  }
+
+  #onReported(attempt: Attempt): void {
+    this.#attempts.delete(attempt);
+    this.#ended.delete(attempt);
+    const { error, delayMs } = reportOf(attempt);
+    if (error !== undefined) this.#host.onAttemptFailure(this.#message.id, attempt);
+    if (
+      !attempt.begun.isUndo ||
+      delayMs !== undefined ||
+      this.#plan?.left.at(-1)?.call !== attempt.begun.call
+    )
+      return;
+    this.#plan.left.pop();
+    if (error !== undefined) this.#plan.stuck.push(attempt.name);
+  }
+
+  async #onView(view: RunView, begun: readonly BegunAttempt[]): Promise<void> {
+    const { ending } = view;
+    if (ending !== undefined && view.epoch !== this.#view.epoch)
+      for (const attempt of this.#attempts)
+        if (!attempt.begun.isUndo && attempt.begun.call >= ending.from) attempt.abort(STOPPED);
+    this.#view = view;
+    if (begun.length === 0) return;
+    let execution = this.#plan?.execution;
+    try {
+      if (ending === undefined) execution = await this.#replay();
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      this.#refuse(error);
+    }
+    for (const each of begun) this.#launch(each, this.#refusal === undefined ? execution : undefined);
+  }
+
+  /** @param execution - undefined if the attempt must not start after all */
+  #launch(begun: BegunAttempt, execution: Execution | undefined): void {
+    const { channel, workflow, retryMs } = this.#host;
+    const {
+      record: { name = '' } = {},
+      options = {},
+      action,
+      output,
+    } = execution?.calls.get(begun.call) ?? {};
+    const { generation, isUndo } = begun;
+    const attempt: Attempt = new Attempt(begun, {
+      name,
+      options: { ...options, retryMs: options.retryMs ?? retryMs },
+      makeTransaction: () => new Transaction(channel, () => this.#callOptions()),
+      makeKey: () =>
+        idempotencyKey(workflow.name, this.#view, { name, generation, role: isUndo ? 'undo' : 'step' }),
+      onEnd: () => {
+        this.#ended.add(attempt);
+        this.#wake();
+      },
+    });
+    this.#attempts.add(attempt);
+    const { value = new Uint8Array() } = this.#plan?.left.at(-1) ?? {};
+    const undo = (step: StepContext): unknown =>
+      options.undo?.((output?.read ?? fromTypedJson)(bytesText(value)), step);
+    const run = isUndo ? undo : action;
+    if (execution === undefined || run === undefined)
+      attempt.setEnd({ kind: 'unstarted', error: this.#refusal ?? STOPPED });
+    else attempt.start(run);
+  }
+
+  /** Waits until an attempt ends, something arrives, or a timer of the run is due. */
+  async #wait(): Promise<void> {
+    const { wakeWallMs, wallMs } = this.#view;
+    const { clock = hostClock } = this.#host.channel;
+    const timer = wakeWallMs === undefined ? undefined : new AbortController();
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      if (timer === undefined || wakeWallMs === undefined) return;
+      // Counts from the leader's clock, which decides when the timer is due.
+      const due = clock.until(clock.nowMs() + Math.max(1, wakeWallMs - wallMs), timer.signal);
+      void due.then(() => timer.signal.aborted || this.notify(), ignore);
+    });
+    timer?.abort();
+  }
+
+  #lose(): void {
+    if (this.#over.signal.aborted || (!this.#isHeld && this.#attempts.size === 0)) return;
+    const error = takenOverError();
+    this.#over.abort(error);
+    this.end(error);
+    this.#wake();
+  }
+
+  #callOptions(): { readonly timeoutMs: number; readonly signal: AbortSignal } {
+    return { timeoutMs: Infinity, signal: this.#over.signal };
+  }
+}
+
+function reportOf({ report }: Attempt): NonNullable<Attempt['report']> {
+  return present(report, 'the attempt has ended');
+}
+
+/** Returns what accompanies a report that the handler does not see yet. */
+function resumeOf({ end }: Execution): RunUpdate {
+  return end === undefined || end.kind === 'returned' ? { begins: true, dropsWaits: end !== undefined } : {};
+}
+
+function quote(names: readonly string[]): string {
+  return names.map((name) => JSON.stringify(name)).join(', ');
+}

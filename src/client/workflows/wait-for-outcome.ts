@@ -1,0 +1,49 @@
+import { QUEUE_REQUESTS, QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import { orderedKey } from '../../lib/base/binary-string.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { bytesText, toBinary } from '../bytes.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import { builtInMachineClient, expectKind } from '../machine-client.ts';
+import { nextEvent } from '../next-event.ts';
+import { addressOf, type JobId } from '../queue/run-record.ts';
+
+/**
+ * Waits for the serialized result of a run.
+ *
+ * @throws StoreError JOB_FAILED if it is dead-lettered or was stopped, and JOB_UNKNOWN if it or its result is unknown
+ */
+export async function waitForOutcome(
+  channel: ClusterChannel,
+  workflow: string,
+  given: JobId,
+  signal: AbortSignal,
+): Promise<string> {
+  const machine = builtInMachineClient(channel, QUEUE_REQUESTS);
+  const queue = toBinary(workflow);
+  const what = `run ${JSON.stringify(given)} of ${JSON.stringify(workflow)}`;
+  for (let address = addressOf(queue, given); ;) {
+    const reply = await machine.query({ kind: 'outcome', ...address }, { timeoutMs: Infinity, signal });
+    const { id, state, reason, result } = expectKind(reply.result, 'outcome');
+    if (result !== undefined) return bytesText(result);
+    if (id === undefined || state === undefined)
+      throw new StoreError('JOB_UNKNOWN', `${what} does not exist`);
+    if (state === 'completed')
+      throw new StoreError('JOB_UNKNOWN', `${what} has completed, but its result has expired`);
+    if (state === 'failed')
+      throw new StoreError('JOB_FAILED', `${what} was moved to the dead-letter queue: ${reason}`, {
+        advice: 'Correct the cause, and then `retry` or `cancel` the run.',
+      });
+    if (state === 'gave-up' || state === 'cancelled' || state === 'deleted') {
+      const how = state === 'gave-up' ? 'gave up' : `was ${state}`;
+      throw new StoreError('JOB_FAILED', `${what} ${how}${reason === undefined ? '' : `: ${reason}`}`, {
+        advice: '`getRun` names its steps that are in doubt, or were not undone.',
+      });
+    }
+    address = addressOf(queue, id);
+    await nextEvent(
+      channel,
+      { machine: QUEUES, key: `R${queue}${orderedKey(id)}`, after: reply.revision },
+      signal,
+    );
+  }
+}

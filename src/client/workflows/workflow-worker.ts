@@ -1,0 +1,181 @@
+import { QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { SINCE } from '../../lib/base/version.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { toBinary } from '../bytes.ts';
+import { onAbort } from '../calls/on-abort.ts';
+import { refuseUnknownOptions } from '../calls/option-names.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import { warnOfFailure } from '../jobs/job-failure.ts';
+import type { WorkOptions } from '../jobs/job-worker.ts';
+import { QueueWorker } from '../jobs/queue-worker.ts';
+import { retryTransient } from '../jobs/retry-transient.ts';
+import type { QueueMessage } from '../queue/queue-message.ts';
+import type { Attempt } from './attempt.ts';
+import { newRun } from './define-workflow.ts';
+import type { Execution, WorkflowCode } from './execution.ts';
+import { type DriverHost, RunDriver } from './run-driver.ts';
+import { ignore } from './run-turn.ts';
+
+export interface WorkflowWorkOptions<Input = unknown> extends Pick<
+  WorkOptions<Input>,
+  'stopMs' | 'signals' | 'onDeadLetter'
+> {
+  /** Maximum number of runs that this process works on at once; 10 by default. Runs that only wait do not count. */
+  readonly concurrency?: number;
+  /**
+   * The default for the steps' `retryMs`. It is exponential backoff: 10 s, 30 s, 90 s, and so on, up to an hour, each
+   * shortened by a jitter of up to a quarter.
+   */
+  readonly retryMs?: (attempt: number, error: unknown) => number | undefined;
+}
+
+const KNOWN_OPTIONS = {
+  concurrency: true,
+  retryMs: true,
+  stopMs: true,
+  signals: true,
+  onDeadLetter: true,
+} as const;
+
+/** The in-memory store replays a run before each turn and action, until it has this many turns. */
+const REPLAYED_TURNS_MAX = 200;
+/** A worker keeps the executions of suspended runs, the most recent first, until they have this many calls in total. */
+const CACHED_CALLS_MAX = 50_000;
+/** Each execution counts as this many calls besides its own. */
+const EXECUTION_CALLS = 20;
+
+/** Runs one workflow until it is closed. */
+export class WorkflowWorker implements AsyncDisposable {
+  /** Resolves when the worker is closed. Rejects if it cannot run at all, for example because it lacks permission. */
+  readonly done: Promise<void>;
+  readonly #host: DriverHost;
+  readonly #worker: QueueWorker;
+  readonly #drivers = new Map<number, RunDriver>();
+  readonly #cache = new Map<number, Execution>();
+  #cachedCalls = 0;
+
+  /** @internal */
+  constructor(
+    channel: ClusterChannel,
+    code: WorkflowCode,
+    options: WorkflowWorkOptions<never>,
+    workers: Set<AsyncDisposable>,
+  ) {
+    refuseUnknownOptions(options, { call: 'work()', known: KNOWN_OPTIONS });
+    if (typeof code.handler !== 'function') throw new StoreError('BAD_REQUEST', 'work() needs a function');
+    const { workflow } = code;
+    const { job, version, deadlineMs } = workflow;
+    const consumer = {
+      job: { ...job, newRun: () => newRun(workflow) },
+      announced: {
+        stepsVersion: SINCE.workflowRuns,
+        workflow: { version, ...withoutUndefined({ deadlineMs }) },
+      },
+      process: (message: QueueMessage) => this.#process(message),
+      background: (signal: AbortSignal) => retryTransient(signal, () => this.#watch(signal)),
+    };
+    this.#worker = new QueueWorker(channel, consumer, { ...options, prefetch: 0 }, workers);
+    const isTest = channel.workDefaults !== undefined;
+    this.#host = {
+      ...code,
+      channel,
+      retryMs: options.retryMs ?? channel.workDefaults?.retryMs,
+      closing: this.#worker.closing,
+      refusesTimers: isTest,
+      replayedTurnsMax: isTest ? REPLAYED_TURNS_MAX : 0,
+      // Tests let steps fail on purpose, but never break a rule on purpose.
+      onAttemptFailure: (id, attempt) => isTest || this.#warnOfAttempt(id, attempt),
+      onRunFailure: (id, { reason, step, isRefusal }, error = { name: 'Error', message: reason }) => {
+        if (!isTest || isRefusal === true)
+          this.#warn({ id, step, error }, 'It moves to the dead-letter queue');
+      },
+    };
+    onAbort(this.#worker.over, () => {
+      for (const driver of this.#drivers.values()) driver.abandon();
+    });
+    this.done = this.#worker.start();
+  }
+
+  /** Shuts down gracefully: begins no further steps, and resolves once the running ones are recorded. */
+  async close(): Promise<void> {
+    await this.#worker.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #process(message: QueueMessage): Promise<void> {
+    const { id, run: view } = message;
+    if (view === undefined) {
+      const reason = 'it is a job with steps or signals: start a worker of `client.job`, and retry it';
+      return void (await message.giveBack({ isFinal: true, reason }).catch(ignore));
+    }
+    this.#drivers.get(id)?.abandon();
+    const driver = new RunDriver(this.#host, message, view, this.#takeCached(id));
+    this.#drivers.set(id, driver);
+    this.#worker.occupySlot(driver);
+    await driver.drive().catch((error: unknown) => {
+      this.#warn({ id, step: undefined, error }, 'It continues after its visibility timeout');
+    });
+    if (this.#drivers.get(id) === driver) {
+      this.#drivers.delete(id);
+      if (driver.execution !== undefined) this.#keep(id, driver.execution);
+    }
+    this.#worker.freeSlot(driver, message, undefined);
+  }
+
+  /** Passes on what arrives for the runs that this worker has. Their next renewal makes up for a missed event. */
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { channel, workflow } = this.#host;
+    const target = { machine: QUEUES, key: `n${toBinary(workflow.name)}`, prefix: false };
+    while (!signal.aborted) {
+      await using events = channel.watch(target, { signal }, ({ value }) => value as { readonly id: number });
+      try {
+        for await (const { id } of events) this.#drivers.get(id)?.notify();
+        return;
+      } catch (error) {
+        if (!(error instanceof StoreError) || error.code !== 'REVISION_COMPACTED') throw error;
+      }
+    }
+  }
+
+  /** Without the cache, a run with n children would be replayed n times. */
+  #keep(id: number, execution: Execution): void {
+    const isOver = execution.end !== undefined && !execution.hasOpenCalls;
+    if (isOver) return;
+    execution.onLateRefusal = ignore;
+    this.#cache.set(id, execution);
+    this.#cachedCalls += EXECUTION_CALLS + execution.calls.size;
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cachedCalls <= CACHED_CALLS_MAX) break;
+      this.#takeCached(oldest);
+    }
+  }
+
+  #takeCached(id: number): Execution | undefined {
+    const execution = this.#cache.get(id);
+    if (execution !== undefined) this.#cachedCalls -= EXECUTION_CALLS + execution.calls.size;
+    this.#cache.delete(id);
+    return execution;
+  }
+
+  #warnOfAttempt(id: number, { name: step, end, report, isAborted }: Attempt): void {
+    if ((end?.kind !== 'threw' && end?.kind !== 'refused') || report?.hadNoEffect === true || isAborted)
+      return;
+    const { delayMs } = report ?? {};
+    const next =
+      delayMs === undefined
+        ? 'That was its last attempt'
+        : `It is retried in ${Math.round(delayMs / 100) / 10} s`;
+    this.#warn({ id, step, error: end.error }, next);
+  }
+
+  #warn(
+    failure: { readonly id: number; readonly step: string | undefined; readonly error: unknown },
+    next: string,
+  ): void {
+    void warnOfFailure({ job: this.#host.workflow.name, ...failure, describeNext: async () => next });
+  }
+}
