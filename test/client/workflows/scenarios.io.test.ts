@@ -1,0 +1,4 @@
+import { onNode } from './on-node.ts';
+import { testScenarios } from './scenarios.ts';
+
+testScenarios(onNode());

@@ -1,0 +1,4 @@
+import { inMemory } from './fixture.ts';
+import { testScenarios } from './scenarios.ts';
+
+testScenarios(inMemory);

@@ -1,0 +1,9 @@
+import { testFailures, testRefusals, testUndos } from './fault-scenarios.ts';
+import { testChildren, testRetries, testSignals, testSteps } from './feature-scenarios.ts';
+import type { Site } from './fixture.ts';
+
+/** Registers the scenarios that hold on every kind of store. */
+export function testScenarios(site: Site): void {
+  const groups = [testFailures, testUndos, testRefusals, testSteps, testSignals, testChildren, testRetries];
+  for (const register of groups) register(site);
+}
