@@ -32,7 +32,14 @@ import { allItems, eachItem } from '../paged-items.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { QueueMessage } from './queue-message.ts';
 import { receiveMessages } from './receive-messages.ts';
-import { addressOf, findRun, type JobId, type RunRecord, toRunRecord } from './run-record.ts';
+import {
+  addressOf,
+  findRun,
+  type JobId,
+  type RunRecord,
+  toRunRecord,
+  retryRefusedError,
+} from './run-record.ts';
 
 /** Default visibility timeout in ms: the time that a consumer has to finish a message. */
 const VISIBILITY_TIMEOUT_MS = 30_000;
@@ -260,6 +267,7 @@ export class Queue {
     for (let more = true; more;) {
       const command: QueueCommand = { kind: 'return', queue: this.#key, ...one, ...(range && { range }) };
       const returned = expectKind((await this.#machine.command(command, call())).result, 'returned');
+      if (returned.refusal !== undefined) throw retryRefusedError(this.name, id ?? 0, returned.refusal);
       count += returned.count;
       ({ more, rest: range } = returned);
     }

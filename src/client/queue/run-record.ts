@@ -12,6 +12,7 @@ import type {
   StoredStep,
 } from '../../core/machine/features/queue/step-types.ts';
 import type { WorkflowDetails } from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, bytesText } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
@@ -66,6 +67,12 @@ export async function findRun(
     options,
   );
   return expectKind(result, 'run');
+}
+
+/** @param refusal - why the cluster has not retried a dead-lettered run */
+export function retryRefusedError(queue: string, id: JobId, refusal: string): StoreError {
+  const message = `run ${JSON.stringify(id)} of ${JSON.stringify(queue)} cannot be retried: ${refusal}`;
+  return new StoreError('BAD_REQUEST', message, { advice: 'Nothing was changed.' });
 }
 
 export function toRunRecord({ steps, body, result, workflow, ...run }: StoredRun): RunRecord {

@@ -14,7 +14,7 @@ import { cancelCommand, isAccepted, sendSignal } from '../jobs/job-signal.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../options.ts';
 import { Queue, queueOperation } from '../queue/queue.ts';
-import { addressOf, type JobId, type RunRecord } from '../queue/run-record.ts';
+import { addressOf, type JobId, retryRefusedError, type RunRecord } from '../queue/run-record.ts';
 import type { Operation } from '../txn/operations.ts';
 import { checkRuns, type WorkflowCheck } from './check-runs.ts';
 import { type DefinedWorkflow, newRun, type WorkflowTypes } from './define-workflow.ts';
@@ -59,9 +59,11 @@ export interface WorkflowOperations<Types extends WorkflowTypes> {
 }
 
 /** The arguments after a signal's name. A signal that is declared as `true` needs none. */
-export type SignalData<Data, Rest extends readonly unknown[] = []> = [Data] extends [true]
-  ? [data?: true, ...Rest]
-  : [data: Data, ...Rest];
+export type SignalData<Data, Rest extends readonly unknown[] = []> = unknown extends Data
+  ? [data: Data, ...Rest]
+  : [Data] extends [true]
+    ? [data?: true, ...Rest]
+    : [data: Data, ...Rest];
 
 const START_OPTIONS = { id: true, at: true, delayMs: true, group: true, priority: true } as const;
 const NO_DETAILS = { version: 0, restarts: 0, inDoubt: [], unreadSignals: [] } as const;
@@ -143,11 +145,8 @@ export class WorkflowClient<Types extends WorkflowTypes> {
       retry: withoutUndefined({ steps, from, force }),
     } as const;
     const { count, refusal } = expectKind(await this.#command(command, options), 'returned');
-    if (refusal === undefined) return count > 0;
-    const what = `run ${JSON.stringify(id)} of ${JSON.stringify(this.#workflow.name)}`;
-    throw new StoreError('BAD_REQUEST', `${what} cannot be retried: ${refusal}`, {
-      advice: 'Nothing was changed.',
-    });
+    if (refusal !== undefined) throw retryRefusedError(this.#workflow.name, id, refusal);
+    return count > 0;
   }
 
   /**

@@ -1,5 +1,6 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { JobId } from '../../../../src/client/queue/run-record.ts';
+import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import {
   CUSTOM_ID_TTL_MS,
   HISTORY_TTL_MS,
@@ -17,6 +18,11 @@ import { note, printDone, shorten, toLine } from '../../../output/output.ts';
 import { findMessage, findRun, ID_HELP, noMessage, openCompensations, parseJobId } from './runs.ts';
 
 type Flags = DataFlags & ConfirmFlags;
+type ReturnFlags = Flags & {
+  readonly step?: readonly string[];
+  readonly fromStep?: string;
+  readonly force?: boolean;
+};
 type DeleteFlags = Flags & { readonly schedule?: boolean };
 
 /** Adds the queue administration commands: `return` (redrive dead-lettered messages), `purge`, `delete`, `pause`, `resume` and `configure`. */
@@ -34,13 +40,32 @@ function addReturnCommand(parent: Command): void {
     parent,
     'return <queue>',
     'Retry one or all failed messages of the dead-letter queue',
-    ['npx kvorum queue return mails', 'npx kvorum queue return mails 17'],
+    [
+      'npx kvorum queue return mails',
+      'npx kvorum queue return mails 17',
+      'npx kvorum queue retry order order-42 --from-step charge',
+    ],
   )
     .alias('retry')
-    .argument('[id]', ID_HELP, parseJobId);
+    .argument('[id]', ID_HELP, parseJobId)
+    .option(
+      '--step <name>',
+      'a failed step of a workflow that also runs again; may be repeated',
+      (step, steps: readonly string[] = []) => [...steps, step],
+    )
+    .addOption(
+      new Option(
+        '--from-step <step>',
+        'undo and repeat this step of a workflow, and all later ones',
+      ).conflicts('step'),
+    )
+    .option('--force', 'with --from-step: also repeat completed steps that have no undo');
   addConfirmFlags(command);
-  onCluster(command, async (work, name: string, given: JobId | undefined, flags: Flags) => {
-    const queue = work.client.queue(name);
+  onCluster(command, async (work, name: string, given: JobId | undefined, flags: ReturnFlags) => {
+    const retry = withoutUndefined({ steps: flags.step, from: flags.fromStep, force: flags.force });
+    const isByStep = Object.keys(retry).length > 0;
+    if (isByStep && given === undefined)
+      throw badUsage('--step, --from-step and --force need the id of a run');
     const id = typeof given === 'string' ? await idOf(work, name, given) : given;
     const look = async () => {
       const failed = await failedMessages(work, name, id);
@@ -51,7 +76,11 @@ function addReturnCommand(parent: Command): void {
     // Requeueing a single message by id has little impact, so it needs no confirmation.
     const isAsked = id === undefined || flags.dryRun === true;
     if (isAsked && !(await isConfirmed(flags, look))) return;
-    const returned = await queue.returnFailed(id, { signal: work.signal });
+    const { client, signal } = work;
+    const returned =
+      isByStep && id !== undefined
+        ? Number(await client.workflow(defineWorkflow(name)).retry(id, { ...retry, signal }))
+        : await client.queue(name).returnFailed(id, { signal });
     printDone(flags, { queue: name, returned }, `${returned} requeued`);
   });
 }

@@ -1,5 +1,10 @@
 import type { Command } from 'commander';
-import { awaitedSignal, describeSteps, shownSteps } from '../../../../src/client/jobs/describe-steps.ts';
+import {
+  awaitedSignals,
+  describeSteps,
+  nextAttemptTime,
+  shownSteps,
+} from '../../../../src/client/jobs/describe-steps.ts';
 import { runTimes } from '../../../../src/client/jobs/run-times.ts';
 import type { RunStep } from '../../../../src/client/queue/run-record.ts';
 import type {
@@ -154,6 +159,7 @@ async function listMessages(work: CliContext, name: string | undefined, flags: L
         reason,
         customId: message.customId,
         failure: failureJson(message.failure),
+        nextAttemptAt: dateOf(nextAttemptTime(message)),
         steps: stepsJson(message.steps),
       });
     }
@@ -173,7 +179,8 @@ async function listMessages(work: CliContext, name: string | undefined, flags: L
       HOST: ({ host }) => host,
       PROGRESS: ({ progress }) => progress,
       'LAST STEP': (message) => describeSteps(shownSteps(message)).at(-1),
-      'WAITS FOR': ({ steps }) => awaitedSignal(steps)?.name,
+      'WAITS FOR': ({ steps }) => awaitedSignals(steps).join(', ') || undefined,
+      'NEXT ATTEMPT': (message) => formatOptionalTime(nextAttemptTime(message)),
       REASON: ({ reason }) => reason && storedCell(reason),
     },
   );
@@ -195,15 +202,17 @@ export async function showQueue(
 }
 
 export function stepsJson(steps: readonly RunStep[] | undefined): readonly object[] | undefined {
-  return steps?.map(({ name, state, wallMs, untilWallMs, startedWallMs, attempts, result, error }) => ({
-    name,
-    state,
-    at: dateOf(wallMs),
-    until: dateOf(untilWallMs),
-    startedAt: dateOf(startedWallMs),
-    attempts,
-    result,
-    error,
+  return steps?.map((step) => ({
+    name: step.name,
+    state: step.state,
+    at: dateOf(step.wallMs),
+    until: dateOf(step.untilWallMs),
+    startedAt: dateOf(step.startedWallMs),
+    attempts: step.attempts,
+    result: step.result,
+    error: step.error,
+    inDoubt: step.inDoubt,
+    child: step.child,
   }));
 }
 

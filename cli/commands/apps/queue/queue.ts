@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
-import { awaitedSignal } from '../../../../src/client/jobs/describe-steps.ts';
+import { awaitedSignals } from '../../../../src/client/jobs/describe-steps.ts';
 import { SCHEDULED_BODY } from '../../../../src/client/jobs/run-job-schedule.ts';
 import type { SendOptions } from '../../../../src/client/queue/queue.ts';
 import type { JobId } from '../../../../src/client/queue/run-record.ts';
@@ -28,6 +28,7 @@ import { addQueueListCommand } from './list.ts';
 import {
   addQueueCancelCommand,
   addQueueHistoryCommand,
+  addQueuePromoteCommand,
   addQueueShowCommand,
   findMessage,
   ID_HELP,
@@ -49,6 +50,7 @@ export function addQueueCommand(program: Command): void {
   addQueueHistoryCommand(queue);
   addQueueSignalCommand(queue);
   addQueueCancelCommand(queue);
+  addQueuePromoteCommand(queue);
   addQueueAdminCommands(queue);
 }
 
@@ -254,8 +256,9 @@ function addQueueSignalCommand(parent: Command): void {
     async (work, queue: string, id: JobId, signal: string, flags: DataFlags & { readonly data: string }) => {
       const { client, call } = work;
       // Read first, since the right signal lets the job go on to its next wait.
-      const awaited = awaitedSignal((await ifAllowed(findMessage(work, queue, id)))?.steps)?.name;
-      const other = awaited === undefined || awaited === signal ? undefined : JSON.stringify(awaited);
+      const awaited = awaitedSignals((await ifAllowed(findMessage(work, queue, id)))?.steps);
+      const isAwaited = awaited.length === 0 || awaited.includes(signal);
+      const other = isAwaited ? undefined : awaited.map((name) => JSON.stringify(name)).join(' or ');
       if (!(await client.job(defineJob(queue)).signal(id, signal, readData(flags.data), call)))
         throw await refusal(work, { queue, id, signal }, other);
       if (other !== undefined)

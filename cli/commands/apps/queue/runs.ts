@@ -1,10 +1,10 @@
-/** The commands for single jobs and their history: `queue show`, `queue history` and `queue cancel`. */
+/** The commands for single jobs and their history: `queue show`, `history`, `cancel` and `promote`. */
 
 import { type Command, Option } from 'commander';
 import { binaryText } from '../../../../src/client/bytes.ts';
-import { defineJob } from '../../../../src/client/jobs/define-job.ts';
-import { describeSteps, shownSteps } from '../../../../src/client/jobs/describe-steps.ts';
+import { describeSteps, nextAttemptTime, shownSteps } from '../../../../src/client/jobs/describe-steps.ts';
 import type { JobId, RunRecord, RunStep } from '../../../../src/client/queue/run-record.ts';
+import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { needsUndo, RUN_OUTCOMES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
 import type { RunOutcome } from '../../../../src/core/machine/features/queue/run-types.ts';
@@ -98,7 +98,7 @@ function withoutResults(job: Job): Job {
 type Job = Pick<RunRecord, 'id' | 'state' | 'attempts' | 'sentWallMs'> & Partial<RunRecord>;
 
 function runJson(job: Job): object {
-  const { id, customId, state, attempts, reason, input, result, notUndone } = job;
+  const { id, customId, state, attempts, reason, input, result, version, restarts, parent } = job;
   const times = { sentAt: dateOf(job.sentWallMs), endedAt: dateOf(job.endedWallMs) };
   const failure = failureJson(job.failure);
   return {
@@ -111,9 +111,24 @@ function runJson(job: Job): object {
     result,
     reason,
     failure,
-    notUndone: notUndone?.length === 0 ? undefined : notUndone,
+    nextAttemptAt: dateOf(nextAttemptTime(job)),
+    version,
+    restarts,
+    parent,
+    inDoubt: unlessEmpty(job.inDoubt),
+    notUndone: unlessEmpty(job.notUndone),
+    unreadSignals: unlessEmpty(job.unreadSignals),
     steps: job.steps?.length === 0 ? undefined : stepsJson(job.steps && shownSteps(job)),
   };
+}
+
+function unlessEmpty(names: readonly string[] | undefined): readonly string[] | undefined {
+  return names?.length === 0 ? undefined : names;
+}
+
+/** Returns the arguments of `queue show` for a parent or child. */
+function addressText(run: RunStep['child']): string | undefined {
+  return run && `${textCell(run.queue)} ${run.id}`;
 }
 
 function messageJson(message: ListedMessage): object {
@@ -148,7 +163,11 @@ function printJob(job: Job, message: ListedMessage | undefined): void {
     id: job.id,
     'custom id': job.customId,
     state: job.state,
+    parent: addressText(job.parent),
+    version: job.version || undefined,
+    restarts: job.restarts || undefined,
     attempts: job.attempts,
+    'next attempt': formatOptionalTime(nextAttemptTime(job)),
     group: message && group,
     sent: formatTimestamp(job.sentWallMs),
     due: formatOptionalTime(message?.dueWallMs),
@@ -163,7 +182,9 @@ function printJob(job: Job, message: ListedMessage | undefined): void {
     reason: job.reason && storedCell(job.reason),
     'failed at': formatOptionalTime(job.failure?.wallMs),
     'failed step': job.failure?.step,
+    'in doubt': job.inDoubt?.join(', ') || undefined,
     'not undone': job.notUndone?.join(', ') || undefined,
+    'unread signals': job.unreadSignals?.join(', ') || undefined,
     message: message ? toLine(message.body) : job.input && textCell(job.input),
     result: job.result && textCell(job.result),
   });
@@ -185,6 +206,8 @@ function printSteps(steps: readonly RunStep[]): void {
     {
       UNTIL: ({ untilWallMs }) => formatOptionalTime(untilWallMs),
       ATTEMPTS: ({ attempts }) => attempts?.toString(),
+      CHILD: ({ child }) => addressText(child),
+      'IN DOUBT': ({ inDoubt }) => (inDoubt === true ? 'yes' : undefined),
       RESULT: ({ result }) => result && shorten(storedCell(result)),
       ERROR: ({ error }) => error && shorten(error.message),
     },
@@ -228,6 +251,7 @@ export function addQueueHistoryCommand(parent: Command): void {
         'CUSTOM ID': ({ customId }) => customId,
         STEPS: ({ steps }) =>
           shorten(describeSteps(steps.filter((step) => step.state !== 'gave-up')).join(', ')) || undefined,
+        'IN DOUBT': ({ inDoubt }) => inDoubt?.join(', ') || undefined,
         'NOT UNDONE': ({ notUndone }) => notUndone.join(', ') || undefined,
       },
     );
@@ -236,6 +260,7 @@ export function addQueueHistoryCommand(parent: Command): void {
 
 interface CancelFlags extends DataFlags, ConfirmFlags {
   readonly reason?: string;
+  readonly force?: boolean;
 }
 
 /** Adds `kvorum queue cancel`. */
@@ -246,7 +271,8 @@ export function addQueueCancelCommand(parent: Command): void {
   ])
     .argument('<queue>')
     .argument('<id>', ID_HELP, parseJobId)
-    .option('--reason <text>', 'why the job is cancelled');
+    .option('--reason <text>', 'why the job is cancelled')
+    .option('--force', 'cancel a run even if its pivot step has begun');
   addConfirmFlags(command);
   onCluster(command, async (work, queue: string, id: JobId, flags: CancelFlags) => {
     const { client, call } = work;
@@ -257,13 +283,10 @@ export function addQueueCancelCommand(parent: Command): void {
       return { question: 'Cancel this job?', gone: [`${id} (${message.state})`, ...undone.toReversed()] };
     };
     if (!(await isConfirmed(flags, look))) return;
-    if (
-      !(await client
-        .job(defineJob(queue))
-        .cancel(id, { ...call, ...withoutUndefined({ reason: flags.reason }) }))
-    )
+    const options = { ...call, ...withoutUndefined({ reason: flags.reason, force: flags.force }) };
+    if (!(await client.workflow(defineWorkflow(queue)).cancel(id, options)))
       throw notFound(
-        `job ${id} of ${JSON.stringify(queue)} does not exist, has ended, or is already undoing its steps`,
+        `job ${id} of ${JSON.stringify(queue)} does not exist, has ended, or is already undoing its steps, or it needs --force after its pivot step`,
         `Show its state: npx kvorum queue show ${queue} ${id}`,
       );
     printDone(
@@ -271,6 +294,23 @@ export function addQueueCancelCommand(parent: Command): void {
       { queue, id },
       `job ${id} is cancelled; a worker undoes the steps that it has completed`,
     );
+  });
+}
+
+/** Adds `kvorum queue promote`. */
+export function addQueuePromoteCommand(parent: Command): void {
+  const summary = 'Run a job or step now that is delayed or in backoff';
+  const command = dataCommand(parent, 'promote', summary, ['npx kvorum queue promote order order-42'])
+    .alias('run-now')
+    .argument('<queue>')
+    .argument('<id>', ID_HELP, parseJobId);
+  onCluster(command, async ({ client, call }, queue: string, id: JobId, flags: DataFlags) => {
+    if (!(await client.queue(queue).promote(id, call)))
+      throw notFound(
+        `job ${id} of ${JSON.stringify(queue)} does not exist, or is neither delayed nor in backoff`,
+        `Show its state: npx kvorum queue show ${queue} ${id}`,
+      );
+    printDone(flags, { queue, id }, `job ${id} runs now`);
   });
 }
 

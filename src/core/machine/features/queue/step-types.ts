@@ -40,6 +40,8 @@ export interface JobStep {
   readonly parents?: readonly string[];
   /** Set if a failed step of `defineWorkflow` may have had an effect. */
   readonly inDoubt?: boolean;
+  /** The signals that end an open wait of `defineWorkflow`; none for a sleep. */
+  readonly signals?: readonly string[];
   /** The run of a child. */
   readonly child?: { readonly queue: string; readonly id: number };
   /** The step's last error, if it has not succeeded since. */

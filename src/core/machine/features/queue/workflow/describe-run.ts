@@ -80,9 +80,9 @@ export function stepsOf(run: Run, count: number = Infinity): readonly StoredStep
   return [...steps, { name: ending.reason, state: 'gave-up', wallMs: ending.wallMs }];
 }
 
-function waitOf({ name, seenIn, signal, dueWallMs }: StoredCall, { wallMs }: Task): StoredStep {
+function waitOf({ name, seenIn, signal, signals = [], dueWallMs }: StoredCall, { wallMs }: Task): StoredStep {
   if (seenIn === undefined)
-    return { name, state: 'waiting', wallMs, ...withoutUndefined({ untilWallMs: dueWallMs }) };
+    return { name, state: 'waiting', wallMs, signals, ...withoutUndefined({ untilWallMs: dueWallMs }) };
   const endMs = Math.max(wallMs, signal?.wallMs ?? dueWallMs ?? 0);
   return {
     name,
