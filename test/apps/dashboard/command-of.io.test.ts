@@ -53,6 +53,11 @@ test.each<readonly [DashboardAction, string | undefined]>([
   [{ kind: 'queue', queue: '-report', verb: 'run' }, 'npx kvorum queue run --endpoints h:1,h:2 -- -report'],
   [{ kind: 'retry-run', queue: 'order', id: 7 }, 'npx kvorum queue return --endpoints h:1,h:2 -- order 7'],
   [
+    { kind: 'retry-from', queue: 'order', id: 7, step: 'pay now', force: true },
+    "npx kvorum queue return --endpoints h:1,h:2 --from-step 'pay now' --force -- order 7",
+  ],
+  [{ kind: 'promote-run', queue: 'order', id: 7 }, 'npx kvorum queue promote --endpoints h:1,h:2 -- order 7'],
+  [
     { kind: 'signal-run', queue: 'order', id: 7, name: 'paid', data: '{}' },
     "npx kvorum queue signal --endpoints h:1,h:2 --data '{}' -- order 7 paid",
   ],

@@ -27,8 +27,10 @@ export type DocumentAction = {
 /** An action on one job. The `data` of a signal is typed JSON. */
 export type RunAction = { readonly queue: string; readonly id: number } & (
   | { readonly kind: 'retry-run' }
+  | { readonly kind: 'retry-from'; readonly step: string; readonly force: boolean }
+  | { readonly kind: 'promote-run' }
   | { readonly kind: 'signal-run'; readonly name: string; readonly data: string }
-  | { readonly kind: 'cancel-run'; readonly reason: string }
+  | { readonly kind: 'cancel-run'; readonly reason: string; readonly force?: boolean }
 );
 
 /** An action that a viewer can perform from the dashboard. */

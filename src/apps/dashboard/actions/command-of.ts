@@ -2,7 +2,7 @@ import { SERVICE_DOWN } from '../../../client/alerts/dismissal-names.ts';
 import { DEFAULT_ENDPOINTS } from '../../../client/default-endpoints.ts';
 import { shellQuote } from '../../../lib/text/shell-quote.ts';
 import { fieldJson } from '../document-field.ts';
-import type { DashboardAction, DocumentAction } from './action.ts';
+import type { DashboardAction, DocumentAction, RunAction } from './action.ts';
 
 /** Control characters that a terminal interprets, and invisible characters that can disguise a text. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
@@ -50,15 +50,29 @@ export function commandOf(act: DashboardAction, endpoints: readonly string[]): s
     case 'delete-document':
       return documentCommand(act, flags);
     case 'retry-run':
-      return ['npx kvorum queue return', ...flags, '--', shellWord(act.queue), act.id].join(' ');
-    case 'signal-run': {
-      const words = [...flags, ...given('--data', act.data), '--', shellWord(act.queue), act.id];
-      return ['npx kvorum queue signal', ...words, shellWord(act.name)].join(' ');
-    }
-    case 'cancel-run': {
-      const words = [...flags, ...given('--reason', act.reason), '--', shellWord(act.queue), act.id];
-      return ['npx kvorum queue cancel', ...words].join(' ');
-    }
+    case 'retry-from':
+    case 'promote-run':
+    case 'signal-run':
+    case 'cancel-run':
+      return runCommand(act, flags);
+  }
+}
+
+function runCommand(act: RunAction, flags: readonly string[]): string {
+  const force = 'force' in act && act.force ? ['--force'] : [];
+  const command = (verb: string, ...own: readonly string[]): string =>
+    ['npx kvorum queue', verb, ...flags, ...own, ...force, '--', shellWord(act.queue), act.id].join(' ');
+  switch (act.kind) {
+    case 'retry-run':
+      return command('return');
+    case 'retry-from':
+      return command('return', ...given('--from-step', act.step));
+    case 'promote-run':
+      return command('promote');
+    case 'signal-run':
+      return `${command('signal', ...given('--data', act.data))} ${shellWord(act.name)}`;
+    case 'cancel-run':
+      return command('cancel', ...given('--reason', act.reason));
   }
 }
 

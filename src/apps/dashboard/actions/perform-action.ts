@@ -4,8 +4,10 @@ import { type Fieldset, toJson } from '../../../client/collection/plain-objects.
 import { ANY, checkShape } from '../../../client/collection/shape/check-shape.ts';
 import { defineJob } from '../../../client/jobs/define-job.ts';
 import { SCHEDULED_BODY } from '../../../client/jobs/run-job-schedule.ts';
+import { defineWorkflow } from '../../../client/workflows/define-workflow.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { HOUR_MS } from '../../../lib/base/time-units.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { parseExactJson } from '../../../lib/codec/exact-json.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { valueOf, versionOf } from '../sources/document-fields.ts';
@@ -49,6 +51,8 @@ function perform(act: DashboardAction, context: ActionContext): Promise<ActionRe
     case 'delete-document':
       return changeDocument(act, context);
     case 'retry-run':
+    case 'retry-from':
+    case 'promote-run':
     case 'signal-run':
     case 'cancel-run':
       return changeRun(act, context);
@@ -165,14 +169,24 @@ async function changeRun(act: RunAction, { client }: ActionContext): Promise<Act
       return (await client.queue(queue).returnFailed(id)) === 0
         ? refused('The run is no longer a dead letter.')
         : done('The run will be retried. Its completed steps do not run again.');
+    case 'retry-from':
+      return (await client.workflow(defineWorkflow(queue)).retry(id, { from: act.step, force: act.force }))
+        ? done('The run will be retried. A worker first undoes that step and the later ones.')
+        : refused('The run is no longer a dead letter.');
+    case 'promote-run':
+      return (await client.queue(queue).promote(id))
+        ? done('The next attempt is due now.')
+        : refused('The run is no longer in backoff.');
     case 'signal-run':
       return (await client.job(defineJob(queue)).signal(id, act.name, parseExactJson(act.data)))
         ? done('The run has the signal.')
         : refused('The run has ended or given up, its wait has timed out, or it already has this signal.');
-    case 'cancel-run':
-      return (await client.job(defineJob(queue)).cancel(id, act.reason === '' ? {} : { reason: act.reason }))
+    case 'cancel-run': {
+      const options = withoutUndefined({ reason: act.reason || undefined, force: act.force || undefined });
+      return (await client.workflow(defineWorkflow(queue)).cancel(id, options))
         ? done('The run is cancelled. A worker undoes the steps that it has completed.')
-        : refused('The run has ended, or is already undoing its steps.');
+        : refused('The run has ended, is already undoing its steps, or has begun its pivot step.');
+    }
   }
 }
 

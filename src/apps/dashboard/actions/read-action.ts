@@ -52,8 +52,15 @@ const ACTION_SCHEMA = Compile(
     }),
     Type.Object({ kind: Type.Literal('delete-document'), ...document }),
     Type.Object({ kind: Type.Literal('retry-run'), ...run }),
+    Type.Object({ kind: Type.Literal('retry-from'), ...run, step: text, force: Type.Boolean() }),
+    Type.Object({ kind: Type.Literal('promote-run'), ...run }),
     Type.Object({ kind: Type.Literal('signal-run'), ...run, name: text, data: Type.String() }),
-    Type.Object({ kind: Type.Literal('cancel-run'), ...run, reason: text }),
+    Type.Object({
+      kind: Type.Literal('cancel-run'),
+      ...run,
+      reason: text,
+      force: Type.Optional(Type.Boolean()),
+    }),
   ]),
 );
 

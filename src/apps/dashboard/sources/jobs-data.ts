@@ -1,6 +1,7 @@
 import type { JobFailureNote, MessageState } from '../../../core/machine/features/queue/queue-types.ts';
 import type { RunOutcome } from '../../../core/machine/features/queue/run-types.ts';
 import type { JobStep } from '../../../core/machine/features/queue/step-types.ts';
+import type { WorkflowDetails } from '../../../core/machine/features/queue/workflow/workflow-types.ts';
 import type { Health } from '../dashboard-update.ts';
 
 export type RunState = MessageState | RunOutcome;
@@ -60,8 +61,13 @@ export interface RunRow {
   readonly reason: string;
   /** The latest steps of a workflow; empty if there are none. */
   readonly steps: string;
-  /** The signal that the job waits for, and when the wait expires, in ms since 1970. */
-  readonly waitsFor?: { readonly name: string; readonly untilMs: number };
+  /** The signals that the run waits for. */
+  readonly waitsFor: readonly string[];
+  /** When its first wait or sleep ends, and when it is retried next, in ms since 1970. */
+  readonly wakeMs: number | undefined;
+  readonly nextAttemptMs: number | undefined;
+  /** Number of its latest calls that are open children. */
+  readonly children: number;
 }
 
 /** One page of the runs of a queue. */
@@ -89,6 +95,8 @@ export interface ShownRun extends RunRow {
   readonly failure: JobFailureNote | undefined;
   /** Names of the steps whose effects remain. */
   readonly notUndone: readonly string[];
+  /** What only a run of `defineWorkflow` has. */
+  readonly workflow: Omit<WorkflowDetails, 'notUndone'> | undefined;
   readonly timeline: readonly TimelineStep[];
 }
 

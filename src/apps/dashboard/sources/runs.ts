@@ -1,7 +1,13 @@
 /** Reads runs: jobs in their queue, and finished ones in the history. */
 
 import { isUtf8 } from 'node:buffer';
-import { awaitedSignal, describeSteps, shownSteps } from '../../../client/jobs/describe-steps.ts';
+import {
+  awaitedSignals,
+  describeSteps,
+  nextAttemptTime,
+  shownSteps,
+  wakeTime,
+} from '../../../client/jobs/describe-steps.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import type { Queue } from '../../../client/queue/queue.ts';
 import type { RunRecord } from '../../../client/queue/run-record.ts';
@@ -76,6 +82,7 @@ export async function findRun(queue: Queue, text: string, read: ReadOptions): Pr
 
 export function shownRun(queue: string, run: Listed): ShownRun {
   const { endedWallMs, failure, notUndone = [], result } = run as Partial<RunRecord>;
+  const { version, restarts = 0, parent, inDoubt = [], unreadSignals = [] } = run as Partial<RunRecord>;
   return {
     ...runRow(queue, run),
     reason: rewordStored(run.reason ?? ''),
@@ -84,14 +91,18 @@ export function shownRun(queue: string, run: Listed): ShownRun {
     endedMs: endedWallMs,
     failure,
     notUndone,
+    workflow:
+      version === undefined
+        ? undefined
+        : { version, restarts, inDoubt, unreadSignals, ...(parent && { parent }) },
     timeline: shownSteps(run).map((step) => ({ ...step, result: truncateValue(step.result) })),
   };
 }
 
 export function runRow(queue: string, run: Listed): RunRow {
   const { id, customId = '', state, attempts, sentWallMs, host = '', progress = '', reason = '' } = run;
-  const steps = describeSteps(shownSteps(run));
-  const signal = awaitedSignal(run.steps);
+  const shown = shownSteps(run);
+  const steps = describeSteps(shown);
   return {
     queue,
     id,
@@ -105,7 +116,10 @@ export function runRow(queue: string, run: Listed): RunRow {
     progress: truncateNote(progress),
     reason: truncateNote(rewordStored(reason)),
     steps: (steps.length > STEPS_SHOWN_MAX ? '…, ' : '') + steps.slice(-STEPS_SHOWN_MAX).join(', '),
-    ...(signal && { waitsFor: { name: signal.name, untilMs: signal.untilWallMs ?? 0 } }),
+    waitsFor: awaitedSignals(shown),
+    wakeMs: wakeTime(shown),
+    nextAttemptMs: nextAttemptTime(run),
+    children: shown.filter((step) => step.child !== undefined && step.state === 'running').length,
   };
 }
 

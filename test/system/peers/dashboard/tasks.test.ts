@@ -8,6 +8,7 @@ import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashb
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineCollection } from '../../../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { ticket, tickets } from '../../../client/collection/fixture.ts';
 import { GuardedCluster, headersOf, tokenOf } from '../../../node/guarded-cluster.ts';
 import { cases } from '../../../support/cases.ts';
@@ -277,4 +278,41 @@ test('a failed workflow is found by its ID, shows its cause, and is retried with
   await on('//*[contains(@class, "tag")][.="completed"]', 'true');
   expect((await client.queue('order').counts()).failed).toBe(RUNS / 10 - 1);
   expect(browser.messages).toEqual([]);
+});
+
+test('a run links to its child, whose step runs now, and is retried from a step', async () => {
+  const [trip, booking] = [defineWorkflow('trip'), defineWorkflow('booking')];
+  const options = { signals: false, retryMs: () => 3_600_000 };
+  let prices = 0;
+  await using _children = client
+    .workflow(booking)
+    .work(
+      (_, run) =>
+        run.step('book', ({ attempt }) => (attempt === 1 ? Promise.reject(new Error('timed out')) : 1)),
+      options,
+    );
+  await using _parents = client.workflow(trip).work(async (_, run) => {
+    await run.child('hotel', booking, {});
+    if ((await run.step('price', () => ++prices, { undo: () => {} })) === 1) throw new Error('a wrong price');
+  }, options);
+  const id = await client.workflow(trip).start({});
+  await open('root', `?view=jobs&queue=trip&run=${id}`);
+  await click('hotel');
+  await see('Next attempt at');
+  await checkPage();
+  await click('Run now');
+  await click('Run now', '//dialog');
+  await see('The next attempt is due now.');
+  await click('Close');
+  await click(`trip ${id}`);
+  await see('a wrong price');
+  await on(
+    '//select[option="price"]',
+    "(element.value = 'price', element.dispatchEvent(new Event('change')))",
+  );
+  await click('Retry from step');
+  await checkPage();
+  await click('Retry from step', '//dialog');
+  await on('//*[contains(@class, "tag")][.="completed"]', 'true');
+  expect([prices, browser.messages]).toEqual([2, []]);
 });

@@ -21,7 +21,7 @@ export function queueUrl(queue: string, changes: Readonly<Record<string, string>
   return urlWith(new URLSearchParams(), { view: 'jobs', queue, ...changes });
 }
 
-export function runUrl({ queue, id }: RunRow): string {
+export function runUrl({ queue, id }: Pick<RunRow, 'queue' | 'id'>): string {
   return queueUrl(queue, { run: String(id) });
 }
 
@@ -58,9 +58,18 @@ const COLUMNS: readonly Column<RunRow>[] = [
 ];
 
 /** Says what a run is doing or waiting for; empty if its state says all. */
-export function activityOf({ state, waitsFor, attempts, host, progress }: RunRow): string {
+export function activityOf(run: RunRow): string {
+  const { state, waitsFor, wakeMs, nextAttemptMs, children, attempts, host, progress } = run;
   if (state === 'received') return [host && `Runs on ${host}`, progress].filter(Boolean).join(' · ');
   if (state !== 'delayed') return '';
-  if (waitsFor !== undefined) return `Waits for signal ${waitsFor.name}, until ${timeText(waitsFor.untilMs)}`;
-  return attempts > 0 ? 'Waits for a retry' : 'Waits for its time';
+  const until = wakeMs === undefined ? '' : `until ${timeText(wakeMs)}`;
+  const activities = [
+    nextAttemptMs !== undefined && `Next attempt at ${timeText(nextAttemptMs)}`,
+    waitsFor.length > 0 && `Waits for signal ${waitsFor.join(' or ')}${until && `, ${until}`}`,
+    waitsFor.length === 0 && until && `Sleeps ${until}`,
+    children > 0 && 'Waits for its children',
+  ];
+  return (
+    activities.filter(Boolean).join(' · ') || (attempts > 0 ? 'Waits for a retry' : 'Waits for its time')
+  );
 }

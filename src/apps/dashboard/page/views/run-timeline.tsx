@@ -5,6 +5,7 @@ import { coarseDuration } from '../../view/coarse-duration.ts';
 import { DataTable } from '../data-table.tsx';
 import { TimeBar } from '../time-bar.tsx';
 import { timeText } from '../time-text.ts';
+import { runUrl } from './run-table.tsx';
 
 /** A step with the times between which it ran or waited, in ms since 1970. */
 interface Span extends TimelineStep {
@@ -18,21 +19,29 @@ const LABELS: Readonly<Record<string, string>> = { 'timed-out': 'time elapsed', 
 /** Draws the steps and waits of a run as a waterfall, with their results and errors. */
 export function RunTimeline({ run }: { readonly run: ShownRun }): JSX.Element | undefined {
   const spans = run.timeline.map((step): Span => {
-    const endMs = step.state === 'waiting' ? Math.max(step.wallMs, Date.now()) : step.wallMs;
+    const isOpen = step.state === 'waiting' || step.state === 'running';
+    const endMs = isOpen ? Math.max(step.wallMs, Date.now()) : step.wallMs;
     return { ...step, startMs: step.startedWallMs ?? step.wallMs, endMs };
   });
   if (spans.length === 0) return undefined;
   const wholeMs = Math.max(...spans.map(({ endMs }) => endMs)) - run.sentMs;
+  const positions = new Map(spans.map((span, at) => [span, at]));
   return (
     <DataTable
       title="Timeline"
       rows={spans}
-      keyOf={(span) => String(spans.indexOf(span))}
+      keyOf={(span) => String(positions.get(span))}
       columns={[
-        { title: 'Step', cellOf: ({ name, parents = [] }) => [...parents, name].join(' › ') },
+        {
+          title: 'Step',
+          cellOf: ({ name, parents = [], child }) =>
+            child === undefined ? [...parents, name].join(' › ') : <a href={runUrl(child)}>{name}</a>,
+        },
         {
           title: 'State',
-          cellOf: ({ state }) => <span class={colourOf(state)}>{LABELS[state] ?? state}</span>,
+          cellOf: ({ state, inDoubt }) => (
+            <span class={colourOf(state)}>{inDoubt ? 'in doubt' : (LABELS[state] ?? state)}</span>
+          ),
         },
         { title: 'Attempts', kind: 'number', cellOf: ({ attempts = 1 }) => attempts },
         { title: 'Started', kind: 'optional number', cellOf: ({ startMs }) => timeText(startMs) },
@@ -51,7 +60,11 @@ export function RunTimeline({ run }: { readonly run: ShownRun }): JSX.Element | 
         },
       ]}
       notesOf={({ state, result, error, untilWallMs }) => [
-        ...(state === 'waiting' && untilWallMs !== undefined ? [`Until ${timeText(untilWallMs)}`] : []),
+        ...(untilWallMs === undefined ||
+        (state !== 'waiting' && error === undefined) ||
+        run.state === 'failed'
+          ? []
+          : [`${state === 'waiting' ? 'Until' : 'Next attempt at'} ${timeText(untilWallMs)}`]),
         ...(result === '' ? [] : [<code>{result}</code>]),
         ...(error === undefined ? [] : [<StepError error={error} />]),
       ]}

@@ -4,7 +4,7 @@ import type { ShownRun } from '../../sources/jobs-data.ts';
 import { ActionButton } from '../action-button.tsx';
 import { HealthMark } from '../health-mark.tsx';
 import { timeText } from '../time-text.ts';
-import { activityOf, STATE_NAMES } from './run-table.tsx';
+import { activityOf, runUrl, STATE_NAMES } from './run-table.tsx';
 import { RunTimeline } from './run-timeline.tsx';
 
 interface RunProps {
@@ -14,14 +14,24 @@ interface RunProps {
 /** Shows one run: its state and actions, why it has failed, and its timeline. */
 export function SelectedRun({ run }: RunProps): JSX.Element {
   const { id, customId, health, state, attempts, sentMs, endedMs, host, notUndone, input, result } = run;
+  const { parent, version, restarts, inDoubt = [], unreadSignals = [] } = run.workflow ?? {};
   const facts = {
     Number: customId && id,
     Status: activityOf(run),
+    Parent: parent && (
+      <a href={runUrl(parent)}>
+        {parent.queue} {parent.id}
+      </a>
+    ),
+    Version: version,
+    Restarts: restarts,
     Attempts: attempts,
     Sent: timeText(sentMs),
     Ended: endedMs && timeText(endedMs),
     'Last host': host,
+    'In doubt': inDoubt.join(', '),
     'Not undone': notUndone.join(', '),
+    'Unread signals': unreadSignals.join(', '),
     Input: input && <code>{input}</code>,
     Result: result && <code>{result}</code>,
   };
@@ -70,10 +80,9 @@ function Failure({ run: { reason, failure } }: RunProps): JSX.Element | undefine
   );
 }
 
-function Actions({ run: { queue, id, customId, state, endedMs, waitsFor } }: RunProps): JSX.Element {
-  const [typed, setTyped] = useState<string>();
-  const [data, setData] = useState('true');
-  const name = typed ?? waitsFor?.name ?? '';
+function Actions({ run }: RunProps): JSX.Element {
+  const { queue, id, customId, state, endedMs, nextAttemptMs } = run;
+  const [force, setForce] = useState(false);
   const hasEnded = endedMs !== undefined;
   const label = `run ${customId || id}`;
   return (
@@ -84,29 +93,75 @@ function Actions({ run: { queue, id, customId, state, endedMs, waitsFor } }: Run
         act={() => ({ kind: 'retry-run', queue, id })}
         isHidden={state !== 'failed'}
       />
+      {run.workflow && <RetryFrom run={run} force={force} />}
+      <ActionButton
+        label="Run now"
+        question={`Make the next attempt of ${label} now?`}
+        act={() => ({ kind: 'promote-run', queue, id })}
+        isHidden={nextAttemptMs === undefined}
+      />
       <ActionButton
         label="Cancel run"
         question={`Cancel ${label}? A worker undoes the steps that it has completed.`}
-        act={(reason) => ({ kind: 'cancel-run', queue, id, reason })}
+        act={(reason) => ({ kind: 'cancel-run', queue, id, reason, force })}
         isHidden={hasEnded}
         asksReason
       />
-      <form class="controls range" onSubmit={(event) => event.preventDefault()}>
-        <label hidden={hasEnded}>
-          Signal <input value={name} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
-        </label>
-        <label hidden={hasEnded || name === ''}>
-          with JSON <input value={data} onInput={({ currentTarget }) => setData(currentTarget.value)} />
-        </label>
-        <ActionButton
-          label="Send signal"
-          question={`Send the signal ${name} to ${label}?`}
-          act={() => ({ kind: 'signal-run', queue, id, name, data })}
-          onDone={() => setTyped(undefined)}
-          isHidden={hasEnded || name === ''}
-          isDefault
-        />
-      </form>
+      <label hidden={hasEnded || run.workflow === undefined}>
+        <input type="checkbox" checked={force} onChange={() => setForce(!force)} /> Force: cancel after a
+        pivot step, or repeat steps without an undo
+      </label>
+      <SignalForm run={run} />
     </div>
+  );
+}
+
+function RetryFrom({ run, force }: RunProps & { readonly force: boolean }): JSX.Element {
+  const { queue, id, customId, state, timeline } = run;
+  const [step, setStep] = useState('');
+  const steps = timeline.filter((each) => each.state === 'done' || each.state === 'failed');
+  return (
+    <>
+      <label hidden={state !== 'failed'}>
+        From step{' '}
+        <select value={step} onChange={({ currentTarget }) => setStep(currentTarget.value)}>
+          <option value="" />
+          {steps.map(({ name }) => (
+            <option value={name}>{name}</option>
+          ))}
+        </select>
+      </label>
+      <ActionButton
+        label="Retry from step"
+        question={`Undo ${step} and the later steps of run ${customId || id}, and repeat them?`}
+        act={() => ({ kind: 'retry-from', queue, id, step, force })}
+        isHidden={state !== 'failed' || step === ''}
+      />
+    </>
+  );
+}
+
+function SignalForm({ run: { queue, id, customId, endedMs, waitsFor } }: RunProps): JSX.Element {
+  const [typed, setTyped] = useState<string>();
+  const [data, setData] = useState('true');
+  const name = typed ?? waitsFor[0] ?? '';
+  const hasEnded = endedMs !== undefined;
+  return (
+    <form class="controls range" onSubmit={(event) => event.preventDefault()}>
+      <label hidden={hasEnded}>
+        Signal <input value={name} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
+      </label>
+      <label hidden={hasEnded || name === ''}>
+        with JSON <input value={data} onInput={({ currentTarget }) => setData(currentTarget.value)} />
+      </label>
+      <ActionButton
+        label="Send signal"
+        question={`Send the signal ${name} to run ${customId || id}?`}
+        act={() => ({ kind: 'signal-run', queue, id, name, data })}
+        onDone={() => setTyped(undefined)}
+        isHidden={hasEnded || name === ''}
+        isDefault
+      />
+    </form>
   );
 }
