@@ -178,7 +178,9 @@ async function checkOptions(name: string): Promise<void> {
   const values = { fence: { lock: 'x', token: 1 }, timeoutMs: 5, signal: new AbortController().signal };
   for (const option of ['fence', 'timeoutMs', 'signal'] as const) {
     const call = REPORTED[name]?.[option];
-    if (call === undefined) await honours[option]();
+    if (name === 'workflow().work')
+      expect(await outcomeOf(unreachable(), name, { [option]: values[option] })).toBe('BAD_REQUEST');
+    else if (call === undefined) await honours[option]();
     else {
       void outcomeOf(unreachable(), name, { [option]: values[option] });
       await until(`${name} reports ${option}`, () => hasWarning(`${call} has no option "${option}"`));

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { STEP_NAME_LENGTH_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import { workflowVersion } from '../../core/machine/features/queue/queue-requests.ts';
 import type { QueueRate } from '../../core/machine/features/queue/queue-types.ts';
 import type { HistoryDetail } from '../../core/machine/features/queue/run-types.ts';
@@ -13,10 +14,12 @@ import { refuseUnknownOptions } from '../calls/option-names.ts';
 import { type DefinedJob, makeDefinition, type ResultOf } from '../jobs/define-job.ts';
 import type { JobLimit } from '../jobs/job-limit.ts';
 import { type JobSchema, type JobValueOf, serialize, type Shape, shapeOf } from '../jobs/job-shape.ts';
-import { findNameError } from './new-calls.ts';
 
 /** The signals of a workflow by name: the fields or the schema of each one's data, or `true` if it has none. */
 export type SignalSchemas = Readonly<Record<string, JobSchema | true>>;
+
+/** The signals of a workflow that declares none. */
+export type NoSignals = { readonly [Name in never]: true };
 
 /** The definition of a workflow, shared by those who start it and by its workers. */
 export interface WorkflowOptions<
@@ -108,7 +111,7 @@ const VALUES = {
 export function defineWorkflow<
   const Input extends JobSchema = FieldMap,
   const Result extends JobSchema = FieldMap,
-  const Signals extends SignalSchemas = Record<never, never>,
+  const Signals extends SignalSchemas = NoSignals,
 >(
   name: string,
   options: WorkflowOptions<Input, Result, Signals> = {},
@@ -136,6 +139,14 @@ export function defineWorkflow<
 /** Returns the field that makes a message a run of this workflow. */
 export function newRun({ deadlineMs }: DefinedWorkflow, seed: string = randomUUID()): RunStart {
   return deadlineMs === undefined ? { seed } : { seed, deadlineMs };
+}
+
+/** Returns what is wrong with the name of a call or a signal; undefined if nothing is. */
+export function findNameError(name: unknown): string | undefined {
+  if (typeof name === 'string' && name.length <= STEP_NAME_LENGTH_MAX && /^[^\p{Cc}\p{Cs}]+$/u.test(name))
+    return undefined;
+  const given = typeof name === 'string' ? JSON.stringify(name) : typeof name;
+  return `a name is one line of 1 to ${STEP_NAME_LENGTH_MAX} characters, not ${given}`;
 }
 
 function anyValue(what: string): Shape<unknown> {

@@ -16,7 +16,7 @@ import { reasonOf } from '../jobs/job-failure.ts';
 import { limitOf } from '../jobs/job-limit.ts';
 import { serialize, type Shape } from '../jobs/job-shape.ts';
 import { deliveryFields } from '../queue/queue.ts';
-import { type DefinedWorkflow, newRun, type WorkflowTypes } from './define-workflow.ts';
+import { type DefinedWorkflow, findNameError, newRun, type WorkflowTypes } from './define-workflow.ts';
 import { idempotencyKey } from './idempotency-key.ts';
 import * as calls from './new-calls.ts';
 import { ignore, runTurn } from './run-turn.ts';
@@ -299,7 +299,7 @@ export class Execution {
   #add(name: string, make: (isLive: boolean) => MadeCall): Promise<unknown> {
     const promise = new Promise((resolve, reject) => {
       const turn = this.#turn;
-      const nameError = calls.findNameError(name);
+      const nameError = findNameError(name);
       if (nameError !== undefined) return this.#refuse(nameError);
       if (turn === undefined) return this.#refuse(`${JSON.stringify(name)}: ${OUTSIDE}`);
       try {

@@ -3,7 +3,6 @@
 import {
   ATTEMPTS_MAX,
   MESSAGE_BYTES_MAX,
-  STEP_NAME_LENGTH_MAX,
   WAIT_SIGNALS_MAX,
 } from '../../core/machine/features/queue/queue-limits.ts';
 import type { NewCall } from '../../core/machine/features/queue/workflow/workflow-types.ts';
@@ -15,13 +14,6 @@ import { toStepName } from '../jobs/job-signal.ts';
 import type { WorkflowStepOptions } from './workflow-run.ts';
 
 const STEP_OPTIONS = { undo: true, attempts: true, retryMs: true, timeoutMs: true, pivot: true } as const;
-
-/** Returns what is wrong with the name of a call or a signal; undefined if nothing is. */
-export function findNameError(name: unknown): string | undefined {
-  return typeof name === 'string' && name.length <= STEP_NAME_LENGTH_MAX && /^[^\p{Cc}\p{Cs}]+$/u.test(name)
-    ? undefined
-    : `a name is one line of 1 to ${STEP_NAME_LENGTH_MAX} characters, not ${typeof name === 'string' ? JSON.stringify(name) : typeof name}`;
-}
 
 export function newStep(name: string, action: unknown, options: WorkflowStepOptions<never>): NewCall {
   refuseUnknownOptions(options, { call: 'run.step()', known: STEP_OPTIONS });

@@ -195,6 +195,11 @@ export class MemoryCluster {
     }
   }
 
+  /** Whether time alone can still change anything. */
+  get hasDeadline(): boolean {
+    return this.root.nextDeadlineMs(this.#replica.records) !== undefined;
+  }
+
   /** Advances time to the next deadline, but by at most `maxMs`. Returns the elapsed time. */
   advanceToNext(maxMs: number): number {
     const { records } = this.#replica;

@@ -30,7 +30,7 @@ export interface MemoryStore extends Client {
    * Waits until no jobs or messages are left, apart from dead-lettered ones. Skips time forward whenever they are only
    * waiting for a delay, such as a retry backoff.
    *
-   * @throws StoreError TIMEOUT if no worker processes them
+   * @throws StoreError TIMEOUT if no worker processes them, or a run waits for a signal without a timeout
    */
   runAllJobs(): Promise<void>;
   /**
@@ -114,6 +114,12 @@ async function runAllJobs(client: Client, cluster: MemoryCluster): Promise<void>
     if (busy.counts.delayed === 0 && idleMs > IDLE_MS_MAX) {
       const message = `no worker is processing the queue ${JSON.stringify(busy.queue)}`;
       throw new StoreError('TIMEOUT', message, { advice: 'Start `work()` before you wait for all jobs.' });
+    }
+    if (idleMs > IDLE_MS_MAX && !cluster.hasDeadline) {
+      const message = `a run of ${JSON.stringify(busy.queue)} waits without a timeout, for a signal, a child or a newer worker`;
+      throw new StoreError('TIMEOUT', message, {
+        advice: 'Call `runDueJobs()` instead, or send the signal first.',
+      });
     }
     idleMs += cluster.advanceToNext(IDLE_MS_MAX);
   }

@@ -27,7 +27,7 @@ export function testFailures(site: Site): void {
       await run
         .step('card', () => fail(error), { attempts: 1 })
         .catch((caught: StepError) => {
-          seen.push({ ...caught });
+          seen.push(Object.fromEntries(Object.entries(caught)));
           return run.step('wallet', did('wallet'));
         });
       await run.waitFor('packed');

@@ -291,11 +291,13 @@ export function testRetries(site: Site): void {
 
   test('a retry from a step in doubt keeps its key', async () => {
     const keys: string[] = [];
-    const t = await play(site, (run, { did }) =>
-      run
-        .step('charge', (step) => keys.push(step.idempotencyKey) === 1 && fail(), { attempts: 1 })
-        .finally(() => run.step('report', did('report'))),
-    );
+    const t = await play(site, async (run, { did }) => {
+      try {
+        await run.step('charge', (step) => keys.push(step.idempotencyKey) === 1 && fail(), { attempts: 1 });
+      } finally {
+        await run.step('report', did('report'));
+      }
+    });
     await t.is('failed');
     await t.flow.retry(t.id, { from: 'charge', force: true });
     expect((await t.is('completed', ['report', 'report'])).inDoubt).toEqual([]);

@@ -82,7 +82,7 @@ class Process {
       const value = overrides[name] ?? Reflect.get(base, name);
       return typeof value === 'function' ? value.bind(base) : value;
     };
-    this.client = new Client({}, new Proxy(base, { get }));
+    this.client = new Client({}, new Proxy<ClusterChannel>(base, { get }));
   }
 
   async crash(): Promise<void> {
@@ -183,7 +183,7 @@ export class Trial {
   }
 
   until(isMet: (run: WorkflowRunRecord) => boolean): Promise<WorkflowRunRecord> {
-    return until(`the run of ${this.name} has ${isMet}`, async () => {
+    return until(`the run of ${this.name} has ${isMet.toString()}`, async () => {
       const run = await this.flow.getRun(this.id);
       return run !== undefined && isMet(run) && run;
     });

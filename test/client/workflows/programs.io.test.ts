@@ -4,5 +4,9 @@ import { inMemory } from './fixture.ts';
 import { onNode } from './on-node.ts';
 import { testPrograms } from './programs.ts';
 
-describe('on the in-memory store', () => testPrograms(inMemory, cases(30)));
-describe('on a node', () => testPrograms(onNode(), cases(15)));
+describe('on the in-memory store', () => {
+  testPrograms(inMemory, cases(30));
+});
+describe('on a node', () => {
+  testPrograms(onNode(), cases(15));
+});

@@ -166,7 +166,13 @@ async function evaluate(node: Node, run: Run, path: string, t: Trial, provider: 
     allSettled: async () => (await Promise.allSettled(all())).map(({ status }) => status),
     catch: () => sub(first).catch(() => inTurn(of.slice(1))),
     rethrow: () => sub(first).catch((error) => sub(second).then(() => Promise.reject(error))),
-    finally: () => sub(first).finally(() => sub(second)),
+    finally: async () => {
+      try {
+        return await sub(first);
+      } finally {
+        await sub(second);
+      }
+    },
     later: async () => {
       const [a, b] = [sub(first), sub(second)];
       return [await a, await b];

@@ -116,6 +116,17 @@ export const QUEUE_COMMANDS: RequestGenerators<QueueCommand['kind']> = {
   cancel: (draw) => queue(draw, ['write'], { id: 1 }),
   forget: (draw) => queue(draw, ['read', 'write'], { id: 1 }),
   signal: (draw) => queue(draw, ['write'], { id: 1, name: 'x', value: VALUE }),
+  promote: (draw) => queue(draw, ['read', 'write'], { id: 1 }),
+  /** Starting a child is sending to its queue. */
+  turn: (draw) => {
+    const child = { queue: draw.key(), seed: 'x', body: VALUE };
+    const made = draw.chance(0.5) ? [{ kind: 'child', name: 'x', child }] : [];
+    const { body, need } = queue(draw, ['read'], { id: 1, receipt: 1, epoch: 0, made });
+    return {
+      body,
+      need: (may) => need(may) && (made.length === 0 || may('write', QUEUES, only(child.queue))),
+    };
+  },
 };
 export const QUEUE_QUERIES: RequestGenerators<QueueQuery['kind']> = {
   queues: (draw) =>
@@ -124,6 +135,9 @@ export const QUEUE_QUERIES: RequestGenerators<QueueQuery['kind']> = {
   run: (draw) => queue(draw, ['read'], { id: 1 }),
   history: (draw) => queue(draw, ['read'], {}),
   steps: (draw) => queue(draw, ['read'], { id: 1 }),
+  turns: (draw) => queue(draw, ['read'], { id: 1, from: 0 }),
+  calls: (draw) => queue(draw, ['read'], { id: 1, from: 0 }),
+  outcome: (draw) => queue(draw, ['read'], { id: 1 }),
 };
 
 function queue(draw: Draw, verbs: readonly ('read' | 'write')[], fields: object): GeneratedRequest {

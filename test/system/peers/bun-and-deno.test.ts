@@ -29,6 +29,22 @@ console.log((await watch.next()).value.text());
 await client.close();
 `;
 
+const WORKFLOW = `
+import { connect, defineWorkflow } from 'kvorum/client';
+const [name, ...endpoints] = process.argv.slice(2);
+const client = connect(endpoints);
+const flow = client.workflow(defineWorkflow(name, { signals: { go: true } }));
+flow.work(async (_, run) => {
+  const [first, second] = await Promise.all([run.step('a', async () => 1), run.step('b', () => 2), run.sleep('t', 5)]);
+  await run.waitFor('go');
+  return run.step('sum', () => first + second);
+});
+const id = await flow.start({});
+await flow.signal(id, 'go');
+console.log(await flow.result(id));
+await client.close();
+`;
+
 const NODE = `
 import { nodeConfig, startNode, StoreError } from 'kvorum';
 const members = [{ id: 1, address: process.argv[2] }];
@@ -45,6 +61,11 @@ describe.each(RUNTIMES)('$name', ({ name, command }) => {
   test('the client puts, gets and watches, and the process exits after close', async () => {
     const outcome = await run([...command, script(CLIENT), name, ...cluster().endpoints]);
     expect(outcome).toEqual({ status: 0, stdout: 'first\nfirst\nsecond\n', stderr: '', created: [] });
+  });
+
+  test('a workflow runs', async () => {
+    const outcome = await run([...command, script(WORKFLOW), name, ...cluster().endpoints]);
+    expect(outcome).toEqual({ status: 0, stdout: '3\n', stderr: '', created: [] });
   });
 
   test('startNode rejects, and creates no file', async () => {

@@ -113,6 +113,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'queue pause': ['x'],
   'queue signal': ['x', '1', 'x'],
   'queue cancel': ['x', '1'],
+  'queue promote': ['x', '1'],
   'queue history': ['x'],
   'queue resume': ['x'],
   schedule: ['x', '0 0 * * *', 'true'],

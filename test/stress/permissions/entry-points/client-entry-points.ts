@@ -1,6 +1,7 @@
 import { expectOk } from '../../../../src/client/access/request-node.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
+import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { createAuthority, issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
 import { ticket, tickets } from '../../../client/collection/fixture.ts';
 
@@ -39,6 +40,7 @@ export const PARTS: Readonly<Record<string, (client: Client) => object>> = {
   'txn()': (client) => client.txn(),
   'queue()': (client) => client.queue('x'),
   'job()': (client) => client.job(JOB),
+  'workflow()': (client) => client.workflow(FLOW),
   'collection()': (client) => client.collection(tickets),
   collections: ({ collections }) => collections,
 };
@@ -46,6 +48,7 @@ export const PARTS: Readonly<Record<string, (client: Client) => object>> = {
 const OPENS = 'it only opens a part of the client';
 const BUILDS = 'it only adds to a transaction, which is judged when it is committed';
 const JOB = defineJob('x');
+const FLOW = defineWorkflow('x', { signals: { x: true } });
 const change = { base: 0 };
 const user = { name: 'ann', email: 'ann@example.org', password: 'a long password' };
 const CA = createAuthority({ name: 'test' });
@@ -63,6 +66,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   txn: OPENS,
   queue: OPENS,
   job: OPENS,
+  workflow: OPENS,
   collection: OPENS,
   transact: (client) => client.transact((tx) => tx.get('x')),
   queues: (client) => client.queues(),
@@ -264,6 +268,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'queue().pause': (client) => client.queue('x').pause(),
   'queue().resume': (client) => client.queue('x').resume(),
   'queue().forgetSchedule': (client) => client.queue('x').forgetSchedule(),
+  'queue().promote': (client) => client.queue('x').promote(1),
   'job().send': (client) => client.job(JOB).send({}),
   'job().sending': BUILDS,
   'job().signal': (client) => client.job(JOB).signal(1, 'x'),
@@ -272,6 +277,16 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'job().cancelling': BUILDS,
   'job().work': (client) => client.job(JOB).work(() => undefined, { signals: false }).done,
   'job().result': (client) => client.job(JOB).result(1),
+  'workflow().start': (client) => client.workflow(FLOW).start({}),
+  'workflow().signal': (client) => client.workflow(FLOW).signal(1, 'x', true),
+  'workflow().cancel': (client) => client.workflow(FLOW).cancel(1),
+  'workflow().retry': (client) => client.workflow(FLOW).retry(1),
+  'workflow().result': (client) => client.workflow(FLOW).result(1),
+  'workflow().work': (client) => client.workflow(FLOW).work(() => undefined, { signals: false }).done,
+  'workflow().check': (client) => client.workflow(FLOW).check(() => undefined),
+  'workflow().getRun': (client) => client.workflow(FLOW).getRun(1),
+  'workflow().list': (client) => client.workflow(FLOW).list(),
+  'workflow().history': (client) => client.workflow(FLOW).history(),
 
   'collection().ready': (client) => client.collection(tickets).ready(),
   'collection().get': (client) => client.collection(tickets).get('t1'),
