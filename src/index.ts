@@ -164,8 +164,8 @@ export type {
 } from './client/jobs/job-client.ts';
 export type { JobLimit } from './client/jobs/job-limit.ts';
 export { JobRun } from './client/jobs/job-run.ts';
-export type { StepAttempt, StepOptions } from './client/jobs/step-options.ts';
-export type { ErrorClass } from './client/jobs/stored-error.ts';
+export type { StepAttempt, StepOptions } from './client/jobs/frozen-steps/step-options.ts';
+export type { ErrorClass } from './client/jobs/frozen-steps/stored-error.ts';
 export type { JobId, RunRecord, RunStep } from './client/queue/run-record.ts';
 export type { HistoryDetail, RunOutcome } from './core/machine/features/queue/run-types.ts';
 export type { JobStep, StepState } from './core/machine/features/queue/step-types.ts';

@@ -10,12 +10,12 @@ import type { IfChanged, Stored } from '../stored-values.ts';
 import type { Operation } from '../txn/operations.ts';
 import type { Transaction } from '../txn/transact.ts';
 import { Txn } from '../txn/txn.ts';
+import { findDefaults, withDefaults } from './frozen-steps/input-defaults.ts';
+import type { StepAttempt, StepCall, StepOptions } from './frozen-steps/step-options.ts';
+import type { WorkerContext } from './frozen-steps/step-runner.ts';
+import { type FailureDetails, Workflow } from './frozen-steps/workflow.ts';
 import { hostClock } from './host-clock.ts';
-import { findDefaults, withDefaults } from './input-defaults.ts';
 import type { Shape } from './job-shape.ts';
-import type { StepAttempt, StepCall, StepOptions } from './step-options.ts';
-import type { WorkerContext } from './step-runner.ts';
-import { type FailureDetails, Workflow } from './workflow.ts';
 
 /** Visibility timeout in ms: a job is redelivered if its worker does not renew it within this time. */
 export const JOB_VISIBILITY_TIMEOUT_MS = 30_000;

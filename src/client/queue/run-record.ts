@@ -16,8 +16,8 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { binaryText, bytesText } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
+import { ErrorClasses } from '../jobs/frozen-steps/stored-error.ts';
 import { reasonOf, stackOf } from '../jobs/job-failure.ts';
-import { ErrorClasses } from '../jobs/stored-error.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { ReadOptions } from '../options.ts';
 

@@ -2,10 +2,10 @@ import {
   ATTEMPTS_MAX,
   STEP_DEPTH_MAX,
   STEP_NAME_LENGTH_MAX,
-} from '../../core/machine/features/queue/queue-limits.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { refuseUnknownOptions } from '../calls/option-names.ts';
-import type { Transaction } from '../txn/transact.ts';
+} from '../../../core/machine/features/queue/queue-limits.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { refuseUnknownOptions } from '../../calls/option-names.ts';
+import type { Transaction } from '../../txn/transact.ts';
 
 /** Options of a durable step. */
 export interface StepOptions<Result> {

@@ -1,12 +1,12 @@
 /** Stores the error of a failed step, so that a replay can throw an equal one. */
 
 import { types } from 'node:util';
-import { NOTE_LENGTH_MAX } from '../../core/machine/features/queue/queue-limits.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
-import { bytesText, toValue } from '../bytes.ts';
-import { RetryAfter } from '../queue/retry-after.ts';
-import { reasonOf, stackOf } from './job-failure.ts';
+import { NOTE_LENGTH_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { fromTypedJson, toTypedJson } from '../../../lib/codec/typed-json.ts';
+import { bytesText, toValue } from '../../bytes.ts';
+import { RetryAfter } from '../../queue/retry-after.ts';
+import { reasonOf, stackOf } from '../job-failure.ts';
 
 /** A class of errors. */
 export type ErrorClass = abstract new (...args: never[]) => Error;

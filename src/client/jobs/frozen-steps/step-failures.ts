@@ -1,7 +1,7 @@
-import { isSignal, isStep } from '../../core/machine/features/queue/queue-requests.ts';
-import type { StoredStep } from '../../core/machine/features/queue/step-types.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { isCausedBy } from './job-failure.ts';
+import { isSignal, isStep } from '../../../core/machine/features/queue/queue-requests.ts';
+import type { StoredStep } from '../../../core/machine/features/queue/step-types.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { isCausedBy } from '../job-failure.ts';
 import type { StepLog } from './step-log.ts';
 
 /** A step's failure that the handler has seen. */

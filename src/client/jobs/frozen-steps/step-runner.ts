@@ -1,10 +1,10 @@
-import { STEPS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { performance } from '../../lib/process/node-globals.ts';
-import { RetryAfter } from '../queue/retry-after.ts';
-import type { Transaction } from '../txn/transact.ts';
-import { retryAfterMs } from './job-failure.ts';
-import { stepsFullError } from './job-signal.ts';
+import { STEPS_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { performance } from '../../../lib/process/node-globals.ts';
+import { RetryAfter } from '../../queue/retry-after.ts';
+import type { Transaction } from '../../txn/transact.ts';
+import { retryAfterMs } from '../job-failure.ts';
+import { stepsFullError } from '../job-signal.ts';
 import type { Attempt, CommitFailure, StepLog } from './step-log.ts';
 import type { StepCall, StepOptions } from './step-options.ts';
 import { Abandoned } from './step-scope.ts';

@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
-import { onAbort } from '../calls/on-abort.ts';
-import type { Transaction } from '../txn/transact.ts';
+import { TIMER_MS_MAX } from '../../../lib/base/cap-timer-delays.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { clearTimeout, setTimeout } from '../../../lib/process/node-globals.ts';
+import { onAbort } from '../../calls/on-abort.ts';
+import type { Transaction } from '../../txn/transact.ts';
 import type { StepCall } from './step-options.ts';
 
 /** Node tracks contexts only from the first step on, so processes without workflows do not pay for it. */

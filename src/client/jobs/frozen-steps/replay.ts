@@ -4,15 +4,15 @@
  * `Promise.race` and `catch`. Everything else, such as a wait or the end of the attempt, happens only while no step runs.
  */
 
-import { STEP_NAME_LENGTH_MAX, STEPS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
-import { isSignal, needsUndo } from '../../core/machine/features/queue/queue-requests.ts';
-import type { StoredStep } from '../../core/machine/features/queue/step-types.ts';
-import { fromTypedJson } from '../../lib/codec/typed-json.ts';
-import { clearTimeout, setImmediate, setTimeout } from '../../lib/process/node-globals.ts';
-import { bytesText } from '../bytes.ts';
-import { onAbort } from '../calls/on-abort.ts';
-import { Transaction } from '../txn/transact.ts';
-import { stepsFullError } from './job-signal.ts';
+import { STEP_NAME_LENGTH_MAX, STEPS_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
+import { isSignal, needsUndo } from '../../../core/machine/features/queue/queue-requests.ts';
+import type { StoredStep } from '../../../core/machine/features/queue/step-types.ts';
+import { fromTypedJson } from '../../../lib/codec/typed-json.ts';
+import { clearTimeout, setImmediate, setTimeout } from '../../../lib/process/node-globals.ts';
+import { bytesText } from '../../bytes.ts';
+import { onAbort } from '../../calls/on-abort.ts';
+import { Transaction } from '../../txn/transact.ts';
+import { stepsFullError } from '../job-signal.ts';
 import { divergenceError, StepFailures } from './step-failures.ts';
 import type { Attempt, StepLog } from './step-log.ts';
 import { checkName, checkStepOptions, misuse, type StepCall, type StepOptions } from './step-options.ts';

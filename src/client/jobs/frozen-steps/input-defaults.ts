@@ -1,8 +1,8 @@
 /** The values that a schema adds to a job's input. It may generate them, such as a random ID, so a workflow records them. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { isObject } from '../../lib/base/is-object.ts';
-import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
+import { isObject } from '../../../lib/base/is-object.ts';
+import { fromTypedJson, toTypedJson } from '../../../lib/codec/typed-json.ts';
 
 type Path = readonly string[];
 type Defaults = readonly (readonly [path: Path, value: unknown])[];

@@ -1,24 +1,24 @@
-import { STEP_BYTES_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import { STEP_BYTES_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
 import {
   isSignal,
   isStep,
   QUEUE_REQUESTS,
   QUEUES,
-} from '../../core/machine/features/queue/queue-requests.ts';
-import type { QueueReceipt, QueueResult } from '../../core/machine/features/queue/queue-types.ts';
-import type { RecordStep, StoredStep } from '../../core/machine/features/queue/step-types.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { isObject } from '../../lib/base/is-object.ts';
-import { withoutUndefined } from '../../lib/base/without-undefined.ts';
-import { performance } from '../../lib/process/node-globals.ts';
-import { toValue } from '../bytes.ts';
-import type { ClusterChannel } from '../cluster-channel.ts';
-import { builtInMachineClient, expectKind } from '../machine-client.ts';
-import type { CallOptions } from '../options.ts';
-import { op } from '../txn/operations.ts';
-import { type Transaction, transact } from '../txn/transact.ts';
-import { serialize } from './job-shape.ts';
-import { stepsFullError } from './job-signal.ts';
+} from '../../../core/machine/features/queue/queue-requests.ts';
+import type { QueueReceipt, QueueResult } from '../../../core/machine/features/queue/queue-types.ts';
+import type { RecordStep, StoredStep } from '../../../core/machine/features/queue/step-types.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { isObject } from '../../../lib/base/is-object.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
+import { performance } from '../../../lib/process/node-globals.ts';
+import { toValue } from '../../bytes.ts';
+import type { ClusterChannel } from '../../cluster-channel.ts';
+import { builtInMachineClient, expectKind } from '../../machine-client.ts';
+import type { CallOptions } from '../../options.ts';
+import { op } from '../../txn/operations.ts';
+import { type Transaction, transact } from '../../txn/transact.ts';
+import { serialize } from '../job-shape.ts';
+import { stepsFullError } from '../job-signal.ts';
 
 /** The attempt that a workflow runs in. */
 export interface Attempt {

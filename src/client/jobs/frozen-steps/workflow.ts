@@ -1,8 +1,8 @@
-import { needsUndo } from '../../core/machine/features/queue/queue-requests.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { bytesText, toValue } from '../bytes.ts';
-import { RetryAfter } from '../queue/retry-after.ts';
-import { toStepName } from './job-signal.ts';
+import { needsUndo } from '../../../core/machine/features/queue/queue-requests.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { bytesText, toValue } from '../../bytes.ts';
+import { RetryAfter } from '../../queue/retry-after.ts';
+import { toStepName } from '../job-signal.ts';
 import { Replay, type ReplayContext, type ReplayEnd, valueOf } from './replay.ts';
 import { type Attempt, StepLog } from './step-log.ts';
 import { GiveUp, type WorkerContext } from './step-runner.ts';
