@@ -118,6 +118,7 @@ export class JobRun {
    * A failure is recorded too, and the step is retried only if the attempt fails with that error.
    *
    * @param name - identifies the step within its job
+   * @deprecated Steps in jobs are frozen. Use `defineWorkflow`, and `step` of its run.
    */
   step<Result>(
     this: IfChanged<Result>,
@@ -125,7 +126,11 @@ export class JobRun {
     action: (tx: Transaction, step: StepAttempt) => Result | Promise<Result>,
     options?: StepOptions<Result>,
   ): Promise<Stored<Result>>;
-  /** Runs a durable step whose result is read back with its own type, or has a generic type. */
+  /**
+   * Runs a durable step whose result is read back with its own type, or has a generic type.
+   *
+   * @deprecated Steps in jobs are frozen. Use `defineWorkflow`, and `step` of its run.
+   */
   step<Result>(
     name: string,
     action: (tx: Transaction, step: StepAttempt) => Result | Promise<Result>,
@@ -138,6 +143,8 @@ export class JobRun {
   /**
    * Waits for a signal, and resolves to its data; undefined after the timeout. The job holds no worker in the meantime:
    * the handler stops here, and runs again from its start when the wait is over.
+   *
+   * @deprecated Steps in jobs are frozen. Use `defineWorkflow`, and `waitFor` of its run.
    */
   waitFor<Data = unknown>(name: string, options: { readonly timeoutMs: number }): Promise<Data | undefined> {
     const timeoutMs = (): number =>
@@ -145,23 +152,32 @@ export class JobRun {
     return this.#steps().replay.wait(name, timeoutMs) as Promise<Data | undefined>;
   }
 
-  /** Sleeps durably, without holding a worker. Like `waitFor`, it ends early if the job gets a signal with this name. */
+  /**
+   * Sleeps durably, without holding a worker. Like `waitFor`, it ends early if the job gets a signal with this name.
+   *
+   * @deprecated Steps in jobs are frozen. Use `defineWorkflow`, and `sleep` of its run.
+   */
   async sleep(name: string, durationMs: number): Promise<void> {
     await this.#steps().replay.wait(name, () => waitMs('sleep() needs a duration of', durationMs));
   }
 
-  /** Like `sleep`, until a point in time. It does not sleep if that has passed. */
+  /**
+   * Like `sleep`, until a point in time. It does not sleep if that has passed.
+   *
+   * @deprecated Steps in jobs are frozen. Use `defineWorkflow`, and `sleepUntil` of its run.
+   */
   async sleepUntil(name: string, time: Date): Promise<void> {
     const { clock = hostClock } = this.#channel;
     const leftMs = (): number => new Date(time).getTime() - clock.nowMs();
-    await this.#steps().replay.wait(name, () =>
-      waitMs('sleepUntil() needs a valid date, ahead by', leftMs()),
-    );
+    const timeoutMs = (): number => waitMs('sleepUntil() needs a valid date, ahead by', leftMs());
+    await this.#steps().replay.wait(name, timeoutMs, { isDate: true });
   }
 
   /**
    * Gives the job up, and returns an error to throw. Once the handler has ended, even without throwing it, the job undoes
    * its completed steps, last step first, and ends without a retry.
+   *
+   * @deprecated Steps in jobs are frozen. Use `defineWorkflow`, and `giveUp` of its run.
    */
   giveUp(reason: string): Error {
     return this.#steps().giveUp(reason);

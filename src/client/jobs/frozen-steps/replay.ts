@@ -14,8 +14,15 @@ import { onAbort } from '../../calls/on-abort.ts';
 import { Transaction } from '../../txn/transact.ts';
 import { stepsFullError } from '../job-signal.ts';
 import { divergenceError, StepFailures } from './step-failures.ts';
-import type { Attempt, StepLog } from './step-log.ts';
-import { checkName, checkStepOptions, misuse, type StepCall, type StepOptions } from './step-options.ts';
+import type { Attempt, StepLog, WaitOptions } from './step-log.ts';
+import {
+  checkName,
+  checkStepOptions,
+  misuse,
+  STEP_IN_UNDO,
+  type StepCall,
+  type StepOptions,
+} from './step-options.ts';
 import { GiveUp, runStep, type StepEnd, type WorkerContext } from './step-runner.ts';
 import { StepScope } from './step-scope.ts';
 
@@ -53,6 +60,11 @@ interface Request {
   readonly reject: (error: unknown) => void;
 }
 
+interface WaitRequest extends Request {
+  readonly timeoutMs: number;
+  readonly options: WaitOptions;
+}
+
 interface StepRequest extends Request {
   readonly call: StepCall;
   /** What the action has thrown in this attempt. */
@@ -64,6 +76,11 @@ interface StepRequest extends Request {
  * may be awaiting something other than a step, or a deployment may have removed the step.
  */
 const REACH_MS = 250;
+/**
+ * Maximum number of calls once the job has given up or its attempt is aborted: the recorded ones, the skipped ones, and
+ * as many that are rejected. A further call never settles, which stops a loop that catches every error.
+ */
+const LATE_CALLS_MAX = 3 * STEPS_MAX;
 /** Of several reasons to stop, the one that is later in this list counts. */
 const PRECEDENCE = ['handover', 'backoff', 'permanent', 'waiting'];
 
@@ -79,11 +96,12 @@ export class Replay {
   readonly #missed = new Set<string>();
   /** New steps that do not start while the handler may have left the recorded path. */
   readonly #held: StepRequest[] = [];
-  #wait: (Request & { readonly timeoutMs: number }) | undefined;
+  #wait: WaitRequest | undefined;
   /** The wait's command, while it is in flight. */
   #waiting: Promise<void> | undefined;
   #running = 0;
   #turn = 0;
+  #lateCalls = 0;
   /** Number of unrecorded steps and waits that may still be skipped, in the search for compensations. */
   #skipsLeft: number;
   #ended: HandlerEnd | undefined;
@@ -134,7 +152,7 @@ export class Replay {
     const name = this.#nameOfCall(given);
     return this.#request(name, (request) => {
       const parents = request.parent?.path ?? [];
-      checkName(name, this.#steps);
+      checkName(name, { has: () => this.#steps.has(name) || this.#isNestedElsewhere(name, parents) });
       checkStepOptions(options, parents);
       if (this.#wait?.turn === request.turn && request.parent === undefined)
         throw misuse(`the step ${JSON.stringify(name)} starts during a wait`);
@@ -151,7 +169,7 @@ export class Replay {
   }
 
   /** See `JobRun.waitFor`. `timeoutMs` is called only for a wait that has not begun in an earlier attempt. */
-  wait(name: string, timeoutMs: () => number): Promise<unknown> {
+  wait(name: string, timeoutMs: () => number, options: WaitOptions = {}): Promise<unknown> {
     return this.#request(name, (request) => {
       checkName(name, this.#waits);
       // A step of an earlier turn has lost a race, and completes before the wait begins.
@@ -163,7 +181,7 @@ export class Replay {
       if (this.#wait !== undefined)
         throw misuse(`the wait for ${JSON.stringify(name)} starts during another wait`);
       const isNew = this.#log.signal(name) === undefined && this.#context.giveUp() === undefined;
-      this.#wait = { ...request, timeoutMs: isNew ? timeoutMs() : 0 };
+      this.#wait = { ...request, options, timeoutMs: isNew ? timeoutMs() : 0 };
       this.#waits.add(name);
     });
   }
@@ -181,6 +199,12 @@ export class Replay {
     return name;
   }
 
+  /** Whether the name is recorded within another step of this call, whose action a replay does not run again. */
+  #isNestedElsewhere(name: string, parents: readonly string[]): boolean {
+    const recorded = this.#context.giveUp() === undefined ? this.#log.step(name)?.parents : undefined;
+    return recorded?.some((each) => this.#steps.has(each) && !parents.includes(each)) === true;
+  }
+
   /** Returns the steps whose compensation is needed and not known yet; optionally only those nested in one step. */
   #unreached(within?: string): readonly StoredStep[] {
     return this.#log.entries.filter(
@@ -193,19 +217,28 @@ export class Replay {
 
   /** Registers a request. If `accept` throws, the workflow has a mistake that no retry corrects. */
   #request(name: string, accept: (request: Request) => void): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      this.#context.signal.throwIfAborted();
+    const outcome = new Promise((resolve, reject) => {
+      const { signal, giveUp } = this.#context;
       const parent = StepScope.current(this);
+      if ((signal.aborted || giveUp() !== undefined) && ++this.#lateCalls > LATE_CALLS_MAX) {
+        this.#halt({ kind: 'permanent', error: giveUp() ?? signal.reason, step: undefined }, parent);
+        return this.#schedule();
+      }
+      signal.throwIfAborted();
+      if (StepScope.current(this.#context) !== undefined) throw STEP_IN_UNDO;
       if (parent?.isAbandoned === true) return;
       try {
         accept({ name, parent, turn: this.#turn, resolve, reject });
         if (this.#ended === undefined) this.failures.onContinue();
       } catch (error) {
-        if (this.#context.giveUp() !== undefined) throw error;
+        if (giveUp() !== undefined) throw error;
         this.#halt({ kind: 'permanent', error, step: undefined }, parent);
       }
       this.#schedule();
     });
+    // The handler may await a step only after it has failed, which must not count as an unhandled rejection.
+    outcome.catch(() => undefined);
+    return outcome;
   }
 
   /** Runs a step that has no outcome, unless the workflow is about to stop. A nested step belongs to a running one. */
@@ -370,11 +403,11 @@ export class Replay {
     else if (wait !== undefined) this.#track((this.#waiting = this.#beginWait(wait)));
   }
 
-  async #beginWait({ name, timeoutMs }: Request & { readonly timeoutMs: number }): Promise<void> {
+  async #beginWait({ name, timeoutMs, options }: WaitRequest): Promise<void> {
     await this.#context.begin();
     const isFull = this.#log.signal(name) === undefined && this.#log.entries.length >= STEPS_MAX;
     if (isFull) this.#halt({ kind: 'permanent', error: stepsFullError(), step: undefined }, undefined);
-    else if ((await this.#log.wait(name, timeoutMs)).state === 'waiting')
+    else if ((await this.#log.wait(name, timeoutMs, options)).state === 'waiting')
       this.#halt({ kind: 'waiting' }, undefined);
     this.#waiting = undefined;
   }

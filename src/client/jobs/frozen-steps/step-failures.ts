@@ -87,7 +87,9 @@ export class StepFailures {
     const causes = this.causesOf(error);
     for (const failure of this.#seen.values()) {
       const { name, parents } = failure;
-      const isRetried = causes.includes(failure) || (this.#latest.has(failure) && !this.#wasPassed(failure));
+      // The error of another step gives no further attempt to a step that has used up its own.
+      const mayBeCause = this.#latest.has(failure) && !(failure.isFinal && causes.length > 0);
+      const isRetried = causes.includes(failure) || (mayBeCause && !this.#wasPassed(failure));
       if (
         isRetried &&
         (within === undefined || parents.includes(within)) &&

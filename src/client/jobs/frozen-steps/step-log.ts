@@ -1,4 +1,4 @@
-import { STEP_BYTES_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
+import { STEP_BYTES_MAX, STEPS_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
 import {
   isSignal,
   isStep,
@@ -6,7 +6,11 @@ import {
   QUEUES,
 } from '../../../core/machine/features/queue/queue-requests.ts';
 import type { QueueReceipt, QueueResult } from '../../../core/machine/features/queue/queue-types.ts';
-import type { RecordStep, StoredStep } from '../../../core/machine/features/queue/step-types.ts';
+import type {
+  RecordStep,
+  StoredStep,
+  WaitForSignal,
+} from '../../../core/machine/features/queue/step-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
@@ -33,6 +37,8 @@ export interface Attempt {
 
 export type Entry = Omit<RecordStep, 'kind' | keyof QueueReceipt>;
 
+export type WaitOptions = Pick<WaitForSignal, 'isDate'>;
+
 /** Why an entry was not committed. */
 export interface CommitFailure {
   readonly error: unknown;
@@ -49,6 +55,8 @@ export class StepLog {
   readonly #attempt: Attempt;
   readonly #options: CallOptions;
   readonly #machine;
+  /** Steps that have started, and have no entry yet. */
+  readonly #reserved = new Set<string>();
   /** Resolves when the latest commit is over. Commits take turns, so that the cluster records the order that the handler sees. */
   #lastCommit: Promise<void> = Promise.resolve();
 
@@ -76,6 +84,12 @@ export class StepLog {
     return this.entries.find((each) => each.state === state);
   }
 
+  /** Reserves the entry of a new step. Returns false if the job has none left. */
+  reserve(name: string): boolean {
+    if (this.entries.length + this.#reserved.size < STEPS_MAX) this.#reserved.add(name);
+    return this.#reserved.has(name);
+  }
+
   /** Removes a failure that only this attempt knows, so that its step can run again. Returns whether there was one. */
   forgetFailure(name: string): boolean {
     const known = this.step(name);
@@ -84,8 +98,8 @@ export class StepLog {
   }
 
   /** Returns the outcome of a wait. If its state is `waiting`, the job has returned to the queue. */
-  async wait(name: string, timeoutMs: number): Promise<StoredStep> {
-    const command = { kind: 'wait', ...this.#attempt.delivery, name, timeoutMs } as const;
+  async wait(name: string, timeoutMs: number, options: WaitOptions): Promise<StoredStep> {
+    const command = { kind: 'wait', ...this.#attempt.delivery, name, timeoutMs, ...options } as const;
     const reply = expectKind(
       (await this.#machine.command(command, this.#options)).result,
       'waited',
@@ -185,6 +199,7 @@ export class StepLog {
   #add(entry: Entry): void {
     const added = { ...entry, wallMs: 0 };
     const known = isStep(added) ? this.step(entry.name) : undefined;
+    if (isStep(added)) this.#reserved.delete(entry.name);
     const staysInPlace =
       entry.state === 'undone' || (entry.state === 'retrying' && entry.value === undefined);
     this.entries = staysInPlace

@@ -36,6 +36,12 @@ export interface StepCall extends StepOptions<unknown> {
   readonly action: (tx: Transaction, step: StepAttempt) => unknown;
 }
 
+/** Rejects a step or wait that a compensation starts. */
+export const STEP_IN_UNDO: StoreError = new StoreError(
+  'BAD_REQUEST',
+  'an `undo` cannot start a step or a wait: call the service directly, since a failed `undo` is retried',
+);
+
 const KNOWN_OPTIONS = { undo: true, attempts: true, retryMs: true, timeoutMs: true } as const;
 
 /** @throws StoreError BAD_REQUEST */

@@ -1,4 +1,3 @@
-import { STEPS_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { performance } from '../../../lib/process/node-globals.ts';
 import { RetryAfter } from '../../queue/retry-after.ts';
@@ -57,8 +56,7 @@ export async function runStep(
 ): Promise<StepEnd> {
   const { call, parents } = run;
   const known = log.step(call.name);
-  if (known === undefined && log.entries.length >= STEPS_MAX)
-    return { kind: 'permanent', error: stepsFullError() };
+  if (known === undefined && !log.reserve(call.name)) return { kind: 'permanent', error: stepsFullError() };
   if (call.attempts !== undefined && !context.hasRunRecords)
     throw new StoreError('VERSION_UNSUPPORTED', 'the `attempts` of a step need release 0.14 on every node');
   const before = known?.attempts ?? 0;
@@ -75,13 +73,15 @@ export async function runStep(
   if (error instanceof GiveUp || error instanceof Abandoned) return { kind: 'stopped', error };
   await run.onError(error);
   const end = endOf(failure, attempt, { ...call, retryMs: call.retryMs ?? context.retryMs });
+  // An action that has timed out may still complete.
+  const isLate = call.timeoutMs !== undefined && error instanceof StoreError && error.code === 'TIMEOUT';
   const unrecorded = await log.record({
     ...entry,
     state: end.kind === 'failed' ? 'failed' : 'retrying',
     value: context.errors.encode(error),
     attempts: error instanceof RetryAfter ? before : before + 1,
     tookMs: Math.round(performance.now() - startMs),
-    ...((failure.of !== 'action' || known?.hasActed === true) && { hasActed: true }),
+    ...((failure.of !== 'action' || isLate || known?.hasActed === true) && { hasActed: true }),
   });
   return unrecorded === undefined ? end : { kind: 'permanent', error: unrecorded.error };
 }
@@ -89,12 +89,14 @@ export async function runStep(
 function endOf(
   { error, of }: CommitFailure,
   attempt: number,
-  { attempts = 1, retryMs }: { readonly attempts?: number; readonly retryMs: WorkerContext['retryMs'] },
+  { attempts, retryMs }: { readonly attempts?: number; readonly retryMs: WorkerContext['retryMs'] },
 ): StepEnd {
   if (of === 'record') return { kind: 'permanent', error };
+  if (attempts === undefined) return { kind: 'failed', error };
+  if (error instanceof RetryAfter) return { kind: 'backoff', error, delayMs: error.delayMs };
   // Unless space is freed, refused writes would be refused again, after repeating the action's other effects.
   const mayPass = of === 'action' || (error instanceof StoreError && error.code === 'NO_SPACE');
-  const mayRetry = attempt < attempts && mayPass && !(error instanceof RetryAfter);
+  const mayRetry = attempt < attempts && mayPass;
   const delayMs = mayRetry ? retryAfterMs(attempt, error, retryMs) : undefined;
   return delayMs === undefined ? { kind: 'failed', error } : { kind: 'backoff', error, delayMs };
 }

@@ -1,11 +1,20 @@
+/**
+ * Steps in jobs (`JobRun.step`). This directory is frozen: released handlers keep working, and it gets no new features.
+ * `defineWorkflow` in src/client/workflows replaces it. Its known hazards are in src/docs/guides/steps-in-jobs.md.
+ */
+
 import { needsUndo } from '../../../core/machine/features/queue/queue-requests.ts';
+import type { StoredStep } from '../../../core/machine/features/queue/step-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { bytesText, toValue } from '../../bytes.ts';
 import { RetryAfter } from '../../queue/retry-after.ts';
+import { isCausedBy } from '../job-failure.ts';
 import { toStepName } from '../job-signal.ts';
 import { Replay, type ReplayContext, type ReplayEnd, valueOf } from './replay.ts';
-import { type Attempt, StepLog } from './step-log.ts';
+import { type Attempt, type CommitFailure, StepLog } from './step-log.ts';
+import { STEP_IN_UNDO } from './step-options.ts';
 import { GiveUp, type WorkerContext } from './step-runner.ts';
+import { StepScope } from './step-scope.ts';
 
 /** Ends an attempt because the job has begun to wait for a signal. */
 export const SUSPENDED: StoreError = new StoreError('ABORTED', 'the job waits for a signal');
@@ -73,7 +82,7 @@ export class Workflow {
     if (end.kind === 'waiting') throw SUSPENDED;
     this.#context.signal.throwIfAborted();
     if (end.kind === 'diverged') throw await this.#explain(end);
-    if (this.#giveUp !== undefined) throw await this.#compensate(this.#giveUp, callAgain);
+    if (this.#giveUp !== undefined) throw await this.#compensate(this.#giveUp, end, callAgain);
     if (end.kind === 'handover' || this.#log.isCancelled) throw HANDED_OVER;
     if ('result' in end) return end.result;
     throw await this.#explain(end);
@@ -101,31 +110,35 @@ export class Workflow {
   }
 
   /** Records the decision first, so that a later attempt continues to undo even if its handler would decide otherwise. */
-  async #compensate(giveUp: GiveUp, callAgain: () => Promise<unknown>): Promise<unknown> {
+  async #compensate(giveUp: GiveUp, end: ReplayEnd, callAgain: () => Promise<unknown>): Promise<unknown> {
     const { undos, closing } = this.#context;
     if (this.#log.find('gave-up') === undefined)
       await this.#log.record({ name: toStepName(giveUp.message) || 'no reason', state: 'gave-up' });
-    const open = this.#log.entries.filter(needsUndo).toReversed();
-    if (open.some(({ name }) => !undos.has(name))) {
+    if (this.#log.entries.some((each) => needsUndo(each) && !undos.has(each.name))) {
       this.replay = new Replay(this.#context, { isSearch: true });
       await this.replay.follow(callAgain());
     }
+    // A deployment may have added an `undo` to a step that has completed without one.
+    const open = this.#log.entries
+      .filter((each) => needsUndo(each) || (each.state === 'done' && undos.has(each.name)))
+      .toReversed();
     const failed = new Map<string, unknown>();
     for (const step of open) {
-      const { name } = step;
-      const undo = undos.get(name);
       if (closing.aborted) return HANDED_OVER;
-      const failure =
-        undo &&
-        (await this.#log.run({ name, state: 'undone' }, async (tx) => void (await undo(valueOf(step), tx))));
+      const failure = await this.#undo(step);
       if (failure?.error instanceof RetryAfter) return failure.error;
-      if (failure !== undefined) failed.set(name, failure.error);
+      if (failure !== undefined) failed.set(step.name, failure.error);
     }
     const unreached = open.map(({ name }) => name).filter((name) => !undos.has(name));
-    const [[step, cause] = [unreached[0], giveUp]] = failed;
+    const thrown = end.kind === 'ended' && 'error' in end ? end.error : giveUp;
+    const [[step, cause] = [unreached[0], thrown]] = failed;
     if (step === undefined) return giveUp;
-    // Only a deployment can supply a missing compensation.
-    this.failure = { step, isFinal: failed.size === 0 };
+    // Only a deployment can supply a missing compensation, unless an error has kept the handler from reaching it.
+    const isFinal =
+      failed.size === 0
+        ? isCausedBy(thrown, giveUp)
+        : [...failed.values()].every((each) => isCausedBy(each, STEP_IN_UNDO));
+    this.failure = { step, isFinal };
     const problems = [
       ...(failed.size > 0 ? [`${stepsText([...failed.keys()])} could not be undone`] : []),
       ...(unreached.length > 0
@@ -133,6 +146,17 @@ export class Workflow {
         : []),
     ];
     return new Error(problems.join(', and '), { cause });
+  }
+
+  /** Runs a step's compensation if it is known. The scope lets the replay refuse the steps that it starts. */
+  async #undo(step: StoredStep): Promise<CommitFailure | undefined> {
+    const { name } = step;
+    const undo = this.#context.undos.get(name);
+    if (undo === undefined) return undefined;
+    return this.#log.run({ name, state: 'undone' }, async (tx) => {
+      const call = { name, action: () => undo(valueOf(step), tx) };
+      await new StepScope(this.#context, name, undefined).call(call, tx, 1, this.#context.signal);
+    });
   }
 
   async #recordDefaults(findDefaults: () => string | undefined): Promise<void> {

@@ -13,7 +13,7 @@ import {
   unrankedMessages,
 } from './queue-records.ts';
 import { mustRunAlone } from './queue-requests.ts';
-import type { QueueReceive, ReceivedMessage } from './queue-types.ts';
+import type { MessageNotes, QueueReceive, ReceivedMessage } from './queue-types.ts';
 import { adoptMessage, deliverRun } from './workflow/deliver-run.ts';
 import { isWorkflowRun } from './workflow/stored-workflow.ts';
 
@@ -100,10 +100,17 @@ function deliver(
   const attempt = message.attempts + 1;
   const given = { state: 'received', attempts: attempt, receipt: at.index } as const;
   const isRun = isWorkflowRun(message);
-  const started = isRun ? { ...message.notes, hasSteps: true } : message.notes;
+  const started = isRun ? { ...message.notes, hasSteps: true } : withoutWakeTime(message.notes);
   const notes = host === undefined ? started : { ...started, host };
   changeMessage(records, before, { ...message, ...given, dueMs: at.timeMs + finishMs, notes });
   const run = isRun ? { run: deliverRun(records, message, at) } : undefined;
   const received = { id, receipt: at.index, body, attempt, sentWallMs, ...message.notes, ...run };
   return group === undefined ? received : { ...received, group };
+}
+
+/** Removes the date of a `sleepUntil`, which would otherwise end the job's later delays too. */
+function withoutWakeTime(notes: MessageNotes | undefined): MessageNotes | undefined {
+  if (notes?.wakeWallMs === undefined) return notes;
+  const { wakeWallMs, ...others } = notes;
+  return others;
 }

@@ -27,6 +27,8 @@ interface Decision {
   /** Whether the entry moves to the end, since outcomes of steps are in the order of their completion. */
   readonly isLatest?: boolean;
   readonly changes?: Partial<MessageRecord>;
+  /** Wall-clock time at which a waiting job continues at the latest. */
+  readonly wakeWallMs?: number | undefined;
 }
 
 /** States that workers before protocol version 14 do not know. */
@@ -55,7 +57,7 @@ export function applyStepCommand(records: Records, command: StepCommand, at: At)
     return { result: { kind: 'waited', step }, events: beginCompensation(records, message, at) };
   }
   const before = getSteps(records, message);
-  const { result, step, known, isLatest, changes } = decide(command, message, before, at);
+  const { result, step, known, isLatest, changes, wakeWallMs } = decide(command, message, before, at);
   if (step === undefined) return { result, events: [], ...(result.kind === 'refused' && { refused: true }) };
   const steps =
     known === undefined || isLatest === true
@@ -70,7 +72,12 @@ export function applyStepCommand(records: Records, command: StepCommand, at: At)
   const isLater = LATER_STATES.has(step.state);
   const isProgress = command.kind !== 'signal' && step !== known && !isLater;
   const version = isLater ? { stepsVersion: SINCE.workflowRuns } : undefined;
-  const notes = { ...(isProgress ? started : message.notes), hasSteps: true, ...version };
+  const notes = {
+    ...(isProgress ? started : message.notes),
+    hasSteps: true,
+    ...version,
+    ...withoutUndefined({ wakeWallMs }),
+  };
   const after = { ...message, notes, ...changes };
   if (after.state === 'ready' && message.state !== 'ready')
     return { result, events: makeReady(records, message, after, at) };
@@ -123,7 +130,7 @@ function record(
 }
 
 function wait(
-  { name, timeoutMs }: WaitForSignal,
+  { name, timeoutMs, isDate }: WaitForSignal,
   { attempts }: MessageRecord,
   known: StoredStep | undefined,
   at: At,
@@ -131,13 +138,20 @@ function wait(
   const { timeMs, wallMs } = at;
   if (known !== undefined && known.state !== 'waiting') return { result: { kind: 'waited', step: known } };
   const dueMs = known?.dueMs ?? timeMs + timeoutMs;
+  const untilWallMs = known?.untilWallMs ?? wallMs + timeoutMs;
+  const wakeWallMs = isDate === true && at.clusterVersion >= SINCE.sleepDates ? untilWallMs : undefined;
   const step: StoredStep =
-    dueMs <= timeMs
+    dueMs <= timeMs || (wakeWallMs ?? Infinity) <= wallMs
       ? { name, state: 'timed-out', wallMs, ...startOf(known, at) }
-      : (known ?? { name, state: 'waiting', wallMs, untilWallMs: wallMs + timeoutMs, dueMs });
+      : (known ?? { name, state: 'waiting', wallMs, untilWallMs, dueMs });
   // A delivery that ends in a wait is not an attempt.
   const delayed = { state: 'delayed', dueMs, receipt: 0, attempts: attempts - 1 } as const;
-  return { result: { kind: 'waited', step }, step, known, changes: step.state === 'waiting' ? delayed : {} };
+  return {
+    result: { kind: 'waited', step },
+    step,
+    known,
+    ...(step.state === 'waiting' && { changes: delayed, wakeWallMs }),
+  };
 }
 
 function signal(

@@ -264,7 +264,12 @@ export const QUEUE_REQUESTS: Requests<
     },
     wait: {
       since: SINCE.workflows,
-      fields: { ...receipt, name: stepName, timeoutMs: field.integer({ min: 0, max: TTL_MAX_MS }) },
+      fields: {
+        ...receipt,
+        name: stepName,
+        timeoutMs: field.integer({ min: 0, max: TTL_MAX_MS }),
+        isDate: flag,
+      },
       needs: receive,
     },
     signal: { since: SINCE.workflows, fields: { ...address, name: stepName, value: stepValue }, needs: send },
@@ -344,6 +349,7 @@ export const QUEUE_REQUESTS: Requests<
     workflow: SINCE.definedWorkflows,
     retry: SINCE.definedWorkflows,
     force: SINCE.definedWorkflows,
+    isDate: SINCE.sleepDates,
   },
   laterTexts: [
     { kind: 'step', field: 'state', pattern: /^(failed|retrying|input)$/, since: SINCE.workflowRuns },
@@ -360,6 +366,7 @@ export const QUEUE_REQUESTS: Requests<
     stepsVersion: 'any',
     failure: 'any',
     force: false,
+    isDate: 'any',
   },
   mayRepeat: ({ kind }) => kind === 'send',
   about: (command) => {

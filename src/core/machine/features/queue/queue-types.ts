@@ -224,7 +224,7 @@ export interface MessageNotes {
   readonly stepsVersion?: number;
   /** Set for a run of `defineWorkflow`: the highest version of its definition that has advanced it, or 0. */
   readonly workflowVersion?: number;
-  /** Wall-clock time at which a run that is suspended (`delayed`) continues, in ms since 1970. */
+  /** Wall-clock time at which a suspended (`delayed`) run, or a job in `sleepUntil`, continues, in ms since 1970. */
   readonly wakeWallMs?: number;
 }
 

@@ -34,7 +34,7 @@ export interface JobStep {
   readonly attempts?: number;
   /** Whether the step must be undone if the job gives up. */
   readonly hasUndo?: boolean;
-  /** Set if a failed step's action has run to its end, but its writes or its result were refused. Nothing undoes it. */
+  /** Set if a failed step's action has timed out, or its writes or its result were refused. Nothing undoes it. */
   readonly hasActed?: boolean;
   /** Names of the steps around a nested step, outermost first. */
   readonly parents?: readonly string[];
@@ -87,6 +87,8 @@ export interface WaitForSignal extends OfStep {
   readonly receipt: number;
   /** Counted from the first command with this name. */
   readonly timeoutMs: number;
+  /** Whether the wait also expires by the wall clock, so that an outage does not extend it. */
+  readonly isDate?: boolean;
 }
 
 /** Stores a signal, and wakes the job if it waits for it. */

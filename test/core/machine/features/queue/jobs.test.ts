@@ -229,3 +229,23 @@ test('a job with an early signal still starts by the wall clock after an outage'
   jobs.pass(1);
   expect(jobs.receive()).toMatchObject([{ id }]);
 });
+
+test.each([true, false])('an outage extends a wait unless it ends at a date: %s', (isDate) => {
+  const jobs = new Jobs();
+  jobs.send();
+  const wait = { name: 'the day', timeoutMs: 60_000, isDate };
+  jobs.run('wait', { ...receiptOf(jobs.receive()[0]), ...wait });
+  jobs.store.aheadMs += 30_000;
+  jobs.pass(29_999);
+  expect(jobs.receive()).toEqual([]);
+  jobs.pass(1_001);
+  const early = jobs.receive();
+  expect(early).toHaveLength(Number(isDate));
+  if (!isDate) jobs.pass(29_000);
+  const delivery = receiptOf(early[0] ?? jobs.receive()[0]);
+  expect(jobs.run('wait', { ...delivery, ...wait })).toMatchObject({ step: { state: 'timed-out' } });
+  // The date does not end a later delay.
+  jobs.run('give-back', { ...delivery, delayMs: 50 });
+  jobs.pass(49);
+  expect(jobs.receive()).toEqual([]);
+});
