@@ -16,11 +16,11 @@ function fail(error: unknown): never {
 test("jobs of different queues can have one ID, so the manual's idempotency key has the job's name", async () => {
   const store = open();
   const sends = ['order', 'subscription'].map((name) => store.job(defineJob(name)).op.send({}));
-  const { results } = await store
+  const outcome = await store
     .txn()
     .do(...sends)
     .commit();
-  expect(results[0]).toBe(results[1]);
+  expect('results' in outcome && new Set(outcome.results).size).toBe(1);
   const page = readFileSync(new URL('../../../src/docs/guides/steps-in-jobs.md', import.meta.url), 'utf8');
   expect(page.match(/`[^`]*run\.id[^`]*`/g)).toEqual(['`order/${run.id}/charge`']);
 });
