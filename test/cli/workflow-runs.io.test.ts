@@ -51,8 +51,8 @@ test('a parent and its child name each other, and a failed child is retried thro
   isDown = false;
   expect(await kvorum('retry', 'order', 'o', '--step', 'pay')).toEqual({
     status: 0,
-    stdout: '1 requeued\n',
-    stderr: '',
+    stdout: '',
+    stderr: '1 requeued\n',
   });
   await reaches('completed');
 });
