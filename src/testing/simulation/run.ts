@@ -40,6 +40,7 @@ import { Violation } from './violation.ts';
 import { BankWorkload } from './workloads/bank-workload.ts';
 import { bank, checkBankRecords } from './workloads/bank.ts';
 import { withCollections } from './workloads/collection/drive-collections.ts';
+import { withDefinedWorkflows } from './workloads/defined-workflow/defined-workflow-workload.ts';
 import { KvWorkload } from './workloads/kv-workload.ts';
 import { LeaderPreferenceWorkload } from './workloads/leader-preference-workload.ts';
 import { LeaseWorkload } from './workloads/lease-workload.ts';
@@ -112,6 +113,7 @@ const SPARES_SHARE = 0.3;
 const PREFERRED_LEADERS_SHARE = 0.15;
 const ERASURES_SHARE = 0.2;
 const COLLECTIONS_SHARE = 0.15;
+const WORKFLOWS_SHARE = 0.25;
 
 function names(machines: readonly AnyMachine[]): readonly string[] {
   return machines.map(({ name }) => name);
@@ -148,7 +150,8 @@ export function builtInSubject(swarm: Swarm, seed = 0): Subject {
     ],
     erases: features.chance(ERASURES_SHARE),
   };
-  return features.chance(COLLECTIONS_SHARE) ? withCollections(subject) : subject;
+  const extended = features.chance(COLLECTIONS_SHARE) ? withCollections(subject) : subject;
+  return features.chance(WORKFLOWS_SHARE) ? withDefinedWorkflows(extended) : extended;
 }
 
 /** Runs one seed deterministically: a phase with faults and clients, a fault-free recovery phase, then final checks. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import { runSeed } from '../../../src/testing/simulation/run.ts';
+import { withDefinedWorkflows } from '../../../src/testing/simulation/workloads/defined-workflow/defined-workflow-workload.ts';
 import { WorkflowWorkload } from '../../../src/testing/simulation/workloads/workflow-workload.ts';
 
 /** `WORKFLOW_SEEDS=1000` makes a long run. */
@@ -29,6 +30,35 @@ test(
         'workflow cancelled',
         'failure caught',
         'step of a lost job refused',
+      ]),
+    );
+  },
+);
+
+test(
+  'under all faults, the runs of defined workflows end, with one key for each effect',
+  { timeout: SEEDS * 30_000 },
+  () => {
+    const seen = new Set<string>();
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const { failure, marks } = runSeed({ seed }, () =>
+        withDefinedWorkflows({ machines: builtInMachines(), workloads: [], invariants: [] }),
+      );
+      expect(failure, `seed ${seed}`).toBeUndefined();
+      for (const mark of Object.keys(marks)) seen.add(mark);
+    }
+    expect([...seen]).toEqual(
+      expect.arrayContaining([
+        'run completed',
+        'run cancelled',
+        'run gave-up',
+        'run continued by a later version',
+        'step repeated under its key',
+        'step undone',
+        'step named as not undone',
+        'step in doubt',
+        'completed child of a stopped run',
+        'turn of a lost run refused',
       ]),
     );
   },

@@ -1,11 +1,13 @@
 import type { QueueCommand, QueueResult } from '../../../core/machine/features/queue/queue-types.ts';
 import { CLOCK } from '../../../core/machine/framework/command.ts';
 import type { Upgrade } from '../../../core/machine/framework/internal-command.ts';
+import { lengthPrefixed } from '../../../core/machine/framework/length-prefixed.ts';
 import type { Txn, TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { machineRecords } from '../machine-records.ts';
 import type { CommittedHistory, ReferenceEntry } from '../monitors/reference.ts';
 import { claim } from '../violation.ts';
+import { WORKFLOW_QUEUES } from '../workloads/defined-workflow/programs.ts';
 import { claimResult } from './claim-result.ts';
 import { QueueModel } from './queue-model.ts';
 
@@ -38,12 +40,15 @@ export function checkQueueHistory({
     const { machine, body } = entry.logged;
     isProtocol13 ||= machine === CLOCK && ((body as Upgrade | null)?.raiseTo ?? 0) >= SINCE.serialSchedules;
     for (const { command, result } of commandsIn(entry)) {
+      if (WORKFLOW_QUEUES.includes(command.queue)) continue;
       let queue = queues.get(command.queue);
       if (queue === undefined) queues.set(command.queue, (queue = new QueueModel()));
       claimResult(NAME, entry, result.kind, queue.apply(command, result, { ...entry.logged, isProtocol13 }));
     }
   }
-  const stored = [...machineRecords(tree, MACHINE).range('b', 'c')].length;
+  const isRun = (key: string): boolean =>
+    WORKFLOW_QUEUES.some((queue) => key.startsWith(`b${lengthPrefixed(queue)}`));
+  const stored = [...machineRecords(tree, MACHINE).range('b', 'c')].filter(([key]) => !isRun(key)).length;
   const open = [...queues.values()].reduce((sum, { messages }) => sum + messages.size, 0);
   claim(stored === open, NAME, () => `${open} messages are open, but the queues have ${stored}`);
   return queues;
@@ -55,7 +60,7 @@ interface AppliedCommand {
 }
 
 /** Returns the queue commands that an entry contains, directly or inside a transaction. */
-function commandsIn({ logged, outcome, effective }: ReferenceEntry): readonly AppliedCommand[] {
+export function commandsIn({ logged, outcome, effective }: ReferenceEntry): readonly AppliedCommand[] {
   if (!effective || outcome.kind !== 'applied') return [];
   if (logged.machine === MACHINE)
     return [{ command: logged.body as QueueCommand, result: outcome.result as QueueResult }];
