@@ -46,12 +46,14 @@ export function checkQueueHistory({
       claimResult(NAME, entry, result.kind, queue.apply(command, result, { ...entry.logged, isProtocol13 }));
     }
   }
-  const isRun = (key: string): boolean =>
-    WORKFLOW_QUEUES.some((queue) => key.startsWith(`b${lengthPrefixed(queue)}`));
   const stored = [...machineRecords(tree, MACHINE).range('b', 'c')].filter(([key]) => !isRun(key)).length;
   const open = [...queues.values()].reduce((sum, { messages }) => sum + messages.size, 0);
   claim(stored === open, NAME, () => `${open} messages are open, but the queues have ${stored}`);
   return queues;
+}
+
+function isRun(bodyKey: string): boolean {
+  return WORKFLOW_QUEUES.some((queue) => bodyKey.startsWith(`b${lengthPrefixed(queue)}`));
 }
 
 interface AppliedCommand {

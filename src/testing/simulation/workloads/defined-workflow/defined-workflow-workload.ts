@@ -1,6 +1,14 @@
-import { getCounts, messagesOf } from '../../../../core/machine/features/queue/queue-records.ts';
+import {
+  getCounts,
+  type MessageRecord,
+  messagesOf,
+} from '../../../../core/machine/features/queue/queue-records.ts';
 import { QUEUES } from '../../../../core/machine/features/queue/queue-requests.ts';
-import type { QueueCommand, QueueResult } from '../../../../core/machine/features/queue/queue-types.ts';
+import type {
+  MessageState,
+  QueueCommand,
+  QueueResult,
+} from '../../../../core/machine/features/queue/queue-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { SimulatedCall } from '../../calls.ts';
@@ -21,6 +29,8 @@ const POLL_EVERY_MS = 300;
 const REPAIR_EVERY_MS = 1_000;
 /** Visibility timeout after the faults. The workers do not extend it, so it must suffice for the slowest cluster. */
 const CALM_FINISH_MS = 20_000;
+/** No timer of the handlers is set this far ahead. */
+const DISTANT_MS = 30_000;
 const EMPTY = new Uint8Array();
 
 /** Adds the runs of `defineWorkflow` to a system under test. */
@@ -47,7 +57,7 @@ class DefinedWorkflowWorkload implements Workload {
   #orders = 0;
   /** Number of starts that have no response yet. */
   #starting = 0;
-  /** Whether the store is full, or some nodes run a release without these workflows. */
+  /** Whether the store is full, some nodes run a release without these workflows, or a timer is too distant. */
   #isBlocked = false;
   #isOver = false;
 
@@ -103,6 +113,7 @@ class DefinedWorkflowWorkload implements Workload {
   /** Retries each dead letter, retries it from a step, or cancels it. The cluster refuses what does not suit the run. */
   #repair(world: World, random: Random): void {
     const records = machineRecords(world.safety.reference.tree, QUEUES);
+    this.#isBlocked ||= awaitsDistantDate(world);
     for (const queue of WORKFLOW_QUEUES)
       for (const { id } of Array.from(messagesOf(records, 'failed', queue, 0))) {
         const { name: from } = random.pick(stagesOf(queue, 1).flat());
@@ -154,6 +165,21 @@ class DefinedWorkflowWorkload implements Workload {
       done?.();
     });
   }
+}
+
+/**
+ * Whether all runs are suspended, and one of them for long. Timers are dates, so one that a leader with a fast clock has
+ * set is late by that clock's error.
+ */
+function awaitsDistantDate({ safety: { reference } }: World): boolean {
+  const records = machineRecords(reference.tree, QUEUES);
+  const { wallMs = Infinity } = reference.entries.get(reference.index)?.logged ?? {};
+  const runsIn = (state: MessageState): readonly MessageRecord[] =>
+    WORKFLOW_QUEUES.flatMap((queue) => Array.from(messagesOf(records, state, queue, 0)));
+  return (
+    (['ready', 'received', 'failed'] as const).every((state) => runsIn(state).length === 0) &&
+    runsIn('delayed').some(({ notes }) => (notes?.wakeWallMs ?? 0) > wallMs + DISTANT_MS)
+  );
 }
 
 function command(body: QueueCommand): SimulatedCall {
