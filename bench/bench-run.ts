@@ -2,7 +2,7 @@ import type { Bench, WarmUpLoad } from './benchmark.ts';
 import { warmUp } from './measure/warm-up.ts';
 import { KvorumTarget } from './targets/kvorum.ts';
 import { installedPeers, type PeerName } from './targets/peers.ts';
-import type { Servers, StoreTarget, Target } from './targets/target.ts';
+import type { Servers, StoreTarget } from './targets/target.ts';
 
 const FIRST_PORT = 7601;
 const PORTS_APART = 20;
@@ -27,7 +27,7 @@ export class BenchRun implements Bench {
   readonly keys: number;
   readonly note: (text: string) => void;
   readonly #peers: readonly PeerName[];
-  readonly #done = new Map<Target, Set<string>>();
+  readonly #done = new Map<Servers, Set<string>>();
   /** Stores that stay running from one benchmark to the next. */
   readonly #stores = new Map<string, Promise<StoreTarget>>();
   /** Targets that were started and not yet stopped. */
@@ -55,7 +55,7 @@ export class BenchRun implements Bench {
     return target;
   }
 
-  async once(target: Target, what: string, act: () => Promise<unknown>): Promise<void> {
+  async once(target: Servers, what: string, act: () => Promise<unknown>): Promise<void> {
     const done = this.#done.get(target) ?? new Set();
     this.#done.set(target, done);
     if (done.has(what)) return;
@@ -63,7 +63,7 @@ export class BenchRun implements Bench {
     done.add(what);
   }
 
-  async warmUp(target: Target, { kind, operation, inFlight, again = false }: WarmUpLoad): Promise<void> {
+  async warmUp(target: Servers, { kind, operation, inFlight, again = false }: WarmUpLoad): Promise<void> {
     if (this.isQuick) return;
     const act = async (): Promise<void> => {
       const rates = await warmUp(operation, inFlight);

@@ -1,7 +1,7 @@
 /** Types of the benchmarks, and of the thresholds against which their results are evaluated. */
 
 import type { PeerName } from './targets/peers.ts';
-import type { Servers, StoreTarget, Target } from './targets/target.ts';
+import type { Servers, StoreTarget } from './targets/target.ts';
 
 /** Measured values by name, such as `perSecond` or `p99Ms`. */
 export type Measurements = Readonly<Record<string, number>>;
@@ -42,7 +42,7 @@ export interface Benchmark {
 
 /** Load that warms up a target. */
 export interface WarmUpLoad {
-  readonly kind: 'put' | 'get' | 'job';
+  readonly kind: 'put' | 'get' | 'job' | 'workflow';
   readonly operation: (sequence: number) => Promise<void>;
   readonly inFlight: number;
   /** Whether to warm up again, for example after another load or a restart of some nodes. */
@@ -70,9 +70,9 @@ export interface Bench {
   /** Starts a target that only one benchmark needs. It is stopped when that benchmark has finished or failed. */
   start<T extends Servers>(target: T): Promise<T>;
   /** Runs `act`, unless it has already run for this target under the name `what`. */
-  once(target: Target, what: string, act: () => Promise<unknown>): Promise<void>;
+  once(target: Servers, what: string, act: () => Promise<unknown>): Promise<void>;
   /** Loads a target until it reaches its steady rate, once for each kind of load. A quick run skips this. */
-  warmUp(target: Target, load: WarmUpLoad): Promise<void>;
+  warmUp(target: Servers, load: WarmUpLoad): Promise<void>;
   /** Returns the port from which a new target searches for free ports. */
   nextPort(): number;
   note(text: string): void;

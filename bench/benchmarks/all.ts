@@ -30,6 +30,7 @@ import { START_BENCHMARK } from './start.ts';
 import { TXNS_BENCHMARK } from './txns.ts';
 import { WATCHED_KEYS_BENCHMARK } from './watched-keys.ts';
 import { WATCHERS_BENCHMARK } from './watchers.ts';
+import { WORKFLOWS_BENCHMARK } from './workflows.ts';
 
 /** All benchmarks, in the order in which they run. */
 export const BENCHMARKS: readonly Benchmark[] = [
@@ -48,6 +49,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   LOCKS_BENCHMARK,
   JOBS_BENCHMARK,
   JOB_TENANTS_BENCHMARK,
+  WORKFLOWS_BENCHMARK,
   ...COLLECTION_BENCHMARKS,
   COLLECTION_STATE_BENCHMARK,
   WATCHERS_BENCHMARK,

@@ -75,7 +75,7 @@ export const LAYERS: readonly Layer[] = [
     path: 'bench',
     imports: [...ALL, 'cluster'],
     declarations: true,
-    packages: ['ws', 'etcd3', 'bullmq', 'ioredis', 'pg', 'zod'],
+    packages: ['ws', 'etcd3', 'bullmq', 'ioredis', 'pg', 'zod', '@dbos-inc/dbos-sdk'],
   },
 ];
 
