@@ -5,7 +5,7 @@ import { withDefinedWorkflows } from '../../../src/testing/simulation/workloads/
 import { WorkflowWorkload } from '../../../src/testing/simulation/workloads/workflow-workload.ts';
 
 /** `WORKFLOW_SEEDS=1000` makes a long run. */
-const SEEDS = Number(process.env['WORKFLOW_SEEDS'] ?? 3);
+const SEEDS = Number(process.env['WORKFLOW_SEEDS'] ?? 5);
 
 test(
   'under all faults, workflows finish, or are cancelled or undone, with each effect once',
