@@ -33,6 +33,7 @@ export function applyTurn(records: Records, command: TurnCommand, at: At): Appli
   const { state, receipt } = run?.message ?? {};
   if (run === undefined || state !== 'received' || receipt !== command.receipt) return GONE;
   if (command.report !== undefined && !reportAttempt(run, command.report, at.wallMs)) return GONE;
+  if (command.report !== undefined && command.report.error === undefined) noteProgress(run);
   const isAccepted = command.epoch === run.head.epoch;
   const begun = isAccepted ? update(changes, run, command) : [];
   const isOver = run.isDeleted || run.message.state !== 'received';
@@ -74,7 +75,7 @@ function discardStaged(run: StoredWorkflow): void {
 }
 
 function addTurn(run: StoredWorkflow, { after, signal: name, value, version }: NewTurn): void {
-  const { head, message } = run;
+  const { head } = run;
   const index = head.turns++;
   const seen = after === undefined ? undefined : run.call(after);
   const signal = name === undefined ? undefined : run.firstSignal(name);
@@ -84,10 +85,16 @@ function addTurn(run: StoredWorkflow, { after, signal: name, value, version }: N
   head.calls += head.staged;
   head.staged = 0;
   head.version ??= version;
-  // A run that makes progress has not caused the loss of its earlier workers.
+  noteProgress(run, version);
+}
+
+/** A run that makes progress has not caused the loss of its earlier workers. */
+function noteProgress({ records, message }: StoredWorkflow, version?: number): void {
   const { lost = 0, ...notes } = message.notes ?? {};
-  if (lost > 0 || version > (notes.workflowVersion ?? 0))
-    changeMessage(run.records, message, { ...message, notes: { ...notes, workflowVersion: version } });
+  const { workflowVersion: known = 0 } = notes;
+  const workflowVersion = version ?? known;
+  if (lost > 0 || workflowVersion > known)
+    changeMessage(records, message, { ...message, notes: { ...notes, workflowVersion } });
 }
 
 /** Begins new calls, and then steps whose next attempt is due. */
