@@ -130,7 +130,8 @@ export function resultBytes(text: string): Uint8Array {
 /** Rule 8: returns what to record about an error that the handler has thrown. */
 export function failureOf(error: unknown): RunFailure {
   const [step] = stepsIn(error);
-  return { reason: reasonOf(error), ...withoutUndefined({ step, stack: stackOf(error) }) };
+  const doubt = error instanceof StepError && error.inDoubt ? ' (in doubt)' : '';
+  return { reason: toNote(reasonOf(error) + doubt), ...withoutUndefined({ step, stack: stackOf(error) }) };
 }
 
 /** Returns the names of the steps whose `StepError`s are within an error. */

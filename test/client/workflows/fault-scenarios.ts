@@ -103,7 +103,7 @@ export function testFailures(site: Site): void {
       );
       await run.step('ship', did('ship'));
     });
-    await t.refused(/^StepError: charge: /, ['charge']);
+    await t.refused(/^StepError: charge: .* \(in doubt\)$/, ['charge']);
     await t.flow.cancel(t.id);
     expect(await t.is('cancelled')).toMatchObject({ inDoubt: ['charge'], notUndone: ['first'] });
   });
