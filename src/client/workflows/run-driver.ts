@@ -188,7 +188,7 @@ export class RunDriver implements Delivery {
     execution.position = this.#view.turns + 1;
     const { version } = this.#host.workflow;
     const turn = { version, ...withoutUndefined({ after: outcome?.call, signal: outcome?.signal, value }) };
-    return [...batches.slice(0, -1), { ...batches.at(-1), turn } as RunUpdate];
+    return [...batches.slice(0, -1), { ...batches.at(-1), turn }];
   }
 
   /** Rule 8. The turn in which the handler has thrown is not recorded. */

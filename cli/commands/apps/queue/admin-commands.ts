@@ -51,7 +51,7 @@ function addReturnCommand(parent: Command): void {
     .option(
       '--step <name>',
       'a failed step of a workflow that also runs again; may be repeated',
-      (step, steps: readonly string[] = []) => [...steps, step],
+      (step, steps?: readonly string[]) => [...(steps ?? []), step],
     )
     .addOption(
       new Option(
