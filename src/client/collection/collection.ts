@@ -469,11 +469,8 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
       pager.page,
       pickOptions(options, READ_OPTIONS),
     );
-    return {
-      documents: documents.map((json) => defined.shape.read(json)),
-      cursor: pager.cursorAt(last),
-      revision,
-    };
+    const read = documents.map((json) => defined.shape.read(json));
+    return pager.pageOf(read, last, revision);
   }
 
   /** Applies the definition. Returns the error if the user may not write or the store is full, since it may not matter. */

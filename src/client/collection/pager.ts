@@ -21,7 +21,7 @@ export interface PageOptions {
   readonly limit?: number | undefined;
   /** Whether to read in descending order. */
   readonly reverse?: boolean | undefined;
-  /** The `cursor` of the previous page of the same query. */
+  /** The `cursor` or the `previous` of another page of the same query. */
   readonly cursor?: string | undefined;
 }
 
@@ -42,6 +42,8 @@ export interface DocumentPage<Document> {
   readonly documents: readonly Document[];
   /** Continues the query with the next page; undefined on the last page. It is safe in URLs. */
   readonly cursor: string | undefined;
+  /** Pass it as `cursor` to read the page before this one; undefined on the first page. */
+  readonly previous?: string | undefined;
   /** Revision of the store that the page reflects. A filter may need several reads, and this is that of the last. */
   readonly revision: number;
 }
@@ -77,6 +79,15 @@ export interface ReadPage {
   readonly revision: number;
 }
 
+/** How a cursor reads on from its position: in the query's order or against it, and with that position or without. */
+interface Heading {
+  readonly isBackward: boolean;
+  readonly isInclusive: boolean;
+}
+
+const HEADINGS: readonly Heading[] = [false, true].flatMap((isInclusive) =>
+  [false, true].map((isBackward) => ({ isBackward, isInclusive })),
+);
 const LIMIT_DEFAULT = 100;
 const FINGERPRINT_LENGTH = 7;
 const INVALID_FILTER = 'filter must be a synchronous function of the document';
@@ -87,7 +98,9 @@ export class Pager {
   readonly #index: string | undefined;
   readonly #options: QueryOptions;
   readonly #span: IndexSpan;
-  /** The page that the options select. */
+  /** What the given cursor holds. */
+  readonly #start: (Heading & { readonly position: string }) | undefined;
+  /** The page that the options select, in the order in which it is read. */
   readonly page: PageSpan;
 
   /** @throws StoreError BAD_REQUEST, INDEX_UNKNOWN */
@@ -101,17 +114,32 @@ export class Pager {
     this.#index = index;
     // A copy, since the caller may change `equal` before the cursor is made.
     this.#options = { ...options, reverse, equal: options.equal?.slice() };
-    const first = { limit, reverse, ...this.#span };
     // A missing URL parameter is null or empty.
-    this.page = cursor ? pageAfter(first, this.#positionOf(cursor)) : first;
+    const start = (this.#start = cursor ? this.#readCursor(cursor) : undefined);
+    const first = { limit, reverse: start?.isBackward === true ? !reverse : reverse, ...this.#span };
+    this.page = start === undefined ? first : pageAfter(first, start.position, start);
   }
 
   /** Returns the cursor that continues after a position. */
   cursorAt(position: string | undefined): string | undefined {
-    return (
-      position &&
-      Buffer.from(this.#fingerprint(this.#unbounded, position) + position, 'latin1').toString('base64url')
-    );
+    const isBackward = this.#start?.isBackward === true;
+    return position && this.#writeCursor(position, { isBackward, isInclusive: false });
+  }
+
+  /** Returns the page with the documents that were read, up to the position `last` if more follow. */
+  pageOf<Document>(
+    documents: Document[],
+    last: string | undefined,
+    revision: number,
+  ): DocumentPage<Document> {
+    const [start, onward] = [this.#start, this.cursorAt(last)];
+    if (start === undefined) return { documents, cursor: onward, previous: undefined, revision };
+    const { position, isBackward, isInclusive } = start;
+    // The opposite cursor selects exactly what the given one has left out.
+    const opposite = this.#writeCursor(position, { isBackward: !isBackward, isInclusive: !isInclusive });
+    return isBackward
+      ? { documents: documents.reverse(), cursor: opposite, previous: onward, revision }
+      : { documents, cursor: onward, previous: opposite, revision };
   }
 
   /** Reads on until the page is full, the span ends, or the filter has seen `scanLimit` documents. */
@@ -131,11 +159,8 @@ export class Pager {
         ...rest,
         limit: Math.min(wanted, PAGE_DOCUMENTS_MAX),
       });
-      const pageUpTo = (position: string | undefined): DocumentPage<Fieldset> => ({
-        documents: [...found.values()],
-        cursor: this.cursorAt(position),
-        revision,
-      });
+      const pageUpTo = (position: string | undefined): DocumentPage<Fieldset> =>
+        this.pageOf([...found.values()], position, revision);
       for (const [at, { key, position, json }] of documents.entries()) {
         const document = select(json);
         if (document !== undefined) found.set(key, document);
@@ -155,13 +180,20 @@ export class Pager {
       : spanOf(this.#defined, this.#index, { equal, startsWith });
   }
 
-  #positionOf(cursor: unknown): string {
+  #writeCursor(position: string, heading: Heading): string {
+    const fingerprint = this.#fingerprint(this.#unbounded, position, heading);
+    return Buffer.from(fingerprint + position, 'latin1').toString('base64url');
+  }
+
+  #readCursor(cursor: unknown): Heading & { readonly position: string } {
     const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url').toString('latin1');
     const position = bytes.slice(FINGERPRINT_LENGTH);
     // The cursors of release 0.13 include the bounds.
-    for (const span of [this.#unbounded, this.#span])
-      if (bytes.startsWith(this.#fingerprint(span, position)) && position >= span.from && position < span.to)
-        return position;
+    for (const span of [this.#unbounded, this.#span]) {
+      const heading = HEADINGS.find((each) => bytes.startsWith(this.#fingerprint(span, position, each)));
+      if (heading !== undefined && position >= span.from && position < span.to)
+        return { position, ...heading };
+    }
     const { index, collection } = this.#span;
     const message = `the cursor is not from this query of ${index.name || index.on[0]} in ${JSON.stringify(collection)}`;
     throw new StoreError('BAD_REQUEST', message, {
@@ -170,7 +202,11 @@ export class Pager {
     });
   }
 
-  #fingerprint({ collection, index, from, to, prefixes = [] }: IndexSpan, position: string): string {
+  #fingerprint(
+    { collection, index, from, to, prefixes = [] }: IndexSpan,
+    position: string,
+    { isBackward, isInclusive }: Heading,
+  ): string {
     const query = JSON.stringify([
       collection,
       index.name,
@@ -180,6 +216,7 @@ export class Pager {
       this.#options.reverse,
       position,
       ...prefixes,
+      ...(isBackward || isInclusive ? [isBackward, isInclusive] : []),
     ]);
     return orderedKey(hashOf(query) >>> 0);
   }
@@ -192,10 +229,14 @@ export function checkLimit(limit: number): void {
   throw new StoreError('BAD_REQUEST', message, { advice: 'Use the cursor, or `scan`, to read more.' });
 }
 
-/** Returns the part of a page's span that follows a position. */
-export function pageAfter(page: PageSpan, position: string): PageSpan {
+/** Returns the part of a page's span that follows a position, or that begins with it. */
+export function pageAfter(
+  page: PageSpan,
+  position: string,
+  { isInclusive = false }: Partial<Heading> = {},
+): PageSpan {
   const { from, to, reverse } = page;
-  const edge = reverse ? position : `${position}\0`;
+  const edge = (reverse ? !isInclusive : isInclusive) ? position : `${position}\0`;
   const inside = edge < from ? from : edge > to ? to : edge;
   return reverse ? { ...page, to: inside } : { ...page, from: inside };
 }

@@ -113,8 +113,12 @@ async function query(
   }
   const { collection, index, range, paths } = selected;
   const page = { reverse: flags.reverse, limit: flags.limit, cursor: flags.cursor };
-  const { documents, cursor, revision } = await collection.query(index, { ...work.call, ...range, ...page });
-  if (flags.json === true) return print(printable(toTypedJson({ documents, cursor, revision })));
+  const { documents, cursor, previous, revision } = await collection.query(index, {
+    ...work.call,
+    ...range,
+    ...page,
+  });
+  if (flags.json === true) return print(printable(toTypedJson({ documents, cursor, previous, revision })));
   if (documents.length > 0) printDocuments(documents, paths);
   else note(cursor === undefined ? 'No document matches.' : 'No document matches so far.');
   if (cursor !== undefined) note(`more documents follow; continue with --cursor ${cursor}`);
