@@ -264,6 +264,24 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   }
 
   /**
+   * Like `upsert`, for the document that has the same values in a unique index. That document keeps its key. It runs as
+   * a transaction, with the timeout of `Client.transact`.
+   *
+   * @throws StoreError DUPLICATE if no document has these values, and another has the key
+   */
+  async upsertBy(
+    index: keyof Types['indexes'] & string,
+    document: Types['input'],
+    options: UpsertOptions & WriteOptions = {},
+  ): Promise<{ readonly created: boolean; readonly document: Types['document'] }> {
+    refuseUnknownOptions(options, { call: 'upsertBy()', known: { ...WRITE, replace: true } });
+    const [given, { ttlMs, replace }] = [copyOf(document), options];
+    const call = timeLeft(pickOptions(options, WRITE_OPTIONS), TRANSACT_TIMEOUT_MS);
+    const own = { call, ignoresIncrements: false };
+    return (await this.#transact(own, (each) => each.upsertBy(index, given, { ttlMs, replace }))).result;
+  }
+
+  /**
    * Changes a document, and returns the result; undefined if it does not exist. No concurrent write is lost: after a
    * conflict, the change is applied to the newer document. Increments never make a patch fail. The timeout is that of `Client.transact`.
    */

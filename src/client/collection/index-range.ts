@@ -279,7 +279,8 @@ function alternativesOf(value: unknown): readonly unknown[] {
   return isAnyOf(value) ? value.anyOf : [value];
 }
 
-function indexOf(collection: DefinedCollection, name: string): IndexDefinition {
+/** @throws StoreError INDEX_UNKNOWN */
+export function indexOf(collection: DefinedCollection, name: string): IndexDefinition {
   if (name === collection.key) return primaryIndex(name);
   const index = collection.indexes.find((each) => each.name === name);
   if (index !== undefined) return index;

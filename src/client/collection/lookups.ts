@@ -1,15 +1,18 @@
-/** Checks the arguments of `getMany` and `getBy`, inside and outside a transaction. */
+/** Checks the arguments of `getMany`, `getBy` and `upsertBy`, inside and outside a transaction. */
 
 import { GET_MANY_KEYS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
 import type {
   CollectionQuery,
   DocumentKey,
 } from '../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { heldEntries, indexEntries } from '../../core/machine/features/collection/index-keys.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
-import type { CollectionChannel } from './collection-channel.ts';
+import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
 import type { DefinedCollection, IndexValue } from './define-collection.ts';
-import { isAnyOf, spanOf } from './index-range.ts';
+import { indexOf, isAnyOf, spanOf } from './index-range.ts';
+import { valueIn } from './plain-objects.ts';
 
 /** The values of all fields of a unique index. The one value of an index on one field needs no list. */
 export type UniqueValues<Values> = Values extends readonly [infer Only]
@@ -53,4 +56,30 @@ export function uniqueQuery(
     advice: 'Use query() to read several documents.',
     indexName: name,
   });
+}
+
+/**
+ * Returns the query for the one document that has the same values as a new one.
+ *
+ * @throws StoreError BAD_REQUEST if the index would allow a second such document; INDEX_UNKNOWN
+ */
+export function sameValuesQuery(
+  defined: DefinedCollection,
+  name: string,
+  { document, write }: PreparedWrite,
+): ReturnType<typeof uniqueQuery> {
+  const index = indexOf(defined, name);
+  const invalid = (problem: string): StoreError =>
+    new StoreError('BAD_REQUEST', `upsertBy() of ${name} needs ${problem}`, { indexName: name });
+  if (!index.unique || index.each !== undefined) throw invalid('a unique index that is not on a list');
+  const [entry] = heldEntries(indexEntries(index, JSON.parse(write.document) as JsonObject));
+  if (entry === undefined || entry.hasNull)
+    throw invalid(
+      `a document that belongs in that index, with values other than null for ${index.on.join(', ')}`,
+    );
+  return uniqueQuery(
+    defined,
+    name,
+    index.on.map((path) => valueIn(document, path.split('.'))),
+  );
 }

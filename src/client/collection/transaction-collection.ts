@@ -48,7 +48,7 @@ import {
   writtenSpan,
 } from './index-range.ts';
 import { type InsertResult, prepareMany } from './insert-many.ts';
-import { getManyQuery, uniqueQuery, type UniqueValues } from './lookups.ts';
+import { getManyQuery, sameValuesQuery, uniqueQuery, type UniqueValues } from './lookups.ts';
 import {
   type DocumentPage,
   type FilteredPageOptions,
@@ -157,6 +157,14 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
 
   upsert(document: Types['input'], options: UpsertOptions = {}): Promise<{ readonly created: boolean }> {
     return this.#host.include(this.#upsert(copyOf(document), { ...options }));
+  }
+
+  upsertBy(
+    index: keyof Types['indexes'] & string,
+    document: Types['input'],
+    options: UpsertOptions = {},
+  ): Promise<{ readonly created: boolean; readonly document: Types['document'] }> {
+    return this.#host.include(this.#upsertBy(index, copyOf(document), { ...options }));
   }
 
   update(
@@ -383,6 +391,21 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     const merged = forKey(key, () => merge?.over(stored) ?? checked);
     this.#write(this.#prepareReplacement(key, merged, { named: document, ttlMs: options.ttlMs ?? ttlMs }));
     return { created: stored === undefined };
+  }
+
+  async #upsertBy(
+    index: string,
+    document: Types['input'],
+    options: UpsertOptions,
+  ): Promise<{ readonly created: boolean; readonly document: Types['document'] }> {
+    refuseUnknownOptions(options, { call: 'upsertBy()', known: { ttlMs: true, replace: true } });
+    const { defined } = this.#channel;
+    const prepared = this.#channel.prepare('insert', document, options.ttlMs);
+    const [found] = (await this.#query(index, sameValuesQuery(defined, index, prepared))).documents;
+    if (found === undefined) return { created: true, document: this.#write(prepared) };
+    const key = found[defined.key] as DocumentKey;
+    await this.#upsert({ ...(document as Fieldset), [defined.key]: key }, options);
+    return { created: false, document: this.#documentOf(key) };
   }
 
   async #update(

@@ -292,6 +292,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'collection().get': (client) => client.collection(tickets).get('t1'),
   'collection().insert': (client) => client.collection(tickets).insert(ticket(1)),
   'collection().upsert': (client) => client.collection(tickets).upsert(ticket(1)),
+  'collection().upsertBy': (client) => client.collection(tickets).upsertBy('byEmail', ticket(1)),
   'collection().update': (client) => client.collection(tickets).update('t1', {}),
   'collection().delete': (client) => client.collection(tickets).delete('t1'),
   'collection().insertMany': (client) => client.collection(tickets).insertMany([ticket(1)]),
