@@ -33,9 +33,10 @@ import {
   type DocumentIncrementOptions,
   INCREMENT_OPTIONS,
   incrementCommand,
+  incrementOperation,
   type NumberPath,
+  prepareCreation,
   sendIncrement,
-  valueOf,
 } from './increment.ts';
 import {
   type AnyIndexRange,
@@ -78,7 +79,7 @@ export interface CollectionOperations<Types extends CollectionTypes> {
     key: Types['key'],
     field: NumberPath<Types['document']>,
     by?: number,
-    options?: DocumentIncrementOptions,
+    options?: DocumentIncrementOptions<Types['input']>,
   ): Operation<number | undefined>;
   /** Deletes a document. The result is whether it existed. */
   delete(key: Types['key']): Operation<boolean>;
@@ -118,11 +119,8 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     },
     increment: (key, field, by = 1, options = {}) => {
       refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
-      return this.#channel.operation(
-        key,
-        incrementCommand(this.#channel, [key, field, by], options),
-        valueOf,
-      );
+      const command = incrementCommand(this.#channel, [key, field, by], options);
+      return incrementOperation(this.#channel, command, prepareCreation(this.#channel, key, options));
     },
     delete: (key) =>
       this.#channel.operation(
@@ -312,28 +310,29 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
   /**
    * Adds to a number in the cluster, so that concurrent increments do not conflict. It does not run the schema. With
    * `derive` in the definition it is an `update`, which is retried after a conflict.
-   * Returns the new value; undefined if the document does not exist.
+   * Returns the new value; undefined if the document does not exist, unless `create` is given.
    */
   async increment(
     key: Types['key'],
     field: NumberPath<Types['document']>,
     by: number = 1,
-    options: DocumentIncrementOptions & WriteOptions = {},
+    options: DocumentIncrementOptions<Types['input']> & WriteOptions = {},
   ): Promise<number | undefined> {
     refuseUnknownOptions(options, { call: 'increment()', known: { ...WRITE_OPTIONS, ...INCREMENT_OPTIONS } });
     if (this.#channel.defined.shape.hasDerive) {
-      const bounds = pickOptions(options, INCREMENT_OPTIONS);
+      const given = copyOf(pickOptions(options, INCREMENT_OPTIONS));
       return this.#inOrder(key, { reads: true }, options, async (call) => {
         const { result } = await this.#transact({ call, ignoresIncrements: false }, (each) =>
-          each.increment(key, field, by, bounds),
+          each.increment(key, field, by, given),
         );
         return result;
       });
     }
     const command = incrementCommand(this.#channel, [key, field, by], options);
+    const creation = prepareCreation(this.#channel, key, options);
     const increment = { mayRead: command.initial === undefined };
     return this.#inOrder(key, { reads: false, increment }, options, (call, startReading) =>
-      sendIncrement(this.#channel, command, call, startReading),
+      sendIncrement(this.#channel, command, creation, call, startReading),
     );
   }
 

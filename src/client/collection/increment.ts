@@ -4,13 +4,17 @@ import type {
   DocumentKey,
   IncrementField,
 } from '../../core/machine/features/collection/collection-types.ts';
+import type { TxnDone, TxnRequest, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
 import type { WriteOptions } from '../options.ts';
-import { type CollectionChannel, sendCommand } from './collection-channel.ts';
+import type { Operation } from '../txn/operations.ts';
+import { failureOf, sendTxn } from '../txn/txn.ts';
+import { type CollectionChannel, type PreparedWrite, sendCommand } from './collection-channel.ts';
 import { forKey, isCollectionRefusal, refusalWithKey } from './collection-errors.ts';
 import type { FieldAtPath, IndexPath } from './define-collection.ts';
-import { type Fieldset, isPlain, own } from './plain-objects.ts';
+import { keySpan } from './index-range.ts';
+import { type Fieldset, isPlain, own, valueIn } from './plain-objects.ts';
 
 /** The paths of a document's numbers. */
 export type NumberPath<Document> = unknown extends Document
@@ -20,16 +24,18 @@ export type NumberPath<Document> = unknown extends Document
     }[IndexPath<Document>];
 
 /** Options of an increment. It runs no schema, so repeat the schema's bounds here. */
-export interface DocumentIncrementOptions {
+export interface DocumentIncrementOptions<Input = never> {
   /** Refuses a decrease below this value. */
   readonly min?: number | undefined;
   /** Refuses an increase above this value. */
   readonly max?: number | undefined;
   /** The value of a field that is not stored. By default it is the schema's default, or 0; an operation of a `txn` then fails. */
   readonly initial?: number | undefined;
+  /** A document with the same key, which is inserted before the increment if none exists. Both are one atomic write. */
+  readonly create?: Input | undefined;
 }
 
-export const INCREMENT_OPTIONS = { min: true, max: true, initial: true } as const;
+export const INCREMENT_OPTIONS = { min: true, max: true, initial: true, create: true } as const;
 
 /** @throws StoreError BAD_REQUEST */
 export function checkIncrementArguments(field: string, by: number): void {
@@ -39,6 +45,9 @@ export function checkIncrementArguments(field: string, by: number): void {
 
 /** Returns the command of a transaction's operation, if it is an increment. */
 export function incrementIn(operation: object): IncrementField | undefined {
+  // Only an increment with `create` is an operation that compares documents.
+  if (valueIn(operation, ['compare', 0, 'target']) === 'documents')
+    return incrementIn(valueIn(operation, ['failure', 0]) as object);
   const body = own(operation, 'body');
   const isIncrement = own(operation, 'machine') === COLLECTIONS && own(body, 'kind') === 'increment';
   return isIncrement ? (body as IncrementField) : undefined;
@@ -48,7 +57,7 @@ export function incrementIn(operation: object): IncrementField | undefined {
 export function incrementCommand(
   channel: CollectionChannel,
   [key, field, by]: readonly [key: DocumentKey, field: string, by: number],
-  { min, max, initial }: DocumentIncrementOptions,
+  { min, max, initial }: DocumentIncrementOptions<unknown>,
 ): IncrementField {
   checkIncrementArguments(field, by);
   channel.defined.shape.checkIncrement(field, by);
@@ -56,30 +65,80 @@ export function incrementCommand(
   return { kind: 'increment', ...channel.address(key), field, by, initial, ...bounds };
 }
 
+/**
+ * Returns the insert for the option `create`, if that is given.
+ *
+ * @throws StoreError BAD_REQUEST, KEY_INVALID, VALUE_TOO_LARGE
+ */
+export function prepareCreation(
+  channel: CollectionChannel,
+  key: DocumentKey,
+  { create }: DocumentIncrementOptions<unknown>,
+): PreparedWrite | undefined {
+  const creation = create === undefined ? undefined : channel.prepare('insert', create, undefined);
+  if (creation === undefined || creation.key === key) return creation;
+  const message = `increment() of ${JSON.stringify(key)} cannot create a document with the key ${JSON.stringify(creation.key)}`;
+  throw new StoreError('BAD_REQUEST', message);
+}
+
+/** Returns an increment as an operation. With a `creation`, it is a transaction that first inserts a missing document. */
+export function incrementOperation(
+  channel: CollectionChannel,
+  command: IncrementField,
+  creation: PreparedWrite | undefined,
+): Operation<number | undefined> {
+  const { key } = command;
+  const increment = channel.operation(key, command, valueOf);
+  if (creation === undefined) return increment;
+  const insert = channel.operation(key, creation.write, () => undefined);
+  const compare = [{ target: 'documents', ...keySpan(channel.defined, key), count: 0 }];
+  return {
+    request: {
+      kind: 'txn',
+      compare,
+      success: [insert.request, increment.request],
+      failure: [increment.request],
+    },
+    documentKey: key,
+    shape: (result, place) => {
+      const { succeeded, results } = result as TxnDone;
+      if (succeeded) insert.shape(results[0], place);
+      return increment.shape(results.at(-1), place);
+    },
+  };
+}
+
 /** Sends an increment. If the field is not stored, it calls `startReading`, and starts from the value that a read returns. */
 export async function sendIncrement(
   channel: CollectionChannel,
   command: IncrementField,
+  creation: PreparedWrite | undefined,
   call: () => WriteOptions,
   startReading: () => void,
 ): Promise<number | undefined> {
   const { cluster, defined } = channel;
   const { key, field } = command;
   try {
-    return valueOf(await sendCommand<'incremented'>(cluster, command, call()));
+    if (creation === undefined) return valueOf(await sendCommand<'incremented'>(cluster, command, call()));
+    const { request, shape } = incrementOperation(channel, command, creation);
+    return await sendTxn(cluster, request as TxnRequest, call(), ({ result, revision, index }) => {
+      const outcome = result as TxnResult;
+      if (outcome.kind === 'refused') throw failureOf(outcome, { isKeyWrite: false });
+      return shape(outcome, { revision, index });
+    });
   } catch (error) {
     const isMissing =
       error instanceof StoreError && isCollectionRefusal(error.cause) && error.cause.reason === 'not-stored';
     if (!isMissing || command.initial !== undefined) throw refusalWithKey(error, key);
     startReading();
-    const { document } = await channel.read(
+    const { document = creation?.write.document } = await channel.read(
       { kind: 'get', ...channel.address(key) },
       pickOptions(call(), CALL_OPTIONS),
     );
     if (document === undefined) return undefined;
     const read = forKey(key, () => summandAt(defined.name, defined.shape.read(JSON.parse(document)), field));
     const initial = typeof read === 'number' ? read : 0;
-    return sendIncrement(channel, { ...command, initial }, call, startReading);
+    return sendIncrement(channel, { ...command, initial }, creation, call, startReading);
   }
 }
 
@@ -97,6 +156,6 @@ export function summandAt(collection: string, document: Fieldset, path: string):
 }
 
 /** Returns the new value; undefined if the document does not exist. */
-export function valueOf(result: CollectionResult): number | undefined {
+function valueOf(result: CollectionResult): number | undefined {
   return result.kind === 'incremented' ? result.value : undefined;
 }

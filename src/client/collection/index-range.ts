@@ -4,9 +4,14 @@ import {
   INDEX_VALUES_BYTES_MAX,
   QUERY_RANGES_MAX,
 } from '../../core/machine/features/collection/collection-limits.ts';
-import type { IndexDefinition, IndexSpan } from '../../core/machine/features/collection/collection-types.ts';
+import type {
+  DocumentKey,
+  IndexDefinition,
+  IndexSpan,
+} from '../../core/machine/features/collection/collection-types.ts';
 import {
   encodeIndexed,
+  encodeKey,
   encodeTextPrefix,
   endOfIndex,
   INDEX_END,
@@ -128,6 +133,12 @@ export function spanOf(
   if (prefixes.length === 1)
     return { collection: collection.name, index, from: start + from, to: start + to };
   return { collection: collection.name, index, from, to, prefixes };
+}
+
+/** Returns the span that has only the document with this key. */
+export function keySpan({ name, key: keyField }: DefinedCollection, key: DocumentKey): IndexSpan {
+  const from = encodeKey(key);
+  return { collection: name, index: primaryIndex(keyField), from, to: `${from}\0` };
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   type JsonObject,
   valueAt,
 } from '../../core/machine/features/collection/document-json.ts';
-import { encodeKey, positionsIn, primaryIndex } from '../../core/machine/features/collection/index-keys.ts';
+import { positionsIn } from '../../core/machine/features/collection/index-keys.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isRecord } from '../../lib/base/is-object.ts';
 import { fromTypedJson } from '../../lib/codec/typed-json.ts';
@@ -36,12 +36,14 @@ import {
   type DocumentIncrementOptions,
   INCREMENT_OPTIONS,
   type NumberPath,
+  prepareCreation,
   summandAt,
 } from './increment.ts';
 import {
   copyRange,
   countedSpan,
   type IndexRange,
+  keySpan,
   RANGE_OPTIONS,
   untyped,
   untypedWritten,
@@ -184,7 +186,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     key: Types['key'],
     field: NumberPath<Types['document']>,
     by: number = 1,
-    options: DocumentIncrementOptions = {},
+    options: DocumentIncrementOptions<Types['input']> = {},
   ): Promise<number | undefined> {
     return this.#host.include(this.#increment(key, field, by, { ...options }));
   }
@@ -247,9 +249,7 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
   noteRead(key: DocumentKey, text: string | undefined, revision: number): void {
     if (this.#read.has(key)) return;
     this.#read.set(key, text);
-    const { name: collection, key: keyField } = this.#channel.defined;
-    const from = encodeKey(key);
-    const span = { collection, index: primaryIndex(keyField), from, to: `${from}\0` };
+    const span = keySpan(this.#channel.defined, key);
     const beside = this.#besideIncrements && { ...this.#besideIncrements.span, member: key };
     this.#host.compare({
       target: 'documents',
@@ -423,25 +423,28 @@ export class TransactionCollection<Types extends CollectionTypes = CollectionTyp
     key: Types['key'],
     field: string,
     by: number,
-    options: DocumentIncrementOptions,
+    options: DocumentIncrementOptions<unknown>,
   ): Promise<number | undefined> {
     refuseUnknownOptions(options, { call: 'increment()', known: INCREMENT_OPTIONS });
     checkIncrementArguments(field, by);
+    const creation = prepareCreation(this.#channel, key, options);
     await this.#load(key);
-    const stored = this.#documentOf(key);
-    if (stored === undefined) return undefined;
-    const { name: collection, shape } = this.#channel.defined;
+    const text = this.textOf(key) ?? creation?.write.document;
+    if (text === undefined) return undefined;
+    const { name: collection, shape, ttlMs } = this.#channel.defined;
+    const stored = shape.read(JSON.parse(text));
     const place = field.split('.');
     const updated = forKey(key, () => {
       const read = summandAt(collection, stored, field);
       // As on the nodes, `initial` takes precedence over the schema's default.
-      const isStored = valueAt(JSON.parse(this.textOf(key) ?? '{}') as JsonObject, field) !== undefined;
+      const isStored = valueAt(JSON.parse(text) as JsonObject, field) !== undefined;
       const old = isStored ? read : (options.initial ?? (typeof read === 'number' ? read : 0));
       const sum = incremented(old, { ...options, field, by });
       if (typeof sum !== 'number') throw collectionError({ kind: 'refused', collection, ...sum });
       return shape.updated(stored, patched(copyOf(stored), nested(place, sum)), undefined, field);
     });
-    return valueIn(this.#write(this.#prepareReplacement(key, updated, {})), place) as number | undefined;
+    const expiry = this.textOf(key) === undefined ? { ttlMs } : {};
+    return valueIn(this.#write(this.#prepareReplacement(key, updated, expiry)), place) as number | undefined;
   }
 
   async #delete(key: Types['key']): Promise<boolean> {

@@ -1,7 +1,6 @@
 import type { DocumentKey, IncrementField } from '../../core/machine/features/collection/collection-types.ts';
 import type { TxnComparison, TxnRequest, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
 import { RANGE_LIMIT_MAX } from '../../core/machine/store/keys/kv-limits.ts';
-import type { KvResult } from '../../core/machine/store/keys/kv-types.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
@@ -21,19 +20,18 @@ import {
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { CollectionChannel } from '../collection/collection-channel.ts';
-import { collectionError, isCollectionRefusal, refusalWithKey } from '../collection/collection-errors.ts';
+import { refusalWithKey } from '../collection/collection-errors.ts';
 import type { CollectionTypes, DefinedCollection } from '../collection/define-collection.ts';
 import { incrementIn } from '../collection/increment.ts';
 import { TransactionCollection } from '../collection/transaction-collection.ts';
 import { toBounds } from '../kv/key-requests.ts';
-import { refusal } from '../kv/key-results.ts';
 import type { KeyRange, PutOptions, RangeOptions } from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import { KvClient } from '../kv/kv-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
 import { op, type Operation } from './operations.ts';
 import { PendingWrites } from './pending-writes.ts';
-import { sendTxn } from './txn.ts';
+import { failureOf, sendTxn } from './txn.ts';
 
 export interface TransactOptions extends WriteOptions {
   /** Timeout for all attempts together, in ms; 30 seconds by default. */
@@ -330,7 +328,7 @@ export class Transaction {
     return sendTxn(this.#channel, request, options, ({ result, revision }) => {
       const outcome = result as TxnResult;
       if (outcome.kind === 'refused') {
-        const at = Number(/^success\[(\d+)\]$/.exec(outcome.part)?.[1]) - this.#writes.size;
+        const at = Number(/^success\[(\d+)\]/.exec(outcome.part)?.[1]) - this.#writes.size;
         throw refusalWithKey(failureOf(outcome, { isKeyWrite: at < 0 }), this.#others[at]?.documentKey);
       }
       if (success.length === 0 || !outcome.succeeded) return outcome.succeeded;
@@ -394,23 +392,4 @@ function checkedOperation(
 function bufferedEntry(key: string, value: Bytes | undefined): KeyValue | undefined {
   if (value === undefined) return undefined;
   return new KeyValue(key, { value: toValue(value), createRevision: 0, modRevision: 0, version: 0 });
-}
-
-/** Returns the error for a rejected write, or for a transaction that was rejected as too large. */
-function failureOf(
-  { message, result }: Extract<TxnResult, { readonly kind: 'refused' }>,
-  { isKeyWrite }: { readonly isKeyWrite: boolean },
-): StoreError {
-  if (isCollectionRefusal(result)) return collectionError(result);
-  const refused = result as KvResult | undefined;
-  // Only key writes, which come first, have KV refusal reasons. Later operations belong to other state machines.
-  if (isKeyWrite && refused?.kind === 'refused') return refusal(refused.reason);
-  return new StoreError(
-    'BAD_REQUEST',
-    result === undefined ? message : `${message}: ${JSON.stringify(result)}`,
-    {
-      advice: 'Nothing was changed. The message names the rejected operation and the reason.',
-      cause: result,
-    },
-  );
 }
