@@ -4,12 +4,12 @@ import type {
   DocumentKey,
   IncrementField,
 } from '../../core/machine/features/collection/collection-types.ts';
-import type { TxnDone, TxnRequest, TxnResult } from '../../core/machine/root/txn/txn-requests.ts';
+import type { TxnDone } from '../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
 import type { WriteOptions } from '../options.ts';
 import type { Operation } from '../txn/operations.ts';
-import { failureOf, sendTxn } from '../txn/txn.ts';
+import { commitOperation } from '../txn/txn.ts';
 import { type CollectionChannel, type PreparedWrite, sendCommand } from './collection-channel.ts';
 import { forKey, isCollectionRefusal, refusalWithKey } from './collection-errors.ts';
 import type { FieldAtPath, IndexPath } from './define-collection.ts';
@@ -120,12 +120,7 @@ export async function sendIncrement(
   const { key, field } = command;
   try {
     if (creation === undefined) return valueOf(await sendCommand<'incremented'>(cluster, command, call()));
-    const { request, shape } = incrementOperation(channel, command, creation);
-    return await sendTxn(cluster, request as TxnRequest, call(), ({ result, revision, index }) => {
-      const outcome = result as TxnResult;
-      if (outcome.kind === 'refused') throw failureOf(outcome, { isKeyWrite: false });
-      return shape(outcome, { revision, index });
-    });
+    return await commitOperation(cluster, incrementOperation(channel, command, creation), call());
   } catch (error) {
     const isMissing =
       error instanceof StoreError && isCollectionRefusal(error.cause) && error.cause.reason === 'not-stored';
