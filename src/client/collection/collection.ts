@@ -63,6 +63,7 @@ import {
 } from './pager.ts';
 import { copyOf } from './plain-objects.ts';
 import type { DocumentUpdate, TransactionCollection } from './transaction-collection.ts';
+import { warnOfUnderivedDocuments } from './underived-documents.ts';
 import { type WriteKind, WriteOrder } from './write-order.ts';
 
 /** Factories for the operations of `Client.txn` on one collection. */
@@ -162,8 +163,10 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
       const { status } = await sendQuery(cluster, describe, call()).catch(explainTimeout);
       const indexes = defined.indexes.map(({ name }) => status?.indexes.find((each) => each.name === name));
       if (refusal !== undefined && indexes.includes(undefined)) throw refusal;
-      if (indexes.every((index) => index?.state === 'ready'))
+      if (indexes.every((index) => index?.state === 'ready')) {
+        await warnOfUnderivedDocuments(this.#channel, call());
         return refusal === undefined ? this.#channel.publish(call()) : undefined;
+      }
       waiting =
         indexes.find((index) => index?.state === 'failed') ??
         indexes.find((index) => index?.state === 'building');

@@ -148,6 +148,15 @@ export class DocumentShape {
     return this.#withDerived(this.#check(input));
   }
 
+  /** Returns a stored document with the fields that `derive` computes now; undefined if it cannot compute them. */
+  rederived(stored: Fieldset): Fieldset | undefined {
+    try {
+      return this.#withDerived(stored, stored);
+    } catch {
+      return undefined;
+    }
+  }
+
   /**
    * Returns what a writer that cannot read merges into the stored document.
    *

@@ -77,12 +77,13 @@ function printStatus(
   if (indexes.length === 0) return;
   print('');
   printTable(
-    ['INDEX', 'ON', 'UNIQUE', 'COLLATION', 'STATE'],
+    ['INDEX', 'ON', 'UNIQUE', 'COLLATION', 'ENTRIES', 'STATE'],
     indexes.map((index) => [
       index.name,
       describeFields(index),
       index.unique ? 'yes' : 'no',
       index.collation,
+      String(index.entries ?? '-'),
       indexStateText(index, documents),
     ]),
   );

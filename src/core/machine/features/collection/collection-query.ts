@@ -31,7 +31,7 @@ import type {
   IndexStatus,
 } from './collection-types.ts';
 import type { JsonObject } from './document-json.ts';
-import { definitionOf, encodeKey, positionsIn, rangesOf } from './index-keys.ts';
+import { definitionOf, encodeKey, endOfIndex, positionsIn, rangesOf } from './index-keys.ts';
 import { backfilledCount, findIndex } from './indexes.ts';
 import { PageText } from './page-text.ts';
 
@@ -279,7 +279,13 @@ function list(records: CountedRecords, query: CollectionQuery & { kind: 'list' }
 function statusOf(records: CountedRecords, collection: CollectionRecord): CollectionStatus {
   const { name, key } = collection;
   const quota = readQuota(records, name);
-  const indexes = collection.indexes.map((index) => indexStatusOf(records, collection, index));
+  const indexes = collection.indexes.map((index) => {
+    const prefix = indexPrefix(index);
+    return {
+      ...indexStatusOf(records, collection, index),
+      entries: records.count(prefix, prefix + endOfIndex(index)),
+    };
+  });
   return { name, key, indexes, ...readUsage(records, collection), ...(quota && { quota }) };
 }
 

@@ -24,7 +24,7 @@ export interface CollectionRecord {
   readonly indexes: readonly IndexRecord[];
 }
 
-export interface IndexRecord extends Omit<IndexStatus, 'backfilled'> {
+export interface IndexRecord extends Omit<IndexStatus, 'backfilled' | 'entries'> {
   readonly id: number;
   /** While the index is building, it has exactly the documents whose encoded key is below this one. Otherwise empty. */
   readonly next: string;
