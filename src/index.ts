@@ -126,6 +126,9 @@ export { anyOf } from './client/collection/index-range.ts';
 export type { AnyIndexRange, AnyOf, IndexRange, ValueBounds } from './client/collection/index-range.ts';
 export type { LiveBatch, LiveChange } from './client/collection/live-change.ts';
 export type { BatchedLiveQuery, LiveQuery, LiveQueryOptions } from './client/collection/live-query.ts';
+export { defineMigration } from './client/collection/define-migration.ts';
+export type { DefinedMigration, MigrationOptions } from './client/collection/define-migration.ts';
+export type { MigrateOptions, MigrationReport } from './client/collection/migrate.ts';
 export type { UniqueValues } from './client/collection/lookups.ts';
 export type {
   DocumentPage,

@@ -56,6 +56,7 @@ export const EXIT_STATUS: Readonly<Record<ErrorCode, ExitStatus>> = {
   INDEX_FAILED: EXIT.conflict,
   DUPLICATE: EXIT.conflict,
   DEFINITION_CONFLICT: EXIT.conflict,
+  MIGRATION_FAILED: EXIT.conflict,
   MACHINE_FAILED: EXIT.denied,
   AMNESIA: EXIT.denied,
   LOG_CORRUPT: EXIT.denied,

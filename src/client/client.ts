@@ -18,6 +18,8 @@ import type { ClusterChannel } from './cluster-channel.ts';
 import { Collection } from './collection/collection.ts';
 import { CollectionsClient } from './collection/collections-client.ts';
 import type { CollectionTypes, DefinedCollection } from './collection/define-collection.ts';
+import type { DefinedMigration } from './collection/define-migration.ts';
+import { migrate, type MigrateOptions, type MigrationReport } from './collection/migrate.ts';
 import { type NodeReport, fetchAllStatuses } from './fetch-all-statuses.ts';
 import { GatewayClient } from './gateway-client.ts';
 import type { DefinedJob } from './jobs/define-job.ts';
@@ -215,6 +217,16 @@ export class Client implements AsyncDisposable {
     if (!this.#collections.has(defined))
       this.#collections.set(defined, new Collection(this.#channel, defined));
     return this.#collections.get(defined) as Collection<Types>;
+  }
+
+  /**
+   * Runs the pending migrations of a list in order. Each changes each document exactly once, whatever crashes and however
+   * many runners start.
+   *
+   * @throws StoreError MIGRATION_FAILED if a migration has changed all documents but some refused ones; `cause` is its report
+   */
+  migrate(migrations: readonly DefinedMigration[], options: MigrateOptions = {}): Promise<MigrationReport[]> {
+    return migrate(this.#channel, migrations, options);
   }
 
   /** Returns a message queue. A queue exists as long as it contains messages. */

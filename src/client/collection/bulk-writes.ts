@@ -47,7 +47,7 @@ interface Step {
  * Maximum number of documents in one step, and of them and their index entries together. A step also ends once it has
  * written this many bytes. It blocks the nodes for a few ms.
  */
-const STEP = { documents: 100, work: 1_000, bytes: 1024 * 1024 } as const;
+export const STEP = { documents: 100, work: 1_000, bytes: 1_048_576 } as const;
 
 /** Writes each selected document once, and returns their number. An error that it throws has `count` and `cursor`. */
 export async function writeMany(channel: CollectionChannel, bulk: BulkWrite): Promise<number> {
@@ -143,7 +143,11 @@ function isTooLarge(error: unknown): boolean {
   );
 }
 
-function withinStep({ indexes }: DefinedCollection, documents: readonly Positioned[]): readonly Positioned[] {
+/** Returns the first documents that one step may write. */
+export function withinStep(
+  { indexes }: DefinedCollection,
+  documents: readonly Positioned[],
+): readonly Positioned[] {
   const lists = indexes.filter(({ each }) => each !== undefined);
   let work = 0;
   const end = documents.findIndex(({ json }) => {

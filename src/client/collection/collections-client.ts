@@ -15,6 +15,7 @@ import { collectionError } from './collection-errors.ts';
 import { Collection } from './collection.ts';
 import type { IndexValue } from './define-collection.ts';
 import { DocumentShape } from './document-shape.ts';
+import { dropWithLedger } from './migration-ledger.ts';
 import { ANY } from './shape/check-shape.ts';
 
 /** The types of a collection whose schema is unknown. */
@@ -80,9 +81,9 @@ export class CollectionsClient {
     });
   }
 
-  /** Drops a collection with its documents and indexes, but not its quota. Returns whether it existed. */
+  /** Drops a collection with its documents, indexes and migration ledger, but not its quota. Returns whether it existed. */
   async drop(collection: string, options: CallOptions = {}): Promise<boolean> {
-    return (await sendCommand<'done'>(this.#channel, { kind: 'drop', collection }, options)).existed;
+    return dropWithLedger(this.#channel, collection, options);
   }
 
   /** Drops an index. A deployment that still defines it creates it again. Returns whether it existed. */

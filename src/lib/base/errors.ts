@@ -41,6 +41,7 @@ export type ErrorCode =
   | 'INDEX_NOT_READY'
   | 'INDEX_FAILED'
   | 'DEFINITION_CONFLICT'
+  | 'MIGRATION_FAILED'
   // members and leadership
   | 'MEMBER_UNKNOWN'
   | 'MEMBER_EXISTS'
@@ -155,6 +156,11 @@ export const ERROR_FACTS: Readonly<Record<ErrorCode, ErrorFacts>> = {
   DEFINITION_CONFLICT: refused(
     'Give the changed index a new name, and drop the old one once no deployment defines it.',
   ),
+  MIGRATION_FAILED: {
+    outcome: 'applied',
+    retryable: false,
+    advice: 'Correct the refused documents or the migration, and run it again. No document is changed twice.',
+  },
   MEMBER_UNKNOWN: refused('List the members, and correct the id.'),
   MEMBER_EXISTS: refused('Choose another id and address, or remove the member that has them first.'),
   MEMBER_REMOVED: refused('This node was removed from its cluster: join again with an empty directory.'),

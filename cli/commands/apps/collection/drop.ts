@@ -18,8 +18,8 @@ interface DropFlags extends DataFlags, ConfirmFlags {
 }
 
 const HELP = `
-Dropping needs the permission --own on the collection. Its quota stays. A deployment that still defines the collection or the
-index creates it again, so stop or update such deployments first.`;
+Dropping needs the permission --own on the collection. Its migration ledger is dropped too, and its quota stays.
+A deployment that still defines the collection or the index creates it again, so stop or update such deployments first.`;
 
 /** Adds `kvorum collection drop`. */
 export function addDropCommand(parent: Command): void {

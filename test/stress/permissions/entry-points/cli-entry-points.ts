@@ -16,6 +16,8 @@ export const FILES: Readonly<Record<string, string | Uint8Array>> = {
   'txn.txt': 'exists("x")\n\nget x\n\n\n',
   'keys.jsonl': '{"key":"x","value":"y"}\n',
   'products.csv': 'sku,name,price,stock\ncup,Cup,1,1\n',
+  'migrations.mjs': `import { defineCollection, defineMigration, field } from '${new URL('../../../../dist/package/index.js', import.meta.url).href}';
+    export default [defineMigration('x', { collection: defineCollection('x', { schema: { id: field.text() }, key: 'id' }) })];`,
   'gateway.yaml': 'routes: []\n',
   'keys.json': '[{"key":"a","flags":0,"value":"YQ=="}]',
   'snapshot.db': gunzipSync(readFileSync(new URL('../../../apps/etcd/etcd-3.4.db.gz', import.meta.url))),
@@ -99,6 +101,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'collection export': ['x'],
   'collection import': ['x', 'keys.jsonl', '--key-field', 'key'],
   'collection drop': ['x'],
+  migrate: ['migrations.mjs'],
   'queue send': ['x', 'y'],
   'queue run': ['x'],
   'queue receive': ['x'],

@@ -1,5 +1,6 @@
 import { expectOk } from '../../../../src/client/access/request-node.ts';
 import type { Client } from '../../../../src/client/client.ts';
+import { defineMigration } from '../../../../src/client/collection/define-migration.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { createAuthority, issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
@@ -68,6 +69,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   job: OPENS,
   workflow: OPENS,
   collection: OPENS,
+  migrate: (client) => client.migrate([defineMigration('x', { collection: tickets })]),
   transact: (client) => client.transact((tx) => tx.get('x')),
   queues: (client) => client.queues(),
   status: (client) => client.status(client.endpoints[0] ?? ''),

@@ -1,0 +1,282 @@
+/**
+ * Runs migrations. A step changes some documents and the ledger in one transaction, so a crash loses nothing, and of two
+ * runners only one commits it. A migration first scans its collection in key order, and then retries the refused documents.
+ */
+
+import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
+import { type ErrorCode, errorMessage, StoreError } from '../../lib/base/errors.ts';
+import { sleep } from '../../lib/process/retry.ts';
+import { plural } from '../../lib/text/plural.ts';
+import { CALL_OPTIONS, pickOptions, refuseUnknownOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import type { WriteOptions } from '../options.ts';
+import { transact, Transaction } from '../txn/transact.ts';
+import { STEP, withinStep } from './bulk-writes.ts';
+import { CollectionChannel, sendQuery } from './collection-channel.ts';
+import { withKey } from './collection-errors.ts';
+import type { DefinedMigration } from './define-migration.ts';
+import { LEDGER_KEY, type LedgerEntry, type RefusalEntry } from './migration-ledger.ts';
+import { Pager, positioned } from './pager.ts';
+import { own, textOf } from './plain-objects.ts';
+
+/** Options of `Client.migrate`. `timeoutMs` covers the whole call; without it, each step has the timeout of `Client.transact`. */
+export interface MigrateOptions extends WriteOptions {
+  /** Validates and counts the changes without writing them. It cannot find duplicates in a unique index. */
+  readonly dryRun?: boolean | undefined;
+  /** Called after each step, and with the final report of each migration. */
+  readonly onProgress?: ((report: MigrationReport) => void) | undefined;
+}
+
+/** The state of one migration. Its numbers include the work of earlier calls and of other runners. */
+export interface MigrationReport {
+  readonly name: string;
+  readonly collection: string;
+  /**
+   * `skipped`: it was complete before the call. A dry run reports the first pending migration of a collection as
+   * `checked`, and the later ones as `unchecked`, since they need its result.
+   */
+  readonly state: 'running' | 'applied' | 'skipped' | 'failed' | 'checked' | 'unchecked';
+  /** Number of documents in the collection when the call reached the migration. */
+  readonly documents: number;
+  readonly changed: number;
+  readonly refused: number;
+  /** The first 100 refused documents. The ledger has the keys of all. */
+  readonly refusals: readonly { readonly key: DocumentKey; readonly message: string }[];
+}
+
+/** The documents of one step, which its transaction has read. Those that were refused before have their key in the ledger. */
+interface Batch {
+  readonly items: readonly (Pick<RefusalEntry, 'key'> & Partial<RefusalEntry>)[];
+  /** The cursor after them, if more follow. */
+  readonly next: string | undefined;
+}
+
+/** The outcome of one step. */
+interface Step {
+  readonly entry: LedgerEntry;
+  readonly refusals: MigrationReport['refusals'];
+  /** Set by a step that retries refused documents. Its cursor is undefined after the last of them. */
+  readonly retried?: { readonly cursor: string | undefined };
+  /** Whether the step did nothing, since another runner has advanced the ledger. */
+  readonly isOvertaken?: true;
+}
+
+/** Maximum number of refused documents that a report names, and that an error message names. */
+const REFUSALS_MAX = { report: 100, message: 5 } as const;
+/** Time for which a runner leaves the work to another that is making progress, in ms. */
+const FOLLOW_MS = 100;
+/** The errors of a commit that one document, or the size of the step, may have caused. */
+const STEP_REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  'DUPLICATE',
+  'BAD_REQUEST',
+  'VALUE_TOO_LARGE',
+  'FRAME_TOO_LARGE',
+]);
+
+/** See `Client.migrate`. */
+export async function migrate(
+  cluster: ClusterChannel,
+  migrations: readonly DefinedMigration[],
+  options: MigrateOptions,
+): Promise<MigrationReport[]> {
+  refuseUnknownOptions(options, {
+    call: 'migrate()',
+    known: { ...WRITE_OPTIONS, dryRun: true, onProgress: true },
+  });
+  checkList(migrations);
+  if (typeof (options.dryRun ?? false) !== 'boolean')
+    throw new StoreError('BAD_REQUEST', 'dryRun must be true or false');
+  const call = timeLeft(pickOptions(options, WRITE_OPTIONS));
+  const reports: MigrationReport[] = [];
+  for (const migration of migrations) {
+    const isBlocked = reports.some(
+      ({ collection, state }) => state === 'checked' && collection === migration.collection.name,
+    );
+    const report = await new MigrationRun(cluster, migration, call, options).run({ isBlocked });
+    options.onProgress?.(report);
+    if (report.state === 'failed') throw failedError(report, options);
+    reports.push(report);
+  }
+  return reports;
+}
+
+/** One runner's work on one migration. */
+class MigrationRun {
+  readonly #channel: CollectionChannel;
+  readonly #migration: DefinedMigration;
+  readonly #call: () => WriteOptions;
+  readonly #options: MigrateOptions;
+  /** Number of documents in the next step. A conflict or a refusal halves it, and a commit doubles it. */
+  #limit: number = STEP.documents;
+
+  constructor(
+    cluster: ClusterChannel,
+    migration: DefinedMigration,
+    call: () => WriteOptions,
+    options: MigrateOptions,
+  ) {
+    this.#channel = new CollectionChannel(cluster, migration.collection);
+    this.#migration = migration;
+    this.#call = call;
+    this.#options = options;
+  }
+
+  async run({ isBlocked }: { readonly isBlocked: boolean }): Promise<MigrationReport> {
+    const {
+      cluster,
+      defined: { name: collection },
+    } = this.#channel;
+    const { dryRun = false, onProgress, signal } = this.#options;
+    const { status } = await sendQuery(
+      cluster,
+      { kind: 'describe', collection },
+      pickOptions(this.#call(), CALL_OPTIONS),
+    );
+    let entry = await this.#readEntry(new Transaction(cluster, this.#call));
+    let refusals: MigrationReport['refusals'] = [];
+    const report = (state: MigrationReport['state']): MigrationReport => {
+      const [{ name }, { changed, refused }] = [this.#migration, entry];
+      return { name, collection, state, documents: status?.documents ?? 0, changed, refused, refusals };
+    };
+    if (isComplete(entry)) return report('skipped');
+    if (isBlocked) return report('unchecked');
+    let retried: Step['retried'];
+    while (!isComplete(entry) && (retried === undefined || retried.cursor !== undefined)) {
+      const step = dryRun
+        ? await this.#step(new Transaction(cluster, this.#call), entry, retried?.cursor)
+        : await this.#commitStep(entry, retried?.cursor);
+      [entry, retried] = [step.entry, step.retried ?? retried];
+      // A real run meets each refused document again when it retries them.
+      if (dryRun || step.retried !== undefined)
+        refusals = [...refusals, ...step.refusals].slice(0, REFUSALS_MAX.report);
+      onProgress?.(report('running'));
+      if (step.isOvertaken === true) await sleep(FOLLOW_MS, { signal });
+    }
+    return report(!isComplete(entry) ? 'failed' : dryRun ? 'checked' : 'applied');
+  }
+
+  /** Commits one step. If the cluster refuses it, ever smaller steps find the document that is to blame. */
+  async #commitStep(seen: LedgerEntry, cursor: string | undefined): Promise<Step> {
+    let attempts = 0;
+    const attempted: DocumentKey[] = [];
+    const rejected = new Map<DocumentKey, unknown>();
+    const attempt = async (tx: Transaction): Promise<Step> => {
+      attempted.length = 0;
+      const entry = await this.#readEntry(tx);
+      if (textOf(entry) !== textOf(seen)) return { entry, refusals: [], isOvertaken: true };
+      if (attempts++ > 0) this.#limit = Math.max(1, this.#limit >> 1);
+      return this.#step(tx, entry, cursor, (key) => {
+        if (rejected.has(key)) throw rejected.get(key);
+        attempted.push(key);
+      });
+    };
+    for (;;) {
+      try {
+        const step = await transact(this.#channel.cluster, attempt, this.#call());
+        this.#limit = Math.min(STEP.documents, 2 * this.#limit);
+        return step;
+      } catch (error) {
+        const [key, other] = attempted;
+        if (!(error instanceof StoreError && STEP_REFUSALS.has(error.code)) || key === undefined) throw error;
+        if (other === undefined) rejected.set(key, withKey(error, key));
+      }
+    }
+  }
+
+  /**
+   * Adds the writes of one step to a transaction.
+   *
+   * @param cursor - follows the refused documents that this run has retried
+   * @param admit - is called before a document is changed, and refuses it by throwing
+   */
+  async #step(
+    tx: Transaction,
+    before: LedgerEntry,
+    cursor: string | undefined,
+    admit?: (key: DocumentKey) => void,
+  ): Promise<Step> {
+    const { name, collection, change = {} } = this.#migration;
+    const [documents, ledger] = [tx.collection(collection), tx.collection(this.#migration.ledger)];
+    const { items, next } = await (before.isScanned
+      ? this.#readRefused(tx, cursor)
+      : this.#readNext(tx, before));
+    const refusals: Step['refusals'][number][] = [];
+    let { changed, refused } = before;
+    for (const { key, kvorumMigration: recorded } of items) {
+      try {
+        admit?.(key);
+        // The document has been read, so only the document itself can cause an error.
+        if ((await documents.update(key, change)) !== undefined) changed++;
+      } catch (error) {
+        refusals.push({ key, message: errorMessage(error) });
+        if (recorded === undefined) await ledger.insert({ [LEDGER_KEY]: `${name}/${++refused}`, key });
+        continue;
+      }
+      if (recorded !== undefined && (await ledger.delete(recorded))) refused--;
+    }
+    const scan = before.isScanned ? {} : { cursor: next, isScanned: next === undefined };
+    const entry = { ...before, ...scan, changed, refused, updatedAt: new Date() };
+    const retried = before.isScanned ? { retried: { cursor: next } } : {};
+    if (before.isScanned && refused === before.refused) return { entry: before, refusals, ...retried };
+    await ledger.upsert(entry, { replace: true });
+    return { entry, refusals, ...retried };
+  }
+
+  /** Reads the next documents. One that is inserted among them meanwhile causes no conflict. */
+  async #readNext(tx: Transaction, { cursor }: LedgerEntry): Promise<Batch> {
+    const { defined } = this.#channel;
+    const pager = new Pager(defined, undefined, { cursor, limit: this.#limit });
+    const { documents, last, revision } = await this.#channel.page(
+      pager.page,
+      pickOptions(this.#call(), CALL_OPTIONS),
+    );
+    const items = withinStep(defined, positioned(defined, pager.page, documents));
+    for (const { key, json } of items) tx.collection(defined).noteRead(key, JSON.stringify(json), revision);
+    return { items, next: pager.cursorAt(items.length < documents.length ? items.at(-1)?.position : last) };
+  }
+
+  async #readRefused(tx: Transaction, cursor: string | undefined): Promise<Batch> {
+    const { name, collection, ledger } = this.#migration;
+    const range = { startsWith: `${name}/`, cursor, limit: this.#limit };
+    const page = await tx.collection(ledger).query(LEDGER_KEY as never, range as never);
+    const items = page.documents as readonly RefusalEntry[];
+    await Promise.all(items.map(({ key }) => tx.collection(collection).get(key)));
+    return { items, next: page.cursor };
+  }
+
+  async #readEntry(tx: Transaction): Promise<LedgerEntry> {
+    const { name, ledger } = this.#migration;
+    const entry = (await tx.collection(ledger).get(name)) as LedgerEntry | undefined;
+    return entry ?? { [LEDGER_KEY]: name, isScanned: false, changed: 0, refused: 0 };
+  }
+}
+
+function isComplete({ isScanned, refused }: LedgerEntry): boolean {
+  return isScanned && refused === 0;
+}
+
+/** @throws StoreError BAD_REQUEST */
+function checkList(migrations: readonly DefinedMigration[]): void {
+  if (!Array.isArray(migrations) || migrations.some((each) => own(each, 'ledger') === undefined))
+    throw new StoreError('BAD_REQUEST', 'migrate() needs a list of the results of defineMigration()');
+  const names = migrations.map(
+    ({ name, collection }: DefinedMigration) => `${name} of ${JSON.stringify(collection.name)}`,
+  );
+  const repeated = names.find((name, at) => names.indexOf(name) !== at);
+  if (repeated !== undefined)
+    throw new StoreError('BAD_REQUEST', `the list has the migration ${repeated} twice`);
+}
+
+function failedError(report: MigrationReport, { dryRun }: MigrateOptions): StoreError {
+  const { name, collection, refused, refusals } = report;
+  const shown = refusals
+    .slice(0, REFUSALS_MAX.message)
+    .map(({ key, message }) => `${JSON.stringify(key)}: ${message}`);
+  const more = refused > shown.length ? [`and ${refused - shown.length} more`] : [];
+  const message = `the migration ${name} of ${JSON.stringify(collection)} cannot change ${plural(refused, 'document')}: ${[...shown, ...more].join('; ')}`;
+  return new StoreError('MIGRATION_FAILED', message, {
+    cause: report,
+    outcome: dryRun === true ? 'not-applied' : 'applied',
+  });
+}

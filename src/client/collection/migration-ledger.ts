@@ -1,0 +1,62 @@
+/**
+ * The ledger of a collection's migrations is the collection `NAME.migrations`. It has a `LedgerEntry` under the name of
+ * each migration, and a `RefusalEntry` under `name/number` for each document that the migration has yet to change.
+ */
+
+import { COLLECTION_NAME_LENGTH_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
+import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
+import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
+import { timeLeft } from '../calls/time-left.ts';
+import type { ClusterChannel } from '../cluster-channel.ts';
+import { ifAllowed } from '../if-allowed.ts';
+import type { CallOptions } from '../options.ts';
+import { op } from '../txn/operations.ts';
+import { commitOperation, Txn } from '../txn/txn.ts';
+import { sendCommand, sendQuery } from './collection-channel.ts';
+import type { DefinedCollection } from './define-collection.ts';
+import { DocumentShape } from './document-shape.ts';
+import { own } from './plain-objects.ts';
+
+export interface LedgerEntry {
+  readonly kvorumMigration: string;
+  /** Whether the migration has reached the end of the collection. */
+  readonly isScanned: boolean;
+  /** Until then, the cursor after the last document that it has changed or refused. */
+  readonly cursor?: string | undefined;
+  readonly changed: number;
+  readonly refused: number;
+  readonly updatedAt?: Date;
+}
+
+export interface RefusalEntry {
+  readonly kvorumMigration: string;
+  readonly key: DocumentKey;
+}
+
+/** This key field tells a ledger from an application's own collection of the same name. */
+export const LEDGER_KEY = 'kvorumMigration';
+
+/** Returns the definition of a collection's ledger; undefined if its name would be too long. */
+export function ledgerOf(collection: string): DefinedCollection | undefined {
+  const name = `${collection}.migrations`;
+  if (name.length > COLLECTION_NAME_LENGTH_MAX) return undefined;
+  return { name, key: LEDGER_KEY, indexes: [], ttlMs: undefined, shape: new DocumentShape(name, 'any') };
+}
+
+/** Drops a collection, atomically with its ledger if the user may read that. Returns whether the collection existed. */
+export async function dropWithLedger(
+  cluster: ClusterChannel,
+  name: string,
+  options: CallOptions,
+): Promise<boolean> {
+  const call = timeLeft(options);
+  const ledger = ledgerOf(name)?.name ?? name;
+  const describe = { kind: 'describe', collection: ledger } as const;
+  const found = await ifAllowed(sendQuery(cluster, describe, pickOptions(call(), CALL_OPTIONS)));
+  if (found?.status?.key !== LEDGER_KEY)
+    return (await sendCommand<'done'>(cluster, { kind: 'drop', collection: name }, call())).existed;
+  const drops = [name, ledger].map((collection) => op.command(COLLECTIONS, { kind: 'drop', collection }));
+  const { results } = await commitOperation(cluster, new Txn(cluster, [], drops, []), call());
+  return own(results[0], 'existed') === true;
+}
