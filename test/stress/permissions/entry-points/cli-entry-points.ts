@@ -17,7 +17,7 @@ export const FILES: Readonly<Record<string, string | Uint8Array>> = {
   'keys.jsonl': '{"key":"x","value":"y"}\n',
   'products.csv': 'sku,name,price,stock\ncup,Cup,1,1\n',
   'migrations.mjs': `import { defineCollection, defineMigration, field } from '${new URL('../../../../dist/package/index.js', import.meta.url).href}';
-    export default [defineMigration('x', { collection: defineCollection('x', { schema: { id: field.text() }, key: 'id' }) })];`,
+    export default [defineMigration('x', { collection: defineCollection('x', { schema: { id: field.text({ max: 9 }) }, key: 'id' }) })];`,
   'gateway.yaml': 'routes: []\n',
   'keys.json': '[{"key":"a","flags":0,"value":"YQ=="}]',
   'snapshot.db': gunzipSync(readFileSync(new URL('../../../apps/etcd/etcd-3.4.db.gz', import.meta.url))),

@@ -142,7 +142,7 @@ test('`show` and `list` report a failed index, and `drop` and `delete` ask first
     kvorum('collection drop tickets --index='),
   ]);
   expect(show.stdout).toMatch(/^tickets +2 +\d+ B +id +at most 9 documents$/m);
-  expect(show.stdout).toMatch(/^byEmail +email +yes +alphabetical +failed, 1 violation$/m);
+  expect(show.stdout).toMatch(/^byEmail +email +yes +alphabetical +\d+ +failed, 1 violation$/m);
   expect(show.stdout).toMatch(/^byEmail +"t2" has the same values as "t1"$/m);
   expect(list.stdout).toMatch(/^tickets +2 +\d+ B +id +byEmail \(failed\), byStatus$/m);
   expect(refused).toMatchObject([
