@@ -177,6 +177,7 @@ export type { JobHandler, WorkOptions } from './client/jobs/job-worker.ts';
 export { defineWorkflow } from './client/workflows/define-workflow.ts';
 export type {
   DefinedWorkflow,
+  NoSignals,
   SignalSchemas,
   SignalsOf,
   WorkflowOptions,

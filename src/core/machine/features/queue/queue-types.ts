@@ -232,7 +232,11 @@ export interface ReceivedMessage extends Omit<ListedMessage, 'state' | 'attempts
   readonly receipt: number;
   /** Delivery count; 1 for the first delivery. */
   readonly attempt: number;
-  /** Set if the message is a run. */
+  /**
+   * Set if the message is a run.
+   *
+   * @internal
+   */
   readonly run?: RunView;
 }
 
