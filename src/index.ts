@@ -117,6 +117,13 @@ export type {
 } from './client/collection/define-collection.ts';
 export { Collection } from './client/collection/collection.ts';
 export type { CollectionOperations } from './client/collection/collection.ts';
+export type {
+  ChangeBatch,
+  ChangeFeed,
+  ChangeFeedOptions,
+  CollectionChange,
+} from './client/collection/change-feed.ts';
+export type { SnapshotOptions } from './client/collection/scan-snapshot.ts';
 export { CollectionsClient } from './client/collection/collections-client.ts';
 export type { UntypedCollection } from './client/collection/collections-client.ts';
 export type { DocumentIncrementOptions, NumberPath } from './client/collection/increment.ts';

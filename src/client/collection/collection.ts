@@ -62,6 +62,7 @@ import {
   scanPages,
 } from './pager.ts';
 import { copyOf } from './plain-objects.ts';
+import { scanSnapshot, type SnapshotOptions } from './scan-snapshot.ts';
 import type { DocumentUpdate, TransactionCollection } from './transaction-collection.ts';
 import { warnOfUnderivedDocuments } from './underived-documents.ts';
 import { type WriteKind, WriteOrder } from './write-order.ts';
@@ -388,12 +389,18 @@ export class Collection<Types extends CollectionTypes = CollectionTypes> {
     return this.#query(index, untyped(options));
   }
 
-  /** Yields every document of a query. Each page is a separate read, and `limit` is the page size. */
+  /** Yields every document of a query. Without `snapshot`, each page is a separate read, and `limit` is the page size. */
   scan<Index extends keyof Types['indexes'] & string>(
     index?: Index,
-    options?: IndexRange<Types['indexes'][Index]> & FilteredPageOptions<Types['document']> & ReadOptions,
+    options?: IndexRange<Types['indexes'][Index]> &
+      FilteredPageOptions<Types['document']> &
+      SnapshotOptions &
+      ReadOptions,
   ): AsyncGenerator<Types['document'], void, undefined> {
-    return scanPages(untyped<QueryOptions>(options), (page) => this.#query(index, page));
+    const { snapshot, ...query } = untyped<QueryOptions & SnapshotOptions>(options);
+    return snapshot
+      ? scanSnapshot(this.#channel, index, query)
+      : scanPages(query, (page) => this.#query(index, page));
   }
 
   /** Counts the documents of a query, or all documents. The time does not depend on their number. */

@@ -10,12 +10,14 @@ import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
+import { type ChangeFeed, changeFeed, type ChangeFeedOptions } from './change-feed.ts';
 import { sendCommand, sendQuery } from './collection-channel.ts';
 import { collectionError } from './collection-errors.ts';
 import { Collection } from './collection.ts';
 import type { IndexValue } from './define-collection.ts';
 import { DocumentShape } from './document-shape.ts';
 import { dropWithLedger } from './migration-ledger.ts';
+import { readSnapshot, type SnapshotPart } from './read-snapshot.ts';
 import { ANY } from './shape/check-shape.ts';
 
 /** The types of a collection whose schema is unknown. */
@@ -79,6 +81,29 @@ export class CollectionsClient {
       shape,
       isStored: true,
     });
+  }
+
+  /**
+   * Starts one feed of several collections: all their documents at one revision, and then a batch for each transaction, in order.
+   * It needs permission to read only these collections, which need not exist yet.
+   *
+   * @throws StoreError REVISION_COMPACTED if it cannot continue after `afterRevision`, or the reader is too slow
+   */
+  changes(collections: readonly string[], options: ChangeFeedOptions = {}): ChangeFeed {
+    return changeFeed(this.#channel, collections, options);
+  }
+
+  /**
+   * Passes the unparsed documents of collections to `add`, and returns the revision that they reflect.
+   *
+   * @internal
+   */
+  readSnapshot(
+    collections: readonly string[],
+    add: (part: SnapshotPart) => Promise<void>,
+    options: CallOptions,
+  ): Promise<number> {
+    return readSnapshot(this.#channel, collections, add, options);
   }
 
   /** Drops a collection with its documents, indexes and migration ledger, but not its quota. Returns whether it existed. */

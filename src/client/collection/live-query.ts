@@ -52,22 +52,13 @@ export function liveQuery(
 ): BatchedLiveQuery<unknown> {
   const { reverse = false, limit, filter, afterRevision, signal } = options;
   checkOptions(options);
-  const stop = new AbortController();
-  const source = new LiveSource(
-    channel,
-    { ...span, reverse },
-    filter,
-    signal === undefined ? stop.signal : eitherSignal([stop.signal, signal]),
-  );
-  async function* read(): AsyncGenerator<LiveBatch<unknown>, void, undefined> {
-    try {
-      yield* limit === undefined ? allBatches(source, afterRevision) : windowBatches(source, limit);
-    } catch (error) {
-      const isClosed = error instanceof StoreError && error.code === 'CLOSED';
-      if (!isClosed && !stop.signal.aborted) throw error;
-    }
-  }
-  const batches = read();
+  const [batches, stop] = untilClosed((either) => {
+    const source = new LiveSource(channel, { ...span, reverse }, filter, {
+      timeoutMs: Infinity,
+      signal: either,
+    });
+    return limit === undefined ? allBatches(source, afterRevision) : windowBatches(source, limit);
+  }, signal);
   async function* changes(): AsyncGenerator<LiveChange<unknown>, void, undefined> {
     for await (const batch of batches) yield* batch.changes;
   }
@@ -76,18 +67,20 @@ export function liveQuery(
 
 function checkOptions({ limit, filter, afterRevision }: LiveQueryOptions): void {
   if (limit !== undefined) checkLimit(limit);
-  if (afterRevision === undefined) return;
-  if (!Number.isSafeInteger(afterRevision) || afterRevision < 0)
-    throw new StoreError(
-      'BAD_REQUEST',
-      `afterRevision must be a revision, not ${JSON.stringify(afterRevision)}`,
-    );
-  if (limit === undefined && filter === undefined) return;
+  checkAfterRevision(afterRevision);
+  if (afterRevision === undefined || (limit === undefined && filter === undefined)) return;
   const message =
     'a live query with a limit or a filter cannot resume, since it must know which documents were in its result';
   throw new StoreError('BAD_REQUEST', message, {
     advice: 'Start it again without afterRevision, or filter its changes yourself.',
   });
+}
+
+/** @throws StoreError BAD_REQUEST */
+export function checkAfterRevision(revision: number | undefined): void {
+  if (revision === undefined || (Number.isSafeInteger(revision) && revision >= 0)) return;
+  const given = typeof revision === 'bigint' ? `${revision}n` : JSON.stringify(revision);
+  throw new StoreError('BAD_REQUEST', `afterRevision must be a revision, not ${given}`);
 }
 
 async function* allBatches(
@@ -114,7 +107,25 @@ async function* allBatches(
   }
 }
 
-function closable<Item>(
+/** Returns the items of `read`, which end without an error once the client is closed or the returned controller aborts. */
+export function untilClosed<Item>(
+  read: (signal: AbortSignal) => AsyncIterable<Item>,
+  signal: AbortSignal | undefined,
+): readonly [items: AsyncGenerator<Item, void, undefined>, stop: AbortController] {
+  const stop = new AbortController();
+  const source = read(signal === undefined ? stop.signal : eitherSignal([stop.signal, signal]));
+  async function* items(): AsyncGenerator<Item, void, undefined> {
+    try {
+      yield* source;
+    } catch (error) {
+      const isClosed = error instanceof StoreError && error.code === 'CLOSED';
+      if (!isClosed && !stop.signal.aborted) throw error;
+    }
+  }
+  return [items(), stop];
+}
+
+export function closable<Item>(
   items: AsyncGenerator<Item, void, undefined>,
   stop: AbortController,
 ): AsyncIterableIterator<Item> & AsyncDisposable {

@@ -10,8 +10,10 @@ import {
 import type { StoreEvent } from '../../core/machine/framework/command.ts';
 import { byteOrder } from '../../lib/base/binary-string.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import { withTimeout } from '../calls/with-timeout.ts';
 import type { CallOptions } from '../options.ts';
 import type { CollectionChannel } from './collection-channel.ts';
+import { byRevision, sameEvent } from './merged-writes.ts';
 import { type FilterOptions, pageAfter, type PageSpan, selector } from './pager.ts';
 import type { Fieldset } from './plain-objects.ts';
 
@@ -54,14 +56,14 @@ export class LiveSource {
     channel: CollectionChannel,
     span: Omit<PageSpan, 'limit'>,
     filter: FilterOptions<never>['filter'],
-    signal: AbortSignal,
+    call: CallOptions & { readonly signal: AbortSignal },
   ) {
     this.hasFilter = filter !== undefined;
     this.#channel = channel;
     this.#span = span;
     this.#ranges = rangesOf(span);
     this.#select = selector(channel.defined, filter);
-    this.#call = { timeoutMs: Infinity, signal };
+    this.#call = call;
   }
 
   /** Orders two positions as the query does. */
@@ -72,20 +74,22 @@ export class LiveSource {
   /** Reads pages until they have this many documents. Concurrent deletions may leave fewer. */
   async snapshot(wanted: number): Promise<LiveSnapshot> {
     const found = new Map<DocumentKey, LiveRow>();
-    let firstRevision: number | undefined;
+    let revision: number | undefined;
     for (let page = { ...this.#span, limit: Math.min(wanted, PAGE_DOCUMENTS_MAX) }; ;) {
       const { documents, last, revision: readRevision } = await this.#channel.page(page, this.#call);
-      firstRevision ??= readRevision;
+      revision ??= readRevision;
       for (const row of documents.map((json) => this.#rowOf(json)))
         if (row !== undefined) found.set(row.key, row);
-      if (last !== undefined && found.size < wanted) {
+      const hasMore = last !== undefined && found.size < wanted;
+      // Catching up with each page keeps a long read independent of the history's retention.
+      if (readRevision > revision && (!hasMore || wanted === Infinity)) {
+        const timeoutMs = this.#call.timeoutMs ?? this.#channel.cluster.timeoutMs;
+        revision = await withTimeout(this.#catchUp(found, revision, readRevision), timeoutMs);
+      }
+      if (hasMore) {
         page = { ...pageAfter(page, last), limit: Math.min(2 * page.limit, PAGE_DOCUMENTS_MAX) };
         continue;
       }
-      const revision =
-        readRevision === firstRevision
-          ? readRevision
-          : await this.#catchUp(found, firstRevision, readRevision);
       const rows = [...found.values()].filter(
         ({ position }) => last === undefined || this.compare(position, last) <= 0,
       );
@@ -128,12 +132,8 @@ export class LiveSource {
     for (;;) {
       const taken = await watch.take();
       if (taken === undefined) throw new StoreError('CLOSED', 'the client was closed');
-      const { events } = taken;
-      for (let [first, end] = [0, 0]; first < events.length; first = end) {
-        const revision = events[first]?.revision ?? 0;
-        while (events[end]?.revision === revision) end++;
-        yield { revision, writes: events.slice(first, end).map((event) => this.#writeOf(event)) };
-      }
+      for (const [revision, events] of byRevision(taken.events))
+        yield { revision, writes: events.map((event) => this.#writeOf(event)) };
       if (progress) yield { revision: taken.revision, writes: [] };
     }
   }
@@ -197,8 +197,4 @@ export class LiveSource {
     const document = position === undefined ? undefined : this.#select(json);
     return position === undefined || document === undefined ? undefined : { key, position, document };
   }
-}
-
-function sameEvent(event: StoreEvent): StoreEvent {
-  return event;
 }

@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../../connection/data-command.ts';
@@ -12,8 +11,16 @@ import { startProgress } from './progress.ts';
 
 const HELP = `
 Each line is one document, in key order, as typed JSON: a date is {"$date":"2026-01-31T12:00:00.000Z"}, and bytes are
-{"$bytes":"AP8="}. The export is not one snapshot: it has each document that exists throughout exactly once, as it was when its page
+{"$bytes":"AP8="}. Without --snapshot, the export has each document that exists throughout exactly once, as it was when its page
 was read. It has no TTLs and no index definitions. npx kvorum backup save copies everything at one revision.`;
+
+/** Length of text that is written at once. */
+const WRITE_LENGTH = 65_536;
+
+interface ExportFlags extends DataFlags {
+  readonly force?: boolean;
+  readonly snapshot?: boolean;
+}
 
 /** Adds `kvorum collection export`. */
 export function addExportCommand(parent: Command): void {
@@ -22,45 +29,54 @@ export function addExportCommand(parent: Command): void {
     'npx kvorum collection export tickets | gzip > tickets.jsonl.gz',
   ])
     .option('--force', 'replace the file if it exists')
+    .option('--snapshot', 'export all documents at one revision; holds them in memory first')
     .addHelpText('after', HELP);
-  onCollection(
-    command,
-    async (work, name: string, file: string = '-', flags: DataFlags & { readonly force?: boolean }) => {
-      if (file === '-') {
-        await writeDocuments(work, name, flags, toStdout);
-        return;
-      }
-      const documents = await writeOutputFile(
-        file,
-        (output) => writeDocuments(work, name, flags, (lines) => output.writeFile(lines)),
-        { force: flags.force, mode: EXPORT_MODE },
-      );
-      const words = `${plural(documents, 'document')} written to ${file}`;
-      printDone(flags, { collection: name, file, documents }, words);
-    },
-  );
+  onCollection(command, async (work, name: string, file: string = '-', flags: ExportFlags) => {
+    if (file === '-') {
+      await writeDocuments(work, name, flags, toStdout);
+      return;
+    }
+    const documents = await writeOutputFile(
+      file,
+      (output) => writeDocuments(work, name, flags, (lines) => output.writeFile(lines)),
+      { force: flags.force, mode: EXPORT_MODE },
+    );
+    const words = `${plural(documents, 'document')} written to ${file}`;
+    printDone(flags, { collection: name, file, documents }, words);
+  });
 }
 
 /** Writes all documents, and returns their number. */
 async function writeDocuments(
   work: CliContext,
   name: string,
-  flags: DataFlags,
+  flags: ExportFlags,
   write: (lines: string) => Promise<void>,
 ): Promise<number> {
   const { client, call } = work;
   const { key, documents: total } = await statusOf(work, name);
   const collection = await client.collections.open(name, call);
   const progress = startProgress(flags);
-  let count = 0;
-  let cursor: string | undefined;
-  do {
-    const page = await collection.query(key, { ...call, limit: PAGE_DOCUMENTS_MAX, cursor });
-    await write(page.documents.map((document) => `${printable(toTypedJson(document))}\n`).join(''));
-    count += page.documents.length;
-    cursor = page.cursor;
+  let [read, count, length] = [0, 0, 0];
+  const lines: string[] = [];
+  // A snapshot yields nothing until it is complete, but its filter sees each document that is read.
+  const filter = (): boolean => {
+    progress(`read ${Math.min(++read, total)} of ${total} documents`);
+    return true;
+  };
+  for await (const document of collection.scan(key, {
+    ...call,
+    ...(flags.snapshot && { snapshot: true, filter }),
+  })) {
+    lines.push(`${printable(toTypedJson(document))}\n`);
+    count++;
+    length += lines.at(-1)?.length ?? 0;
+    if (length < WRITE_LENGTH) continue;
+    length = 0;
+    await write(lines.splice(0).join(''));
     progress(`exported ${count} of ${total} documents`);
-  } while (cursor !== undefined);
+  }
+  await write(lines.join(''));
   // A dropped collection reads as empty, which must not pass for the end of the export.
   await statusOf(work, name);
   return count;

@@ -1,0 +1,42 @@
+import { eitherSignal } from '../../lib/process/either-signal.ts';
+import { CALL_OPTIONS, pickOptions, refuseUnknownOptions } from '../calls/option-names.ts';
+import type { CallOptions } from '../options.ts';
+import { PagedItems } from '../paged-items.ts';
+import type { CollectionChannel } from './collection-channel.ts';
+import { type AnyIndexRange, RANGE_OPTIONS, spanOf } from './index-range.ts';
+import { LiveSource } from './live-source.ts';
+import type { FilterOptions, PageOptions } from './pager.ts';
+
+/** Makes a scan consistent. */
+export interface SnapshotOptions {
+  /** Whether all documents are of one revision. The client then reads the whole range into memory before it yields the first. */
+  readonly snapshot?: boolean | undefined;
+}
+
+const KNOWN = { ...RANGE_OPTIONS, ...CALL_OPTIONS, reverse: true, filter: true } as const;
+
+/** Yields the documents of a query as they were at one revision. */
+export function scanSnapshot(
+  channel: CollectionChannel,
+  index: string | undefined,
+  options: AnyIndexRange & FilterOptions<never> & Pick<PageOptions, 'reverse'> & CallOptions,
+): AsyncGenerator<unknown, void, undefined> {
+  let isRead = false;
+  return new PagedItems(async () => {
+    if (isRead) return undefined;
+    isRead = true;
+    refuseUnknownOptions<object>(options, { call: 'scan() of a snapshot', known: KNOWN });
+    const span = { ...spanOf(channel.defined, index, options), reverse: options.reverse ?? false };
+    const stop = new AbortController();
+    const signal = options.signal === undefined ? stop.signal : eitherSignal([stop.signal, options.signal]);
+    const source = new LiveSource(channel, span, options.filter, {
+      ...pickOptions(options, CALL_OPTIONS),
+      signal,
+    });
+    try {
+      return (await source.snapshot(Infinity)).rows.map(({ document }) => document);
+    } finally {
+      stop.abort();
+    }
+  });
+}
