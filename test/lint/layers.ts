@@ -14,7 +14,7 @@ export interface Layer {
 
 const PURE_LIB = ['src/lib/base', 'src/lib/text', 'src/lib/metrics'];
 const SERVICES = ['src/lib', 'src/client', 'src/http', 'src/service'];
-const ALL = [...SERVICES, 'src/wire', 'src/node', 'src/testing', 'src/apps', 'src/operations'];
+const ALL = [...SERVICES, 'src/sql', 'src/wire', 'src/node', 'src/testing', 'src/apps', 'src/operations'];
 
 /** The layers, innermost first. A row for a directory inside a layer replaces the layer's row for that directory. */
 export const LAYERS: readonly Layer[] = [
@@ -36,6 +36,7 @@ export const LAYERS: readonly Layer[] = [
   },
   { path: 'src/node/transport', imports: ['src/lib', 'src/wire'], declarations: true, packages: ['ws'] },
   { path: 'src/client', imports: ['src/lib', 'src/wire'], declarations: true, packages: ['ws'] },
+  { path: 'src/sql', imports: ['src/lib', 'src/client'], declarations: true, packages: ['@duckdb/node-api'] },
   { path: 'src/http', imports: PURE_LIB, deterministic: true },
   { path: 'src/http/forwarding', imports: ['src/lib', 'src/http'] },
   { path: 'src/http/sockets', imports: ['src/lib', 'src/http'] },
@@ -48,7 +49,7 @@ export const LAYERS: readonly Layer[] = [
   },
   {
     path: 'src/apps',
-    imports: SERVICES,
+    imports: [...SERVICES, 'src/sql'],
     declarations: true,
     packages: ['csv-parse', 'dns-packet', 'find-my-way', 'jose', 'nodemailer', 'preact', 'typebox', 'yaml'],
   },
