@@ -11,11 +11,16 @@ export function onCollection<Typed extends readonly unknown[]>(
 ): void {
   onCluster(command, (work, ...typed: Typed) =>
     act(work, ...typed).catch((cause: unknown) => {
-      if (!(cause instanceof StoreError)) throw cause;
-      const { code, message, advice, outcome } = cause;
-      throw new StoreError(code, printable(message), { cause, advice: printable(advice), outcome });
+      throw printableError(cause);
     }),
   );
+}
+
+/** Escapes the control characters in a `StoreError`. */
+export function printableError(cause: unknown): unknown {
+  if (!(cause instanceof StoreError)) return cause;
+  const { code, message, advice, outcome } = cause;
+  return new StoreError(code, printable(message), { cause, advice: printable(advice), outcome });
 }
 
 /** @throws StoreError COLLECTION_UNKNOWN */

@@ -3,7 +3,7 @@ import { minorDigits } from './currency.ts';
 import type { DecimalSign } from './decimal-number.ts';
 import { formatExportedRow } from './exported-row.ts';
 import { EXPORTED_HEADING } from './list-columns.ts';
-import { toSpreadsheetText } from './spreadsheet-text.ts';
+import { formatCsvRow, toSpreadsheetText } from './spreadsheet-text.ts';
 
 export interface FormatOptions {
   readonly separator: string;
@@ -35,9 +35,7 @@ export function formatProducts(
       formatExportedRow(product, { currency, clusterId }),
     ];
   });
-  const quoted = (cell: string): string =>
-    cell.includes(separator) || /["\r\n]|^\s|\s$/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
-  return [header, ...rows].map((row) => `${row.map(quoted).join(separator)}\r\n`).join('');
+  return [header, ...rows].map((row) => formatCsvRow(row, separator)).join('');
 }
 
 /** Formats a price in minor units with its currency's number of decimals, such as `12.50`. */

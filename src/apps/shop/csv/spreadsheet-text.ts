@@ -26,6 +26,13 @@ export function toSpreadsheetText(text: string): string {
   return isFormula || isOther ? `="${text.replaceAll('"', '""')}"` : text;
 }
 
+/** Formats one line of CSV (RFC 4180). */
+export function formatCsvRow(cells: readonly string[], separator: string): string {
+  const quoted = (cell: string): string =>
+    cell.includes(separator) || /["\r\n]|^\s|\s$/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
+  return `${cells.map(quoted).join(separator)}\r\n`;
+}
+
 /** Reverses {@link toSpreadsheetText}. Other cells are returned unchanged. */
 export function fromSpreadsheetText(cell: string): string {
   const [, quoted] = /^="((?:[^"]|"")*)"$/.exec(cell) ?? [];

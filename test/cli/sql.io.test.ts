@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { connect } from '../../src/client/client.ts';
+import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { store } from '../sql/documents.ts';
+import { run } from './run-cli.ts';
+
+test('sql prints tables, JSON and CSV, reads scripts, and refuses with a code', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const endpoints = [cluster.address(1)];
+  await using client = connect(endpoints);
+  await store(client, 'notes', [
+    { id: 1, text: '=1+1', total: -5, at: new Date(0), mixed: 1 },
+    { id: 20, text: 'a,"b"\n\u001b[2J', total: 1_000.5, tags: ['x'], mixed: 'a' },
+  ]);
+  const kvorum = (args: readonly string[], input?: string) =>
+    run(['sql', ...args], { endpoints, ...(input !== undefined && { input }) });
+  const select = 'SELECT id, text, total, "at", tags FROM notes ORDER BY id';
+  const table = await kvorum([select]);
+  expect(table.stdout.split('\n')).toEqual([
+    'id  text                  total   at                        tags',
+    ' 1  =1+1                      -5  1970-01-01T00:00:00.000Z  NULL',
+    '20  a,"b"\\u000a\\u001b[2J  1000.5  NULL                      ["x"]',
+    '',
+  ]);
+  expect(table.stderr).toMatch(/^Values of several kinds are in notes\.mixed\..*\n2 rows at revision \d+\n$/);
+  expect((await kvorum([select, '--csv'])).stdout).toBe(
+    '\xef\xbb\xbfid,text,total,at,tags\r\n1,"=""=1+1""",-5,1970-01-01T00:00:00.000Z,\r\n20,"a,""b""\n\u001b[2J",1000.5,,"[""x""]"\r\n',
+  );
+  const script = await kvorum(
+    ['--json'],
+    '\ufeff-- two reports\r\nSELECT min("at") AS first FROM notes;\r\nSELECT \';\' AS sign',
+  );
+  const [first, second] = script.stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  expect(first).toMatchObject({
+    columns: ['first'],
+    rows: [{ first: { $date: '1970-01-01T00:00:00.000Z' } }],
+    mixedFields: ['notes.mixed'],
+  });
+  expect(second).toMatchObject({ rows: [{ sign: ';' }], revision: first.revision });
+  for (const [args, status, message] of [
+    [['FROM missing'], 1, /no collection "missing"/],
+    [['SELECT txt FROM notes'], 2, /"txt" not found.*Candidate bindings.*text/],
+    [['SELECT 1; DELETE FROM notes'], 2, /only a query is allowed/],
+    [['FROM notes', '--max-rows', '1'], 2, /more than 1 rows[^]*--max-rows/],
+    [['SELECT list(range) FROM range(1e8::BIGINT)', '--memory', '32MiB'], 5, /limit of 32 MiB[^]*--memory/],
+    [['SELECT 1; SELECT 2', '--csv'], 2, /one result/],
+    [[' ; '], 2, /no statement/],
+  ] as const)
+    expect(await kvorum(args)).toEqual({ status, stdout: '', stderr: expect.stringMatching(message) });
+  const exported = await run(['collection', 'export', 'notes', '--snapshot'], { endpoints });
+  expect(exported).toEqual(await run(['collection', 'export', 'notes'], { endpoints }));
+  expect(exported.stdout.split('\n')).toHaveLength(3);
+});
