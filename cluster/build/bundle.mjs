@@ -32,6 +32,7 @@ const LIBRARY = {
   client: 'src/client/client.ts',
   service: 'src/service/join.ts',
   gateway: 'src/apps/gateway/define-gateway.ts',
+  sql: 'src/sql/sql.ts',
   testing: 'src/testing/simulation/simulate.ts',
 };
 const ENTRIES = {
@@ -41,12 +42,13 @@ const ENTRIES = {
   'log-worker': 'src/node/storage/log/log-worker.ts',
   'state-probe': 'src/node/storage/state/state-probe.ts',
   'settings-worker': 'src/apps/gateway/settings/reading/settings-worker.ts',
+  'sql-worker': 'src/apps/dashboard/sql/sql-worker.ts',
   'sim-worker': 'cli/commands/learning/sim/sim-worker.ts',
   'play-worker': 'cli/commands/learning/play/play-worker.ts',
 };
 
-/** External modules: the dependencies that npm installs, and optional dependencies of the bundled packages. */
-const OUTSIDE = [/^node:/, /^(level|@node-rs)\b/, 'msgpackr-extract', 'bufferutil', 'utf-8-validate'];
+/** External modules: the dependencies that npm installs, optional peers, and optional dependencies of the bundled packages. */
+const OUTSIDE = [/^node:/, /^(level|@node-rs|@duckdb)\b/, 'msgpackr-extract', 'bufferutil', 'utf-8-validate'];
 
 /** Exports of src/lib/process/node-globals.ts that replace the globals of the same name, also in the bundled packages. */
 const TIMERS = [

@@ -20,6 +20,14 @@ export interface DashboardLimits {
   readonly pagesMax: number;
   /** Time in ms after a user's last page closes until that user's `ClusterView` is closed. */
   readonly idleMs: number;
+  /** Maximum number of SQL statements that run at once. */
+  readonly sqlStatementsMax: number;
+  /** Time in ms after which a SQL statement is stopped, including the time to load its collections. */
+  readonly sqlTimeoutMs: number;
+  /** Memory limit of DuckDB for one statement. */
+  readonly sqlMemoryBytesMax: number;
+  /** Maximum number of rows that the SQL page shows. */
+  readonly sqlRowsMax: number;
 }
 
 export const DASHBOARD_LIMITS: DashboardLimits = {
@@ -33,4 +41,8 @@ export const DASHBOARD_LIMITS: DashboardLimits = {
   viewsMax: 20,
   pagesMax: 100,
   idleMs: 10_000,
+  sqlStatementsMax: 2,
+  sqlTimeoutMs: 60_000,
+  sqlMemoryBytesMax: 1_024 * 1_024 * 1_024,
+  sqlRowsMax: 1_000,
 };

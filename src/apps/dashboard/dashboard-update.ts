@@ -61,6 +61,8 @@ export interface Summary {
 export interface DashboardUpdate {
   /** Version of the page files that this server serves. It is sent only in the first event of a connection. */
   readonly page?: string;
+  /** Sent with `page` if the server runs SQL. */
+  readonly hasSql?: true;
   /** If set, the page discards its list of services. This event and the following ones carry the new list. */
   readonly anew?: true;
   readonly summary?: Summary;

@@ -5,9 +5,10 @@ import type { HttpResponse } from '../shared/http-exchange.ts';
 import { type PageFile, readPageFiles, versionOf } from '../shared/page-files.ts';
 import { PAGE_HEADERS, sendFailure, sendFile, sendText } from '../shared/page-responses.ts';
 import { performAction } from './actions/perform-action.ts';
-import { readAction } from './actions/read-action.ts';
+import { readAction, readSqlRequest } from './actions/read-action.ts';
 import { DASHBOARD_LIMITS, type DashboardLimits } from './dashboard-limits.ts';
 import type { GatewayGuide } from './sources/gateway-guide.ts';
+import type { SqlPage } from './sql/sql-page.ts';
 import { PageFeed } from './view/page-feed.ts';
 import { type ViewerAccess, Viewers } from './viewers.ts';
 
@@ -21,6 +22,7 @@ export interface DashboardOptions {
 
 const EVENTS_PATH = '/events';
 const ACTION_PATH = '/act';
+const SQL_PATH = '/sql';
 
 /** Serves the page, streams cluster changes to it, and performs the actions that viewers request. */
 export class Dashboard {
@@ -30,10 +32,15 @@ export class Dashboard {
   readonly #limits: DashboardLimits;
   readonly #guide: GatewayGuide;
   readonly #onBug: (error: unknown) => void;
+  readonly #sql: SqlPage | undefined;
   readonly #feeds = new Set<PageFeed>();
 
-  /** @throws StoreError CONFIG_INVALID */
-  constructor({ connect, guide, limits, onBug = () => undefined }: DashboardOptions) {
+  /**
+   * @param sql - absent in a gateway, whose requests must not compete with statements
+   * @throws StoreError CONFIG_INVALID
+   */
+  constructor({ connect, guide, limits, onBug = () => undefined }: DashboardOptions, sql?: SqlPage) {
+    this.#sql = sql;
     this.#files = readPageFiles('dashboard');
     this.#page = versionOf(this.#files);
     this.#limits = { ...DASHBOARD_LIMITS, ...limits };
@@ -67,12 +74,15 @@ export class Dashboard {
 
   async close(): Promise<void> {
     for (const feed of this.#feeds) feed.close();
+    this.#sql?.close();
     await this.#viewers.close();
   }
 
   async #respond(path: string, request: IncomingMessage, response: HttpResponse): Promise<void> {
     const { method } = request;
     if (path === ACTION_PATH && method === 'POST') return this.#handleAction(request, response);
+    if (path === SQL_PATH && method === 'POST' && this.#sql !== undefined)
+      return this.#handleSql(this.#sql, request, response);
     if (method !== 'GET' && method !== 'HEAD') {
       response.setHeader('allow', 'GET, HEAD');
       return sendText(response, 405, `The dashboard accepts changes only at ${ACTION_PATH}.`);
@@ -112,10 +122,19 @@ export class Dashboard {
     }
   }
 
+  /** Runs a statement on documents that the viewer's client reads. */
+  async #handleSql(sql: SqlPage, request: IncomingMessage, response: HttpResponse): Promise<void> {
+    const access = await this.#viewers.admit(request);
+    const { statement } = await readSqlRequest(request);
+    const { view, leave } = this.#viewers.enter(access);
+    await sql.respond(view.client, statement, response).finally(leave);
+  }
+
   async #stream(access: ViewerAccess, request: IncomingMessage, response: HttpResponse): Promise<void> {
     const { view, leave } = this.#viewers.enter(access);
     const feed = new PageFeed(view, {
       page: this.#page,
+      hasSql: this.#sql !== undefined,
       query: queryOf(request),
       guide: this.#guide,
       limits: this.#limits,

@@ -10,7 +10,9 @@ import { acceptTls } from '../../lib/tls/tls-port.ts';
 import { type HostPort, isWildcardAddress } from '../../service/registry/reachable-address.ts';
 import { openServer, type ServeOptions } from '../shared/open-server.ts';
 import { SERVER_LIMITS } from '../shared/server-limits.ts';
+import { DASHBOARD_LIMITS } from './dashboard-limits.ts';
 import { Dashboard, type DashboardOptions } from './dashboard.ts';
+import { SqlPage } from './sql/sql-page.ts';
 
 export interface DashboardServerOptions extends DashboardOptions, ServeOptions {
   /** TLS certificate files, reloaded when they change. If set, plain HTTP requests are redirected to HTTPS. */
@@ -35,7 +37,7 @@ export interface DashboardServer {
 export async function serveDashboard(options: DashboardServerOptions): Promise<DashboardServer> {
   const { host = '127.0.0.1', port = 0, onWait, signals = true } = options;
   const certificates = loadCertificates(options);
-  const dashboard = new Dashboard(options);
+  const dashboard = new Dashboard(options, new SqlPage({ ...DASHBOARD_LIMITS, ...options.limits }));
   const server = await openServer(
     (request, response) => {
       if (certificates === undefined || request.socket instanceof TLSSocket)

@@ -6,6 +6,7 @@ import { Problem } from '../../shared/problem.ts';
 import { readBody } from '../../shared/read-body.ts';
 import { Refusal } from '../../shared/refusal.ts';
 import { FIELD_TYPES } from '../document-field.ts';
+import type { SqlRequest } from '../sql/sql-messages.ts';
 import type { DashboardAction } from './action.ts';
 
 /** Maximum size of a request body. It fits any key's value that the page can edit, including JSON escapes. */
@@ -19,6 +20,7 @@ const document = { collection: text, key: Type.Union([Type.String(), Type.Number
 const field = Type.Object({ name: Type.String(), type: Type.Enum(FIELD_TYPES), text: Type.String() });
 const run = { queue: text, id: revision };
 
+const SQL_SCHEMA = Compile(Type.Object({ statement: Type.String() }));
 const ACTION_SCHEMA = Compile(
   Type.Union([
     Type.Object({ kind: Type.Literal('drain'), service: text, id: text, undo: Type.Boolean() }),
@@ -71,11 +73,22 @@ const ACTION_SCHEMA = Compile(
  *   request with the viewer's credentials
  */
 export async function readAction(request: IncomingMessage): Promise<DashboardAction> {
+  const body = await readOwnBody(request);
+  if (!ACTION_SCHEMA.Check(body)) throw new Refusal(400, 'This dashboard does not support that action.');
+  return body;
+}
+
+/** Like `readAction`, for a statement of the SQL page. */
+export async function readSqlRequest(request: IncomingMessage): Promise<SqlRequest> {
+  const body = await readOwnBody(request);
+  if (!SQL_SCHEMA.Check(body)) throw new Refusal(400, 'The request has no statement.');
+  return body;
+}
+
+function readOwnBody(request: IncomingMessage): Promise<unknown> {
   refuseCrossOrigin(request);
-  const body = await readBody(request, BODY_BYTES_MAX).catch((error: unknown) => {
+  return readBody(request, BODY_BYTES_MAX).catch((error: unknown) => {
     if (error instanceof Problem) throw new Refusal(400, error.message);
     throw error;
   });
-  if (!ACTION_SCHEMA.Check(body)) throw new Refusal(400, 'This dashboard does not support that action.');
-  return body;
 }

@@ -43,7 +43,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
             cluster <strong>{cluster}</strong>
           </span>
         )}
-        <Navigation current={view} />
+        <Navigation current={view} hasSql={live.hasSql === true} />
       </header>
       <main>
         <Headline summary={shown.summary} isConnected={isConnected} />
@@ -90,10 +90,10 @@ function Headline({
   );
 }
 
-function Navigation({ current }: { readonly current: View }): JSX.Element {
+function Navigation({ current, hasSql }: { readonly current: View; readonly hasSql: boolean }): JSX.Element {
   return (
     <nav aria-label="Views">
-      {VIEWS.map(({ name, title }) => (
+      {VIEWS.filter(({ name }) => hasSql || name !== 'sql').map(({ name, title }) => (
         <a
           key={name}
           href={urlWith(new URLSearchParams(), { view: name })}

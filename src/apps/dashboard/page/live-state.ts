@@ -4,6 +4,8 @@ import { applyChange } from '../list-change.ts';
 
 /** Snapshot of everything that the page shows. */
 export interface PageState {
+  /** Whether the server runs SQL; undefined until it has responded. */
+  readonly hasSql: boolean | undefined;
   readonly summary: Summary | undefined;
   readonly nodes: readonly NodeRow[];
   /** Services sorted by name. The array keeps its identity until a service changes. */
@@ -19,6 +21,7 @@ const RATES_MAX = 120;
 
 /** The page's state, built from the server's events. Only the latest row of each service is kept. */
 export class LiveState {
+  #hasSql: boolean | undefined;
   #summary: Summary | undefined;
   #nodes: readonly NodeRow[] = [];
   #unserved: readonly UnservedRow[] = [];
@@ -33,6 +36,7 @@ export class LiveState {
 
   apply(update: DashboardUpdate): void {
     const { anew, summary, nodes, unserved, services = [], gone = [], parts, lists = {}, more } = update;
+    if (update.page !== undefined) this.#hasSql = update.hasSql === true;
     if (anew === true) this.#incoming = new Map();
     const rows = this.#incoming ?? this.#services;
     for (const row of services) rows.set(row.name, row);
@@ -69,6 +73,7 @@ export class LiveState {
   get shown(): PageState {
     this.#sorted ??= [...this.#services.values()].toSorted((one, other) => (one.name < other.name ? -1 : 1));
     return {
+      hasSql: this.#hasSql,
       summary: this.#summary,
       nodes: this.#nodes,
       services: this.#sorted,

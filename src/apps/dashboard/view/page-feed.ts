@@ -9,6 +9,7 @@ import type { ClusterView } from './cluster-view.ts';
 export interface PageFeedOptions {
   /** Version of the page that this server serves. */
   readonly page: string;
+  readonly hasSql?: boolean;
   /** Query parameters of the page's URL. `view` selects the view. */
   readonly query: URLSearchParams;
   readonly guide: GatewayGuide;
@@ -25,6 +26,7 @@ export class PageFeed {
   readonly #waiting: Set<string>;
   readonly #unsubscribe: () => void;
   readonly #listsServices: boolean;
+  readonly #hasSql: boolean;
   readonly #parts: ViewFeed | undefined;
   #nodes: readonly NodeRow[] | undefined;
   #summary: Summary | undefined;
@@ -34,10 +36,11 @@ export class PageFeed {
   #isClosed = false;
   #wake: () => void = () => undefined;
 
-  constructor(view: ClusterView, { page, query, guide, limits }: PageFeedOptions) {
+  constructor(view: ClusterView, { page, hasSql = false, query, guide, limits }: PageFeedOptions) {
     this.#view = view;
     this.#limits = limits;
     this.#page = page;
+    this.#hasSql = hasSql;
     const shown = query.get('view') ?? '';
     this.#listsServices = VIEWS_OF_SERVICES.has(shown);
     this.#waiting = new Set(this.#listsServices ? view.services.names : []);
@@ -66,6 +69,7 @@ export class PageFeed {
     }
     const update: DashboardUpdate = {
       ...(this.#page !== undefined && { page: this.#page, ...(this.#listsServices && { anew: true }) }),
+      ...(this.#page !== undefined && this.#hasSql && { hasSql: true }),
       ...(summary !== undefined && summary !== this.#summary && { summary }),
       ...(nodes !== this.#nodes && { nodes }),
       ...(unserved !== this.#unserved && { unserved }),

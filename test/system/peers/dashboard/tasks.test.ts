@@ -316,3 +316,25 @@ test('a run links to its child, whose step runs now, and is retried from a step'
   await on('//*[contains(@class, "tag")][.="completed"]', 'true');
   expect([prices, browser.messages]).toEqual([2, []]);
 });
+
+test('a read-only user runs SQL, sees its errors, and cancels a statement', async () => {
+  const run = async (statement: string): Promise<void> => {
+    await on('//textarea', '(element.focus(), element.select(), true)');
+    await browser.send('Input.insertText', { text: statement });
+    await click('Run');
+  };
+  await open('reader');
+  await click('SQL', '//nav');
+  await run("SELECT email, credit, '<b>bold</b>' AS html, NULL AS nothing FROM users WHERE id = 3");
+  expect(await see('Snapshot at revision')).toMatch(
+    /user3@example\.com\s+1152921504606846976\s+<b>bold<\/b>\s+NULL/,
+  );
+  await checkPage();
+  await run('DELETE FROM users');
+  await see('only a query is allowed');
+  await run('SELECT sum(range) FROM range(1e15::BIGINT)');
+  await see('Running');
+  await click('Cancel');
+  await see('Cancelled.');
+  expect(browser.messages).toEqual([]);
+});

@@ -7,6 +7,7 @@ import { Requests } from './requests.tsx';
 import { Routes } from './routes.tsx';
 import { Services } from './services.tsx';
 import { Shop } from './shop.tsx';
+import { Sql } from './sql.tsx';
 import { Traffic } from './traffic.tsx';
 import type { View } from './view.ts';
 
@@ -22,6 +23,7 @@ export const VIEWS: readonly View[] = [
   { name: 'jobs', title: 'Jobs', hasHealth: true, Content: Jobs },
   { name: 'shop', title: 'Shop', hasHealth: false, Content: Shop },
   { name: 'requests', title: 'Requests', hasHealth: false, Content: Requests },
+  { name: 'sql', title: 'SQL', hasHealth: false, Content: Sql },
 ];
 
 /** Returns the view with a name, or the default view if the name is unknown. */
