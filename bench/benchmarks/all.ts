@@ -26,6 +26,7 @@ import { SECURED_PUTS_BENCHMARK } from './secured-puts.ts';
 import { SHOP_BENCHMARK } from './shop.ts';
 import { SIMULATOR_BENCHMARK } from './simulator.ts';
 import { FIVE_NODES_BENCHMARK, LARGE_VALUES_BENCHMARK, MILLION_KEYS_BENCHMARK } from './sizes.ts';
+import { SQL_BENCHMARK } from './sql.ts';
 import { START_BENCHMARK } from './start.ts';
 import { TXNS_BENCHMARK } from './txns.ts';
 import { WATCHED_KEYS_BENCHMARK } from './watched-keys.ts';
@@ -52,6 +53,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   WORKFLOWS_BENCHMARK,
   ...COLLECTION_BENCHMARKS,
   COLLECTION_STATE_BENCHMARK,
+  SQL_BENCHMARK,
   WATCHERS_BENCHMARK,
   WATCHED_KEYS_BENCHMARK,
   FAILOVER_BENCHMARK,

@@ -71,9 +71,9 @@ export class PostgresTickets implements Servers, TicketStore {
     );
     while (this.#clients.length < CONNECTIONS) await this.#connect();
     await this.#startStandbys();
-    await this.#rows({ text: SCHEMA });
+    await this.rows({ text: SCHEMA });
     const text = "SELECT pid FROM pg_stat_activity WHERE backend_type <> 'autovacuum worker'";
-    const rows = [...(await this.#rows<{ pid: number }>({ text }))];
+    const rows = [...(await this.rows<{ pid: number }>({ text }))];
     for (const port of this.#standbyPorts) {
       const standby = await connectTo(port);
       rows.push(...(await standby.query<{ pid: number }>(`${text} AND pid <> pg_backend_pid()`)).rows);
@@ -86,29 +86,29 @@ export class PostgresTickets implements Servers, TicketStore {
     const text = 'INSERT INTO tickets SELECT * FROM json_populate_recordset(NULL::tickets, $1)';
     for (let from = 0; from < count; from += ROWS_PER_LOAD) {
       const tickets = ticketsBetween(from, Math.min(from + ROWS_PER_LOAD, count));
-      await this.#rows({ text, values: [JSON.stringify(tickets)] });
+      await this.rows({ text, values: [JSON.stringify(tickets)] });
     }
-    await this.#rows({ text: 'VACUUM ANALYZE tickets' });
-    const [size] = await this.#rows<{ bytes: string }>({
+    await this.rows({ text: 'VACUUM ANALYZE tickets' });
+    const [size] = await this.rows<{ bytes: string }>({
       text: "SELECT pg_total_relation_size('tickets') AS bytes",
     });
     return Number(size?.bytes);
   }
 
   async insert({ id, email, status, createdAt }: Ticket): Promise<void> {
-    await this.#rows({ name: 'insert', text: INSERT, values: [id, email, status, createdAt] });
+    await this.rows({ name: 'insert', text: INSERT, values: [id, email, status, createdAt] });
   }
 
   pageBefore({ status, createdAt }: Ticket): Promise<readonly Ticket[]> {
-    return this.#rows({ name: 'page', text: PAGE, values: [status, createdAt] }, PAGE_CONNECTIONS);
+    return this.rows({ name: 'page', text: PAGE, values: [status, createdAt] }, PAGE_CONNECTIONS);
   }
 
   async deleteNewest(from: number): Promise<void> {
-    await this.#rows({
+    await this.rows({
       text: 'DELETE FROM tickets WHERE "createdAt" >= $1',
       values: [ticketAt(from).createdAt],
     });
-    await this.#rows({ text: 'VACUUM ANALYZE tickets' });
+    await this.rows({ text: 'VACUUM ANALYZE tickets' });
   }
 
   async stop(): Promise<void> {
@@ -129,7 +129,7 @@ export class PostgresTickets implements Servers, TicketStore {
     }
     const text = "SELECT pid FROM pg_stat_replication WHERE sync_state = 'quorum' AND state = 'streaming'";
     await waitUntil({ what: 'the standbys', timeoutMs: READY_MS }, async () =>
-      (await this.#rows({ text })).length === this.#standbyPorts.length ? true : undefined,
+      (await this.rows({ text })).length === this.#standbyPorts.length ? true : undefined,
     );
   }
 
@@ -137,7 +137,10 @@ export class PostgresTickets implements Servers, TicketStore {
     return this.#clients.push(await connectTo(this.#port));
   }
 
-  async #rows<Row extends object>(query: QueryConfig, connections = CONNECTIONS): Promise<readonly Row[]> {
+  async rows<Row extends object>(
+    query: QueryConfig,
+    connections: number = CONNECTIONS,
+  ): Promise<readonly Row[]> {
     const client = present(this.#clients[this.#sent++ % connections], 'the server has started');
     return (await client.query<Row>(query)).rows;
   }

@@ -1,0 +1,106 @@
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { isDeepStrictEqual, promisify } from 'node:util';
+import { z } from 'zod';
+import { defineCollection } from '../../src/client/collection/define-collection.ts';
+import type { Bench, Benchmark, Measurements, Subject } from '../benchmark.ts';
+import type { SqlReport } from '../measure/sql-report.ts';
+import { exactCpuSeconds } from '../measure/usage.ts';
+import { hasPostgres } from '../targets/postgres-directory.ts';
+import { PostgresTickets } from '../targets/postgres-tickets.ts';
+import { ticketAt } from '../targets/tickets.ts';
+import { startKvorum, TICKETS_QUICK } from './collections.ts';
+
+const DOCUMENTS = 300_000;
+const PER_LOAD = 10_000;
+const REPORT = fileURLToPath(new URL('../measure/sql-report.js', import.meta.url));
+const STATEMENT = `
+  SELECT to_month AS month, status, count(*)::INTEGER AS payments, sum(amount)::INTEGER AS revenue
+  FROM (SELECT extract(month FROM "paidAt")::INTEGER AS to_month, * FROM payments) AS paid
+  JOIN tickets ON tickets.id = "ticketId" GROUP BY 1, 2 ORDER BY 1, 2`;
+const PAYMENTS = defineCollection('payments', {
+  schema: z.object({
+    id: z.string(),
+    ticketId: z.string(),
+    amount: z.number(),
+    paidAt: z.date(),
+    note: z.string(),
+  }),
+  key: 'id',
+});
+const PAYMENTS_TABLE =
+  'CREATE TABLE payments (id text PRIMARY KEY, "ticketId" text, amount bigint, "paidAt" timestamptz, note text)';
+
+/** Each measurement of Kvorum starts a process that loads a snapshot. PostgreSQL only runs the statement. */
+export const SQL_BENCHMARK: Benchmark = {
+  name: 'sql',
+  asks: `a join with a group by over ${DOCUMENTS.toLocaleString('en')} documents of two collections`,
+  bars: [
+    { figure: 'clientCpuPerDocument', wants: 'at most', bar: 15, moonshot: 5, unit: ' µs' },
+    { figure: 'clientPeakMib', wants: 'at most', bar: 400, moonshot: 200, unit: ' MiB' },
+  ],
+  rounds: 3,
+  begin: async (bench) => {
+    const count = bench.isQuick ? TICKETS_QUICK : DOCUMENTS / 2;
+    const kvorum = await startKvorum(bench);
+    await kvorum.load(count);
+    const { client, cluster, pids } = kvorum.servers;
+    for (const payments of paymentBatches(count)) await client.collection(PAYMENTS).insertMany(payments);
+    let rows: unknown;
+    const measure = async (): Promise<Measurements> => {
+      const before = exactCpuSeconds(pids);
+      const { stdout } = await promisify(execFile)(process.execPath, [
+        REPORT,
+        cluster.endpoints.join(),
+        STATEMENT,
+      ]);
+      const { rows: found, cpuMicros, ...report } = JSON.parse(stdout) as SqlReport;
+      rows = found;
+      return {
+        ...report,
+        clientCpuPerDocument: cpuMicros / (2 * count),
+        serversCpuSeconds: exactCpuSeconds(pids) - before,
+      };
+    };
+    if (!hasPostgres()) bench.note('PostgreSQL is not installed, so SQL is not compared with it');
+    return [
+      { name: 'kvorum', measure },
+      ...(hasPostgres() ? [await postgresSubject(bench, count, () => rows)] : []),
+    ];
+  },
+};
+
+async function postgresSubject(bench: Bench, count: number, kvorumRows: () => unknown): Promise<Subject> {
+  const postgres = await bench.start(await PostgresTickets.create(bench.nextPort(), 0));
+  await postgres.load(count);
+  await postgres.rows({ text: PAYMENTS_TABLE });
+  const text = 'INSERT INTO payments SELECT * FROM json_populate_recordset(NULL::payments, $1)';
+  for (const payments of paymentBatches(count))
+    await postgres.rows({ text, values: [JSON.stringify(payments)] });
+  await postgres.rows({ text: 'VACUUM ANALYZE payments' });
+  const measure = async (): Promise<Measurements> => {
+    const startMs = performance.now();
+    const rows = await postgres.rows({ text: STATEMENT });
+    const statementMs = performance.now() - startMs;
+    if (!isDeepStrictEqual(rows, kvorumRows() ?? rows))
+      throw new Error('Kvorum and PostgreSQL return different rows');
+    return { statementMs, totalMs: statementMs };
+  };
+  return { name: postgres.name, measure };
+}
+
+/** A payment for each ticket. With its note, the two have about 250 bytes on average. */
+function* paymentBatches(count: number): Generator<NonNullable<typeof PAYMENTS.types>['input'][]> {
+  for (let from = 0; from < count; from += PER_LOAD)
+    yield Array.from({ length: Math.min(PER_LOAD, count - from) }, (_, offset) => {
+      const at = from + offset;
+      const paidAt = new Date(Date.UTC(2030, at % 12, 15));
+      return {
+        id: `payment-${at}`,
+        ticketId: ticketAt(at).id,
+        amount: at % 997,
+        paidAt,
+        note: `${at} `.repeat(40),
+      };
+    });
+}
