@@ -71,7 +71,12 @@ const npx = (...words: readonly string[]): Promise<string> =>
   });
 
 beforeAll(async () => {
-  await createInstalledProject(project, ['@types/node@20', '@grpc/grpc-js@1', 'zod@4']);
+  await createInstalledProject(project, [
+    '@types/node@20',
+    '@grpc/grpc-js@1',
+    'zod@4',
+    '@duckdb/node-api@2.0.0-r.1',
+  ]);
   const first = present(await findFreeBlock(clusterPort(), 3), 'three ports are free');
   withStore = write('with-store', [first, first + 1, first + 2]);
   withoutStore = write('without-store', away.ports);
