@@ -20,6 +20,8 @@ const CONFIGURATION = {
 };
 /** An interruption is lost if it comes before DuckDB has started, so it is repeated at this interval. */
 const INTERRUPT_INTERVAL_MS = 20;
+/** A commit reports a lack of memory under its own kind of error. */
+const OUT_OF_MEMORY = /^Out of Memory Error:|Failed to commit: (?:could not|failed to) (?:allocate|pin)/;
 const INSTALL_ADVICE = 'Run `npm install @duckdb/node-api@2` in the project that has kvorum.';
 
 /** A database of DuckDB in this process's memory. */
@@ -156,8 +158,7 @@ export class SqlEngine implements SqlDatabase, Disposable {
   #fail(error: unknown): never {
     if (error instanceof StoreError) throw error;
     const message = errorMessage(error);
-    if (/\bOut of Memory Error:/.test(message.split('"', 1)[0] ?? ''))
-      throw memoryError(this.#memoryBytesMax);
+    if (OUT_OF_MEMORY.test(message)) throw memoryError(this.#memoryBytesMax);
     throw invalidSql(
       message
         .replace(/\s*\nLINE \d+: [^]*/, '')
@@ -167,7 +168,7 @@ export class SqlEngine implements SqlDatabase, Disposable {
   }
 }
 
-export function memoryError(memoryBytesMax: number): StoreError {
+function memoryError(memoryBytesMax: number): StoreError {
   return new StoreError('NO_SPACE', `SQL needs more memory than its limit of ${sizeText(memoryBytesMax)}`, {
     advice:
       'Name fewer collections, or raise the limit: `--memory` of `npx kvorum sql`, or `memoryBytesMax`.',

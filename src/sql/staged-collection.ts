@@ -85,11 +85,13 @@ export class StagedCollection {
     }
     if (this.#lists.length === 0)
       await this.#connection.run(`CREATE TABLE ${this.#staging} (n INTEGER, kind VARCHAR, list VARCHAR)`);
-    await this.#connection.run(`INSERT INTO ${this.#staging} VALUES ($1, $2, $3)`, [
-      this.#lists.push(kind) - 1,
-      kind,
-      list,
-    ]);
+    // An INSERT would copy the text several times.
+    const appender = await this.#connection.createAppender(`#${this.#name}`);
+    appender.appendInteger(this.#lists.push(kind) - 1);
+    appender.appendVarchar(kind);
+    appender.appendVarchar(list);
+    appender.endRow();
+    appender.closeSync();
     return documents.length;
   }
 

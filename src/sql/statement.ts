@@ -83,11 +83,14 @@ export function splitStatements(script: string): {
     statements.push(script.slice(start, index));
     start = index + 1;
   }
-  const hasCode = (text: string): boolean => text.replaceAll(/--.*|\/\*[^]*?\*\//g, '').trim() !== '';
   return {
     statements: statements.filter(hasCode),
     rest: hasCode(script.slice(start)) ? script.slice(start) : '',
   };
+}
+
+function hasCode(text: string): boolean {
+  return text.replaceAll(/--.*|\/\*[^]*?\*\//g, '').trim() !== '';
 }
 
 export function quoteName(name: string): string {

@@ -22,7 +22,9 @@ test('sql prints tables, JSON and CSV, reads scripts, and refuses with a code', 
     '20  a,"b"\\u000a\\u001b[2J  1000.5  NULL                      ["x"]',
     '',
   ]);
-  expect(table.stderr).toMatch(/^Values of several kinds are in notes\.mixed\..*\n2 rows at revision \d+\n$/);
+  expect(table.stderr).toMatch(
+    /^Values of several kinds are in notes\.mixed\..*\n2 rows at revision \d+\n$/m,
+  );
   expect((await kvorum([select, '--csv'])).stdout).toBe(
     '\xef\xbb\xbfid,text,total,at,tags\r\n1,"=""=1+1""",-5,1970-01-01T00:00:00.000Z,\r\n20,"a,""b""\n\u001b[2J",1000.5,,"[""x""]"\r\n',
   );

@@ -7,7 +7,7 @@ export type Document = { id: string | number } & Record<string, unknown>;
 
 /** Stores documents of any shape under the key `id`. */
 export async function store(client: Client, name: string, documents: readonly Document[]): Promise<void> {
-  const defined = defineCollection(name, { schema: z.any() as z.ZodType<Document, Document>, key: 'id' });
+  const defined = defineCollection(name, { schema: z.any(), key: 'id' });
   await client.collection(defined).ready();
   for (const result of await client.collection(defined).insertMany(documents))
     if (result.error !== undefined) throw result.error;

@@ -169,7 +169,7 @@ test('a statement reads exactly the collections that it names', async () => {
     'FROM "no such"',
     'FROM (WITH c AS (SELECT 1) FROM c), c',
   ])
-    await expect(sql(client, statement), statement).rejects.toMatchObject({ code: 'COLLECTION_UNKNOWN' });
+    await expect(sql(client, statement)).rejects.toMatchObject({ code: 'COLLECTION_UNKNOWN' });
   for (const statement of ['FROM p.q.r', 'FROM main.a'])
     await expect(sql(client, statement)).rejects.toThrow(/in double quotes/);
   await using snapshot = await openSnapshot(client, ['a']);
@@ -203,7 +203,7 @@ test('a statement changes nothing, and reaches no file or extension', async () =
     'SELECT 1\0',
     5 as never,
   ])
-    await expect(snapshot.query(statement), statement).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+    await expect(snapshot.query(statement)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   expect((await snapshot.query('FROM t')).rows).toEqual([{ id: 1 }]);
 });
 
@@ -214,27 +214,28 @@ test('limits, failures and cancellation end a statement with an error, never wit
     't',
     Array.from({ length: 300 }, (_, id) => ({ id, text: String(id).repeat(30_000) })),
   );
-  const code = (code: string): object => ({ code });
   await expect(
     sql(client, 'SELECT count(*) FROM t', [], { memoryBytesMax: 16 * 2 ** 20 }),
   ).rejects.toMatchObject({ code: 'NO_SPACE', message: expect.stringContaining('16 MiB') });
   await expect(
     sql(client, 'SELECT list(range) FROM range(1e8::BIGINT)', [], { memoryBytesMax: 32 * 2 ** 20 }),
-  ).rejects.toMatchObject(code('NO_SPACE'));
+  ).rejects.toMatchObject({ code: 'NO_SPACE' });
   expect((await sql(client, 'FROM range(3)', [], { rowsMax: 3 })).rows).toHaveLength(3);
-  await expect(sql(client, 'FROM range(1e12::BIGINT)', [], { rowsMax: 3 })).rejects.toMatchObject(
-    code('VALUE_TOO_LARGE'),
-  );
+  await expect(sql(client, 'FROM range(1e12::BIGINT)', [], { rowsMax: 3 })).rejects.toMatchObject({
+    code: 'VALUE_TOO_LARGE',
+  });
   await expect(
     sql(client, "SELECT CASE WHEN range < 400000 THEN 1 ELSE error('late') END FROM range(500000)"),
   ).rejects.toThrow(/late/);
   const signal = AbortSignal.timeout(100);
   await expect(
     sql(client, 'SELECT sum(range) FROM range(1e15::BIGINT)', [], { signal }),
-  ).rejects.toMatchObject(code('ABORTED'));
-  await expect(sql(client, 'FROM t', [], { signal })).rejects.toMatchObject(code('ABORTED'));
+  ).rejects.toMatchObject({ code: 'ABORTED' });
+  await expect(sql(client, 'FROM t', [], { signal })).rejects.toMatchObject({ code: 'ABORTED' });
   for (const options of [{ rowsMax: 0 }, { memoryBytesMax: '1GB' }, { timeout: 1 }])
-    await expect(sql(client, 'SELECT 1', [], options as never)).rejects.toMatchObject(code('BAD_REQUEST'));
+    await expect(sql(client, 'SELECT 1', [], options as never)).rejects.toMatchObject({
+      code: 'BAD_REQUEST',
+    });
 });
 
 test('computed values are exact, or text', async () => {

@@ -79,7 +79,7 @@ function checkOptions({ limit, filter, afterRevision }: LiveQueryOptions): void 
 /** @throws StoreError BAD_REQUEST */
 export function checkAfterRevision(revision: number | undefined): void {
   if (revision === undefined || (Number.isSafeInteger(revision) && revision >= 0)) return;
-  const given = typeof revision === 'bigint' ? `${revision}n` : JSON.stringify(revision);
+  const given = typeof revision === 'bigint' ? `${String(revision)}n` : JSON.stringify(revision);
   throw new StoreError('BAD_REQUEST', `afterRevision must be a revision, not ${given}`);
 }
 

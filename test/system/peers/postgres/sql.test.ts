@@ -104,7 +104,7 @@ test('joins, groups, windows and filters give equal rows, also with mixed types 
         for (const each of queries)
           for (const [at, statement] of statementsOf(each, 0).entries()) {
             const { rows } = await db.query(statementsOf(each, 1)[at]!);
-            expect((await snapshot.query(statement)).rows, statement).toEqual(rows);
+            expect((await snapshot.query(statement)).rows).toEqual(rows);
             rowsCompared += rows.length;
           }
       },

@@ -71,7 +71,7 @@ function Result({
   return (
     <>
       {note !== '' && <p class="warning">{note}</p>}
-      <DataTable
+      <DataTable<{ readonly at: number; readonly cells: readonly SqlCell[] }>
         title="Result"
         kind="grid"
         rows={rows.map((cells, at) => ({ at, cells }))}
