@@ -50,6 +50,7 @@ test('all flags accept the same notations for a size', async () => {
     'kvorum node --value-bytes-max',
     'kvorum queue configure --budget',
     'kvorum quota set --bytes',
+    'kvorum sql --memory',
   ]);
   for (const { flag, option } of places)
     expect([flag, ...SIZES.map((text) => typed(option, text))]).toEqual([flag, ...SIZES.map(() => SIZE)]);
