@@ -88,6 +88,7 @@ test('a receiver that rejects, redirects or hangs produces an error with the rea
   hook.headers['retry-after'] = '7';
   hook.statuses.push(429);
   await expect(way.send(MESSAGE, signal)).rejects.toMatchObject({ retryAfterMs: 7_000 });
+  hook.statuses.push('no response');
   await expect(way.send(MESSAGE, AbortSignal.timeout(0))).rejects.toThrow('timeout');
   expect(hook.received.every(({ headers }) => headers['webhook-signature'] === undefined)).toBe(true);
 });

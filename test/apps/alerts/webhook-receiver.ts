@@ -16,7 +16,7 @@ export class WebhookReceiver implements AsyncDisposable {
   /** All posted messages, including rejected ones. */
   readonly received: Received[] = [];
   /** Statuses of the next responses, in order. Later responses have status 204. */
-  readonly statuses: number[] = [];
+  readonly statuses: (number | 'no response')[] = [];
   readonly headers: Record<string, string> = {};
 
   private constructor(server: Server) {
@@ -27,7 +27,8 @@ export class WebhookReceiver implements AsyncDisposable {
     const server = createServer((request, response) => {
       void text(request).then((body) => {
         hook.received.push({ headers: request.headers, body, message: JSON.parse(body) as Message });
-        response.writeHead(hook.statuses.shift() ?? 204, hook.headers).end();
+        const status = hook.statuses.shift() ?? 204;
+        if (status !== 'no response') response.writeHead(status, hook.headers).end();
       });
     });
     const hook = new WebhookReceiver(server);
