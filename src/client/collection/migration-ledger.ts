@@ -6,11 +6,11 @@
 import { COLLECTION_NAME_LENGTH_MAX } from '../../core/machine/features/collection/collection-limits.ts';
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
-import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
+import { CALL_OPTIONS, pickOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { ifAllowed } from '../if-allowed.ts';
-import type { CallOptions } from '../options.ts';
+import type { WriteOptions } from '../options.ts';
 import { op } from '../txn/operations.ts';
 import { commitOperation, Txn } from '../txn/txn.ts';
 import { sendCommand, sendQuery } from './collection-channel.ts';
@@ -48,9 +48,9 @@ export function ledgerOf(collection: string): DefinedCollection | undefined {
 export async function dropWithLedger(
   cluster: ClusterChannel,
   name: string,
-  options: CallOptions,
+  options: WriteOptions,
 ): Promise<boolean> {
-  const call = timeLeft(options);
+  const call = timeLeft(pickOptions(options, WRITE_OPTIONS, { call: 'drop()', known: WRITE_OPTIONS }));
   const ledger = ledgerOf(name)?.name ?? name;
   const describe = { kind: 'describe', collection: ledger } as const;
   const found = await ifAllowed(sendQuery(cluster, describe, pickOptions(call(), CALL_OPTIONS)));

@@ -85,6 +85,11 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     { given: [{ id: 'a', email: 'b' }], fails: duplicate('a') },
     { given: [{ id: 'a', email: 'a', stock: -1 }], fails: invalid('a') },
   ],
+  upsertBy: [
+    { given: ['byEmail', { id: 'x', email: 'A', stock: 2 }] },
+    { given: ['byEmail', { id: 'd', email: 'd' }] },
+    { given: ['byEmail', { id: 'a', email: 'd' }], fails: duplicate('a') },
+  ],
   update: [
     { given: ['a', { meta: { note: undefined }, stock: 2 }] },
     { given: ['b', { stock: undefined }] },

@@ -86,6 +86,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'elect list': [],
   'elect show': ['x'],
   'elect break': ['x'],
+  sql: ['SELECT * FROM x'],
   'collection list': [],
   'collection show': ['x'],
   'collection get': ['x', '1'],

@@ -311,6 +311,8 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'collections.describe': ({ collections }) => collections.describe('x'),
   'collections.shapeOf': ({ collections }) => collections.shapeOf('x'),
   'collections.open': ({ collections }) => collections.open('x'),
+  'collections.changes': ({ collections }) => collections.changes(['x']),
+  'collections.readSnapshot': ({ collections }) => collections.readSnapshot(['x'], async () => {}, {}),
   'collections.drop': ({ collections }) => collections.drop('x'),
   'collections.dropIndex': ({ collections }) => collections.dropIndex('x', 'y'),
   'collections.limit': ({ collections }) => collections.limit('x', {}),
