@@ -87,6 +87,7 @@ export const OPERATION_STATUS: Readonly<Record<string, ExitStatus>> = {
   NOT_FOUND: EXIT.notFoundOrFalse,
   IDENTITY_MISMATCH: EXIT.denied,
   CHANGED: EXIT.conflict,
+  RESTART_RUNNING: EXIT.conflict,
   S3_ARCHIVED: EXIT.denied,
   S3_DENIED: EXIT.denied,
   S3_UNREACHABLE: EXIT.notReachable,

@@ -1,6 +1,7 @@
 import type { Client } from '../../src/client/client.ts';
 import { sleep } from '../../src/lib/process/retry.ts';
 import { findFreeBlock, isFree } from '../ports.ts';
+import type { InstanceReport } from '../supervisor/instance-report.ts';
 import { RestartBackoff } from '../supervisor/run-with-restarts.ts';
 import { type ScalingDecision, Autoscaler, type InstanceRange } from './autoscaler.ts';
 import { InstanceLoads } from './instance-loads.ts';
@@ -21,16 +22,21 @@ export interface GroupOptions {
   readonly stop: AbortSignal;
   /** Dry run: runs the minimum number of instances, and only reports how many the load requires. */
   readonly isDry: boolean;
+  readonly onReport?: (report: InstanceReport) => void;
 }
 
 /** A slot for one instance, which may be starting or waiting to be restarted. */
 interface Slot {
+  /** Identifies the slot in reports. */
+  readonly number: number;
   port: number;
   pid: number;
   /** Whether the instance is currently registered, so that callers can find it. */
   isServing: boolean;
-  readonly startMs: number;
+  startMs: number;
   readonly ending: AbortController;
+  /** Aborted to replace the instance by a new one. */
+  replacing: AbortController;
 }
 
 /** Autoscales the instances of one application on this host by load, and restarts any that exit unexpectedly. */
@@ -41,6 +47,7 @@ export class InstanceGroup {
   /** Restart backoff after a fatal start failure, such as a missing executable. */
   readonly #backoff = new RestartBackoff();
   #nextStartMs = 0;
+  #nextNumber = 0;
   #last: RunEnd = { status: 0, isFinal: false };
   /** The last instance count that `--dry-run` reported. */
   #reportedCount: number | undefined;
@@ -88,6 +95,16 @@ export class InstanceGroup {
     return this.#last;
   }
 
+  /** Shuts the instance in a slot down gracefully, and then starts a new one there. */
+  replace(number: number): void {
+    const slot = this.#active.find((each) => each.number === number);
+    if (slot === undefined) return;
+    // Autoscaling pauses as for a starting instance.
+    slot.isServing = false;
+    slot.startMs = performance.now();
+    slot.replacing.abort();
+  }
+
   /** Slots that are not being stopped. */
   get #active(): readonly Slot[] {
     return [...this.#slots.keys()].filter(({ ending }) => !ending.signal.aborted);
@@ -129,22 +146,38 @@ export class InstanceGroup {
   async #add(client: Client, count: number): Promise<void> {
     for (let at = 0; at < count; at++) {
       const port = await this.#freePort();
-      const startMs = performance.now();
-      const slot: Slot = { port, pid: 0, isServing: false, startMs, ending: new AbortController() };
+      const slot: Slot = {
+        number: this.#nextNumber++,
+        port,
+        pid: 0,
+        isServing: false,
+        startMs: performance.now(),
+        ending: new AbortController(),
+        replacing: new AbortController(),
+      };
       this.#slots.set(slot, this.#superviseSlot(client, slot));
     }
   }
 
   async #superviseSlot(client: Client, slot: Slot): Promise<void> {
-    this.#last = await this.#runSlot(client, slot);
+    const { onReport } = this.#options;
+    let end = await this.#runSlot(client, slot);
+    while (slot.replacing.signal.aborted && !slot.ending.signal.aborted && end.isReplaced !== true) {
+      slot.replacing = new AbortController();
+      slot.startMs = performance.now();
+      onReport?.({ slot: slot.number, state: 'replacing' });
+      end = await this.#runSlot(client, slot);
+    }
+    this.#last = end;
     this.#slots.delete(slot);
+    onReport?.({ slot: slot.number, state: 'removed' });
   }
 
   async #runSlot(client: Client, slot: Slot): Promise<RunEnd> {
     const { notify, onFailure } = this.#options.program;
     const program = new RestartingProgram({
       next: () => this.#programFor(slot),
-      stop: slot.ending.signal,
+      stop: AbortSignal.any([slot.ending.signal, slot.replacing.signal]),
       notify,
       onEnd: () => (slot.isServing = false),
     });
@@ -164,7 +197,7 @@ export class InstanceGroup {
   }
 
   async #programFor(slot: Slot): Promise<NextRun> {
-    const { program } = this.#options;
+    const { program, onReport } = this.#options;
     const { id } = program.instance;
     // Another process may have taken the port while the instance was down.
     if (!(await isFree(slot.port))) slot.port = await this.#freePort();
@@ -175,6 +208,7 @@ export class InstanceGroup {
       environment: { PORT: String(port) },
       onStarted: (pid) => (slot.pid = pid),
       onRegistered: () => (slot.isServing = true),
+      onState: (state) => onReport?.({ ...state, slot: slot.number }),
     };
   }
 

@@ -25,6 +25,8 @@ export interface HealthOptions {
 export class ProgramHealth {
   readonly #options: HealthOptions;
   #consecutiveFailures = 0;
+  /** Why the last health check failed; undefined if it passed. */
+  fault: string | undefined;
 
   constructor(options: HealthOptions) {
     this.#options = options;
@@ -46,6 +48,7 @@ export class ProgramHealth {
 
   async check(): Promise<boolean> {
     const fault = await this.#fault();
+    this.fault = fault;
     this.#consecutiveFailures = fault === undefined ? 0 : this.#consecutiveFailures + 1;
     if (fault !== undefined && this.#consecutiveFailures === FAILURES_BEFORE_WARNING)
       this.#options.onFault(fault);

@@ -7,6 +7,7 @@ import { AdvertisedAddress } from '../../src/service/registry/advertised-address
 import { Service, type ServiceDependencies } from '../../src/service/service.ts';
 import { RESTART_EXIT_CODE } from '../../src/service/store-replaced.ts';
 import { hasSupervisor } from '../supervisor/exit-with-supervisor.ts';
+import type { InstanceState } from '../supervisor/instance-report.ts';
 import type { ParentProcess } from '../supervisor/parent-process.ts';
 import type { ProgramEnd } from '../supervisor/run-with-restarts.ts';
 import { ProgramHealth } from './program-health.ts';
@@ -41,6 +42,8 @@ export interface ProgramRun {
   readonly onStarted?: (pid: number) => void;
   /** Called once the program is registered, so that callers can find it. */
   readonly onRegistered?: () => void;
+  /** Receives the result of each health check, and a failure of the program. */
+  readonly onState?: (state: InstanceState) => void;
 }
 
 /**
@@ -74,8 +77,10 @@ export async function runProgram(client: Client, run: ProgramRun): Promise<RunEn
     onFault: (fault) => notify(`${serviceName} gets no requests here: ${fault}`),
   });
   // A used port is only a warning: some programs share a port, and some commands stand in for an already running process.
-  if (await health.isOpen())
+  if (await health.isOpen()) {
     notify(`another process is already using port ${port}, and may get the requests`);
+    run.onState?.({ state: 'failed', reason: `cannot be checked, since another process uses port ${port}` });
+  }
   const program = new UserProgram(run.command, {
     parent,
     environment: run.environment,
@@ -86,7 +91,10 @@ export async function runProgram(client: Client, run: ProgramRun): Promise<RunEn
     isOwnGroup: !hasTerminal() && !hasSupervisor(),
   });
   const fault = await program.checkSpawn(run.onFailure);
-  if (fault !== undefined) return { status: fault, isFinal: true };
+  if (fault !== undefined) {
+    run.onState?.({ state: 'failed', reason: `could not be started (status ${fault})` });
+    return { status: fault, isFinal: true };
+  }
   if (!hasSupervisor()) program.stopIfParentKilled();
   run.onStarted?.(program.pid);
   return serve(client, run, { program, description, address, health });
@@ -99,10 +107,18 @@ interface ServedProgram extends Pick<ServiceDependencies, 'description' | 'addre
 
 /** Keeps a program registered until it exits. */
 async function serve(client: Client, run: ProgramRun, served: ServedProgram): Promise<RunEnd> {
-  const { command, stop, notify, onRegistered } = run;
+  const { command, stop, notify, onRegistered, onState } = run;
   const { program, description, address, health } = served;
   const { service: name, noticeMs } = run.instance;
   let refusal: unknown;
+  let isRegistered = false;
+  const isReady = async (): Promise<boolean> => {
+    const isPassing = await health.check();
+    const reason = health.fault ?? 'it is not registered';
+    if (!program.isOver)
+      onState?.(isPassing && isRegistered ? { state: 'healthy' } : { state: 'unhealthy', reason });
+    return isPassing;
+  };
   const service = new Service({
     work: program,
     client,
@@ -111,11 +127,12 @@ async function serve(client: Client, run: ProgramRun, served: ServedProgram): Pr
     names: [name],
     description,
     address,
-    isReady: () => health.check(),
+    isReady,
     onStoreUnavailable: (reason) =>
       notify(`${name} is not registered yet, since the store is unavailable: ${reason}`),
     onRegistered: () => {
       notify(`${name} is registered at ${formatHostPort(address.place.address, address.place.port)}`);
+      isRegistered = true;
       onRegistered?.();
     },
     onRefused: (error) => {
@@ -134,6 +151,8 @@ async function serve(client: Client, run: ProgramRun, served: ServedProgram): Pr
     stopService();
   });
   const [status, signal] = await program.ended;
+  const reason = signal === null ? `exited with status ${status}` : `was terminated by ${signal}`;
+  onState?.({ state: 'failed', reason: refusal === undefined ? reason : 'was refused by the registry' });
   stop.removeEventListener('abort', stopService);
   await service.close();
   // Stop the rest of the process group, except after a normal exit without a restart: in that case, a script's

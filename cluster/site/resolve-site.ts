@@ -26,6 +26,8 @@ export interface LoadedSite {
   readonly host: string | undefined;
   /** First node on this host, as `host:port`; undefined if none runs here. */
   readonly node: string | undefined;
+  /** All nodes on this host as `host:port`, or its name if it has none. Empty if the file lists no hosts. */
+  readonly entries: readonly string[];
   readonly programs: readonly PlannedProgram[];
   /** Certificates that this host issues for its processes. */
   readonly certificates: HostCertificates | undefined;
@@ -60,7 +62,8 @@ export async function resolveSite(
   const folders = onWait === undefined ? [] : dataDirectoryErrors(site);
   const all = withoutRepetitions([...faults, ...files, ...folders].map((fault) => asWritten(fault, site)));
   if (all.length > 0) throw siteError(site, all);
-  return { site, host: own?.host, node: own?.nodes.at(0), programs, certificates };
+  const entries = own?.nodes.length === 0 ? [own.host] : (own?.nodes ?? []);
+  return { site, host: own?.host, node: own?.nodes.at(0), entries, programs, certificates };
 }
 
 /**

@@ -3,7 +3,7 @@ import { isRecord } from '../../src/lib/base/is-object.ts';
 import { OperationError } from '../../src/lib/base/operation-error.ts';
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { splitList } from '../../src/lib/text/split-list.ts';
-import { parseHosts } from '../../src/operations/node/hosts.ts';
+import { hostOf, parseHosts } from '../../src/operations/node/hosts.ts';
 import { plainName } from './resolve-fields.ts';
 import type { SiteFile } from './site-file.ts';
 import type { WrittenField } from './site-variables.ts';
@@ -23,6 +23,18 @@ export function hostsOf(site: SiteFile): {
     isRecord(value) ? [value, ...Object.values(value)] : [],
   );
   return { nodes, others: [...new Set(groups.flatMap((group) => onOf(group) ?? []))] };
+}
+
+/** Returns where a service runs: the nodes of its hosts as `host:port`, and the names of those that have no node. */
+export function entriesRunning(site: SiteFile, service: string): readonly string[] {
+  const { nodes } = hostsOf(site);
+  const services = topFields(site).get('services')?.value;
+  const on = isRecord(services) ? onOf(services[service]) : undefined;
+  if (on === undefined) return nodes;
+  return on.flatMap((host) => {
+    const own = nodes.filter((node) => hostOf(node) === host);
+    return own.length > 0 ? own : [host];
+  });
 }
 
 /** Returns the top-level fields. */

@@ -3,6 +3,7 @@ import { errorMessage, StoreError } from '../../src/lib/base/errors.ts';
 import { writeJson } from '../json-file.ts';
 import { readProcess } from '../local-process.ts';
 import { identify, stateOf } from '../process-identity.ts';
+import type { ServiceInstances } from '../restart/service-instances.ts';
 import { stopInOrder } from '../supervisor/program-kinds.ts';
 import {
   type SupervisedProgramOptions,
@@ -42,6 +43,11 @@ export class SiteSupervisor {
     for (const plan of plans)
       if (!this.#programs.has(plan.name))
         this.#programs.set(plan.name, new SupervisedProgram(plan, this.#options, width));
+  }
+
+  /** Returns the instances of one of the user's services; undefined if none of that name runs here. */
+  instancesOf(service: string): ServiceInstances | undefined {
+    return this.#programs.get(service)?.instances;
   }
 
   /** Resolves to an exit status once no process is running any more. */

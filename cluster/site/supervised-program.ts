@@ -10,17 +10,22 @@ import { writeJson } from '../json-file.ts';
 import { readProcess } from '../local-process.ts';
 import { identify, signal, stateOf } from '../process-identity.ts';
 import { RestartAlarm } from '../programs/restart-alarm.ts';
+import { ServiceInstances } from '../restart/service-instances.ts';
 import { ALLOCATOR, HEAP_FLAGS } from '../spawn-node.ts';
 import { programPath } from '../spawn-process.ts';
 import { SUPERVISED_VARIABLE } from '../supervisor/exit-with-supervisor.ts';
+import type { InstanceReport, ReplaceMessage } from '../supervisor/instance-report.ts';
 import type { ParentProcess } from '../supervisor/parent-process.ts';
-import { NODE_EXIT_MEANINGS, PROGRAM_KINDS, type ProgramKind } from '../supervisor/program-kinds.ts';
+import {
+  NODE_EXIT_MEANINGS,
+  PROGRAM_KINDS,
+  type ProgramKind,
+  STOP_TIMEOUT_MS,
+} from '../supervisor/program-kinds.ts';
 import { runWithRestarts, type ProgramEnd } from '../supervisor/run-with-restarts.ts';
 import { ProcessLog } from './process-log.ts';
 import type { Setting } from './resolve-fields.ts';
 
-/** Graceful shutdown timeout in ms. A process that is still running after this time is killed. */
-const STOP_TIMEOUT_MS = 45_000;
 const POLL_INTERVAL_MS = 100;
 
 /** A process to run on this host, with its command and its settings. */
@@ -56,12 +61,16 @@ export class SupervisedProgram {
   readonly plan: PlannedProgram;
   /** Resolves to the exit status once the process has stopped permanently. */
   readonly ended: Promise<number>;
+  /** Undefined unless the process runs a service of the user. */
+  readonly instances: ServiceInstances | undefined;
   readonly #log: ProcessLog;
   readonly #width: number;
   readonly #options: SupervisedProgramOptions;
   /** Path of the PID file. */
   readonly #path: string;
   readonly #stop = new AbortController();
+  /** Aborted to start the process again at once, without a backoff. */
+  #restart = new AbortController();
   #child: ChildProcess | undefined;
 
   /** Starts the process. Its output is labelled with its name, padded to `width`. */
@@ -72,6 +81,8 @@ export class SupervisedProgram {
     this.#width = width;
     this.#options = options;
     this.#path = join(options.folder, `${file}.json`);
+    this.instances =
+      plan.kind === 'service' ? new ServiceInstances((slot) => this.#replace(slot)) : undefined;
     this.ended = this.#run();
   }
 
@@ -80,14 +91,20 @@ export class SupervisedProgram {
   }
 
   async #run(): Promise<number> {
-    const status = await this.#supervise();
+    await this.#waitForPreviousExit();
+    let status = await this.#supervise();
+    while (this.#restart.signal.aborted && !this.#stop.signal.aborted) {
+      this.#restart = new AbortController();
+      this.instances?.record({ state: 'replacing' });
+      status = await this.#supervise();
+    }
+    this.instances?.record({ state: 'failed', reason: 'was stopped by a shutdown or reload of its host' });
     await this.#log.close();
     return status;
   }
 
   async #supervise(): Promise<number> {
-    const { signal: stop } = this.#stop;
-    await this.#waitForPreviousExit();
+    const stop = AbortSignal.any([this.#stop.signal, this.#restart.signal]);
     if (stop.aborted) return 0;
     const alarm = new RestartAlarm(this.#options.connect);
     const { status } = await runWithRestarts<StatusEnd>({
@@ -98,6 +115,7 @@ export class SupervisedProgram {
       },
       onPause: (end, pauseMs) => {
         alarm.ended(end.status);
+        this.instances?.record({ state: 'failed', reason: `exited with status ${end.status}` });
         this.#report(`exited with status ${end.status}, and restarts in ${pauseMs / 1_000} s`);
       },
     });
@@ -107,13 +125,31 @@ export class SupervisedProgram {
     return status;
   }
 
+  /** Begins to replace one of several instances, or else the whole process. */
+  #replace(slot: number | undefined): void {
+    const isGroup = this.plan.settings.some(({ field, texts }) => field === 'instances' && texts.length > 0);
+    if (isGroup && slot !== undefined) {
+      // A process that has just exited is reported as failed.
+      this.#child?.send({ replace: slot } satisfies ReplaceMessage, () => undefined);
+      return;
+    }
+    this.#restart.abort();
+    this.#terminate();
+  }
+
+  /** Sends SIGTERM, and SIGKILL if the process does not exit in time. */
+  #terminate(): void {
+    const child = this.#child;
+    if (child?.kill('SIGTERM') !== true) return;
+    const late = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
+    child.once('exit', () => clearTimeout(late));
+  }
+
   /** Shuts the process down gracefully, and waits for it to exit. */
   async stop(): Promise<void> {
     this.#stop.abort();
-    this.#child?.kill('SIGTERM');
-    const late = setTimeout(() => this.kill(), STOP_TIMEOUT_MS);
+    this.#terminate();
     await this.ended;
-    clearTimeout(late);
   }
 
   /** Kills the process immediately. */
@@ -149,6 +185,9 @@ export class SupervisedProgram {
       detached: true,
     });
     this.#child = child;
+    child.on('message', (report: InstanceReport) => {
+      if (child.exitCode === null && child.signalCode === null) this.instances?.record(report);
+    });
     for (const [output, shown] of [
       [child.stdout, parent.stdout],
       [child.stderr, parent.stderr],
@@ -157,6 +196,7 @@ export class SupervisedProgram {
       output
         ?.setEncoding('utf8')
         .on('data', keep)
+        .on('data', (text: string) => this.instances?.addOutput(text))
         .on('end', () => keep())
         .pipe(labelledLines(name, this.#width))
         .pipe(shown, { end: false });

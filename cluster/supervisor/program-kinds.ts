@@ -10,6 +10,9 @@ export type ProgramKind =
   | 'alerts'
   | 'dashboard';
 
+/** Graceful shutdown timeout of `kvorum up`, in ms. A process that is still running after this time is killed. */
+export const STOP_TIMEOUT_MS = 45_000;
+
 interface ProgramKindInfo {
   /** Arguments after `kvorum` that start the process. */
   readonly words: readonly string[];

@@ -3,6 +3,11 @@ import { type InstanceRange, parseInstances } from '../../../cluster/programs/au
 import { InstanceGroup } from '../../../cluster/programs/instance-group.ts';
 import { RestartingProgram } from '../../../cluster/programs/restarting-program.ts';
 import { runProgram } from '../../../cluster/programs/run-program.ts';
+import {
+  type InstanceState,
+  type ReplaceMessage,
+  reportToSupervisor,
+} from '../../../cluster/supervisor/instance-report.ts';
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
 import { connectedParent } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
@@ -94,13 +99,16 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
   const instance = { service, port, address, health, noticeMs, ...describeInstance(flags) };
   const onFailure = (error: unknown): number => reportFailure(error, { json });
   const parent = connectedParent(flags, { PORT: context().env['PORT'] ?? String(port) });
-  const program = { command, instance, parent, notify: note, onFailure };
+  const onState = (state: InstanceState): void => reportToSupervisor({ ...state, slot: 0 });
+  const program = { command, instance, parent, notify: note, onFailure, onState };
   const supervised =
     range !== undefined
-      ? new InstanceGroup({ program, range, stop, isDry })
+      ? new InstanceGroup({ program, range, stop, isDry, onReport: reportToSupervisor })
       : restart
         ? new RestartingProgram({ next: () => program, stop, notify: note })
         : undefined;
+  if (supervised instanceof InstanceGroup)
+    process.on('message', ({ replace }: ReplaceMessage) => supervised.replace(replace));
   let isReplaced = true;
   while (isReplaced && !stop.aborted) {
     isReplaced = false;

@@ -10,6 +10,7 @@ import { addressOf } from './address.ts';
 import { findInstance, isLastPassing, lossOf, instanceNotFound } from './find-instance.ts';
 import { addServiceListCommand, listed, listInstances } from './list.ts';
 import { addRegisterCommand } from './register.ts';
+import { addRestartCommand } from './restart.ts';
 
 interface ServiceWatchFlags extends DataFlags {
   readonly fromRev?: number;
@@ -24,6 +25,7 @@ export function addServiceCommand(program: Command): void {
   addDeleteCommand(service);
   addHeartbeatCommand(service);
   addDrainCommand(service);
+  addRestartCommand(service);
   addServiceWatchCommand(service);
 }
 

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import type { ServiceInstances } from '../../../../cluster/restart/service-instances.ts';
 import type { LoadedSite } from '../../../../cluster/site/resolve-site.ts';
+import type { SiteSupervisor as Supervisor } from '../../../../cluster/site/site-supervisor.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
@@ -47,17 +49,22 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
   let reporter: Client | undefined;
   const connect = (): Client => (reporter ??= connectToSite(loaded));
   const programs = new SiteSupervisor({ folder, logs, parent: context(), notify: note, connect });
+  const stopping = new AbortController();
+  let responding: Promise<void> | undefined;
   let planning = new AbortController();
   let shown: Promise<Client | undefined> | undefined;
   context().onStopSignal((_, isAgain) => {
     if (isAgain) return programs.kill();
     // Deregister this host before stopping the processes, because deregistration needs its node to be running.
     void shown?.then((client) => client?.close());
+    stopping.abort();
     void programs.stop();
   });
   const follow = async (): Promise<void> => {
     note(`up: ${loaded.programs.map(({ name }) => name).join(', ')}`);
     await programs.follow(loaded.programs);
+    if (loaded.programs.some(({ kind }) => kind === 'service'))
+      responding ??= respondToRestarts(() => loaded, programs, stopping.signal);
     await (await shown)?.close();
     shown = publishHost(loaded).catch(() => undefined);
     planning.abort();
@@ -81,7 +88,19 @@ async function runSite({ config, host }: SiteFlags): Promise<void> {
   await follow();
   context().setExitStatus(await programs.ended());
   planning.abort();
-  await Promise.all([(await shown)?.close(), reporter?.close()]);
+  stopping.abort();
+  await Promise.all([(await shown)?.close(), reporter?.close(), responding]);
+}
+
+/** Serves `kvorum service restart` for this host's services. */
+async function respondToRestarts(
+  loaded: () => LoadedSite,
+  programs: Supervisor,
+  stop: AbortSignal,
+): Promise<void> {
+  const { RestartResponder } = await import('../../../../cluster/restart/restart-responder.ts');
+  const instancesOf = (service: string): ServiceInstances | undefined => programs.instancesOf(service);
+  await new RestartResponder({ loaded, instancesOf, notify: note }).run(stop);
 }
 
 /** Registers the site's backup plan, so that the cluster raises its alarm even if the backup process never starts. */

@@ -1,0 +1,109 @@
+import type { Command } from 'commander';
+import type { HostResponse } from '../../../../cluster/restart/restart-messages.ts';
+import { SERVICE_NAME, SERVICE_NAME_RULE } from '../../../../cluster/site/site-file.ts';
+import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
+import { plural } from '../../../../src/lib/text/plural.ts';
+import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
+import { EXIT } from '../../../output/exit-status.ts';
+import { badUsage, CommandFailure, notFound } from '../../../output/failure.ts';
+import { note, printDone, printStderr } from '../../../output/output.ts';
+import { printable } from '../../../output/printable.ts';
+
+interface RestartFlags extends DataFlags {
+  readonly minHealthy: number;
+  readonly wait: number;
+  readonly skipUnreachable?: boolean;
+}
+
+const HELP = `
+The service is an entry of \`services\` in kvorum.yaml. The restart stops with status 1 at the first new instance that exits or
+does not become healthy. It needs read and write permission for kv:kvorum/restart/SERVICE/.`;
+
+const HOST_ADVICE =
+  'Each host needs a running `kvorum up` of release 0.15 or later, whose log names a missing permission.';
+
+/** Adds `kvorum service restart`, a rolling restart of a service that `kvorum up` runs. */
+export function addRestartCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'restart <service>',
+    "Replace a site's instances of a service, one at a time",
+    ['npx kvorum service restart search', 'npx kvorum service restart search --min-healthy 30s --wait 5m'],
+  )
+    .addOption(
+      timeOption('--min-healthy <time>', 'how long a new instance must pass its health checks', {
+        parse: parsePause,
+        usual: '5s',
+      }),
+    )
+    .addOption(
+      timeOption('--wait <time>', 'how long to wait for that, from the start of the instance', {
+        parse: parseTime,
+        usual: '1m',
+      }),
+    )
+    .option('--skip-unreachable', 'restart the other hosts even if some do not respond')
+    .addHelpText('after', HELP);
+  onCluster(command, restartService);
+}
+
+async function restartService(
+  { client, call }: CliContext,
+  service: string,
+  flags: RestartFlags,
+): Promise<void> {
+  if (!SERVICE_NAME.test(service)) throw badUsage(`a service ${SERVICE_NAME_RULE}`);
+  const criteria = { minHealthyMs: flags.minHealthy, waitMs: Math.min(flags.wait, TIMER_MS_MAX) };
+  if (criteria.waitMs <= criteria.minHealthyMs) throw badUsage('--wait must be longer than --min-healthy');
+  const { RollingRestart } = await import('../../../../cluster/restart/rolling-restart.ts');
+  await using restart = await RollingRestart.begin(client, { service, criteria, call });
+  const { hosts, missing } = await restart.findHosts();
+  if (hosts.length === 0)
+    throw notFound(`no host responds that has ${service} under \`services\` in its kvorum.yaml`, HOST_ADVICE);
+  if (missing.length > 0) {
+    const message = `no response from ${missing.join(', ')}`;
+    const advice = `${HOST_ADVICE} --skip-unreachable restarts the other hosts.`;
+    if (flags.skipUnreachable !== true)
+      throw new CommandFailure(
+        'HOST_UNREACHABLE',
+        EXIT.notReachable,
+        `${message}; nothing was restarted`,
+        advice,
+      );
+    printStderr(`warning: ${message}, where ${service} is not restarted`);
+  }
+  const restarted: { readonly host: string; readonly instances: number }[] = [];
+  const total = (): number => restarted.reduce((sum, { instances }) => sum + instances, 0);
+  for (const [at, host] of hosts.entries()) {
+    const label = `[${at + 1}/${hosts.length}] ${printable(host.host)}`;
+    note(`${label}: restarting ${service}`);
+    const response = await restart.restartHost(host, (count) =>
+      note(`${label}: instance ${count} is healthy`),
+    );
+    restarted.push({ host: host.host, instances: response.replaced });
+    if (response.state === 'failed') throw unhealthy(service, response, total());
+  }
+  const done = `restarted ${plural(total(), 'instance')} of ${service} on ${plural(hosts.length, 'host')}`;
+  printDone(flags, { service, restarted, skipped: missing }, done);
+}
+
+function unhealthy(service: string, { host, failure, log }: HostResponse, replaced: number): CommandFailure {
+  const lines = log?.split('\n').map((line) => `  ${printable(line.replaceAll('\t', '  '))}`);
+  const advice = [
+    `The restart has stopped, with ${plural(replaced, 'instance')} replaced before this one. Fix or roll back the release, and run this command again.`,
+    lines === undefined
+      ? 'Only an administrator gets its last log lines. `npx kvorum logs` on that host shows them too.'
+      : log === ''
+        ? 'It has printed nothing.'
+        : `Its last log lines:\n${lines.join('\n')}`,
+  ];
+  const message = printable(`the new instance of ${service} on ${host} ${failure}`);
+  return new CommandFailure(
+    'INSTANCE_UNHEALTHY',
+    EXIT.notFoundOrFalse,
+    message,
+    advice.join('\n'),
+    'applied',
+  );
+}

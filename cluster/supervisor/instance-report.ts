@@ -1,0 +1,25 @@
+/** Messages between `kvorum up` and the `kvorum run` process of a service, over their IPC channel. */
+
+/** The state of one instance. */
+export interface InstanceState {
+  /** `replacing`: the previous instance has stopped on request, so later reports are about its replacement. */
+  readonly state: 'replacing' | 'healthy' | 'unhealthy' | 'failed' | 'removed';
+  /** Why it is unhealthy or has failed. */
+  readonly reason?: string;
+}
+
+export interface InstanceReport extends InstanceState {
+  /** Which of the service's instances on this host; the first is 0. Absent if the report is about all of them. */
+  readonly slot?: number;
+}
+
+/** Asks a process with several instances to replace one. */
+export interface ReplaceMessage {
+  readonly replace: number;
+}
+
+/** Sends a report to the supervisor, if there is one. */
+export function reportToSupervisor(report: InstanceReport): void {
+  // The callback takes the error of a channel that is just closing.
+  if (process.connected) process.send?.(report, () => undefined);
+}
