@@ -30,6 +30,7 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
     etcd: async () => (await import('./commands/apps/etcd/etcd.ts')).addEtcdCommand,
     collection: async () => (await import('./commands/apps/collection/collection.ts')).addCollectionCommand,
     migrate: async () => (await import('./commands/apps/migrate.ts')).addMigrateCommand,
+    exec: async () => (await import('./commands/apps/exec.ts')).addExecCommand,
     sql: async () => (await import('./commands/apps/sql/sql.ts')).addSqlCommand,
     lock: async () => (await import('./commands/apps/lock/lock.ts')).addLockCommand,
     elect: async () => (await import('./commands/apps/elect.ts')).addElectCommand,

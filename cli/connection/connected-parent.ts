@@ -33,7 +33,8 @@ export function namesOtherCluster(endpoints: string): boolean {
   return inherited !== undefined && !addressesIn(inherited).some((address) => own.includes(address));
 }
 
-function variablesOf(connection: Connection, inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+/** Returns the variables that describe a connection, without credentials that conflict with inherited ones. */
+export function variablesOf(connection: Connection, inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const { endpoints, login, ca = login?.authorities?.join(''), cert, key, tokenFile } = connection;
   const certificate = Object.entries({ KVORUM_CERT: cert, [keyVariable(inherited)]: key });
   // A certificate works only with its own key, so the two must not come from different sources.
@@ -61,7 +62,7 @@ function absolute(file: string): string {
   return nameOf(file) === undefined ? file : resolve(file);
 }
 
-function holdsOperatorToken(file: string): boolean {
+export function holdsOperatorToken(file: string): boolean {
   try {
     return decodeText(readFileSync(file))?.trim().startsWith(OPERATOR_TOKEN) !== false;
   } catch {

@@ -5,6 +5,8 @@ import type { NodeHttp } from '../../src/client/access/node-http.ts';
 import type { Client } from '../../src/client/client.ts';
 import { DEFAULT_DIRECTORY, DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
+import { StoreError } from '../../src/lib/base/errors.ts';
+import { APPLICATION_CREDENTIALS_ADVICE } from '../../src/lib/base/unauthenticated.ts';
 import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
@@ -17,6 +19,9 @@ import { resolveFromFlag } from './read-flags.ts';
 
 /** Delay after which a command reports that it has not found the leader yet, in ms. */
 const WAIT_NOTICE_DELAY_MS = 1_000;
+
+const SERVER_CREDENTIALS_ADVICE =
+  'This command does not use your login: give it --token-file, or --cert and --key.';
 
 /** Flags of every command that talks to a cluster. */
 export interface DataFlags extends AccessFlags {
@@ -143,7 +148,9 @@ export async function serveWithClient(
       await client.close();
     }
   } catch (error) {
-    context().setExitStatus(reportFailure(error, { json: flags.json === true }));
+    const isAnonymous = error instanceof StoreError && error.advice === APPLICATION_CREDENTIALS_ADVICE;
+    const advice = isAnonymous ? SERVER_CREDENTIALS_ADVICE : undefined;
+    context().setExitStatus(reportFailure(error, { json: flags.json === true, advice }));
   }
 }
 

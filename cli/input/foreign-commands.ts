@@ -112,7 +112,7 @@ export const ADVICE: Readonly<Record<string, string>> = {
   'make-mirror':
     'Copy keys with `kvorum export FILE` and `kvorum import FILE`, or follow an etcd with `kvorum etcd import ADDRESS --follow`.',
   'member update': 'Restart the node with another `--address`.',
-  'mset|msetnx|multi|exec|eval': "Use a transaction: `printf '\\nput a 1\\nput b 2\\n' | kvorum txn`",
+  'mset|msetnx|multi|eval': "Use a transaction: `printf '\\nput a 1\\nput b 2\\n' | kvorum txn`",
   'persist {key}': 'A put without a TTL clears the TTL: `kvorum get {key} | kvorum put {key} -`',
   'publish {key} {value}': 'Every `kvorum watch {key}` receives this: `kvorum put {key} {value}`',
   'rename {key} {to}':

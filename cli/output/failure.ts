@@ -1,11 +1,14 @@
 import type { Command } from 'commander';
 import { type Outcome, StoreError } from '../../src/lib/base/errors.ts';
 import { OperationError } from '../../src/lib/base/operation-error.ts';
+import { APPLICATION_CREDENTIALS_ADVICE } from '../../src/lib/base/unauthenticated.ts';
 import { diskAdvice } from '../../src/lib/files/disk-error.ts';
 import { rewordStored } from '../../src/lib/text/reword-stored.ts';
 import { context } from '../context.ts';
 import { EXIT, EXIT_STATUS, type ExitStatus, OPERATION_STATUS } from './exit-status.ts';
 import { red, printStderr } from './output.ts';
+
+const LOGIN_ADVICE = 'Log in with `npx kvorum login`, or set KVORUM_TOKEN_FILE.';
 
 /** An error that makes a command fail with a given exit status. */
 export class CommandFailure extends OperationError {
@@ -95,7 +98,8 @@ export function describeFailure(error: unknown): CommandFailure {
     return new CommandFailure(code, OPERATION_STATUS[code] ?? EXIT.badUsage, message, advice);
   }
   if (error instanceof StoreError) {
-    const { code, message, advice, outcome } = error;
+    const { code, message, outcome } = error;
+    const advice = error.advice === APPLICATION_CREDENTIALS_ADVICE ? LOGIN_ADVICE : error.advice;
     return new CommandFailure(code, EXIT_STATUS[code], message, advice, outcome);
   }
   if (error instanceof Error && 'code' in error && typeof error.code === 'string') {

@@ -10,7 +10,7 @@ export const TEST_DIRECTORY: string = process.cwd();
  * modules, set the umask, or let the gateway read the standard input.
  */
 const OWN_PROCESS: readonly RegExp[] = [
-  /^(node|dev|up|config|run|shell|schedule|elect|sim|play|dashboard|recover)\b/,
+  /^(node|dev|up|config|run|exec|shell|schedule|elect|sim|play|dashboard|recover)\b/,
   /^\S+ (start|serve|run|work|register|restore|drill|recover|test)\b/,
   /^lock (?!list\b)/,
   /^cluster (?!status\b)/,

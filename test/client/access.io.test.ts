@@ -149,7 +149,8 @@ test('a client can authenticate with a token, a token file, or a password', asyn
   const denied = (way: ClientOptions): Promise<unknown> => clientOf([endpoint], way).kv.get('a');
   await expect(denied({})).rejects.toMatchObject({
     code: 'DENIED',
-    message: expect.stringContaining('npx kvorum login'),
+    message: expect.stringMatching(/requires authentication$/),
+    advice: expect.stringContaining('npx kvorum exec'),
   });
   await expect(denied({ token: token.slice(0, -1) })).rejects.toMatchObject({ code: 'DENIED' });
   await expect(denied({ user: 'root', password: 'shut' })).rejects.toMatchObject({

@@ -49,7 +49,7 @@ test('a caller without credentials gets no connection, and nothing over HTTP', a
   await using cluster = await startGuarded();
   const address = cluster.address(1);
   const [status, message] = await refusalOf(address, {});
-  expect([status, message]).toEqual([401, expect.stringContaining('npx kvorum login')]);
+  expect([status, message]).toEqual([401, expect.stringContaining('provide a token')]);
   const wrong = await refusalOf(address, { authorization: `Bearer ${TOKEN}x` });
   expect(wrong).toEqual([401, 'the token has expired, was revoked, or belongs to another cluster']);
   const ask = async (path: string, method = 'GET'): Promise<number> =>

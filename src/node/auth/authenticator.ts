@@ -8,6 +8,7 @@ import { ANONYMOUS } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { Permissions } from '../../core/replica/shared/permissions.ts';
 import { binaryText } from '../../lib/base/binary-string.ts';
+import { UNAUTHENTICATED } from '../../lib/base/unauthenticated.ts';
 import { LOGIN_TOKEN } from '../../lib/passwords/login-claims.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
 import { rewordStored } from '../../lib/text/reword-stored.ts';
@@ -153,7 +154,7 @@ export class Authenticator {
       return lack && `${via} ${NO_DELEGATION} ${user}, because ${rewordStored(describeDenial(via, lack))}`;
     }
     return user === ANONYMOUS
-      ? 'this cluster requires authentication: log in with `npx kvorum login`, or set KVORUM_TOKEN_FILE'
+      ? `${UNAUTHENTICATED}: provide a token or a client certificate`
       : `the user ${user} ${NO_ROLE}`;
   }
 

@@ -1,0 +1,88 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { exitStatusOfSignal, UserProgram } from '../../../cluster/programs/user-program.ts';
+import type { ParentProcess } from '../../../cluster/supervisor/parent-process.ts';
+import { keyVariable } from '../../../src/client/access/key-variable.ts';
+import { splitList } from '../../../src/lib/text/split-list.ts';
+import { OPERATOR_TOKEN } from '../../../src/node/auth/login-tokens.ts';
+import { accessOf } from '../../connection/access-flags.ts';
+import { holdsOperatorToken, variablesOf } from '../../connection/connected-parent.ts';
+import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
+import { addressesIn } from '../../connection/saved-logins.ts';
+import { context } from '../../context.ts';
+import { EXIT } from '../../output/exit-status.ts';
+import { CommandFailure, reportFailure } from '../../output/failure.ts';
+
+const HELP = `
+connect() in the command needs no arguments. Your login is in a file that only you can read, and that is removed when the
+command exits. The exit status is that of the command.`;
+
+/** Adds `kvorum exec`, the only command that passes the saved login on to another program. */
+export function addExecCommand(program: Command): void {
+  dataCommand(program, 'exec <command...>', 'Run a script with your connection and login', [
+    'npx kvorum exec -- node seed.js',
+    'npx kvorum exec --endpoints 10.0.0.1:7401 -- npm run migrate',
+  ])
+    .usage('[options] -- <command...>')
+    .addHelpText('after', HELP)
+    .action((words: readonly string[], flags: DataFlags) =>
+      withClient(flags, async ({ client, call }) => {
+        refuseOperatorToken(flags);
+        // Checked here, so that an expired login is reported with advice for the command line.
+        await client.ready(call);
+        await client.close();
+        await execute(words, flags);
+      }),
+    );
+}
+
+function refuseOperatorToken(flags: DataFlags): void {
+  const { tokenFile, token = context().env['KVORUM_TOKEN'] } = accessOf(flags);
+  if (!(tokenFile === undefined ? token?.startsWith(OPERATOR_TOKEN) : holdsOperatorToken(tokenFile))) return;
+  const advice = 'Log in with `npx kvorum login`, or use a token from `npx kvorum token add`.';
+  throw new CommandFailure('DENIED', EXIT.denied, 'the operator token is never passed to a command', advice);
+}
+
+async function execute(words: readonly string[], flags: DataFlags): Promise<void> {
+  const { env, stdout, stderr } = context();
+  const { token } = accessOf(flags);
+  if (token === undefined) return runToEnd(words, flags, { env: environmentOf(flags), stdout, stderr });
+  const folder = mkdtempSync(resolve(env['XDG_RUNTIME_DIR'] || tmpdir(), 'kvorum-exec-'));
+  const remove = (): void => rmSync(folder, { recursive: true, force: true });
+  // A second Ctrl-C exits at once.
+  process.on('exit', remove);
+  try {
+    const tokenFile = join(folder, 'token');
+    writeFileSync(tokenFile, token, { mode: 0o600 });
+    // An address that the login does not list may belong to another cluster.
+    const isOwn = (endpoint: string): boolean =>
+      addressesIn(endpoint).some((address) => flags.login?.endpoints.includes(address));
+    const endpoints = splitList(flags.endpoints).filter(isOwn).join(',');
+    await runToEnd(words, flags, { env: environmentOf({ ...flags, endpoints, tokenFile }), stdout, stderr });
+  } finally {
+    remove();
+    process.off('exit', remove);
+  }
+}
+
+/** Returns this command's environment with exactly its connection. The flags already contain what it has inherited. */
+function environmentOf(flags: DataFlags): NodeJS.ProcessEnv {
+  const { env } = context();
+  const replaced = ['KVORUM_CA', 'KVORUM_CERT', keyVariable(env), 'KVORUM_TOKEN_FILE'];
+  if (flags.tokenFile !== undefined) replaced.push('KVORUM_TOKEN');
+  const kept = Object.fromEntries(Object.entries(env).filter(([name]) => !replaced.includes(name)));
+  return { ...kept, ...variablesOf(flags, kept) };
+}
+
+async function runToEnd(words: readonly string[], { json }: DataFlags, parent: ParentProcess): Promise<void> {
+  context().onStopSignal((signal, isAgain) => program.forwardSignal(signal, isAgain));
+  const program = new UserProgram(words, { parent });
+  const fault = await program.checkSpawn((error) => reportFailure(error, { json }));
+  if (fault !== undefined) return context().setExitStatus(fault);
+  program.stopIfParentKilled();
+  const [status, signal] = await program.ended;
+  // A script that a signal terminated has failed, even if this process sent it: its work is incomplete.
+  context().setExitStatus(status ?? exitStatusOfSignal(signal, false));
+}
