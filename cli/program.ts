@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { exitWithSupervisor } from '../cluster/supervisor/exit-with-supervisor.ts';
+import { StoreError } from '../src/lib/base/errors.ts';
 import { OperationError } from '../src/lib/base/operation-error.ts';
 import { readRelease } from '../src/lib/process/release.ts';
 import { prepareSignals } from '../src/lib/process/stop-signals.ts';
@@ -83,7 +84,7 @@ export async function runCommand(): Promise<void> {
     if (isKnown) context().args = line;
     await withCommandEnvironment(() => program.parseAsync(line, { from: 'user' }));
   } catch (error) {
-    if (error instanceof OperationError) {
+    if (error instanceof OperationError || error instanceof StoreError) {
       context().setExitStatus(reportFailure(error, { json: wantsJson(context().args) }));
       return;
     }

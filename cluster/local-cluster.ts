@@ -40,6 +40,8 @@ export class LocalCluster {
   readonly #openFilesMax: number | undefined;
   /** Cached contents of the cluster file. They may be outdated: see {@link LocalCluster.#read}. */
   #file: ClusterFile;
+  /** Flags that replace the saved ones in this process, until {@link LocalCluster.saveFlags}. */
+  #unsavedFlags: readonly string[] | undefined;
   readonly #processes = new Map<NodeId, LocalProcess>();
 
   private constructor(
@@ -123,13 +125,25 @@ export class LocalCluster {
 
   /** Flags passed unchanged to every node at its next start. */
   get nodeFlags(): readonly string[] {
-    return this.#read().nodeFlags;
+    return this.#unsavedFlags ?? this.#read().nodeFlags;
+  }
+
+  /** Replaces the flags of the nodes that this process starts, without saving them. */
+  tryFlags(flags: readonly string[]): void {
+    this.#unsavedFlags = flags;
+  }
+
+  /** Saves the flags of {@link LocalCluster.tryFlags} for later commands. Call it once the nodes work with them. */
+  saveFlags(): void {
+    if (this.#unsavedFlags !== undefined)
+      this.#file = this.directory.write({ ...this.#read(), nodeFlags: this.#unsavedFlags });
+    this.#unsavedFlags = undefined;
   }
 
   /** Adds a flag for every node from its next start on, including nodes that are added later. */
   addFlag(flag: string): void {
-    const file = this.#read();
-    this.#file = this.directory.write({ ...file, nodeFlags: [...file.nodeFlags, flag] });
+    this.tryFlags([...this.nodeFlags, flag]);
+    this.saveFlags();
   }
 
   /** Whether the ports of all nodes are free. */

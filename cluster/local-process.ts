@@ -1,5 +1,8 @@
+import { dirname } from 'node:path';
 import { isObject } from '../src/lib/base/is-object.ts';
 import { parseJsonFields } from '../src/lib/base/parse-json.ts';
+import { type DirectoryIdentity, identifyDirectory, isCopyOf } from '../src/lib/files/directory-identity.ts';
+import { makeFolder } from '../src/lib/files/persist-file.ts';
 import { ClusterError } from './cluster-error.ts';
 import { updateJsonBestEffort, readJson, writeJson } from './json-file.ts';
 import { lastLines, logSize } from './last-lines.ts';
@@ -68,10 +71,22 @@ export class LocalProcess {
     return this.inspect().state;
   }
 
+  /** Whether the PID file is a copy, and the process of the original is running. */
+  get isOriginalRunning(): boolean {
+    const found = readJson(this.#path);
+    return isIdentity(found) && isCopied(found, this.#path) && stateOf(found) !== 'stopped';
+  }
+
   /** Records a started process in the PID file. If that fails, the process is killed, because no command could find it. */
   record(identity: ProcessIdentity): void {
     try {
-      writeJson(this.#path, { ...identity, logFrom: logSize(this.logPath) });
+      const folder = dirname(this.#path);
+      makeFolder(folder);
+      writeJson(this.#path, {
+        ...identity,
+        logFrom: logSize(this.logPath),
+        origin: identifyDirectory(folder),
+      });
     } catch (error) {
       signal(identity, 'SIGKILL');
       throw error;
@@ -170,10 +185,14 @@ export class LocalProcess {
   }
 }
 
-/** Reads a PID file; undefined if it names no process. */
+/** Reads a PID file; undefined if it names no process, or that of the directory from which it was copied. */
 export function readProcess(path: string): StartedProcess | undefined {
   const found = readJson(path);
-  return isIdentity(found) ? found : undefined;
+  return isIdentity(found) && !isCopied(found, path) ? found : undefined;
+}
+
+function isCopied({ origin }: StartedProcess, path: string): boolean {
+  return origin !== undefined && isCopyOf(dirname(path), origin);
 }
 
 /** Restarts of a process by the supervisor. */
@@ -187,6 +206,8 @@ export interface Restarts {
 export interface StartedProcess extends ProcessIdentity {
   /** Size of the log when the process was started, in bytes. */
   readonly logFrom?: number;
+  /** The directory in which the PID file was written. Absent before release 0.15. */
+  readonly origin?: DirectoryIdentity;
   /** Whether a command has stopped the process. */
   readonly ended?: boolean;
   readonly fault?: string;

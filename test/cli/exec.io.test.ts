@@ -20,7 +20,22 @@ await client.close();`;
 test('`exec` alone passes a login on, only to its own cluster, and each caller gets advice that works for it', async () => {
   const [cwd, runtime] = [temporaryDirectory(), temporaryDirectory()];
   const [endpoint = '', other = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const node = start(['node', '--dir', 'data', '--address', endpoint, '--election-ms', '300'], { cwd });
+  const node = start(
+    [
+      'node',
+      '--dir',
+      'data',
+      '--id',
+      '1',
+      '--members',
+      `1=${endpoint}`,
+      '--cluster-id',
+      'test',
+      '--election-ms',
+      '300',
+    ],
+    { cwd },
+  );
   onTestFinished(async () => {
     node.process.kill('SIGTERM');
     await node.ended;

@@ -16,7 +16,7 @@ import { wantsJson } from '../../input/argument-aliases.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { flagParser, parsePause, timeOption } from '../../input/parsers.ts';
 import { reported, reportFailure } from '../../output/failure.ts';
-import { note } from '../../output/output.ts';
+import { note, printStderr } from '../../output/output.ts';
 import { parsePort } from '../clusters/cluster/start-options.ts';
 import { addInstanceFlags, describeInstance, type InstanceFlags } from './service/instance-flags.ts';
 
@@ -98,7 +98,12 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
   const { service, port, address, health, notice: noticeMs, json } = flags;
   const instance = { service, port, address, health, noticeMs, ...describeInstance(flags) };
   const onFailure = (error: unknown): number => reportFailure(error, { json });
-  const parent = connectedParent(flags, { PORT: context().env['PORT'] ?? String(port) });
+  const { PORT = String(port) } = context().env;
+  if (PORT !== String(port) && range === undefined)
+    printStderr(
+      `warning: PORT=${PORT} from the environment overrides the port ${port}, at which ${service} is checked and registered; unset PORT, or make them equal`,
+    );
+  const parent = connectedParent(flags, { PORT });
   const onState = (state: InstanceState): void => reportToSupervisor({ ...state, slot: 0 });
   const program = { command, instance, parent, notify: note, onFailure, onState };
   const supervised =

@@ -1,5 +1,6 @@
 /** Handles the signals that stop a process (graceful shutdown), for all services and commands. */
 import { EventEmitter } from 'node:events';
+import { closeSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { isatty } from 'node:tty';
 import { areAncestorsAlive, npmAncestors } from './npm-ancestors.ts';
@@ -40,6 +41,7 @@ class ProcessSignals {
     this.#hasTerminal = hasTerminal();
     // Without a terminal, ignore SIGHUP and only record its time. Node does not keep `nohup`'s setting to ignore it.
     if (!this.#hasTerminal) process.on('SIGHUP', () => (this.#hangupMs = performance.now()));
+    else releaseClosedTerminalAtExit();
     const above = npmAncestors();
     this.#hasNpm = above.length > 0;
     if (this.#hasNpm) this.#watchAncestors(above);
@@ -92,6 +94,20 @@ class ProcessSignals {
 }
 
 const processSignals = new ProcessSignals();
+
+/** On exit, Node restores the settings of a terminal, and aborts if it has been closed. It skips closed file descriptors. */
+function releaseClosedTerminalAtExit(): void {
+  const terminals = [0, 1, 2].filter((file) => isatty(file));
+  process.once('exit', () => {
+    for (const file of terminals.filter((each) => !isatty(each))) {
+      try {
+        closeSync(file);
+      } catch {
+        // The application has closed it.
+      }
+    }
+  });
+}
 
 /**
  * Returns the number of signal listeners of the package `signal-exit`, versions 4 and 3, which many libraries load. They

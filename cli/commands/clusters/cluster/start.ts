@@ -117,6 +117,7 @@ async function bringUp(cluster: LocalCluster, flags: StartFlags, signal: AbortSi
     `${cluster.nodes.length === 1 ? '1 process' : `${cluster.nodes.length} processes`}, fsync on, data in ${flags.dir}`,
   );
   const leader = await waitForLeader(cluster, signal);
+  cluster.saveFlags();
   if (flags.consul) await cluster.agent.start(cluster);
   await (flags.etcd === true ? cluster.etcd.start(cluster) : cluster.etcd.close());
   reportStep('leader', `node ${leader} leads nodes ${cluster.ids.join(', ')}`);
@@ -249,6 +250,9 @@ export async function openOrCreate(flags: OpenFlags, size: number = DEFAULT_NODE
     warnOfIgnoredFlags(flags, cluster);
     return cluster;
   }
+  refuseRunningOriginal(cluster, flags);
+  // Only now, since otherwise the flags would apply to just the next node that restarts.
+  cluster.tryFlags(nodeFlags(flags) ?? cluster.nodeFlags);
   // Stop the previous supervisor and all nodes, because that supervisor may have just restarted a node.
   await new SupervisorProcess(cluster).endRun();
   await cluster.stop();
@@ -266,6 +270,13 @@ export async function openOrCreate(flags: OpenFlags, size: number = DEFAULT_NODE
   return cluster;
 }
 
+/** Copied nodes remember their peers' addresses, and the original's nodes there would accept them as members. */
+function refuseRunningOriginal({ nodes, parts }: LocalCluster, { dir }: OpenFlags): void {
+  if (nodes.length === 1 || !parts.some(({ process }) => process.isOriginalRunning)) return;
+  const message = `${dir} is a copy of a running cluster of several nodes; delete the copy, or choose another --dir`;
+  throw new ClusterError('bad-request', message);
+}
+
 /** Warns that `--machine` and `--port` are ignored because running nodes keep their flags and ports. */
 function warnOfIgnoredFlags({ machine, port, dir }: OpenFlags, { firstPort }: LocalCluster): void {
   const advice = `\`npx kvorum cluster stop${dirFlag({ dir })}\` first, then this command again`;
@@ -279,14 +290,11 @@ function warnOfIgnoredFlags({ machine, port, dir }: OpenFlags, { firstPort }: Lo
 
 function create(flags: OpenFlags, size: number): Promise<LocalCluster> {
   const firstPort = flags.port ?? DEFAULT_PORT;
-  return LocalCluster.create({ path: flags.dir, size, firstPort, nodeFlags: nodeFlags(flags) });
+  return LocalCluster.create({ path: flags.dir, size, firstPort });
 }
 
 function reopen(flags: OpenFlags): LocalCluster {
-  const found = LocalCluster.open({ path: flags.dir });
-  // Save the node flags only if no node is running. Otherwise only the next node to restart would use them.
-  const cluster =
-    found.living.length > 0 ? found : LocalCluster.open({ path: flags.dir, nodeFlags: nodeFlags(flags) });
+  const cluster = LocalCluster.open({ path: flags.dir });
   const size = cluster.nodes.length;
   if (flags.nodes === undefined || flags.nodes === size) return cluster;
   throw new ClusterError(

@@ -17,7 +17,11 @@ export function addDevCommand(program: Command): void {
     .command('dev [command...]')
     .usage('[options] [-- command...]')
     .description('Run a single node, the dashboard and your application')
-    .option('--dir <path>', 'directory of the data', DEFAULT_DIRECTORY)
+    .option(
+      '--dir <path>',
+      "directory of the data; the default is in the project's root, unless there is one here",
+      DEFAULT_DIRECTORY,
+    )
     .option('--port <port>', `port of the node (default: ${DEFAULT_PORT}, or a free one)`, parsePort)
     .option(
       '--dashboard-port <port>',
@@ -35,6 +39,10 @@ export function addDevCommand(program: Command): void {
     ['npx kvorum dev', 'npx kvorum dev -- node --watch server.js', 'npx kvorum dev -- npm test'],
     HELP,
   ).action((words: readonly string[], flags: DevFlags) =>
-    reportingFailure(flags, async () => (await import('./develop.ts')).develop(words, flags)),
+    reportingFailure(flags, async () => {
+      const { develop, projectDirectory } = await import('./develop.ts');
+      const isDefault = command.getOptionValueSource('dir') === 'default';
+      await develop(words, isDefault ? { ...flags, dir: projectDirectory() } : flags);
+    }),
   );
 }

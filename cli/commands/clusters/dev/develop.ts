@@ -1,14 +1,18 @@
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
+import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
 import { ClusterRun } from '../../../../cluster/cluster-run.ts';
+import { writeJson } from '../../../../cluster/json-file.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import type { DashboardServer } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { onAbort } from '../../../../src/client/calls/on-abort.ts';
-import { ENDPOINTS_FILE } from '../../../../src/client/development-endpoints.ts';
+import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
+import { ENDPOINTS_FILE, ORIGIN_FILE, projectRootOf } from '../../../../src/client/development-endpoints.ts';
+import { identifyDirectory } from '../../../../src/lib/files/directory-identity.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { connectedParent, namesOtherCluster } from '../../../connection/connected-parent.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';
@@ -39,6 +43,14 @@ const DASHBOARD_TIMEOUT_MS = 5_000;
 /** A single node elects itself only after an election timeout, so a short one speeds up every start. */
 const SHORT_ELECTION_FLAG = '--election-ms=300';
 
+/** Returns the data directory in the working directory if that has a cluster, and otherwise the one in the project's root. */
+export function projectDirectory(): string {
+  const root = projectRootOf(process.cwd());
+  if (root === undefined || new ClusterDirectory(DEFAULT_DIRECTORY).read() !== undefined)
+    return DEFAULT_DIRECTORY;
+  return relative('.', join(root, DEFAULT_DIRECTORY));
+}
+
 /** Runs the project's local cluster, the dashboard and a command, until a stop signal or the command's exit. */
 export async function develop(command: readonly string[], flags: DevFlags): Promise<void> {
   requireNodeJs();
@@ -59,11 +71,14 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   try {
     supervisor.claim();
     writeFileSync(endpointsPath, `${cluster.endpoints.join(',')}\n`);
+    // Written second, since until then it marks the endpoints in a copied directory as the original's.
+    writeJson(join(flags.dir, ORIGIN_FILE), identifyDirectory(flags.dir));
     shortenElection(cluster);
     await cluster.startUnderLock(cluster.ids);
     // Loaded while the node starts.
     const openDashboard = await loadDashboard(cluster, flags);
     await waitForLeader(cluster, interrupted);
+    cluster.saveFlags();
     // Supervision also ends if another command stops the cluster.
     supervising = superviseCluster(cluster, run, over, (event) => note(describeSupervisorEvent(event)));
     onAbort(interrupted, () => over.abort());
@@ -76,11 +91,11 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   }
 }
 
-/** Saves the flag in the cluster, because nodes that are added later must have the same timing. */
+/** The flag is saved with the others, because nodes that are added later must have the same timing. */
 function shortenElection(cluster: LocalCluster): void {
   const { nodes, living, nodeFlags } = cluster;
   if (nodes.length === 1 && living.length === 0 && !nodeFlags.includes(SHORT_ELECTION_FLAG))
-    cluster.addFlag(SHORT_ELECTION_FLAG);
+    cluster.tryFlags([...nodeFlags, SHORT_ELECTION_FLAG]);
 }
 
 async function serve(cluster: LocalCluster, openDashboard: OpenDashboard, session: Session): Promise<void> {

@@ -7,6 +7,7 @@ import {
 } from '../../../../src/client/cluster/cluster-state.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import { describeFailure } from '../../../output/failure.ts';
 import { formatTime } from '../../../output/output.ts';
 import { inspectCluster, requireAccess } from '../../../shared/inspect-cluster.ts';
 import { type Finding, printFinding } from './finding.ts';
@@ -77,7 +78,8 @@ export function addNoLeaderCommand(parent: Command): void {
 /** Returns a finding that identifies the leader, or explains why there is none. */
 export function explainLeader({ leader, nodes, fault }: ClusterState): Finding {
   const evidence = nodes.map((node): readonly [string, string] => [node.endpoint, stateOf(node)]);
-  if (fault !== undefined) return { answer: sentence(fault.message), evidence, next: fault.advice };
+  if (fault !== undefined)
+    return { answer: sentence(fault.message), evidence, next: describeFailure(fault).advice };
   const answer = `There is a leader: n${leader?.id}, in term ${leader?.term}.`;
   if (leader?.status !== undefined) return { answer, evidence };
   const next = 'Check the network between this host and that node.';

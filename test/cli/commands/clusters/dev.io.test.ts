@@ -1,7 +1,9 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { cpSync, existsSync, lstatSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { readText } from '../../../../cluster/json-file.ts';
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
@@ -109,4 +111,74 @@ test('`cluster start --nodes 1` starts a single node, and keeps the next two por
   expect(await run(words, { cwd })).toMatchObject({ status: 0, stdout: `127.0.0.1:${port}\n` });
   expect(await run(['cluster', 'status'], { cwd })).toMatchObject({ status: 0 });
   expect(await cluster().freePort()).toBeGreaterThanOrEqual(port + 3);
+});
+
+const copy = (from: string, to: string): void =>
+  cpSync(from, to, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
+
+test('a copy of a running project has its own node, and a subdirectory uses that of its project', async () => {
+  const [original, copied] = [await createProject(), await createProject()];
+  writeFileSync(join(original.cwd, 'package.json'), '{}');
+  await pidOf(original.dev(...IDLE));
+  const inner = join(original.cwd, 'src');
+  mkdirSync(inner);
+  const count = ['--', process.execPath, ...COUNT];
+  const inSubdirectory = async (): Promise<string> =>
+    (await run(['dev', '--port', String(original.port), '--dashboard-port', '0', ...count], { cwd: inner }))
+      .stdout;
+  expect(await inSubdirectory()).toBe('count 1\n');
+  expect(existsSync(join(inner, '.kvorum'))).toBe(false);
+
+  copy(original.cwd, copied.cwd);
+  expect((await startNode(COUNT, { cwd: copied.cwd }).ended).stderr).toContain('is a copy of');
+  expect(await run(['get', 'count'], { cwd: copied.cwd })).toMatchObject({ status: 2 });
+  await run(['cluster', 'stop'], { cwd: copied.cwd });
+  expect(original.cluster().living).toEqual([1]);
+  for (const expected of [2, 3])
+    expect((await copied.dev(...count).ended).stdout).toBe(`count ${expected}\n`);
+  expect(await inSubdirectory()).toBe('count 2\n');
+});
+
+test('a copy of a running cluster of several nodes does not start', async () => {
+  const [original, copied] = [await createProject(), await createProject()];
+  await run(['cluster', 'start', '--port', String(original.port), '--no-consul', '--detach'], {
+    cwd: original.cwd,
+  });
+  copy(original.cwd, copied.cwd);
+  const refused = { status: 2, stderr: expect.stringContaining('a copy of a running cluster') };
+  expect(await copied.dev('--', 'true').ended).toMatchObject(refused);
+});
+
+test('`--machine` is remembered only if the node starts with it', async () => {
+  const { cwd, dev, cluster } = await createProject();
+  writeFileSync(join(cwd, 'broken.mjs'), 'export const counter = ;');
+  expect(await dev('--machine', 'broken.mjs', '--', 'true').ended).toMatchObject({ status: 3 });
+  expect(await dev('--', 'true').ended).toMatchObject({ status: 0 });
+  expect(cluster().nodeFlags).toEqual(['--election-ms=300']);
+});
+
+test.each(['dev', 'up'])('`%s` exits gracefully when its terminal closes', async (name) => {
+  const cwd = temporaryDirectory();
+  const port = await findFreeBlock(clusterPort(), 3);
+  writeFileSync(join(cwd, 'kvorum.yaml'), `cluster-id: test\nhosts: [127.0.0.1:${port}]`);
+  const words = name === 'dev' ? `dev --port ${port} --dashboard-port 0` : 'up';
+  // Like an interactive shell, this one passes the hangup on. It then records the exit status.
+  const line = `"$NODE" "$PROGRAM" ${words} </dev/tty & trap 'kill -HUP $!' HUP; wait; wait $!; echo $? >status`;
+  const env = { ...process.env, SHELL: '/bin/sh', NODE: process.execPath, PROGRAM };
+  const terminal = spawn('script', ['-qc', line, '/dev/null'], { cwd, env });
+  onTestFinished(() => void terminal.kill('SIGKILL'));
+  let output = '';
+  terminal.stdout.on('data', (text) => (output += text));
+  await until('the node', () => /is ready|role=leader/.test(output));
+  terminal.kill('SIGKILL');
+  expect(await until('the exit', () => readText(join(cwd, 'status')) || undefined)).toBe('0\n');
+});
+
+test('`run` warns if PORT overrides its port', async () => {
+  const { port, dev } = await createProject();
+  const words = ['run', '--service', 'app', '--port', String(port + 1), '--', 'true'];
+  const withPort = async (value: number): Promise<string> =>
+    (await dev('--', 'env', `PORT=${value}`, process.execPath, PROGRAM, ...words).ended).stderr;
+  expect(await withPort(port + 2)).toContain(`warning: PORT=${port + 2}`);
+  expect(await withPort(port + 1)).not.toContain('warning');
 });
