@@ -46,7 +46,7 @@ test('`exec` alone passes a login on, only to its own cluster, and each caller g
   writeFileSync(join(cwd, 'seed.mjs'), SCRIPT);
   const home = {
     XDG_CONFIG_HOME: cwd,
-    XDG_RUNTIME_DIR: runtime,
+    TMPDIR: runtime,
     KVORUM_ENDPOINTS: endpoint,
     KVORUM_TIMEOUT: '30s',
   };
@@ -80,7 +80,7 @@ test('`exec` alone passes a login on, only to its own cluster, and each caller g
   await until('the script', () => waiting.stdout() !== '');
   waiting.process.kill('SIGTERM');
   expect(await waiting.ended).toMatchObject({ status: 143 });
-  expect(readdirSync(runtime)).toEqual([]);
+  expect(readdirSync(runtime).filter((name) => name.startsWith('kvorum-exec'))).toEqual([]);
 
   const token = await until('the operator token', () => readText(join(cwd, 'data/operator-token')));
   const refused = { status: 5, stdout: '', stderr: expect.stringContaining('operator token') };

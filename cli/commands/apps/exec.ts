@@ -46,10 +46,10 @@ function refuseOperatorToken(flags: DataFlags): void {
 }
 
 async function execute(words: readonly string[], flags: DataFlags): Promise<void> {
-  const { env, stdout, stderr } = context();
+  const { stdout, stderr } = context();
   const { token } = accessOf(flags);
   if (token === undefined) return runToEnd(words, flags, { env: environmentOf(flags), stdout, stderr });
-  const folder = mkdtempSync(resolve(env['XDG_RUNTIME_DIR'] || tmpdir(), 'kvorum-exec-'));
+  const folder = mkdtempSync(resolve(tmpdir(), 'kvorum-exec-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
   // A second Ctrl-C exits at once.
   process.on('exit', remove);
