@@ -1,4 +1,5 @@
 import type { Client } from '../../src/client/client.ts';
+import { eitherSignal } from '../../src/lib/process/either-signal.ts';
 import { sleep } from '../../src/lib/process/retry.ts';
 import { findFreeBlock, isFree } from '../ports.ts';
 import type { InstanceReport } from '../supervisor/instance-report.ts';
@@ -177,7 +178,7 @@ export class InstanceGroup {
     const { notify, onFailure } = this.#options.program;
     const program = new RestartingProgram({
       next: () => this.#programFor(slot),
-      stop: AbortSignal.any([slot.ending.signal, slot.replacing.signal]),
+      stop: eitherSignal([slot.ending.signal, slot.replacing.signal]),
       notify,
       onEnd: () => (slot.isServing = false),
     });

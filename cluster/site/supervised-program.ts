@@ -4,6 +4,7 @@ import type { Transform } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../src/client/client.ts';
 import { errorMessage } from '../../src/lib/base/errors.ts';
+import { eitherSignal } from '../../src/lib/process/either-signal.ts';
 import { killGroup } from '../../src/lib/process/subprocess.ts';
 import { mapLines } from '../../src/operations/logs/line-splitter.ts';
 import { writeJson } from '../json-file.ts';
@@ -104,7 +105,7 @@ export class SupervisedProgram {
   }
 
   async #supervise(): Promise<number> {
-    const stop = AbortSignal.any([this.#stop.signal, this.#restart.signal]);
+    const stop = eitherSignal([this.#stop.signal, this.#restart.signal]);
     if (stop.aborted) return 0;
     const alarm = new RestartAlarm(this.#options.connect);
     const { status } = await runWithRestarts<StatusEnd>({

@@ -89,6 +89,10 @@ function findFlagConflict({ instances, dryRun, address = '' }: RunFlags): string
   return '--address must have no port, since each of the --instances has its own';
 }
 
+function reportOnlyInstance(state: InstanceState): void {
+  reportToSupervisor({ ...state, slot: 0 });
+}
+
 /** Runs one or several instances, with a new client whenever the store is replaced by another cluster. */
 async function run(command: readonly string[], flags: RunFlags): Promise<void> {
   const { instances: range, restart = false, dryRun: isDry = false } = flags;
@@ -104,8 +108,7 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
       `warning: PORT=${PORT} from the environment overrides the port ${port}, at which ${service} is checked and registered; unset PORT, or make them equal`,
     );
   const parent = connectedParent(flags, { PORT });
-  const onState = (state: InstanceState): void => reportToSupervisor({ ...state, slot: 0 });
-  const program = { command, instance, parent, notify: note, onFailure, onState };
+  const program = { command, instance, parent, notify: note, onFailure, onState: reportOnlyInstance };
   const supervised =
     range !== undefined
       ? new InstanceGroup({ program, range, stop, isDry, onReport: reportToSupervisor })
