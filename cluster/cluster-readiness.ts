@@ -43,9 +43,15 @@ export class ClusterReadiness {
    * Waits for a leader that a majority follows, and returns its id. Time that nodes spend loading their records does
    * not count towards the timeout. Throws `node-failed` if a node exits. A node that exits because the cluster removed
    * it is not an error: it is dropped from the cluster file.
+   *
+   * @param ids - nodes that must be running. Name those just started, since they may have exited already.
    */
-  async waitUntilLed(timeoutMs: number, signal?: AbortSignal): Promise<NodeId> {
-    const started = new Set(this.#cluster.living);
+  async waitUntilLed(
+    timeoutMs: number,
+    signal?: AbortSignal,
+    ids: readonly NodeId[] = this.#cluster.living,
+  ): Promise<NodeId> {
+    const started = new Set(ids);
     const what = 'a leader with quorum';
     return waitUntil({ what, timeoutMs, signal, progress: () => this.loading }, async () => {
       for (const id of await this.#cluster.forgetRemoved([...started])) started.delete(id);

@@ -163,7 +163,7 @@ export async function waitForLeader(cluster: LocalCluster, signal: AbortSignal):
     reported = loading;
   }, LOADING_PROGRESS_INTERVAL_MS);
   return cluster.readiness
-    .waitUntilLed(LEADER_TIMEOUT_MS, signal)
+    .waitUntilLed(LEADER_TIMEOUT_MS, signal, cluster.ids)
     .finally(() => clearInterval(progressTimer));
 }
 
