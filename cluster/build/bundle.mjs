@@ -33,6 +33,7 @@ const LIBRARY = {
   service: 'src/service/join.ts',
   gateway: 'src/apps/gateway/define-gateway.ts',
   sql: 'src/sql/sql.ts',
+  'better-auth': 'src/better-auth/better-auth.ts',
   testing: 'src/testing/simulation/simulate.ts',
 };
 const ENTRIES = {
@@ -48,7 +49,7 @@ const ENTRIES = {
 };
 
 /** External modules: the dependencies that npm installs, optional peers, and optional dependencies of the bundled packages. */
-const OUTSIDE = [/^node:/, /^(level|@node-rs|@duckdb)\b/, 'msgpackr-extract', 'bufferutil', 'utf-8-validate'];
+const OUTSIDE = [/^node:/, /^(level|@node-rs|@duckdb|better-auth)\b/, 'msgpackr-extract', 'bufferutil', 'utf-8-validate'];
 
 /** Exports of src/lib/process/node-globals.ts that replace the globals of the same name, also in the bundled packages. */
 const TIMERS = [

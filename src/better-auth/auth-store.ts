@@ -1,0 +1,137 @@
+import { randomUUID } from 'node:crypto';
+import type { CleanedWhere } from 'better-auth/adapters';
+import type { Client } from '../client/client.ts';
+import { collectionError } from '../client/collection/collection-errors.ts';
+import { TRANSACT_TIMEOUT_MS, type Transaction } from '../client/txn/transact.ts';
+import { present } from '../lib/base/assert.ts';
+import { StoreError } from '../lib/base/errors.ts';
+import { type AuthTable, defineRows, type Row } from './auth-tables.ts';
+import { findRows } from './find-rows.ts';
+
+/** A model, and the conditions that select some of its rows. */
+export interface Selection {
+  readonly model: string;
+  readonly where?: readonly CleanedWhere[] | undefined;
+}
+
+/** Number of rows that one transaction of a bulk deletion removes, apart from those that refer to them. */
+const DELETE_BATCH_ROWS = 200;
+
+/** The rows of all models. Each method takes the transaction of better-auth in which it runs, if there is one. */
+export class AuthStore {
+  readonly #client: Client;
+  readonly #tables: ReadonlyMap<string, AuthTable>;
+  /** The last numeric ID of each model; undefined if IDs are text. */
+  readonly #serials: AuthTable['defined'] | undefined;
+  readonly #ready = new Map<string, Promise<void>>();
+
+  constructor(client: Client, tables: ReadonlyMap<string, AuthTable>, serials: string | undefined) {
+    this.#client = client;
+    this.#tables = tables;
+    this.#serials = serials === undefined ? undefined : defineRows(serials);
+  }
+
+  /** Runs `body` in the given transaction, or else in a new one. */
+  transact<Result>(tx: Transaction | undefined, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
+    return tx === undefined ? this.#client.transact(body).catch(rethrow) : body(tx);
+  }
+
+  async find(tx: Transaction | undefined, { model, where = [] }: Selection, limit: number = Infinity): Promise<Row[]> {
+    const { defined } = await this.#table(model);
+    return findRows(tx?.collection(defined) ?? this.#client.collection(defined), defined, where, limit);
+  }
+
+  async count(tx: Transaction | undefined, selection: Selection): Promise<number> {
+    if (selection.where?.length) return (await this.find(tx, selection)).length;
+    const { defined } = await this.#table(selection.model);
+    return (tx?.collection(defined) ?? this.#client.collection(defined)).count();
+  }
+
+  async insert(tx: Transaction | undefined, model: string, data: Partial<Row>): Promise<unknown> {
+    const { defined } = await this.#table(model);
+    const row: Row = { ...data, id: data.id ?? (await this.#newId(model)) };
+    if (tx === undefined) return this.#client.collection(defined).insert(row).catch(rethrow);
+    // The cluster finds a duplicate only at the commit, but better-auth catches it around the insert.
+    for (const on of [['id'], ...defined.indexes.filter(({ unique }) => unique).map((index) => index.on)]) {
+      const where = on.map((field) => equals(field, row[field] ?? undefined));
+      if ((await this.find(tx, { model, where }, 1)).length > 0)
+        rethrow(collectionError({ kind: 'refused', collection: defined.name, reason: 'duplicate', on }));
+    }
+    return tx.collection(defined).insert(row);
+  }
+
+  /** Replaces fields of up to `limit` rows atomically. Returns the new rows. */
+  update(
+    outer: Transaction | undefined,
+    selection: Selection,
+    fieldsOf: (row: Row) => unknown,
+    limit: number = Infinity,
+  ): Promise<unknown[]> {
+    return this.transact(outer, async (tx) => {
+      const collection = tx.collection((await this.#table(selection.model)).defined);
+      // A patch would merge the values of JSON fields.
+      const change = (row: object): Row => ({ ...(row as Row), ...(fieldsOf(row as Row) as object) });
+      const rows = await this.find(tx, selection, limit);
+      return Promise.all(rows.map(({ id }) => collection.update(id, change)));
+    });
+  }
+
+  /** Deletes up to `limit` rows atomically, and applies `onDelete` to the rows that refer to them. Returns the rows. */
+  delete(outer: Transaction | undefined, selection: Selection, limit: number = Infinity): Promise<Row[]> {
+    return this.transact(outer, async (tx) => {
+      const { defined, referrers } = await this.#table(selection.model);
+      const rows = await this.find(tx, selection, limit);
+      await Promise.all(rows.map(({ id }) => tx.collection(defined).delete(id)));
+      for (const { model, field, to, onDelete } of rows.length === 0 ? [] : referrers) {
+        const value = rows.flatMap((row) => row[to] ?? []) as string[];
+        const children = { model, where: [{ ...equals(field, value), operator: 'in' } as const] };
+        if (onDelete === 'cascade') await this.delete(tx, children);
+        else if (onDelete === 'set null') await this.update(tx, children, () => ({ [field]: null }));
+        else if ((await this.find(tx, children, 1)).length > 0)
+          throw new StoreError('BAD_REQUEST', `${model}.${field} still refers to this ${selection.model}`, {
+            advice: "Delete those records first, or declare the reference with onDelete: 'cascade'.",
+          });
+      }
+      return rows;
+    });
+  }
+
+  /** Deletes any number of rows; outside a transaction in batches, since the size of a transaction is limited. */
+  async deleteMany(tx: Transaction | undefined, selection: Selection): Promise<number> {
+    if (tx !== undefined) return (await this.delete(tx, selection)).length;
+    for (let count = 0; ;) {
+      const { length } = await this.delete(undefined, selection, DELETE_BATCH_ROWS);
+      count += length;
+      if (length < DELETE_BATCH_ROWS) return count;
+    }
+  }
+
+  /** Returns a model once its indexes are ready. Until then, a unique index would enforce nothing. */
+  async #table(model: string): Promise<AuthTable> {
+    const table = present(this.#tables.get(model), 'better-auth uses only the models of its schema');
+    if (!this.#ready.has(model)) {
+      const ready = this.#client.collection(table.defined).ready({ timeoutMs: TRANSACT_TIMEOUT_MS });
+      this.#ready.set(model, ready);
+      ready.catch(() => this.#ready.delete(model));
+    }
+    await this.#ready.get(model);
+    return table;
+  }
+
+  async #newId(model: string): Promise<Row['id']> {
+    if (this.#serials === undefined) return randomUUID();
+    const create = { id: model, last: 0 };
+    const last = await this.#client.collection(this.#serials).increment(model, 'last', 1, { create });
+    return present(last, 'the increment creates its counter');
+  }
+}
+
+function equals(field: string, value: unknown): CleanedWhere {
+  return { field, value: value as string, operator: 'eq', connector: 'AND', mode: 'sensitive' };
+}
+
+/** better-auth recognizes a duplicate only by the codes of other databases, or by these words in a cause. */
+function rethrow(error: unknown): never {
+  if (error instanceof StoreError && error.code === 'DUPLICATE') error.cause ??= new Error('duplicate key');
+  throw error;
+}

@@ -1,0 +1,146 @@
+/** Evaluates the conditions of better-auth. An index only narrows what is read: every row is checked against all conditions. */
+
+import type { CleanedWhere } from 'better-auth/adapters';
+import type { UntypedCollection } from '../client/collection/collections-client.ts';
+import type { IndexValue } from '../client/collection/define-collection.ts';
+import { anyOf } from '../client/collection/index-range.ts';
+import type { TransactionCollection } from '../client/collection/transaction-collection.ts';
+import {
+  DOCUMENT_KEY_BYTES_MAX,
+  PAGE_DOCUMENTS_MAX,
+  QUERY_RANGES_MAX,
+} from '../core/machine/features/collection/collection-limits.ts';
+import { unreachable } from '../lib/base/assert.ts';
+import { warnOnce } from '../lib/process/warn-once.ts';
+import type { AuthTable, Row } from './auth-tables.ts';
+
+type Reader = Pick<TransactionCollection<UntypedCollection>, 'getMany' | 'scan'>;
+type Defined = AuthTable['defined'];
+
+/** Number of rows after which a lookup without an index causes a warning. */
+const UNINDEXED_ROWS_MAX = 1_000;
+
+/** Returns up to `limit` rows that satisfy all conditions with `AND`, and one of those with `OR`. */
+export async function findRows(
+  reader: Reader,
+  defined: Defined,
+  where: readonly CleanedWhere[],
+  limit: number,
+): Promise<Row[]> {
+  const all = where.filter(({ connector }) => connector !== 'OR');
+  const some = where.filter(({ connector }) => connector === 'OR');
+  const indexed = readByIndex(reader, defined, all);
+  const rows: Row[] = [];
+  let count = 0;
+  for (const source of indexed ?? [reader.scan()])
+    for await (const row of (await source) as AsyncIterable<Row | undefined>) {
+      if (rows.length >= limit) return rows;
+      if (++count === UNINDEXED_ROWS_MAX && indexed === undefined && where.length > 0) warn(defined, where);
+      const holds = (condition: CleanedWhere): boolean => satisfies(row?.[condition.field], condition);
+      if (row !== undefined && all.every(holds) && (some.length === 0 || some.some(holds))) rows.push(row);
+    }
+  return rows;
+}
+
+/** Returns reads that together have every row that satisfies the conditions; undefined if no index helps. */
+function readByIndex(
+  reader: Reader,
+  { indexes }: Defined,
+  conditions: readonly CleanedWhere[],
+): Iterable<unknown> | undefined {
+  const find = (name: string | undefined, ...operators: readonly string[]): CleanedWhere | undefined =>
+    conditions.find(
+      ({ field, operator = 'eq', mode }) => field === name && mode !== 'insensitive' && operators.includes(operator),
+    );
+  const byKey = find('id', 'eq', 'in');
+  if (byKey !== undefined)
+    return inGroups(valuesOf(byKey).filter(isKey), PAGE_DOCUMENTS_MAX, (keys) => reader.getMany(keys));
+  const candidates = indexes.map(({ name, on, unique }) => {
+    const given = on.map((field, at) => (at === 0 ? find(field, 'eq', 'in') : find(field, 'eq')));
+    const prefix = given.slice(0, [...given, undefined].indexOf(undefined)) as CleanedWhere[];
+    return { name, prefix, rank: unique && prefix.length === on.length ? on.length + 100 : prefix.length };
+  });
+  const [best] = candidates.sort((one, other) => other.rank - one.rank);
+  const [first, ...rest] = best?.prefix.map(valuesOf) ?? [];
+  if (best !== undefined && first !== undefined)
+    return inGroups(rest.some((values) => values.length === 0) ? [] : first, QUERY_RANGES_MAX, (values) =>
+      reader.scan(best.name, { equal: [anyOf(...values), ...rest.flat()] }),
+    );
+  for (const { name, on } of indexes) {
+    const { operator = '', value } = find(on[0], 'lt', 'lte', 'gt', 'gte') ?? {};
+    if (value !== null && isIndexValue(value)) return [reader.scan(name, { [operator]: value })];
+  }
+  return undefined;
+}
+
+function* inGroups<Item>(items: readonly Item[], size: number, read: (group: Item[]) => unknown): Generator {
+  for (let at = 0; at < items.length; at += size) yield read(items.slice(at, at + size));
+}
+
+/** Returns the distinct values of `eq` or `in` that an indexed field can have. */
+function valuesOf({ operator, value }: CleanedWhere): IndexValue[] {
+  const values = (operator === 'in' ? (value as unknown[]) : [value]).filter(isIndexValue);
+  return [...new Map(values.map((each) => [comparable(each), each])).values()];
+}
+
+function isIndexValue(value: unknown): value is IndexValue {
+  const plain = comparable(value);
+  return value === null || typeof plain === 'string' || typeof plain === 'boolean' || Number.isFinite(plain);
+}
+
+function isKey(value: unknown): value is Row['id'] {
+  if (typeof value !== 'string') return typeof value === 'number';
+  return value !== '' && value.isWellFormed() && Buffer.byteLength(value) <= DOCUMENT_KEY_BYTES_MAX;
+}
+
+/** A missing field counts as null. A condition without a value matches nothing, so that it cannot widen a deletion. */
+function satisfies(stored: unknown, { operator = 'eq', value, mode }: CleanedWhere): boolean {
+  if (value === undefined) return false;
+  const fold = (each: unknown): unknown =>
+    typeof each === 'string' && mode === 'insensitive' ? each.toLowerCase() : comparable(each);
+  const [have, want] = [fold(stored ?? null), fold(value)];
+  const isText = typeof have === 'string' && typeof want === 'string';
+  const order = have === null || typeof have !== typeof want ? Number.NaN : compareValues(have, want);
+  switch (operator) {
+    case 'eq':
+    case 'ne':
+      return (have === want) === (operator === 'eq');
+    case 'in':
+    case 'not_in':
+      return [value].flat().map(fold).includes(have) === (operator === 'in');
+    case 'contains':
+      return Array.isArray(have) ? have.map(fold).includes(want) : isText && have.includes(want);
+    case 'starts_with':
+      return isText && have.startsWith(want);
+    case 'ends_with':
+      return isText && have.endsWith(want);
+    case 'lt':
+    case 'lte':
+      return order < 0 || (order === 0 && operator === 'lte');
+    case 'gt':
+    case 'gte':
+      return order > 0 || (order === 0 && operator === 'gte');
+    default:
+      return unreachable(operator);
+  }
+}
+
+/** Orders two values of a field as a binary index does: null first, and text by code point. */
+export function compareValues(one: unknown, other: unknown): number {
+  if ((one ?? null) === null || (other ?? null) === null)
+    return Number((other ?? null) === null) - Number((one ?? null) === null);
+  if (typeof one !== 'string' || typeof other !== 'string') return Number(one) - Number(other);
+  return Buffer.compare(Buffer.from(one), Buffer.from(other));
+}
+
+function comparable(value: unknown): unknown {
+  return value instanceof Date ? value.getTime() : value;
+}
+
+function warn({ name }: Defined, where: readonly CleanedWhere[]): void {
+  const fields = where.map(({ field, operator }) => `${field} (${operator})`).join(', ');
+  warnOnce(
+    `better-auth searches all of ${name} by ${fields}. For exact lookups, declare the field with \`index: true\`.`,
+    { code: 'KVORUM_FULL_SCAN' },
+  );
+}
