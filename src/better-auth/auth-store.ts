@@ -1,11 +1,14 @@
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
+import type { BetterAuthOptions } from 'better-auth';
 import type { CleanedWhere } from 'better-auth/adapters';
+import { getAuthTables } from 'better-auth/db';
 import type { Client } from '../client/client.ts';
 import { collectionError } from '../client/collection/collection-errors.ts';
 import { TRANSACT_TIMEOUT_MS, type Transaction } from '../client/txn/transact.ts';
 import { present } from '../lib/base/assert.ts';
 import { StoreError } from '../lib/base/errors.ts';
-import { type AuthTable, defineRows, type Row } from './auth-tables.ts';
+import { retry } from '../lib/process/retry.ts';
+import { type AuthTable, defineAuthTables, defineRows, type Row } from './auth-tables.ts';
 import { findRows } from './find-rows.ts';
 
 /** A model, and the conditions that select some of its rows. */
@@ -16,6 +19,9 @@ export interface Selection {
 
 /** Number of rows that one transaction of a bulk deletion removes, apart from those that refer to them. */
 const DELETE_BATCH_ROWS = 200;
+/** Time for which a claim outlives a process that has crashed. */
+const CLAIM_TTL_MS = 10_000;
+const CLAIM_POLL_MS = 25;
 
 /** The rows of all models. Each method takes the transaction of better-auth in which it runs, if there is one. */
 export class AuthStore {
@@ -23,20 +29,37 @@ export class AuthStore {
   readonly #tables: ReadonlyMap<string, AuthTable>;
   /** The last numeric ID of each model; undefined if IDs are text. */
   readonly #serials: AuthTable['defined'] | undefined;
+  readonly #claims: AuthTable['defined'];
+  readonly #claimsOf = new WeakMap<Transaction, Set<string>>();
   readonly #ready = new Map<string, Promise<void>>();
 
-  constructor(client: Client, tables: ReadonlyMap<string, AuthTable>, serials: string | undefined) {
+  constructor(client: Client, options: BetterAuthOptions, prefix: string) {
+    const isSerial = options.advanced?.database?.generateId === 'serial';
     this.#client = client;
-    this.#tables = tables;
-    this.#serials = serials === undefined ? undefined : defineRows(serials);
+    this.#tables = defineAuthTables(getAuthTables(options), prefix);
+    this.#serials = isSerial ? defineRows(`${prefix}_serial`) : undefined;
+    this.#claims = defineRows(`${prefix}_claim`);
   }
 
-  /** Runs `body` in the given transaction, or else in a new one. */
-  transact<Result>(tx: Transaction | undefined, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
-    return tx === undefined ? this.#client.transact(body).catch(rethrow) : body(tx);
+  /** Runs `body` in the given transaction, or else in a new one, which is retried after a conflict. */
+  async transact<Result>(
+    outer: Transaction | undefined,
+    body: (tx: Transaction) => Promise<Result>,
+  ): Promise<Result> {
+    if (outer !== undefined) return body(outer);
+    const claims = new Set<string>();
+    try {
+      return await this.#client.transact((tx) => (this.#claimsOf.set(tx, claims), body(tx))).catch(rethrow);
+    } finally {
+      await Promise.allSettled([...claims].map((id) => this.#client.collection(this.#claims).delete(id)));
+    }
   }
 
-  async find(tx: Transaction | undefined, { model, where = [] }: Selection, limit: number = Infinity): Promise<Row[]> {
+  async find(
+    tx: Transaction | undefined,
+    { model, where = [] }: Selection,
+    limit: number = Infinity,
+  ): Promise<Row[]> {
     const { defined } = await this.#table(model);
     return findRows(tx?.collection(defined) ?? this.#client.collection(defined), defined, where, limit);
   }
@@ -48,12 +71,14 @@ export class AuthStore {
   }
 
   async insert(tx: Transaction | undefined, model: string, data: Partial<Row>): Promise<unknown> {
-    const { defined } = await this.#table(model);
+    const { defined, isUser } = await this.#table(model);
     const row: Row = { ...data, id: data.id ?? (await this.#newId(model)) };
     if (tx === undefined) return this.#client.collection(defined).insert(row).catch(rethrow);
     // The cluster finds a duplicate only at the commit, but better-auth catches it around the insert.
     for (const on of [['id'], ...defined.indexes.filter(({ unique }) => unique).map((index) => index.on)]) {
       const where = on.map((field) => equals(field, row[field] ?? undefined));
+      if (isUser && on[0] !== 'id' && where.every(({ value }) => value !== undefined))
+        await this.#claim(tx, where);
       if ((await this.find(tx, { model, where }, 1)).length > 0)
         rethrow(collectionError({ kind: 'refused', collection: defined.name, reason: 'duplicate', on }));
     }
@@ -118,6 +143,20 @@ export class AuthStore {
     return table;
   }
 
+  /**
+   * Waits until no other transaction creates a user with these unique values. better-auth sets the session's cookies before
+   * the commit, so the loser of a race must fail before that, or it would get a session of a user that never existed.
+   */
+  async #claim(tx: Transaction, values: readonly CleanedWhere[]): Promise<void> {
+    const id = createHash('sha256').update(JSON.stringify(values)).digest('hex');
+    const claims = present(this.#claimsOf.get(tx), 'each transaction has its claims');
+    if (claims.has(id)) return;
+    const insert = () => this.#client.collection(this.#claims).insert({ id }, { ttlMs: CLAIM_TTL_MS });
+    const signal = AbortSignal.timeout(TRANSACT_TIMEOUT_MS);
+    await retry({ delayMs: CLAIM_POLL_MS, shouldRetry: isDuplicate, signal }, insert);
+    claims.add(id);
+  }
+
   async #newId(model: string): Promise<Row['id']> {
     if (this.#serials === undefined) return randomUUID();
     const create = { id: model, last: 0 };
@@ -132,6 +171,10 @@ function equals(field: string, value: unknown): CleanedWhere {
 
 /** better-auth recognizes a duplicate only by the codes of other databases, or by these words in a cause. */
 function rethrow(error: unknown): never {
-  if (error instanceof StoreError && error.code === 'DUPLICATE') error.cause ??= new Error('duplicate key');
+  if (isDuplicate(error)) error.cause = new Error('duplicate key');
   throw error;
+}
+
+function isDuplicate(error: unknown): error is StoreError {
+  return error instanceof StoreError && error.code === 'DUPLICATE';
 }

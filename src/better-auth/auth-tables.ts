@@ -1,6 +1,6 @@
 import type { BetterAuthDBSchema, DBFieldAttribute } from 'better-auth/db';
-import { defineCollection, type DefinedCollection } from '../client/collection/define-collection.ts';
 import type { UntypedCollection } from '../client/collection/collections-client.ts';
+import { defineCollection, type DefinedCollection } from '../client/collection/define-collection.ts';
 import type { StandardSchema } from '../lib/codec/standard-schema.ts';
 
 /** A record of better-auth, with the field names of the database. */
@@ -9,6 +9,7 @@ export type Row = Readonly<Record<string, unknown>> & { readonly id: string | nu
 /** The collection of one model. */
 export interface AuthTable {
   readonly defined: DefinedCollection<UntypedCollection>;
+  readonly isUser: boolean;
   /** The foreign keys that refer to this model. */
   readonly referrers: readonly ForeignKey[];
 }
@@ -38,7 +39,10 @@ const ANY_ROW: StandardSchema<Row> = {
 export function defineAuthTables(schema: BetterAuthDBSchema, prefix: string): ReadonlyMap<string, AuthTable> {
   const tables = Object.entries(schema).map(([key, model]) => {
     const defined = defineRows(prefix + model.modelName, indexesOf(key, model));
-    return [model.modelName, { defined, referrers: referrersOf(schema, key, model) }] as const;
+    return [
+      model.modelName,
+      { defined, isUser: key === 'user', referrers: referrersOf(schema, key, model) },
+    ] as const;
   });
   return new Map(tables);
 }
@@ -59,7 +63,10 @@ function indexesOf(key: string, model: Model): object {
   const indexes = [...declared, ...(model.indexes ?? []), ...added].map(({ fields, unique = false }) => {
     const on = fields.map((name) => columnOf(model, name));
     // With `missing`, an index has every document, so its first fields alone can serve a lookup.
-    return [[unique ? 'unique' : 'by', ...on].join('.'), { on, unique, collation: 'binary', missing: 'first' }];
+    return [
+      [unique ? 'unique' : 'by', ...on].join('.'),
+      { on, unique, collation: 'binary', missing: 'first' },
+    ];
   });
   return Object.fromEntries(indexes);
 }

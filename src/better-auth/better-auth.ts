@@ -7,13 +7,12 @@ import {
   createAdapterFactory,
   type DBAdapter,
 } from 'better-auth/adapters';
-import { getAuthTables } from 'better-auth/db';
 import { refuseUnknownOptions } from '../client/calls/option-names.ts';
 import type { Client } from '../client/client.ts';
 import type { Transaction } from '../client/txn/transact.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { AuthStore, type Selection } from './auth-store.ts';
-import { defineAuthTables, type Row } from './auth-tables.ts';
+import type { Row } from './auth-tables.ts';
 import { compareValues } from './find-rows.ts';
 
 /** Options of `kvorumAdapter`. */
@@ -42,11 +41,12 @@ export function kvorumAdapter(
   refuseUnknownOptions(options, { call: 'kvorumAdapter()', known: { prefix: true } });
   const { prefix = 'auth.' } = options;
   return (auth) => {
-    const serials = auth.advanced?.database?.generateId === 'serial' ? `${prefix}_serial` : undefined;
-    const store = new AuthStore(client, defineAuthTables(getAuthTables(auth), prefix), serials);
+    const store = new AuthStore(client, auth, prefix);
     const open = (tx?: Transaction): DBAdapter => {
       const transaction: DBAdapter['transaction'] = (body) => store.transact(tx, (own) => body(open(own)));
-      return createAdapterFactory({ config: { ...CONFIG, transaction }, adapter: methodsOf(store, tx) })(auth);
+      return createAdapterFactory({ config: { ...CONFIG, transaction }, adapter: methodsOf(store, tx) })(
+        auth,
+      );
     };
     return open();
   };
@@ -55,7 +55,8 @@ export function kvorumAdapter(
 function methodsOf(store: AuthStore, tx: Transaction | undefined): AdapterFactoryCustomizeAdapterCreator {
   /** The methods for one row select nothing without a condition. */
   const limitOf = ({ where }: Selection, limit: number): number => (where?.length ? limit : 0);
-  const first = async (rows: Promise<readonly unknown[]>): Promise<never> => ((await rows)[0] ?? null) as never;
+  const first = async (rows: Promise<readonly unknown[]>): Promise<never> =>
+    ((await rows)[0] ?? null) as never;
   return ({ getFieldName }) => ({
     create: ({ model, data }) => store.insert(tx, model, data) as never,
     findOne: (selection) => first(store.find(tx, selection, 1)),
@@ -78,7 +79,8 @@ function methodsOf(store: AuthStore, tx: Transaction | undefined): AdapterFactor
     deleteMany: (selection) => store.deleteMany(tx, selection),
     consumeOne: (selection) => first(store.delete(tx, selection, limitOf(selection, 1))),
     incrementOne({ increment, set, ...selection }) {
-      const sums = (row: Row) => Object.entries(increment).map(([name, by]) => [name, Number(row[name] ?? 0) + by]);
+      const sums = (row: Row) =>
+        Object.entries(increment).map(([name, by]) => [name, Number(row[name] ?? 0) + by]);
       const fieldsOf = (row: Row): object => ({ ...set, ...Object.fromEntries(sums(row)) });
       return first(store.update(tx, selection, fieldsOf, limitOf(selection, 1)));
     },

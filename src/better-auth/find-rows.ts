@@ -5,12 +5,14 @@ import type { UntypedCollection } from '../client/collection/collections-client.
 import type { IndexValue } from '../client/collection/define-collection.ts';
 import { anyOf } from '../client/collection/index-range.ts';
 import type { TransactionCollection } from '../client/collection/transaction-collection.ts';
+import { isDocumentKey } from '../core/machine/features/collection/collection-fields.ts';
 import {
-  DOCUMENT_KEY_BYTES_MAX,
+  INDEX_VALUES_BYTES_MAX,
   PAGE_DOCUMENTS_MAX,
   QUERY_RANGES_MAX,
 } from '../core/machine/features/collection/collection-limits.ts';
 import { unreachable } from '../lib/base/assert.ts';
+import { utf8Bytes } from '../lib/base/utf8-bytes.ts';
 import { warnOnce } from '../lib/process/warn-once.ts';
 import type { AuthTable, Row } from './auth-tables.ts';
 
@@ -50,11 +52,14 @@ function readByIndex(
 ): Iterable<unknown> | undefined {
   const find = (name: string | undefined, ...operators: readonly string[]): CleanedWhere | undefined =>
     conditions.find(
-      ({ field, operator = 'eq', mode }) => field === name && mode !== 'insensitive' && operators.includes(operator),
+      ({ field, operator = 'eq', mode }) =>
+        field === name && mode !== 'insensitive' && operators.includes(operator),
     );
   const byKey = find('id', 'eq', 'in');
   if (byKey !== undefined)
-    return inGroups(valuesOf(byKey).filter(isKey), PAGE_DOCUMENTS_MAX, (keys) => reader.getMany(keys));
+    return inGroups(valuesOf(byKey).filter(isDocumentKey), PAGE_DOCUMENTS_MAX, (keys) =>
+      reader.getMany(keys),
+    );
   const candidates = indexes.map(({ name, on, unique }) => {
     const given = on.map((field, at) => (at === 0 ? find(field, 'eq', 'in') : find(field, 'eq')));
     const prefix = given.slice(0, [...given, undefined].indexOf(undefined)) as CleanedWhere[];
@@ -84,13 +89,8 @@ function valuesOf({ operator, value }: CleanedWhere): IndexValue[] {
 }
 
 function isIndexValue(value: unknown): value is IndexValue {
-  const plain = comparable(value);
-  return value === null || typeof plain === 'string' || typeof plain === 'boolean' || Number.isFinite(plain);
-}
-
-function isKey(value: unknown): value is Row['id'] {
-  if (typeof value !== 'string') return typeof value === 'number';
-  return value !== '' && value.isWellFormed() && Buffer.byteLength(value) <= DOCUMENT_KEY_BYTES_MAX;
+  if (typeof value === 'string') return value.isWellFormed() && utf8Bytes(value) <= INDEX_VALUES_BYTES_MAX;
+  return value === null || typeof value === 'boolean' || Number.isFinite(comparable(value));
 }
 
 /** A missing field counts as null. A condition without a value matches nothing, so that it cannot widen a deletion. */

@@ -37,7 +37,12 @@ function authOf<const Options extends BetterAuthOptions>(prefix: string, options
 
 const count = async (name: string) => (await client.collections.open(name)).count();
 const cookiesOf = ({ headers }: Response) =>
-  new Headers({ cookie: headers.getSetCookie().map((each) => each.split(';')[0]).join('; ') });
+  new Headers({
+    cookie: headers
+      .getSetCookie()
+      .map((each) => each.split(';')[0])
+      .join('; '),
+  });
 const post = (path: string, body: object) =>
   new Request(`${BASE.baseURL}/api/auth/${path}`, {
     method: 'POST',
@@ -47,7 +52,10 @@ const post = (path: string, body: object) =>
 
 /** Opens an adapter for the given models alone. */
 function adapterOf(prefix: string, schema: object, options: BetterAuthOptions = {}) {
-  return kvorumAdapter(client, { prefix: `${prefix}.` })({ ...options, plugins: [{ id: 'test', schema } as never] });
+  return kvorumAdapter(client, { prefix: `${prefix}.` })({
+    ...options,
+    plugins: [{ id: 'test', schema } as never],
+  });
 }
 
 test('concurrent sign-ups with one address on an empty store give one user, one mail and duplicate errors', async () => {
@@ -56,7 +64,8 @@ test('concurrent sign-ups with one address on an empty store give one user, one 
     session: { cookieCache: { enabled: true } },
     emailVerification: {
       sendOnSignUp: true,
-      sendVerificationEmail: ({ user }: { user: { id: string } }) => Promise.resolve(void mails.push(user.id)),
+      sendVerificationEmail: ({ user }: { user: { id: string } }) =>
+        Promise.resolve(void mails.push(user.id)),
     },
   };
   const instances = [authOf('race', options), authOf('race', options)];
@@ -64,12 +73,17 @@ test('concurrent sign-ups with one address on an empty store give one user, one 
     instances.flatMap((auth) => [1, 2, 3, 4].map(() => auth.handler(post('sign-up/email', ANN)))),
   );
   const losers = responses.filter(({ ok }) => !ok);
-  expect(await Promise.all(losers.map(async (each) => [each.status, ((await each.json()) as { code: string }).code]))).toEqual(
-    Array.from({ length: 7 }, () => [422, 'USER_ALREADY_EXISTS_USE_ANOTHER_EMAIL']),
-  );
-  expect(await Promise.all(['user', 'account', 'session'].map((name) => count(`race.${name}`)))).toEqual([1, 1, 1]);
+  expect(
+    await Promise.all(
+      losers.map(async (each) => [each.status, ((await each.json()) as { code: string }).code]),
+    ),
+  ).toEqual(Array.from({ length: 7 }, () => [422, 'USER_ALREADY_EXISTS_USE_ANOTHER_EMAIL']));
+  expect(await Promise.all(['user', 'account', 'session'].map((name) => count(`race.${name}`)))).toEqual([
+    1, 1, 1,
+  ]);
   expect(mails).toHaveLength(1);
-  for (const loser of losers) expect(await instances[0]?.api.getSession({ headers: cookiesOf(loser) })).toBeNull();
+  expect(losers.flatMap(({ headers }) => headers.getSetCookie())).toEqual([]);
+  expect(await count('race._claim')).toBe(0);
 });
 
 test('concurrent sign-ups with different addresses all succeed, with distinct serial IDs', async () => {
@@ -116,7 +130,7 @@ test('sign-up, sign-in, OAuth, verification, rate limits and organizations read 
   expect(warnings).toEqual([]);
 
   await adapter.findOne({ model: 'user', where: [{ field: 'name', value: 'Ann' }] });
-  await expect.poll(() => JSON.stringify(warnings)).toContain('searches all of large.user by name (eq)');
+  await expect.poll(() => warnings.join()).toContain('searches all of large.user by name (eq)');
 });
 
 test('better-auth recognizes a duplicate, also within a transaction', async () => {
@@ -142,7 +156,9 @@ test('one of several concurrent consumers gets a record, and no increment is los
 
 test('a deletion cascades, sets null or is refused as its references declare', async () => {
   const child = (onDelete: string) => ({
-    fields: { userId: { type: 'string', fieldName: 'user_id', references: { model: 'user', field: 'id', onDelete } } },
+    fields: {
+      userId: { type: 'string', fieldName: 'user_id', references: { model: 'user', field: 'id', onDelete } },
+    },
   });
   const schema = { note: child('cascade'), post: child('set null'), invoice: child('restrict') };
   const adapter = adapterOf('keys', schema, { user: { modelName: 'people' } });
@@ -163,13 +179,23 @@ test('a condition that is missing or that no row can satisfy selects nothing', a
   await adapter.delete({ model: 'user', where: [] });
   expect(await adapter.consumeOne({ model: 'user', where: [] })).toBeNull();
   for (const field of ['id', 'email', 'image'])
-    for (const value of [undefined, '', 'x'.repeat(5_000), '\uD800', Number.NaN, { anyOf: [ANN.email] }, [ANN.email]])
+    for (const value of [
+      undefined,
+      '',
+      'x'.repeat(5_000),
+      '\uD800',
+      Number.NaN,
+      { anyOf: [ANN.email] },
+      [ANN.email],
+    ])
       expect(await adapter.deleteMany({ model: 'user', where: [{ field, value } as Where] })).toBe(0);
   expect(await count('none.user')).toBe(1);
 });
 
 test('JSON is stored as a value and replaced as a whole, and a date may be given as text', async () => {
-  const adapter = adapterOf('json', { item: { fields: { data: { type: 'json', index: true }, at: { type: 'date' } } } });
+  const adapter = adapterOf('json', {
+    item: { fields: { data: { type: 'json', index: true }, at: { type: 'date' } } },
+  });
   const where = [{ field: 'at', operator: 'gt', value: '2020-01-01' } as const];
   await adapter.create({ model: 'item', data: { data: { a: [] }, at: new Date() } });
   await adapter.update({ model: 'item', where, update: { data: { b: [1] } } });
@@ -209,14 +235,21 @@ test('any conditions select the rows that a model selects, whichever index serve
     const results = { eq, ne: !eq, lt: have < want, lte: have <= want, gt: have > want, gte: have >= want };
     return { ...results, in: isIn, not_in: !isIn }[each.operator as 'eq'];
   };
-  const property = fc.asyncProperty(fc.array(condition, { maxLength: 3 }), fc.boolean(), async (where, isInside) => {
-    const [all = [], some = []] = ['AND', 'OR'].map((name) => where.filter((each) => each.connector === name));
-    const expected = rows.flatMap((row, id) =>
-      all.every(holds(row)) && (some.length === 0 || some.some(holds(row))) ? [id] : [],
-    );
-    const find = (on: Pick<typeof adapter, 'findMany'>) => on.findMany<{ id: string }>({ model: 'item', where });
-    const found = await (isInside ? adapter.transaction(find) : find(adapter));
-    expect(found.map(({ id }) => Number(id)).sort((one, other) => one - other)).toEqual(expected);
-  });
+  const property = fc.asyncProperty(
+    fc.array(condition, { maxLength: 3 }),
+    fc.boolean(),
+    async (where, isInside) => {
+      const [all = [], some = []] = ['AND', 'OR'].map((name) =>
+        where.filter((each) => each.connector === name),
+      );
+      const expected = rows.flatMap((row, id) =>
+        all.every(holds(row)) && (some.length === 0 || some.some(holds(row))) ? [id] : [],
+      );
+      const find = (on: Pick<typeof adapter, 'findMany'>) =>
+        on.findMany<{ id: string }>({ model: 'item', where });
+      const found = await (isInside ? adapter.transaction(find) : find(adapter));
+      expect(found.map(({ id }) => Number(id)).sort((one, other) => one - other)).toEqual(expected);
+    },
+  );
   await fc.assert(property, { numRuns: cases(900) });
 });
