@@ -49,7 +49,13 @@ const ENTRIES = {
 };
 
 /** External modules: the dependencies that npm installs, optional peers, and optional dependencies of the bundled packages. */
-const OUTSIDE = [/^node:/, /^(level|@node-rs|@duckdb|better-auth)\b/, 'msgpackr-extract', 'bufferutil', 'utf-8-validate'];
+const OUTSIDE = [
+  /^node:/,
+  /^(level|@node-rs|@duckdb|better-auth)\b/,
+  'msgpackr-extract',
+  'bufferutil',
+  'utf-8-validate',
+];
 
 /** Exports of src/lib/process/node-globals.ts that replace the globals of the same name, also in the bundled packages. */
 const TIMERS = [

@@ -5,6 +5,7 @@ import { isObject } from '../lib/base/is-object.ts';
 import { FIRST_VERSION, SINCE } from '../lib/base/version.ts';
 import { hasExtendedWatchOptions, withoutExtendedWatchOptions } from './extended-watch-options.ts';
 import type { ClientFrame } from './frames.ts';
+import { setTraceparent } from './set-traceparent.ts';
 
 /** Returns the minimum protocol version that a node must support to accept this frame. */
 export function requiredVersionOf(frame: ClientFrame): number {
@@ -47,8 +48,10 @@ export function downgradeFrame(frame: ClientFrame, version: number): ClientFrame
     return version < SINCE.watchOptions ? withoutExtendedWatchOptions(frame) : frame;
   const request = requestIn(frame);
   if (request === undefined) return frame;
-  const body = withoutNewerFields(request.requests, request.body, version);
-  return body === request.body ? frame : ({ ...frame, body } as ClientFrame);
+  const { requests, body: given } = request;
+  const untraced = version < SINCE.traceContext ? setTraceparent(requests.name, given, undefined) : given;
+  const body = withoutNewerFields(requests, untraced as object, version);
+  return body === given ? frame : ({ ...frame, body } as ClientFrame);
 }
 
 /** Returns the request in a frame for a built-in state machine. Undefined for other frames and malformed requests. */

@@ -37,7 +37,12 @@ export const LAYERS: readonly Layer[] = [
   { path: 'src/node/transport', imports: ['src/lib', 'src/wire'], declarations: true, packages: ['ws'] },
   { path: 'src/client', imports: ['src/lib', 'src/wire'], declarations: true, packages: ['ws'] },
   { path: 'src/sql', imports: ['src/lib', 'src/client'], declarations: true, packages: ['@duckdb/node-api'] },
-  { path: 'src/better-auth', imports: ['src/lib', 'src/client'], declarations: true, packages: ['better-auth'] },
+  {
+    path: 'src/better-auth',
+    imports: ['src/lib', 'src/client'],
+    declarations: true,
+    packages: ['better-auth'],
+  },
   { path: 'src/http', imports: PURE_LIB, deterministic: true },
   { path: 'src/http/forwarding', imports: ['src/lib', 'src/http'] },
   { path: 'src/http/sockets', imports: ['src/lib', 'src/http'] },

@@ -4,7 +4,9 @@
  */
 import { channel } from 'node:diagnostics_channel';
 import { StoreError } from '../../lib/base/errors.ts';
-import { kindOfBody } from './call.ts';
+import { type Submit, submitInSpan } from '../tracing/client-spans.ts';
+import { hasTracingSdk } from '../tracing/open-telemetry.ts';
+import { kindOfBody, type Reply } from './call.ts';
 
 /** Name of the channel that receives a `StoreCallEvent` at the start of each command and query. */
 export const STORE_CALL_CHANNEL = 'kvorum:store-call';
@@ -23,16 +25,25 @@ export interface StoreCallEvent {
 const calls = channel(STORE_CALL_CHANNEL);
 
 /**
- * Submits a call and publishes it to the subscribers.
+ * Submits a call, in a span if the application has an OpenTelemetry SDK, and publishes it to the subscribers.
  *
  * @param body - builds the command or query
  */
 export function traceStoreCall<T>(
   machine: string,
   body: () => unknown,
+  shape: (reply: Reply) => T,
+  submit: Submit<T>,
+): Promise<T> {
+  if (hasTracingSdk()) return publish(machine, body, (named) => submitInSpan(machine, named, shape, submit));
+  return calls.hasSubscribers ? publish(machine, body, (named) => submit(named, shape)) : submit(body, shape);
+}
+
+function publish<T>(
+  machine: string,
+  body: () => unknown,
   submit: (body: () => unknown) => Promise<T>,
 ): Promise<T> {
-  if (!calls.hasSubscribers) return submit(body);
   const event: StoreCallEvent = { machine, onEnd: undefined };
   calls.publish(event);
   const { onEnd } = event;

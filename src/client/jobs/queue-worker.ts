@@ -12,6 +12,8 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { type DeadLetter, runDeadLetterHook } from '../queue/dead-letter-hook.ts';
 import type { QueueMessage } from '../queue/queue-message.ts';
 import { receiveMessages } from '../queue/receive-messages.ts';
+import { processSpan } from '../tracing/client-spans.ts';
+import { inSpan } from '../tracing/open-telemetry.ts';
 import type { DefinedJob } from './define-job.ts';
 import { JOB_VISIBILITY_TIMEOUT_MS } from './job-run.ts';
 import { PREFETCH_DEFAULT, PrefetchBuffer } from './prefetch-buffer.ts';
@@ -258,7 +260,12 @@ export class QueueWorker implements AsyncDisposable {
   }
 
   #startJob(message: QueueMessage): void {
-    this.#track(this.#consumer.process(message));
+    this.#track(
+      inSpan(
+        () => processSpan(this.#job.name, message),
+        () => this.#consumer.process(message),
+      ),
+    );
   }
 
   /** Makes `close` wait for this work. */

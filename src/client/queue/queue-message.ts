@@ -59,6 +59,8 @@ export class QueueMessage {
   readonly dueAt: Date | undefined;
   /** Progress reported by the previous consumer. */
   readonly progress: string | undefined;
+  /** W3C trace context of the call that sent the message, if its process had an OpenTelemetry SDK. */
+  readonly traceparent: string | undefined;
   /**
    * Whether the message may be the one that crashed its previous consumers.
    *
@@ -109,6 +111,7 @@ export class QueueMessage {
     this.sentAt = new Date(sentWallMs);
     this.dueAt = dueWallMs === undefined ? undefined : new Date(dueWallMs);
     this.progress = progress;
+    this.traceparent = message.traceparent;
     this.mustRunAlone = mustRunAlone(message);
     this.hasSteps = message.hasSteps === true;
     this.mayPrefetch = message.limitKey === undefined && (message.lost ?? 0) + 1 < (message.losses ?? 0);

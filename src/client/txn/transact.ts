@@ -29,6 +29,8 @@ import type { KeyRange, PutOptions, RangeOptions } from '../kv/key-types.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import { KvClient } from '../kv/kv-client.ts';
 import type { CallOptions, WriteOptions } from '../options.ts';
+import { transactSpan } from '../tracing/client-spans.ts';
+import { inSpan } from '../tracing/open-telemetry.ts';
 import { op, type Operation } from './operations.ts';
 import { PendingWrites } from './pending-writes.ts';
 import { failureOf, sendTxn } from './txn.ts';
@@ -72,7 +74,7 @@ export async function transactInterruptibly<Result>(
       else Promise.resolve(body(tx)).then(resolve, reject);
     });
   try {
-    return await transact(channel, call, options);
+    return await inSpan(transactSpan, () => transact(channel, call, options));
   } finally {
     clearTimeout(timer);
     unlisten?.();

@@ -16,6 +16,7 @@ import { reasonOf } from '../jobs/job-failure.ts';
 import { limitOf } from '../jobs/job-limit.ts';
 import { serialize, type Shape } from '../jobs/job-shape.ts';
 import { deliveryFields } from '../queue/queue.ts';
+import { inStepSpan } from '../tracing/client-spans.ts';
 import { type DefinedWorkflow, findNameError, newRun, type WorkflowTypes } from './define-workflow.ts';
 import { idempotencyKey } from './idempotency-key.ts';
 import * as calls from './new-calls.ts';
@@ -253,7 +254,7 @@ export class Execution {
         this.#add(name, () => ({
           record: calls.newStep(name, action, options),
           options,
-          action: bound(action),
+          action: bound(name, action),
         })),
       child: (name: string, child: DefinedWorkflow, input: unknown, options = {}) =>
         this.#add(name, (isLive) => {
@@ -337,10 +338,10 @@ export class Execution {
 
 const EMPTY = new Uint8Array();
 
-/** Lets an action run in the asynchronous context of its call, such as the caller's trace. */
-function bound(action: (step: StepContext) => unknown): (step: StepContext) => unknown {
+/** Lets an action run in the asynchronous context of its call, and in a span below the caller's. */
+function bound(name: string, action: (step: StepContext) => unknown): (step: StepContext) => unknown {
   const context = new AsyncResource('KvorumStep', { requireManualDestroy: true });
-  return (step) => context.runInAsyncScope(action, undefined, step);
+  return (step) => context.runInAsyncScope(() => inStepSpan('step', name, step.attempt, () => action(step)));
 }
 
 function labelOf({ kind, name }: Pick<NewCall, 'kind' | 'name'>): string {

@@ -11,6 +11,7 @@ import type { WorkOptions } from '../jobs/job-worker.ts';
 import { QueueWorker } from '../jobs/queue-worker.ts';
 import { retryTransient } from '../jobs/retry-transient.ts';
 import type { QueueMessage } from '../queue/queue-message.ts';
+import { noteFailure } from '../tracing/open-telemetry.ts';
 import type { Attempt } from './attempt.ts';
 import { newRun } from './define-workflow.ts';
 import type { Execution, WorkflowCode } from './execution.ts';
@@ -87,6 +88,7 @@ export class WorkflowWorker implements AsyncDisposable {
       // Tests let steps fail on purpose, but never break a rule on purpose.
       onAttemptFailure: (id, attempt) => isTest || this.#warnOfAttempt(id, attempt),
       onRunFailure: (id, { reason, step, isRefusal }, error = { name: 'Error', message: reason }) => {
+        noteFailure(error);
         if (!isTest || isRefusal === true)
           this.#warn({ id, step, error }, 'It moves to the dead-letter queue');
       },

@@ -138,6 +138,7 @@ export const SINCE = {
   memberComparisons: 15,
   sleepDates: 15,
   snapshotSizes: 15,
+  traceContext: 15,
 } as const;
 
 /** Protocol versions of the releases. They identify a release's build; features are gated by `SINCE`. */

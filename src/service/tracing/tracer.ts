@@ -1,3 +1,4 @@
+import { hasTracingSdk } from '../../client/tracing/open-telemetry.ts';
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 import { readRelease } from '../../lib/process/release.ts';
 import type { HandledRequest } from '../requests/handled-request.ts';
@@ -5,9 +6,6 @@ import { type OtlpSettings, otlpSettings } from './otlp-settings.ts';
 import { otlpSpans } from './otlp-spans.ts';
 import { SpanSender } from './span-sender.ts';
 import { beginTrace, type TraceContext } from './trace-context.ts';
-
-/** Global symbol under which `@opentelemetry/api` 1.x stores the SDK that the application has registered. */
-const SDK = Symbol.for('opentelemetry.js.api.1');
 
 /** A finished request. `describe` is called lazily, when the request's batch is exported. */
 interface FinishedRequest {
@@ -43,8 +41,7 @@ export class Tracer {
    * @param traceparent - header of the request
    */
   begin(traceparent: unknown): TraceContext | undefined {
-    const { [SDK]: sdk } = globalThis as { readonly [SDK]?: { readonly trace?: unknown } };
-    return sdk?.trace === undefined ? beginTrace(traceparent, this.#settings.sampler) : undefined;
+    return hasTracingSdk() ? undefined : beginTrace(traceparent, this.#settings.sampler);
   }
 
   /** Exports the spans of a finished request. */

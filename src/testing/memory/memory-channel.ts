@@ -4,6 +4,7 @@ import type { Shape } from '../../client/calls/event-batch.ts';
 import { checkCallOptions, checkRequestOptions, READ_OPTIONS } from '../../client/calls/option-names.ts';
 import { ProcessKeepAlive, NO_KEEP_ALIVE } from '../../client/calls/process-keep-alive.ts';
 import { isFenced, sendFenced } from '../../client/calls/send-fenced.ts';
+import { traceStoreCall } from '../../client/calls/trace-store-call.ts';
 import { Watches, type WatchOptions } from '../../client/calls/watches.ts';
 import type { ClusterChannel, ScheduleClock } from '../../client/cluster-channel.ts';
 import type { StatusProbe } from '../../client/connections/status-probe.ts';
@@ -90,10 +91,12 @@ export class MemoryChannel implements ClusterChannel {
   ): Promise<T> {
     if (isFenced(machine, make, options)) return sendFenced(this, machine, make, options, shape);
     this.#check(options);
-    const made = make();
-    const sent = copyViaCodec(made instanceof LazyBody ? made.make() : made);
-    const body = wellFormed(this.cluster.root.parseCommand(machine, sent));
-    return shape(await this.#apply(machine, body));
+    return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
+      const made = tracedMake();
+      const sent = copyViaCodec(made instanceof LazyBody ? made.make() : made);
+      const body = wellFormed(this.cluster.root.parseCommand(machine, sent));
+      return tracedShape(await this.#apply(machine, body));
+    });
   }
 
   async query<T>(
@@ -105,16 +108,18 @@ export class MemoryChannel implements ClusterChannel {
     this.#check(options);
     checkRequestOptions(options, READ_OPTIONS, machine, make);
     const { consistency, maxStaleMs } = resolveReadOptions(options);
-    const body = wellFormed(this.cluster.root.parseQuery(machine, copyViaCodec(make())));
-    const reply = await this.cluster.request((caller) => ({
-      kind: 'query',
-      caller,
-      machine,
-      body,
-      consistency,
-      maxStaleMs,
-    }));
-    return shape(resultOf(reply));
+    return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
+      const body = wellFormed(this.cluster.root.parseQuery(machine, copyViaCodec(tracedMake())));
+      const reply = await this.cluster.request((caller) => ({
+        kind: 'query',
+        caller,
+        machine,
+        body,
+        consistency,
+        maxStaleMs,
+      }));
+      return tracedShape(resultOf(reply));
+    });
   }
 
   adminChange<T>(request: AdminRequest): Promise<T> {

@@ -7,6 +7,7 @@ import { type Client, connect, op } from '../../../src/client/client.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { PROTOCOL_6, PROTOCOL_11, PROTOCOL_13 } from '../../../src/lib/base/version.ts';
 import { ticket, tickets } from '../../client/collection/fixture.ts';
+import { registerSdk } from '../../client/tracing/fixture.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { RELEASES } from './releases.ts';
 
@@ -61,6 +62,7 @@ const LATER: readonly (readonly [number, (client: Client) => Promise<unknown>])[
   [PROTOCOL_11, ({ auth }) => auth.users()],
   [PROTOCOL_11, ({ alerts }) => alerts.list()],
   [PROTOCOL_11, ({ spares }) => spares.list()],
+  [PROTOCOL_11, (client) => client.txn().do(client.queue('mails').op.send('hi')).commit()],
   [PROTOCOL_13, (client) => client.collection(tickets).insert(ticket(1))],
   [PROTOCOL_13, (client) => client.collection(tickets).query('byEmail')],
   [PROTOCOL_13, ({ collections }) => collections.list()],
@@ -84,6 +86,8 @@ test.each(RELEASES)(
     const leader = await cluster.leader();
     await cluster.statusWhere(leader, 'goes over', ({ clusterVersion }) => clusterVersion === protocol);
     await using client = connect(cluster.endpoints, { timeoutMs: 60_000 });
+    // With an SDK, a message has a `traceparent`, which these nodes must not get.
+    using _ = registerSdk(() => undefined);
     const calls = [...KNOWN.map((call) => [1, call] as const), ...LATER];
     const wrong: string[] = [];
     for (const [needed, call] of calls) {

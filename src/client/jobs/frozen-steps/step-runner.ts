@@ -1,6 +1,7 @@
 import { StoreError } from '../../../lib/base/errors.ts';
 import { performance } from '../../../lib/process/node-globals.ts';
 import { RetryAfter } from '../../queue/retry-after.ts';
+import { inStepSpan } from '../../tracing/client-spans.ts';
 import type { Transaction } from '../../txn/transact.ts';
 import { retryAfterMs } from '../job-failure.ts';
 import { stepsFullError } from '../job-signal.ts';
@@ -66,7 +67,7 @@ export async function runStep(
   const done = { ...entry, state: 'done', hasUndo: call.undo !== undefined } as const;
   const startMs = performance.now();
   const failure = await log.run(before === 0 ? done : { ...done, attempts: before + 1 }, (tx) =>
-    run.act(tx, attempt),
+    inStepSpan('step', call.name, attempt, () => run.act(tx, attempt)),
   );
   if (failure === undefined) return { kind: 'done' };
   const { error } = failure;

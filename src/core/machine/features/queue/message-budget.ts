@@ -78,8 +78,9 @@ function refuseReceive(records: RecordSpace, queue: string, stateBytesMax: numbe
 /** See `BuiltInMachine.growth`. */
 export function growth(records: ReadRecords, command: QueueCommand): number {
   if (command.kind === 'send') {
-    const { queue, group, unique = '', customId = '', keyLimit, body } = command;
-    return sizeOfMessage({ queue, group, notes: { unique, customId, limitKey: keyLimit?.key ?? '' } }, body);
+    const { queue, group, unique = '', customId = '', traceparent = '', keyLimit, body } = command;
+    const notes = { unique, customId, traceparent, limitKey: keyLimit?.key ?? '' };
+    return sizeOfMessage({ queue, group, notes }, body);
   }
   if (isOfWorkflow(command.kind) || command.kind === 'cancel') return sizeOf(command);
   const message = command.kind === 'acknowledge' ? getMessage(records, command.queue, command.id) : undefined;

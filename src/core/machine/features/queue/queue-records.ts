@@ -93,9 +93,9 @@ export function sizeOfMessage(
   { queue, group = '', notes = {} }: Pick<MessageRecord, 'queue' | 'group' | 'notes'>,
   body: Uint8Array,
 ): number {
-  const { unique = '', limitKey = '', customId = '' } = notes;
+  const { unique = '', limitKey = '', customId = '', traceparent = '' } = notes;
   const names = 3 * queue.length + 2 * (group.length + unique.length + limitKey.length + customId.length);
-  return MESSAGE_OVERHEAD_BYTES + names + body.length;
+  return MESSAGE_OVERHEAD_BYTES + names + traceparent.length + body.length;
 }
 
 /** Returns the number of all messages (`m`) or of dead-lettered messages (`f`) across all queues. */

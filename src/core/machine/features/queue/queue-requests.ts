@@ -70,6 +70,9 @@ const customId = field.optional(
     rule: 'one line that is not just digits, such as order-42',
   }),
 );
+const traceparent = field.optional(
+  field.text({ max: 55, pattern: /^00-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/, rule: 'a W3C traceparent' }),
+);
 export const history: Field<HistoryDetail | undefined> = field.optional(field.oneOf('summary', 'full'));
 const address = { queue, id: field.optional(id), customId };
 const keyLimit = field.optional(field.object({ key: queue, concurrency: field.optional(count), rate }));
@@ -171,6 +174,7 @@ export const QUEUE_REQUESTS: Requests<
         customId,
         history,
         workflow: field.optional(field.object(runStart)),
+        traceparent,
       },
       needs: send,
     },
@@ -350,6 +354,7 @@ export const QUEUE_REQUESTS: Requests<
     retry: SINCE.definedWorkflows,
     force: SINCE.definedWorkflows,
     isDate: SINCE.sleepDates,
+    traceparent: SINCE.traceContext,
   },
   laterTexts: [
     { kind: 'step', field: 'state', pattern: /^(failed|retrying|input)$/, since: SINCE.workflowRuns },

@@ -57,6 +57,8 @@ export interface QueueSend {
   readonly history?: HistoryDetail;
   /** Makes the message a run of `defineWorkflow`. */
   readonly workflow?: RunStart;
+  /** W3C trace context of the sender. Clients omit it for clusters that do not store it. */
+  readonly traceparent?: string;
 }
 
 /** Receives messages. `finishMs` is the visibility timeout: messages not acknowledged within it are redelivered. */
@@ -226,6 +228,8 @@ export interface MessageNotes {
   readonly workflowVersion?: number;
   /** Wall-clock time at which a suspended (`delayed`) run, or a job in `sleepUntil`, continues, in ms since 1970. */
   readonly wakeWallMs?: number;
+  /** W3C trace context of the sender. */
+  readonly traceparent?: string;
 }
 
 export interface ReceivedMessage extends Omit<ListedMessage, 'state' | 'attempts'> {

@@ -183,8 +183,12 @@ function notesOf({
   keyLimit: limit,
   customId,
   history,
+  traceparent,
 }: QueueSend): MessageNotes | undefined {
-  if ((losses ?? unique ?? dueWallMs ?? limit ?? customId ?? history) === undefined && priority === 0)
+  if (
+    (losses ?? unique ?? dueWallMs ?? limit ?? customId ?? history ?? traceparent) === undefined &&
+    priority === 0
+  )
     return undefined;
   return {
     ...(losses !== undefined && { losses }),
@@ -194,5 +198,6 @@ function notesOf({
     ...(limit !== undefined && { limitKey: limit.key }),
     ...(customId !== undefined && { customId }),
     ...(history !== undefined && { history }),
+    ...(traceparent !== undefined && { traceparent }),
   };
 }

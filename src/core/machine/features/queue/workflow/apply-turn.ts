@@ -127,7 +127,8 @@ function startChild(changes: RunChanges, parent: StoredWorkflow, call: StoredCal
   const { records, at } = changes;
   const { queue, body, seed, deadlineMs, history, keyLimit } = start;
   const workflow = { seed: `${seed}/${call.generation}`, deadlineMs };
-  const send: QueueSend = { kind: 'send', queue, body, workflow, ...withoutUndefined({ history, keyLimit }) };
+  const optional = withoutUndefined({ history, keyLimit, traceparent: parent.message.notes?.traceparent });
+  const send: QueueSend = { kind: 'send', queue, body, workflow, ...optional };
   const { result, events } = sendMessage(records, send, at);
   changes.emit(events);
   const address = { queue, id: result.kind === 'sent' ? result.id : 0 };
