@@ -234,8 +234,8 @@ export class Client implements AsyncDisposable {
     return new Queue(this.#channel, name);
   }
 
-  /** Lists the queues that have messages, with the number of messages in each state. */
-  queues(options: ReadOptions = {}): Promise<readonly QueueSummary[]> {
+  /** Lists the queues that have messages, with the number of messages in each state. `prefix` needs release 0.15. */
+  queues(options: ReadOptions & { readonly prefix?: string } = {}): Promise<readonly QueueSummary[]> {
     return listQueues(this.#channel, options);
   }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { formatPermission, parsePermissionText } from '../../src/client/auth/permission-text.ts';
+import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
+import { formatPermission } from '../../src/core/machine/store/auth/permission-names.ts';
 import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';

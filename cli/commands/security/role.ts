@@ -105,7 +105,7 @@ function addListRolesCommand(parent: Command): void {
     const roles = (await client.auth.roles(call)).slice(0, flags.limit);
     if (flags.json === true) return roles.forEach((role) => printJson(role));
     printTable(
-      ['ROLE', 'RIGHTS'],
+      ['ROLE', 'PERMISSIONS'],
       roles.map((role) => [
         role.name,
         permissionsOf(role)

@@ -51,6 +51,8 @@ export interface UnservedRow {
 export interface Summary {
   readonly health: Health;
   readonly text: string;
+  /** What the viewer has no permission to see. The text says nothing about these. */
+  readonly denied?: readonly ('nodes' | 'services')[];
   /** Id of the cluster; absent while no node responds. */
   readonly cluster?: string;
   /** Index of the last committed entry, from which the page computes writes per second. */

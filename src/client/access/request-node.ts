@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers';
 import { ERROR_FACTS, type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import { APPLICATION_CREDENTIALS_ADVICE, UNAUTHENTICATED } from '../../lib/base/unauthenticated.ts';
 import { sendRequest } from '../../lib/process/send-request.ts';
+import { rewordStored } from '../../lib/text/reword-stored.ts';
 import { connectFailure } from './connect-failure.ts';
 import { onceChecked } from './tls-socket.ts';
 
@@ -66,7 +67,8 @@ export async function readResponseError(response: IncomingMessage): Promise<Stor
     // The rest of the message is dropped, because nodes before 0.15 advise every client to use the command line's login.
     if (error.code === 'DENIED' && error.message.startsWith(UNAUTHENTICATED))
       return new StoreError('DENIED', UNAUTHENTICATED, { advice: APPLICATION_CREDENTIALS_ADVICE });
-    if (Object.hasOwn(ERROR_FACTS, error.code)) return new StoreError(error.code as ErrorCode, error.message);
+    if (Object.hasOwn(ERROR_FACTS, error.code))
+      return new StoreError(error.code as ErrorCode, rewordStored(error.message));
   } catch {
     // The response comes from something other than a node.
   }

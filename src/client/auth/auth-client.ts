@@ -1,4 +1,5 @@
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
+import { json } from 'node:stream/consumers';
 import type { Verb } from '../../core/machine/framework/requests.ts';
 import { PAGE_MAX, TOKEN_LABEL_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
 import { AUTH_REQUESTS } from '../../core/machine/store/auth/auth-requests.ts';
@@ -10,6 +11,7 @@ import type {
   AuthToken,
   AuthUser,
 } from '../../core/machine/store/auth/auth-types.ts';
+import { formatPermission } from '../../core/machine/store/auth/permission-names.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { hashPassword } from '../../lib/passwords/password.ts';
@@ -18,13 +20,14 @@ import { subjectOf } from '../../lib/tls/certificate-problem.ts';
 import { identityOf } from '../../lib/tls/identity.ts';
 import { createJoinToken } from '../../lib/tls/join-token.ts';
 import { readCertificates } from '../../lib/tls/read-pem.ts';
+import { expectOk } from '../access/request-node.ts';
 import { checkOptionNames } from '../calls/option-names.ts';
 import { timeLeft } from '../calls/time-left.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import type { CallOptions, ReadOptions } from '../options.ts';
 import { allItems } from '../paged-items.ts';
-import { formatPermission, parsePermissionText } from './permission-text.ts';
+import { parsePermissionText } from './permission-text.ts';
 
 /** Result of a command. A rejected command has changed nothing. */
 export type AuthReply<Kind extends AuthResult['kind']> = Extract<AuthResult, { kind: Kind | 'refused' }>;
@@ -80,14 +83,37 @@ const SECRET_BYTES = 32;
 const INVITATION_MS = 3_600_000;
 /** Placeholder user name for join tokens created by `invite`. No such user needs to exist. */
 const NEW_NODE = 'new-node';
+const WHOAMI_TIMEOUT_MS = 2_000;
 const VERBS: readonly Verb[] = ['read', 'write', 'own'];
 
 /** Authentication and RBAC: manages users, roles and tokens. Passwords and tokens are sent only as hashes. */
 export class AuthClient {
+  readonly #channel: ClusterChannel;
   readonly #machine;
 
   constructor(channel: ClusterChannel) {
+    this.#channel = channel;
     this.#machine = builtInMachineClient(channel, AUTH_REQUESTS);
+  }
+
+  /**
+   * Returns the caller's own permissions. The list is empty if none are enforced, or if the nodes are too old to report
+   * them. Undefined if no node responds.
+   *
+   * @internal
+   */
+  enforcedPermissions(): Promise<readonly Permission[] | undefined> {
+    const request = {
+      method: 'GET',
+      path: '/whoami',
+      signal: AbortSignal.timeout(WHOAMI_TIMEOUT_MS),
+    } as const;
+    const responses = this.#channel.endpoints.map(async (endpoint) => {
+      const response = await this.#channel.request?.(endpoint, request);
+      const { mode, permissions = [] } = Object(response && (await json(await expectOk(response))));
+      return mode === 'on' ? (permissions as readonly Permission[]) : [];
+    });
+    return Promise.any(responses).catch(() => undefined);
   }
 
   /** Returns whether permissions are enforced: `off`, `observe` or `on`. */

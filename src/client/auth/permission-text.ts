@@ -1,24 +1,13 @@
 import type { Permission, Verb } from '../../core/machine/framework/requests.ts';
+import {
+  AUTH_PART,
+  CUSTOM_MACHINE,
+  EVERYTHING,
+  MACHINES,
+} from '../../core/machine/store/auth/permission-names.ts';
 import { prefixEnd } from '../../core/records/records.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { binaryText, toBinary } from '../bytes.ts';
-
-/** Permission prefixes, and the state machines that they refer to. `machine:NAME` refers to a custom state machine. */
-const MACHINES: ReadonlyMap<string, string> = new Map([
-  ['kv', 'kv'],
-  ['registry', 'registry'],
-  ['lock', 'kvorum-lock'],
-  ['queue', 'kvorum-queue'],
-  ['collection', 'kvorum-collection'],
-  ['lease', 'kvorum-lease'],
-  ['shop', 'shop'],
-  ['gateway', 'kvorum-gateway'],
-  ['cluster', 'cluster'],
-]);
-const CUSTOM_MACHINE = 'machine';
-const EVERYTHING = 'everything';
-/** The permission to administer auth is written `cluster:auth` (`short`), but stored as `kvorum-auth` (`full`). */
-const AUTH_PART = { short: 'auth', full: 'kvorum-auth' } as const;
+import { toBinary } from '../bytes.ts';
 
 /**
  * Parses a permission such as `kv:orders/` or `registry:billing`. A name that ends in `/` or `*` is a prefix. Without a
@@ -44,17 +33,6 @@ export function parsePermissionText(may: Verb, text: string): Permission {
   if (name !== '' && !/[/*]$/.test(name)) return exactly(machine, may, key);
   const to = prefixEnd(key);
   return { machine, may, from: key, ...(to !== undefined && { to }) };
-}
-
-/** Formats a permission in the syntax of `parsePermissionText`. A range that is not a prefix gets quoted bounds. */
-export function formatPermission({ machine, from, to }: Permission): string {
-  if (machine === '*') return EVERYTHING;
-  const [word = `${CUSTOM_MACHINE}:${machine}`] = [...MACHINES].find(([, full]) => full === machine) ?? [];
-  const name = binaryText(from);
-  if (to === `${from}\0`)
-    return `${word}:${machine === 'cluster' && name === AUTH_PART.full ? AUTH_PART.short : name}`;
-  if (to === prefixEnd(from)) return name === '' ? word : `${word}:${name}${name.endsWith('/') ? '' : '*'}`;
-  return `${word} from ${JSON.stringify(name)}${to === undefined ? '' : ` to ${JSON.stringify(binaryText(to))}`}`;
 }
 
 function exactly(machine: string, may: Verb, key: string): Permission {

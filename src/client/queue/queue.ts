@@ -419,12 +419,13 @@ export function dueAt(
 /** Lists all queues that have messages, sorted by name. */
 export async function listQueues(
   channel: ClusterChannel,
-  options: ReadOptions,
+  { prefix = '', ...options }: ReadOptions & { readonly prefix?: string },
 ): Promise<readonly QueueSummary[]> {
   const machine = builtInMachineClient(channel, QUEUE_REQUESTS);
   const call = timeLeft(options);
   const found = await allItems('queues', async (last?: QueueSummary) => {
-    const query = { kind: 'queues', after: last?.queue ?? '', limit: QUEUE_LIST_MAX } as const;
+    const page = { after: last?.queue ?? '', limit: QUEUE_LIST_MAX };
+    const query = { kind: 'queues', ...page, ...(prefix !== '' && { prefix: toBinary(prefix) }) } as const;
     return expectKind((await machine.query(query, call())).result, 'queues');
   });
   return found.map((summary) => ({ ...summary, queue: binaryText(summary.queue) }));

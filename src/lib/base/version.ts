@@ -136,6 +136,7 @@ export const SINCE = {
   exactTexts: 15,
   lineages: 15,
   memberComparisons: 15,
+  queuePrefixes: 15,
   sleepDates: 15,
   snapshotSizes: 15,
   traceContext: 15,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Principal } from '../../core/machine/framework/requests.ts';
-import { authMode, describeDenial, missingDelegation } from '../../core/machine/root/auth/authorize.ts';
+import { authMode, explainDenial, missingDelegation } from '../../core/machine/root/auth/authorize.ts';
 import { USER_NAME_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
 import { getSecret, getToken, getUser, readAuth } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH, NO_DELEGATION, NO_ROLE } from '../../core/machine/store/auth/auth-requests.ts';
@@ -11,7 +11,6 @@ import { binaryText } from '../../lib/base/binary-string.ts';
 import { UNAUTHENTICATED } from '../../lib/base/unauthenticated.ts';
 import { LOGIN_TOKEN } from '../../lib/passwords/login-claims.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
-import { rewordStored } from '../../lib/text/reword-stored.ts';
 import type { Identity } from '../../lib/tls/identity.ts';
 import type { PresentedCertificate } from '../../lib/tls/presented-certificate.ts';
 import { parseDelegatedToken } from '../../wire/delegated-token.ts';
@@ -151,7 +150,7 @@ export class Authenticator {
     if (!readAuth(records).permissionsOfUser(user).isEmpty) {
       if (via === undefined) return undefined;
       const lack = missingDelegation(tree, via, user);
-      return lack && `${via} ${NO_DELEGATION} ${user}, because ${rewordStored(describeDenial(via, lack))}`;
+      return lack && `${via} ${NO_DELEGATION} ${user}, because ${explainDenial(via, lack)}`;
     }
     return user === ANONYMOUS
       ? `${UNAUTHENTICATED}: provide a token or a client certificate`

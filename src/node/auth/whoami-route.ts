@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
-import { getUser, readAuth } from '../../core/machine/store/auth/auth-records.ts';
+import type { Permission } from '../../core/machine/framework/requests.ts';
+import { getUser, permissionsOfRoles, readAuth } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode } from '../../core/machine/store/auth/auth-types.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
@@ -21,6 +22,8 @@ export interface Whoami {
   /** The kind of credentials that authenticated the request. */
   readonly by: 'login' | 'token' | 'certificate' | 'nothing';
   readonly roles: readonly string[];
+  /** Those of the roles, and of the roles that they include. Nodes before 0.15 do not report them. */
+  readonly permissions?: readonly Permission[];
   /** Whether RBAC is enforced. */
   readonly mode: AuthMode;
   readonly clusterId: string;
@@ -42,7 +45,8 @@ export function whoamiRoute({ clusterId, records, admit }: WhoamiSource): HttpRo
       const { user } = verdict.principal;
       const { mode } = readAuth(space);
       const roles = getUser(space, user)?.roles ?? [];
-      const body: Whoami = { user, by: meansOf(request, user), roles, mode, clusterId };
+      const permissions = permissionsOfRoles(space, roles);
+      const body: Whoami = { user, by: meansOf(request, user), roles, permissions, mode, clusterId };
       return { status: 200, body };
     },
   };

@@ -103,7 +103,7 @@ test('with authentication, each user sees only what the nodes permit', async () 
     return said.summary?.text ?? '';
   };
   expect(await sentenceFor('watcher')).toBe('n1 is the leader, 1 of 1 nodes respond, and nothing is wrong.');
-  expect(await sentenceFor('observer2')).toContain('you have no permission to read the services');
+  expect(await sentenceFor('observer2')).toBe(await sentenceFor('watcher'));
   expect((await statusAndBodyOf(dashboard, 'events', headersOf('stranger')))[0]).toBe(401);
 
   const { authorization = '' } = headersOf('root');
@@ -128,9 +128,13 @@ test('a viewer sees only the collections that the nodes permit', async () => {
     const updates = await readUpdates(dashboard, `events?view=collections${query}`, headersOf(user));
     return until('the view', () => updates.find(({ parts }) => parts !== undefined)?.parts);
   };
-  const denied = { problem: expect.stringContaining('may not read') };
-  expect(await partsFor('watcher', '&collection=tickets')).toEqual(denied);
-  expect(await partsFor('clerk', '')).toEqual(denied);
+  const denied = (grant: string) => ({
+    problem: expect.stringMatching(` with --read ${grant}$`),
+    isDenied: true,
+  });
+  expect(await partsFor('watcher', '&collection=tickets')).toEqual(denied('collection:tickets'));
+  expect(await partsFor('watcher', '')).toEqual(denied('collection'));
+  expect(await partsFor('clerk', '')).toMatchObject({ collections: [{ name: 'tickets' }] });
   expect(await partsFor('clerk', '&collection=tickets')).toMatchObject({
     page: { documents: [{ key: '"t0"' }] },
   });

@@ -21,6 +21,11 @@ interface Pause {
   readonly question: string;
 }
 
+const MISSING_PERMISSIONS = {
+  nodes: 'To see the nodes, you need the role observer.',
+  services: 'To see the services, you need a role with --read registry.',
+} as const;
+
 export function App({ shown: live, place, isConnected }: AppProps): JSX.Element {
   const [pause, setPause] = useState<Pause>();
   const view = viewNamed(place.get('view'));
@@ -32,7 +37,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
   useEffect(() => {
     document.title = [view.title, cluster, 'Kvorum'].filter(Boolean).join(' – ');
   }, [view, cluster]);
-  const { problem } = shown.parts;
+  const { problem, isDenied } = shown.parts;
   const isOneItem = place.has('run') || (place.has('collection') && place.has('key'));
   return (
     <>
@@ -59,7 +64,9 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
           </button>
         </div>
         {typeof problem === 'string' && problem !== '' && (
-          <p class="sick">This view is currently unavailable: {problem}</p>
+          <p class={isDenied ? 'card' : 'sick'}>
+            {isDenied ? 'Permission denied' : 'This view is currently unavailable'}: {problem}
+          </p>
         )}
         <Endpoints.Provider value={shown.nodes.map(({ address }) => address)}>
           <view.Content key={view.name} shown={shown} place={place} filter={filterIn(place)} />
@@ -83,6 +90,9 @@ function Headline({
         {summary !== undefined && <HealthMark health={summary.health} />}
         {summary?.text ?? 'Waiting for the nodes to respond.'}
       </h1>
+      {summary?.denied?.map((part) => (
+        <p class="dim">{MISSING_PERMISSIONS[part]}</p>
+      ))}
       {!isConnected && summary !== undefined && (
         <p class="sick">The dashboard is not responding. This is the last known state.</p>
       )}

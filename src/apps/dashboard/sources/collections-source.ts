@@ -11,6 +11,7 @@ import type { CollectionRow, CollectionsData } from './collections-data.ts';
 import { shownFields, versionOf } from './document-fields.ts';
 import { DocumentHistory } from './document-history.ts';
 import { findDocuments, readPage } from './documents-page.ts';
+import { readableCollections } from './readable.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -33,7 +34,7 @@ export const followCollections: ViewSource = async function* follow(context) {
   let history: DocumentHistory | undefined;
   const poll = async (): Promise<CollectionsData> => {
     if (name === '') {
-      const rows = collectionRows(await client.collections.list(read));
+      const rows = collectionRows(await readableCollections(client, read));
       return { ...none, collections: rows.slice(0, COLLECTIONS_SHOWN_MAX), total: rows.length };
     }
     const status = await client.collections.describe(name, read);

@@ -23,11 +23,20 @@ export function isFailure(state: RunState): boolean {
   return state === 'failed' || state === 'gave-up';
 }
 
+/** The jobs of a queue that keep failing, and are still retried. */
+export interface FailingJobs {
+  readonly count: number;
+  /** The error of the oldest. */
+  readonly reason: string;
+  /** Number of delayed or running jobs that were not checked. */
+  readonly unread: number;
+}
+
 /** A queue, and the schedule of its jobs. */
 export interface QueueRow {
   /** Name of the queue; unique among the rows. */
   readonly name: string;
-  /** `warning` if jobs have failed or a scheduled run was missed. */
+  /** `warning` if jobs have failed or keep failing, or if a scheduled run was missed. */
   readonly health: Health;
   readonly counts: Readonly<Record<MessageState, number>>;
   /** Number of jobs that are neither running nor failed. */
@@ -40,6 +49,7 @@ export interface QueueRow {
   /** Time of the next scheduled run, in ms since 1970. `missedMs` is the time of the first run that no worker started. */
   readonly nextMs?: number;
   readonly missedMs?: number;
+  readonly failing?: FailingJobs;
 }
 
 /** A job in its queue, or a finished one. */

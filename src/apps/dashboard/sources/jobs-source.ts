@@ -1,8 +1,9 @@
 import { runTimes } from '../../../client/jobs/run-times.ts';
-import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import { coarseDuration } from '../view/coarse-duration.ts';
 import { problemsFirst } from '../view/problems-first.ts';
+import { type ScannedQueue, withFailingJobs } from './failing-jobs.ts';
 import type { JobsData, QueueRow } from './jobs-data.ts';
+import { readableQueues } from './readable.ts';
 import { findRun, listRuns, runRow, shownRun } from './runs.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
@@ -20,7 +21,8 @@ export const followJobs: ViewSource = polled(
     const name = query.get('queue') ?? '';
     const [find, id] = [query.get('find'), query.get('run')];
     const selected = name === '' ? undefined : await client.queue(name).summary(read);
-    const rows = queueRows(selected === undefined ? await client.queues(read) : [selected]);
+    const listed = selected === undefined ? await readableQueues(client, read) : [selected];
+    const rows = queueRows(withFailingJobs(client, listed));
     const queues = rows.slice(0, QUEUES_MAX);
     const unselected = { page: false, run: false, found: false } as const;
     const data = { queue: name, query: query.toString(), queues, total: rows.length, ...unselected };
@@ -39,15 +41,15 @@ export const followJobs: ViewSource = polled(
 );
 
 /** Returns the rows of a list of queues, with those that need attention first. */
-export function queueRows(summaries: readonly QueueSummary[]): readonly QueueRow[] {
+export function queueRows(summaries: readonly ScannedQueue[]): readonly QueueRow[] {
   return problemsFirst(summaries.map(rowOf));
 }
 
-function rowOf(summary: QueueSummary): QueueRow {
-  const { queue: name, counts, isPaused = false, schedule = '', oldestWallMs } = summary;
+function rowOf(summary: ScannedQueue): QueueRow {
+  const { queue: name, counts, isPaused = false, schedule = '', oldestWallMs, failing } = summary;
   const nowMs = Date.now();
   const times = runTimes(summary, nowMs);
-  const isFine = counts.failed === 0 && times?.missedMs === undefined;
+  const isFine = counts.failed === 0 && !failing?.count && times?.missedMs === undefined;
   return {
     name,
     health: isFine ? 'fine' : 'warning',
@@ -56,6 +58,7 @@ function rowOf(summary: QueueSummary): QueueRow {
     isPaused: isPaused || summary.pausedUntilWallMs !== undefined,
     oldest: oldestWallMs === undefined ? '' : coarseDuration(nowMs - oldestWallMs),
     schedule,
+    ...(failing && { failing }),
     ...times,
   };
 }

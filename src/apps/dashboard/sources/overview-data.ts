@@ -29,6 +29,8 @@ export interface ChangeRow {
 export interface OverviewData {
   /** Traffic of the nodes in the last hour, for those that report it. */
   readonly figures: readonly NodeTraffic[];
+  /** False if the viewer may not read the alerts. */
+  readonly knowsAlerts: boolean;
   /** Open alerts, the critical ones first. */
   readonly alerts: readonly AlertRow[];
   readonly moreAlerts: number;

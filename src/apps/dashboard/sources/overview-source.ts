@@ -6,10 +6,12 @@ import { MetricsCollector } from '../../../service/metrics/metrics-collector.ts'
 import type { NodeTraffic } from '../../../service/metrics/traffic-report.ts';
 import { truncateNote } from '../view/truncate-note.ts';
 import { collectionRows } from './collections-source.ts';
+import { withFailingJobs } from './failing-jobs.ts';
 import { queueRows } from './jobs-source.ts';
 import { openAlerts } from './open-alerts.ts';
 import { orNothing } from './or-nothing.ts';
 import type { ChangeRow, OverviewData } from './overview-data.ts';
+import { readableCollections, readableQueues } from './readable.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 2_000;
@@ -41,8 +43,8 @@ async function readOverview({ client, signal }: SourceContext): Promise<Overview
     orNothing(client.alerts.events({ ...call, limit: CHANGES_MAX })),
     orNothing(client.gateway.history(call)),
     orNothing(readNodeMetrics(client)),
-    orNothing(client.collections.list(call)),
-    orNothing(client.queues(call)),
+    orNothing(readableCollections(client, call)),
+    orNothing(readableQueues(client, call)),
   ]);
   const alerts = list === undefined ? [] : openAlerts(list);
   const acts = (events ?? []).map(({ id, wallMs, name, subject, reason }): ChangeRow => {
@@ -56,11 +58,12 @@ async function readOverview({ client, signal }: SourceContext): Promise<Overview
   const changes = [...acts, ...(revisions ?? []).slice(0, CHANGES_MAX).map(changeOf)];
   return {
     figures: figures ?? [],
+    knowsAlerts: list !== undefined,
     alerts: alerts.slice(0, ALERTS_MAX),
     moreAlerts: Math.max(0, alerts.length - ALERTS_MAX),
     changes: changes.toSorted((one, other) => other.atMs - one.atMs).slice(0, CHANGES_MAX),
     collections: { rows: collectionRows(collections).slice(0, LISTED_MAX), total: collections.length },
-    queues: { rows: queueRows(queues).slice(0, LISTED_MAX), total: queues.length },
+    queues: { rows: queueRows(withFailingJobs(client, queues)).slice(0, LISTED_MAX), total: queues.length },
   };
 }
 

@@ -1,5 +1,5 @@
 import type { Client } from '../../../client/client.ts';
-import { errorMessage } from '../../../lib/base/errors.ts';
+import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import { reuseIfEqual } from '../view/reuse-if-equal.ts';
@@ -21,10 +21,14 @@ export class ViewState {
     const { signal } = this.#stop;
     this.#evict = forget;
     const follow = async (): Promise<void> => {
-      for await (const parts of source({ ...context, signal })) this.#apply({ ...parts, problem: '' });
+      for await (const parts of source({ ...context, signal }))
+        this.#apply({ ...parts, problem: '', isDenied: false });
     };
     void watchWithRetry(signal, follow, (error) =>
-      this.#apply({ problem: truncateNote(rewordStored(errorMessage(error))) }),
+      this.#apply({
+        problem: truncateNote(rewordStored(errorMessage(error))),
+        isDenied: error instanceof StoreError && error.code === 'DENIED',
+      }),
     );
   }
 

@@ -1,22 +1,23 @@
 import type { Client } from '../../../client/client.ts';
 import type { ClusterState } from '../../../client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../client/cluster/evaluate-cluster.ts';
-import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 import { readInstances } from '../../../service/registry/instance-feed.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import type { DashboardLimits } from '../dashboard-limits.ts';
 import type { NodeRow, Summary, UnservedRow } from '../dashboard-update.ts';
+import { type ScannedQueue, scanForFailingJobs, withFailingJobs } from '../sources/failing-jobs.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';
 import { openAlerts } from '../sources/open-alerts.ts';
 import { orNothing } from '../sources/or-nothing.ts';
 import type { AlertRow } from '../sources/overview-data.ts';
+import { readableQueues } from '../sources/readable.ts';
 import { lastCommit, nodeRows } from './node-rows.ts';
 import { reuseIfEqual } from './reuse-if-equal.ts';
 import { RouteTargets } from './route-targets.ts';
 import { ServiceTable } from './service-table.ts';
-import { summarize } from './summarize.ts';
+import { summarize, type SummaryInput } from './summarize.ts';
 
 /** Called with the names of the services that have changed. The nodes and the summary may have changed too. */
 export type OnChange = (services: readonly string[]) => void;
@@ -32,7 +33,9 @@ export class ClusterView {
   #timer: NodeJS.Timeout | undefined;
   #state: ClusterState | undefined;
   #alerts: readonly AlertRow[] = [];
-  #failing: readonly QueueSummary[] = [];
+  #queues: readonly ScannedQueue[] = [];
+  /** The outcome of a read, if the viewer may not see the nodes. */
+  #probe: SummaryInput['probe'];
   #knowsServices = false;
   /** Whether the client lacks permission to read the services. */
   #isDenied = false;
@@ -111,22 +114,33 @@ export class ClusterView {
       this.client.members.list(stale).catch(() => undefined),
       this.client.members.holds(stale).catch(() => []),
       this.client.alerts.list(stale).catch(() => undefined),
-      orNothing(this.client.queues(stale)).catch(() => this.#failing),
+      orNothing(readableQueues(this.client, stale)).catch(() => this.#queues),
       this.#targets?.refresh(this.client, stale).catch(() => undefined),
     ]);
     // Only the leader knows whether it hears from a node, which may differ from what this host sees.
     const { leader } = evaluateCluster({ reports, members: list?.members });
     const asksLeader = leader !== undefined && list !== undefined && list.nodeId !== leader.id;
     const current = asksLeader ? await this.client.members.list(call).catch(() => list) : list;
+    const state = evaluateCluster({ reports, members: current?.members });
+    // A linearizable read needs a leader and a quorum, but no permission.
+    const probe =
+      state.fault?.code === 'DENIED'
+        ? await this.client.auth.mode(call).then(
+            () => ({}),
+            (error: unknown) => ({ error }),
+          )
+        : undefined;
     if (signal.aborted) return;
-    this.#state = evaluateCluster({ reports, members: current?.members });
+    this.#state = state;
+    this.#probe = probe;
     this.#alerts =
       alerts === undefined
         ? []
         : openAlerts(alerts).filter(({ silentUntilMs }) => silentUntilMs === undefined);
-    this.#failing = (queues ?? []).filter(({ counts }) => counts.failed > 0);
+    scanForFailingJobs(this.client, queues ?? []);
+    this.#queues = withFailingJobs(this.client, queues ?? []);
     const before = this.nodes;
-    this.nodes = reuseIfEqual(before, nodeRows(this.#state, holds));
+    this.nodes = reuseIfEqual(before, probe === undefined ? nodeRows(state, holds) : []);
     if (this.#summarize() || this.nodes !== before) this.#notify([]);
   }
 
@@ -140,11 +154,10 @@ export class ClusterView {
       this.#knowsServices ? (this.#targets?.unserved(this.services) ?? []) : [],
     );
     const cluster = state.nodes.find(({ status }) => status !== undefined)?.status?.clusterId;
-    const others = this.#isDenied
-      ? ['you have no permission to read the services']
-      : this.#knowsServices
-        ? []
-        : ['the services are not known yet'];
+    const others = this.isComplete ? [] : ['the services are not known yet'];
+    const denied = (['nodes', 'services'] as const).filter((part) =>
+      part === 'nodes' ? this.#probe !== undefined : this.#isDenied,
+    );
     this.summary = reuseIfEqual(before, {
       ...summarize({
         state,
@@ -153,8 +166,10 @@ export class ClusterView {
         unserved: this.unserved,
         others,
         alerts: this.#alerts,
-        failing: this.#failing,
+        queues: this.#queues,
+        probe: this.#probe,
       }),
+      ...(denied.length > 0 && { denied }),
       ...(cluster !== undefined && { cluster }),
       commitIndex: lastCommit(state),
     });

@@ -1,8 +1,9 @@
 import { type ClusterState, PROBLEMS } from '../../../client/cluster/cluster-state.ts';
 import type { Alert } from '../../../core/machine/features/alerts/alerts-requests.ts';
-import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
+import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import type { Health, NodeRow, ServiceRow, UnservedRow } from '../dashboard-update.ts';
+import type { ScannedQueue } from '../sources/failing-jobs.ts';
 
 /** The inputs of the cluster summary. */
 export interface SummaryInput {
@@ -11,12 +12,13 @@ export interface SummaryInput {
   readonly nodes: readonly NodeRow[];
   readonly services: Iterable<ServiceRow>;
   readonly unserved?: readonly UnservedRow[];
-  /** Other problems, such as a missing permission. */
+  /** Other problems. */
   readonly others: readonly string[];
   /** Open alerts that are not silenced. */
   readonly alerts?: readonly Pick<Alert, 'severity'>[];
-  /** The queues that have dead letters. */
-  readonly failing?: readonly QueueSummary[];
+  readonly queues?: readonly ScannedQueue[];
+  /** The outcome of a linearizable read. It stands in for the nodes' status if the viewer may not read that. */
+  readonly probe?: { readonly error?: unknown } | undefined;
 }
 
 /** Maximum number of problems that the summary names. */
@@ -30,7 +32,8 @@ export function summarize({
   unserved = [],
   others,
   alerts = [],
-  failing = [],
+  queues = [],
+  probe,
 }: SummaryInput): {
   readonly health: Health;
   readonly text: string;
@@ -40,6 +43,10 @@ export function summarize({
     const places = nodes.map(({ address }) => address).join(', ');
     return { health: 'sick', text: `No node responds at ${places}.` };
   }
+  if (probe?.error instanceof StoreError && probe.error.code === 'DENIED')
+    return { health: 'warning', text: `The cluster refuses your login: ${probe.error.message}.` };
+  if (probe?.error !== undefined)
+    return { health: 'sick', text: `The cluster does not serve requests: ${errorMessage(probe.error)}.` };
   const clusters = new Set(state.nodes.flatMap(({ status }) => status?.clusterId ?? []));
   const downServices = [...services].filter(({ health }) => health === 'sick').map(({ name }) => name);
   const missing = unserved.map(({ service }) => service).filter((name) => !downServices.includes(name));
@@ -56,7 +63,13 @@ export function summarize({
     ...(missing.length > NAMED_MAX
       ? [`${missing.length} services have a route but no instance`]
       : missing.map((name) => `${name} has a route but no instance`)),
-    ...(failing.length === 0 ? [] : [deadLettersOf(failing)]),
+    ...queueProblem(queues, ({ counts }) => counts.failed, 'dead letter'),
+    ...queueProblem(
+      queues,
+      ({ failing }) => failing?.count ?? 0,
+      'job that keeps failing',
+      'jobs that keep failing',
+    ),
     ...others,
     ...(alerts.length === 0
       ? []
@@ -65,19 +78,29 @@ export function summarize({
   ];
   const unled = answering === 0 ? 'The leader is unknown' : 'There is no leader';
   const leads = leader === undefined ? unled : `n${leader.id} is the leader`;
-  const text = `${leads}, ${answering} of ${nodes.length} nodes respond, and ${listed(wrong)}.`;
+  const status =
+    probe === undefined
+      ? `${leads}, ${answering} of ${nodes.length} nodes respond`
+      : 'The cluster serves requests';
+  const text = `${status}, and ${wrong.length === 0 && probe !== undefined ? 'nothing that you may see is wrong' : listed(wrong)}.`;
   const isCritical =
-    leader === undefined ||
+    (leader === undefined && probe === undefined) ||
     downServices.length > 0 ||
     [...nodes, ...unserved].some(({ health }) => health === 'sick') ||
     alerts.some(({ severity }) => severity === 'critical');
   return { health: isCritical ? 'sick' : wrong.length > 0 ? 'warning' : 'fine', text };
 }
 
-function deadLettersOf(queues: readonly QueueSummary[]): string {
-  const count = queues.reduce((sum, { counts }) => sum + counts.failed, 0);
+function queueProblem(
+  all: readonly ScannedQueue[],
+  countOf: (queue: ScannedQueue) => number,
+  one: string,
+  many?: string,
+): readonly string[] {
+  const queues = all.filter((queue) => countOf(queue) > 0);
+  const count = queues.reduce((sum, queue) => sum + countOf(queue), 0);
   const who = queues.length === 1 ? `the queue ${queues[0]?.queue} has` : `${queues.length} queues have`;
-  return `${who} ${plural(count, 'dead letter')}`;
+  return count === 0 ? [] : [`${who} ${plural(count, one, many)}`];
 }
 
 function problemOf({ name, address, notes }: NodeRow, { nodes }: ClusterState): string {

@@ -3,7 +3,7 @@ import {
   type AccessRequest,
   authMode,
   missingPermission,
-  describeDenial,
+  explainDenial,
 } from '../../machine/root/auth/authorize.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 
@@ -45,7 +45,7 @@ export class Permissions {
       if (by.via === undefined || wanted.kind !== 'command') return undefined;
       return this.refuse(tree, { user: by.via, address: by.address }, wanted);
     }
-    const message = describeDenial(by.user, lack);
+    const message = explainDenial(by.user, lack);
     if (mode === 'on') return message;
     this.#recordDenial(by, lack, message);
     return undefined;

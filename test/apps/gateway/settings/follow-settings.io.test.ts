@@ -65,7 +65,7 @@ test('a gateway reports missing permission to read the configuration, and loads 
     connect(cluster.address(1), { timeoutMs: TIMEOUT_MS, user, password: 'open sesame' }),
   );
   const live = await followSettings(front as Client, { startMs: 1 });
-  expect(await until(WAIT, () => live.problem)).toContain('front may not read kvorum-gateway "settings"');
+  expect(await until(WAIT, () => live.problem)).toContain('front may not read gateway "settings"');
   await (admin as Client).auth.updateUser('front', { roles: ['gateway'] });
   await until(WAIT, () => live.table.revision === 1);
   expect(live.problem).toBeUndefined();

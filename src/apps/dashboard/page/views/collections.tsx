@@ -28,7 +28,7 @@ export function Collections({ shown: { parts }, place, filter }: ViewProps): JSX
         ))}
       </>
     );
-  // A viewer who may read only some collections cannot list them, but can open one.
+  // Nodes before 0.15 do not report which collections a viewer may read, but the viewer can open one.
   if (rows === undefined && parts['problem'])
     return (
       <QueryForm

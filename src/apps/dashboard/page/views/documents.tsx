@@ -17,6 +17,9 @@ export function collectionUrl(collection: string, changes: Readonly<Record<strin
   return urlWith(new URLSearchParams(), { view: 'collections', collection, ...changes });
 }
 
+/** A column with a longer value gives up width, so that the others stay in view. A date is just short. */
+const SHORT_LENGTH_MAX = 24;
+
 /** Shows one page of documents with a column for each field, and the controls that select a range of an index. */
 export function Documents({ collection, page, place, isCurrent }: DocumentsProps): JSX.Element {
   const { name, key, indexes } = collection;
@@ -71,9 +74,15 @@ function coverageOf({ searched, total, next }: DocumentsPage, place: PageLocatio
   return `Searched ${countText(searched)} of the ${range}. ${rest}`;
 }
 
-function columnsOf({ fields }: DocumentsPage, place: PageLocation): readonly Column<DocumentRow>[] {
+function columnsOf(
+  { fields, documents }: DocumentsPage,
+  place: PageLocation,
+): readonly Column<DocumentRow>[] {
   return fields.map((field, at) => ({
     title: field || '""',
+    kind: documents.some(({ cells }) => ((cells[at] || undefined)?.text.length ?? 0) > SHORT_LENGTH_MAX)
+      ? 'shrinks'
+      : '',
     cellOf: ({ key, cells }) => {
       const cell = cells[at];
       if (!cell) return <span class="dim">–</span>;

@@ -7,7 +7,7 @@ import { QueryForm } from '../query-form.tsx';
 import { Redirect } from '../redirect.tsx';
 import { timeText } from '../time-text.ts';
 import { queueUrl, RunTable, runUrl } from './run-table.tsx';
-import { missedNotes, QueueRuns, SelectedQueue } from './selected-queue.tsx';
+import { QueueRuns, queueNotes, SelectedQueue } from './selected-queue.tsx';
 import { SelectedRun } from './selected-run.tsx';
 import type { ViewProps } from './view.ts';
 
@@ -75,7 +75,7 @@ function AllQueues({
           There are no jobs. <code>npx kvorum queue send NAME TEXT</code> sends one.
         </p>
       ) : (
-        <QueueTable rows={rows ?? []} {...table} />
+        rows && <QueueTable rows={rows} {...table} />
       )}
       <p class="dim">
         A queue whose runs have all finished may not be listed. Open it by name to see its history.
@@ -93,7 +93,7 @@ export function QueueTable(props: QueueTableProps): JSX.Element {
       keyOf={(row) => row.name}
       columns={COLUMNS}
       wordsOf={(row) => [row.name, row.schedule]}
-      notesOf={missedNotes}
+      notesOf={queueNotes}
     />
   );
 }

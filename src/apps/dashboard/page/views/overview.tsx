@@ -44,6 +44,7 @@ export function Overview({ shown, filter }: ViewProps): JSX.Element {
     collections,
     queues,
   } = parts as Partial<OverviewData>;
+  const { denied = [] } = shown.summary ?? {};
   return (
     <>
       <Tiles shown={shown} alerts={alerts} more={moreAlerts} />
@@ -58,20 +59,22 @@ export function Overview({ shown, filter }: ViewProps): JSX.Element {
           wordsOf={({ service, routes }) => [service, ...routes]}
         />
       )}
-      <DataTable
-        title="Nodes"
-        rows={nodes}
-        keyOf={({ address }) => address}
-        columns={nodeColumns(figures)}
-        filter={filter}
-        wordsOf={({ name, address, notes }) => [name, address, ...notes]}
-        notesOf={({ notes }) => notes}
-      />
+      {!denied.includes('nodes') && (
+        <DataTable
+          title="Nodes"
+          rows={nodes}
+          keyOf={({ address }) => address}
+          columns={nodeColumns(figures)}
+          filter={filter}
+          wordsOf={({ name, address, notes }) => [name, address, ...notes]}
+          notesOf={({ notes }) => notes}
+        />
+      )}
       <div class="columns">
         {collections?.rows[0] && <CollectionTable {...collections} filter={filter} />}
         {queues?.rows[0] && <QueueTable {...queues} filter={filter} />}
       </div>
-      <ServiceTable services={services} filter={filter} />
+      {!denied.includes('services') && <ServiceTable services={services} filter={filter} />}
       {changes.length > 0 && (
         <DataTable
           title="Recent changes"
@@ -135,22 +138,31 @@ interface AlertsProps {
   readonly more: number;
 }
 
-/** The cluster's key metrics. */
-function Tiles({ shown: { nodes, services, rates }, alerts, more }: AlertsProps): JSX.Element {
+/** The cluster's key metrics, as far as the viewer may see them. */
+function Tiles({
+  shown: { nodes, services, rates, summary, parts },
+  alerts,
+  more,
+}: AlertsProps): JSX.Element {
+  const { denied = [] } = summary ?? {};
   return (
     <ul class="tiles">
-      <HealthTile title="Healthy nodes" rows={nodes} />
-      <HealthTile title="Healthy services" rows={services} />
-      <li>
-        Open alerts
-        <strong class={alerts.length === 0 ? '' : alerts[0]?.severity === 'critical' ? 'sick' : 'warning'}>
-          {alerts.length + more}
-        </strong>
-      </li>
-      <li>
-        Writes per second <strong>{rates.at(-1)?.toLocaleString('en') ?? '–'}</strong>
-        <Sparkline line={rates} />
-      </li>
+      {!denied.includes('nodes') && <HealthTile title="Healthy nodes" rows={nodes} />}
+      {!denied.includes('services') && <HealthTile title="Healthy services" rows={services} />}
+      {parts['knowsAlerts'] !== false && (
+        <li>
+          Open alerts
+          <strong class={alerts.length === 0 ? '' : alerts[0]?.severity === 'critical' ? 'sick' : 'warning'}>
+            {alerts.length + more}
+          </strong>
+        </li>
+      )}
+      {!denied.includes('nodes') && (
+        <li>
+          Writes per second <strong>{rates.at(-1)?.toLocaleString('en') ?? '–'}</strong>
+          <Sparkline line={rates} />
+        </li>
+      )}
     </ul>
   );
 }

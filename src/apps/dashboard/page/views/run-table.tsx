@@ -39,7 +39,9 @@ export function RunTable({ runs, coverage, hasQueues = false }: RunTableProps): 
       rows={runs}
       keyOf={({ queue, id }) => `${id} ${queue}`}
       columns={
-        hasQueues ? COLUMNS.toSpliced(1, 0, { title: 'Queue', cellOf: ({ queue }) => queue }) : COLUMNS
+        hasQueues
+          ? COLUMNS.toSpliced(1, 0, { title: 'Queue', kind: 'long', cellOf: ({ queue }) => queue })
+          : COLUMNS
       }
       coverage={coverage}
       notesOf={(run) => [run.reason, activityOf(run)].filter((note) => note !== '')}

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { plural } from '../../../../lib/text/plural.ts';
 import type { QueueVerb } from '../../actions/action.ts';
 import { type QueueRow, RUN_STATES, type RunsPage, type RunState } from '../../sources/jobs-data.ts';
 import { ActionButton } from '../action-button.tsx';
@@ -27,7 +28,7 @@ export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Elem
         {schedule !== '' && ` · runs at ${schedule}`}
         {nextMs !== undefined && `, next at ${timeText(nextMs)}`}
       </p>
-      {missedNotes(queue).map((note) => (
+      {queueNotes(queue).map((note) => (
         <p class="warning">{note}</p>
       ))}
       <p class="controls">
@@ -46,8 +47,13 @@ export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Elem
 }
 
 /** Returns a note if the workers have missed a scheduled run. */
-export function missedNotes({ missedMs }: QueueRow): readonly string[] {
-  return missedMs === undefined ? [] : [`No worker has started the run scheduled for ${timeText(missedMs)}.`];
+export function queueNotes({ missedMs, failing }: QueueRow): readonly string[] {
+  const { count = 0, reason = '', unread = 0 } = failing ?? {};
+  return [
+    missedMs === undefined ? '' : `No worker has started the run scheduled for ${timeText(missedMs)}.`,
+    count === 0 ? '' : `${plural(count, 'job keeps', 'jobs keep')} failing: ${reason}`,
+    unread === 0 ? '' : `Not checked for repeated failures: ${plural(unread, 'newer job')}.`,
+  ].filter((note) => note !== '');
 }
 
 export interface QueueRunsProps {

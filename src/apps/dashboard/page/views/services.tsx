@@ -12,6 +12,7 @@ const RANDOM_START = /^[\da-f]{8}(?=-)/;
 /** Shows all services, or the instances of the service named in the URL. */
 export function Services({ shown, place, filter }: ViewProps): JSX.Element {
   const service = place.get('service') ?? '';
+  if (shown.summary?.denied?.includes('services') === true) return <></>;
   if (service === '') return <ServiceTable services={shown.services} filter={filter} />;
   const data = shown.parts as Partial<InstancesData>;
   const { instances, total = 0 } = data.service === service ? data : {};

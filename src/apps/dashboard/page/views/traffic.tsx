@@ -64,6 +64,8 @@ const SILENT_COLUMNS: readonly Column<UnresponsiveSource>[] = [
 /** Shows request rates, errors, latency and availability of the last hour, for all services or the one named in the URL. */
 export function Traffic({ shown, place, filter }: ViewProps): JSX.Element {
   const report = shown.parts as unknown as Partial<TrafficReport>;
+  // The headline names the missing permissions.
+  if (shown.summary?.denied?.length === 2) return <></>;
   const { performance, services, routes, instances, nodes, gateways, silent } = report;
   if (services === undefined || routes === undefined || instances === undefined)
     return <p>Loading metrics.</p>;

@@ -13,7 +13,7 @@ import {
   type MessageRecord,
   messagesOf,
   messageBytes,
-  queuesAfter,
+  queuesFrom,
   toListed,
 } from './queue-records.ts';
 import type {
@@ -39,18 +39,25 @@ export function queryQueue(
   if (query.kind !== 'queues') return queryWorkflow(records, query);
   if (query.queue !== undefined)
     return { kind: 'queues', queues: [summarize(records, query.queue)], more: false };
-  const queues = summarizeQueues(records, query.after, query.limit + 1);
+  const queues = summarizeQueues(records, query.after, query.limit + 1, query.prefix);
   return { kind: 'queues', queues: queues.slice(0, query.limit), more: queues.length > query.limit };
 }
 
-/** Returns the first `limit` queues with names above `after`. */
-export function summarizeQueues(records: ReadRecords, after: string, limit: number): readonly QueueSummary[] {
+/** Returns the first `limit` queues whose names are above `after`, and start with `prefix`. */
+export function summarizeQueues(
+  records: ReadRecords,
+  after: string,
+  limit: number,
+  prefix: string = '',
+): readonly QueueSummary[] {
+  const from = after < prefix ? prefix : `${after}\0`;
   const names = new Set([
-    ...Array.from(queuesAfter(records, after, limit), ([name]) => name),
-    ...queuesWithMetadata(records, after, limit),
-    ...queuesWithResults(records, after, limit),
+    ...Array.from(queuesFrom(records, from, limit), ([name]) => name),
+    ...queuesWithMetadata(records, from, limit),
+    ...queuesWithResults(records, from, limit),
   ]);
   return [...names]
+    .filter((name) => name.startsWith(prefix))
     .sort()
     .slice(0, limit)
     .map((name) => summarize(records, name));

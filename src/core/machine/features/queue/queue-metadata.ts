@@ -68,9 +68,9 @@ export function setTimedPause(
   putQueueMetadata(records, queue, { ...metadata, pausedUntil });
 }
 
-/** Returns the sorted names above `after` of queues that have metadata. */
-export function queuesWithMetadata(records: ReadRecords, after: string, limit: number): readonly string[] {
-  return Array.from(records.range(`x${after}\0`, 'y', { limit }), ([key]) => key.slice(1));
+/** Returns the sorted names from `from` on of queues that have metadata. */
+export function queuesWithMetadata(records: ReadRecords, from: string, limit: number): readonly string[] {
+  return Array.from(records.range(`x${from}`, 'y', { limit }), ([key]) => key.slice(1));
 }
 
 /**

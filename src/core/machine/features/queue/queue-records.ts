@@ -103,13 +103,13 @@ export function countMessages(records: CountedRecords, list: 'm' | 'f'): number 
   return records.count(list, `${list}\xff`);
 }
 
-/** Yields the queues with names above `after`, sorted by name. */
-export function* queuesAfter(
+/** Yields the queues with names from `from` on, sorted by name. */
+export function* queuesFrom(
   records: ReadRecords,
-  after: string,
+  from: string,
   limit: number,
 ): Generator<readonly [queue: string, counts: Counts]> {
-  for (const [key, row] of records.range<readonly number[]>(`n${after}\0`, 'o', { limit }))
+  for (const [key, row] of records.range<readonly number[]>(`n${from}`, 'o', { limit }))
     yield [key.slice(1), fromCounts(row)];
 }
 

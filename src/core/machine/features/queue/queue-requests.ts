@@ -312,11 +312,12 @@ export const QUEUE_REQUESTS: Requests<
     queues: {
       fields: {
         queue: field.optional(queue),
+        prefix: field.optional(queue),
         after: withDefault(field.key({ min: 0, max: limits.QUEUE_NAME_BYTES_MAX }), ''),
         limit,
       },
-      needs: (request, asked) =>
-        request.queue === undefined ? asked.all(QUEUES, 'read') : asked.key(QUEUES, 'read', request.queue),
+      needs: ({ queue: name, prefix = '' }, asked) =>
+        name === undefined ? asked.prefix(QUEUES, 'read', prefix) : asked.key(QUEUES, 'read', name),
     },
     messages: {
       fields: { queue, state: field.optional(field.oneOf(...STATES)), after: withDefault(id, 0), limit },
@@ -354,6 +355,7 @@ export const QUEUE_REQUESTS: Requests<
     retry: SINCE.definedWorkflows,
     force: SINCE.definedWorkflows,
     isDate: SINCE.sleepDates,
+    prefix: SINCE.queuePrefixes,
     traceparent: SINCE.traceContext,
   },
   laterTexts: [

@@ -291,7 +291,13 @@ export type QueueQuery =
   /** Reads the steps of a job, with their results. */
   | { readonly kind: 'steps'; readonly queue: string; readonly id: number }
   /** Lists at most `limit` queues with names above `after`, or only `queue` if it is given. */
-  | { readonly kind: 'queues'; readonly queue?: string; readonly after: string; readonly limit: number }
+  | {
+      readonly kind: 'queues';
+      readonly queue?: string;
+      readonly prefix?: string;
+      readonly after: string;
+      readonly limit: number;
+    }
   /** Lists the messages of a queue with ids above `after`, at most `limit`. */
   | {
       readonly kind: 'messages';

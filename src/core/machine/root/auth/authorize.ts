@@ -2,11 +2,15 @@
 
 import { binaryBytes } from '../../../../lib/base/binary-string.ts';
 import type { KeySelection } from '../../../../lib/base/key-selection.ts';
+import { rewordStored } from '../../../../lib/text/reword-stored.ts';
+import { shellQuote } from '../../../../lib/text/shell-quote.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
+import { prefixEnd } from '../../../records/records.ts';
 import type { Permission } from '../../framework/requests.ts';
 import { getUser, readAuth } from '../../store/auth/auth-records.ts';
 import { AUTH, MAY_NOT } from '../../store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode, CLUSTER } from '../../store/auth/auth-types.ts';
+import { formatPermission, MACHINES } from '../../store/auth/permission-names.ts';
 import { UserPermissionCheck } from './user-permission-check.ts';
 
 /** A request to authorize. Commands and queries are already parsed. */
@@ -55,7 +59,18 @@ export function missingDelegation(tree: RecordTree, server: string, user: string
   return asked.missing;
 }
 
-/** Describes which permission a user lacks, and what to do about it. */
+/** Describes which permission a user lacks, and how to grant it. */
+export function explainDenial(user: string, lack: Permission): string {
+  if (user === ANONYMOUS) return rewordStored(describeDenial(user, lack));
+  const { machine, may, from, to } = lack;
+  const [word = machine] = [...MACHINES].find(([, full]) => full === machine) ?? [];
+  const keys = describeKeys(word, from, to).replace(/^all of (collection|queue|lock|lease)$/, 'all $1s');
+  const isWritable = from.length <= SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
+  const grant = isWritable ? shellQuote(formatPermission(lack)) : `on a prefix of ${word} that covers it`;
+  return `${user} ${MAY_NOT} ${may} ${keys}: ask an administrator for a role with --${may} ${grant}`;
+}
+
+/** Like `explainDenial`, in the wording that sessions retain, and that therefore cannot change. */
 export function describeDenial(user: string, { machine, may, from, to }: Permission): string {
   const next =
     user === ANONYMOUS ? 'log in, or show a token' : 'somebody who administers rights can give a role for it';

@@ -46,9 +46,9 @@ export function allResultBytes(records: ReadRecords): number {
   return records.get<number>('U') ?? 0;
 }
 
-/** Returns the sorted names above `after` of queues that have results. */
-export function queuesWithResults(records: ReadRecords, after: string, limit: number): readonly string[] {
-  return Array.from(records.range(`u${after}\0`, 'v', { limit }), ([key]) => key.slice(1));
+/** Returns the sorted names from `from` on of queues that have results. */
+export function queuesWithResults(records: ReadRecords, from: string, limit: number): readonly string[] {
+  return Array.from(records.range(`u${from}`, 'v', { limit }), ([key]) => key.slice(1));
 }
 
 function sizeOf(key: string, record: KvRecord | undefined): number {

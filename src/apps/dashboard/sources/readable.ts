@@ -1,0 +1,78 @@
+/** Lists the collections and queues that the viewer may read. The nodes refuse a list that would include any others. */
+
+import { performance } from 'node:perf_hooks';
+import { binaryText } from '../../../client/bytes.ts';
+import type { Client } from '../../../client/client.ts';
+import type { ReadOptions } from '../../../client/options.ts';
+import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
+import type { CollectionStatus } from '../../../core/machine/features/collection/collection-types.ts';
+import { QUEUES } from '../../../core/machine/features/queue/queue-requests.ts';
+import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
+import type { Permission } from '../../../core/machine/framework/requests.ts';
+import { prefixEnd } from '../../../core/records/records.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+
+/** One name, or all names with a prefix. The empty prefix selects all. */
+interface Names {
+  readonly name: string;
+  readonly isPrefix: boolean;
+}
+
+const ALL: readonly Names[] = [{ name: '', isPrefix: true }];
+const CACHE_TTL_MS = 5_000;
+
+/** The viewers' permissions by client. Each viewer has one client. */
+const cache = new WeakMap<
+  Client,
+  { readonly permissions: readonly Permission[]; readonly untilMs: number }
+>();
+
+export async function readableCollections(
+  client: Client,
+  read: ReadOptions,
+): Promise<readonly CollectionStatus[]> {
+  const { collections } = client;
+  const lists = (await readableNames(client, COLLECTIONS)).map(async ({ name, isPrefix }) => {
+    const found = isPrefix ? collections.list({ ...read, prefix: name }) : collections.describe(name, read);
+    return (await found.catch(ignoreInvalidName)) ?? [];
+  });
+  return sortedBy((await Promise.all(lists)).flat(), ({ name }) => name);
+}
+
+export async function readableQueues(client: Client, read: ReadOptions): Promise<readonly QueueSummary[]> {
+  const lists = (await readableNames(client, QUEUES)).map(async ({ name, isPrefix }) => {
+    const found = isPrefix ? client.queues({ ...read, prefix: name }) : client.queue(name).summary(read);
+    return (await found.catch(ignoreInvalidName)) ?? [];
+  });
+  return sortedBy((await Promise.all(lists)).flat(), ({ queue }) => queue);
+}
+
+/** Without any permission it returns all names, so that the nodes' refusal says what to grant. */
+async function readableNames(client: Client, machine: string): Promise<readonly Names[]> {
+  const permissions = (await permissionsOf(client)).filter(({ may }) => may !== 'write');
+  if (permissions.some((each) => each.machine === '*')) return ALL;
+  const names = permissions
+    .filter((each) => each.machine === machine && [`${each.from}\0`, prefixEnd(each.from)].includes(each.to))
+    .map(({ from, to }) => ({ name: binaryText(from), isPrefix: to !== `${from}\0` }));
+  return names.length === 0 ? ALL : names;
+}
+
+async function permissionsOf(client: Client): Promise<readonly Permission[]> {
+  const known = cache.get(client);
+  if (known !== undefined && performance.now() < known.untilMs) return known.permissions;
+  const permissions = (await client.auth.enforcedPermissions()) ?? known?.permissions ?? [];
+  cache.set(client, { permissions, untilMs: performance.now() + CACHE_TTL_MS });
+  return permissions;
+}
+
+/** A role may name what nothing can be called. */
+function ignoreInvalidName(error: unknown): undefined {
+  if (error instanceof StoreError && error.code === 'BAD_REQUEST') return undefined;
+  throw error;
+}
+
+/** Sorts items by name, and removes the duplicates of overlapping permissions. */
+function sortedBy<Item>(items: readonly Item[], nameOf: (item: Item) => string): readonly Item[] {
+  const named = new Map(items.map((item) => [nameOf(item), item]));
+  return [...named].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, item]) => item);
+}

@@ -1,0 +1,33 @@
+/** How people write permissions, as in `npx kvorum role add`. */
+
+import { displayText } from '../../../../lib/base/binary-string.ts';
+import { prefixEnd } from '../../../records/records.ts';
+import type { Permission } from '../../framework/requests.ts';
+
+/** Permission prefixes, and the state machines that they refer to. `machine:NAME` refers to a custom state machine. */
+export const MACHINES: ReadonlyMap<string, string> = new Map([
+  ['kv', 'kv'],
+  ['registry', 'registry'],
+  ['lock', 'kvorum-lock'],
+  ['queue', 'kvorum-queue'],
+  ['collection', 'kvorum-collection'],
+  ['lease', 'kvorum-lease'],
+  ['shop', 'shop'],
+  ['gateway', 'kvorum-gateway'],
+  ['cluster', 'cluster'],
+]);
+export const CUSTOM_MACHINE = 'machine';
+export const EVERYTHING = 'everything';
+/** The permission to administer auth is written `cluster:auth` (`short`), but stored as `kvorum-auth` (`full`). */
+export const AUTH_PART = { short: 'auth', full: 'kvorum-auth' } as const;
+
+/** Formats a permission in the syntax of `parsePermissionText`. A range that is not a prefix gets quoted bounds. */
+export function formatPermission({ machine, from, to }: Permission): string {
+  if (machine === '*') return EVERYTHING;
+  const [word = `${CUSTOM_MACHINE}:${machine}`] = [...MACHINES].find(([, full]) => full === machine) ?? [];
+  const name = displayText(from);
+  if (to === `${from}\0`)
+    return `${word}:${machine === 'cluster' && name === AUTH_PART.full ? AUTH_PART.short : name}`;
+  if (to === prefixEnd(from)) return name === '' ? word : `${word}:${name}${name.endsWith('/') ? '' : '*'}`;
+  return `${word} from ${JSON.stringify(name)}${to === undefined ? '' : ` to ${JSON.stringify(displayText(to))}`}`;
+}
