@@ -2,11 +2,13 @@
 
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
+import { connect } from '../../src/client/client.ts';
 import type { AuthQueryResult, AuthResult } from '../../src/core/machine/store/auth/auth-types.ts';
 import { hashPassword } from '../../src/lib/passwords/password.ts';
 import { searchToken } from '../../src/node/auth/login-tokens.ts';
 import { until } from '../support/until.ts';
-import { GuardedCluster } from './guarded-cluster.ts';
+import { GuardedCluster, tokenOf } from './guarded-cluster.ts';
 import { InProcessCluster, TestSession } from './in-process-cluster.ts';
 import { refusalOf } from './raw-client.ts';
 
@@ -198,4 +200,30 @@ test('a node that discovers members gets their addresses, and nothing else', asy
   const wrong = [searchToken(secret, 0), searchToken(new Uint8Array(32), Date.now()), 'kvs_', 'kvs_9.9'];
   for (const token of wrong)
     expect(await refusalOf(cluster.address(1), bearer(token))).toEqual([401, expect.any(String)]);
+});
+
+test('a refusal names a permission that allows the call, and a prefix lists only its queues', async () => {
+  await using guarded = await GuardedCluster.start(1, { sue: [parsePermissionText('read', 'queue:app*')] });
+  await using root = connect(guarded.cluster.address(1), { token: tokenOf('root') });
+  await using sue = connect(guarded.cluster.address(1), { token: tokenOf('sue') });
+  for (const name of ['ap', 'app', 'app.mail', 'apq']) await root.queue(name).send('');
+  expect((await sue.queues({ prefix: 'app' })).map(({ queue }) => queue)).toEqual(['app', 'app.mail']);
+  const calls = [
+    () => sue.queues({ prefix: 'ap' }),
+    () => sue.queues(),
+    () => sue.kv.put('grün', ''),
+    () => sue.kv.count({ prefix: 'orders/' }),
+    () => sue.collections.describe('users'),
+    () => sue.status(guarded.cluster.address(1)),
+    () => sue.alerts.list(),
+    () => sue.auth.users(),
+  ];
+  for (const [at, call] of calls.entries()) {
+    const message = await call().then(() => 'allowed', String);
+    expect(message).toMatch(/sue may not .*: ask an administrator for a role with --\w+ \S+$/);
+    const [, verb = '', permission = ''] = /--(\w+) '?([^']+)'?$/.exec(message) ?? [];
+    await root.auth.addRole(`role-${at}`, { [verb]: [permission] });
+    await root.auth.grant('sue', `role-${at}`);
+    await call();
+  }
 });

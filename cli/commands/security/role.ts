@@ -105,7 +105,7 @@ function addListRolesCommand(parent: Command): void {
     const roles = (await client.auth.roles(call)).slice(0, flags.limit);
     if (flags.json === true) return roles.forEach((role) => printJson(role));
     printTable(
-      ['ROLE', 'PERMISSIONS'],
+      ['ROLE', 'RIGHTS'],
       roles.map((role) => [
         role.name,
         permissionsOf(role)

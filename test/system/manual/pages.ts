@@ -5,6 +5,11 @@ export const ROOT: string = resolve(import.meta.dirname, '../../..');
 
 export const INDEX = 'src/docs/README.md';
 export const TUTORIAL = 'src/docs/start/tutorial.md';
+/** Pages whose samples need other libraries, and have a test of their own. */
+export const INTEGRATIONS: readonly string[] = [
+  'src/docs/guides/integrations.md',
+  'src/docs/guides/better-auth.md',
+];
 
 /** Pages that the package ships: the front page and the manual. */
 export const SHIPPED_PAGES: readonly string[] = ['README.md', ...filesIn(['src/docs'], /\.md$/)];

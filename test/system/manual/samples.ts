@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeBlocks, type CodeBlock, PAGES, TUTORIAL } from './pages.ts';
+import { codeBlocks, type CodeBlock, INTEGRATIONS, PAGES, TUTORIAL } from './pages.ts';
 import { writeBlock } from './project.ts';
 
 /** A sample program from the manual. */
@@ -15,11 +15,13 @@ export interface Sample extends CodeBlock {
 
 /**
  * All samples in the manual, in page order, except the one that needs PostgreSQL (see test/system/peers/postgres), and the
- * tutorial's application, which has its own test.
+ * tutorial's application and the integrations, which have their own tests.
  */
 export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
   .filter(({ language }) => language === 'ts' || language === 'js')
-  .filter(({ page, text }) => page !== TUTORIAL && !text.includes("from 'pg'"))
+  .filter(
+    ({ page, text }) => page !== TUTORIAL && !INTEGRATIONS.includes(page) && !text.includes("from 'pg'"),
+  )
   .map((block) => {
     const { page, line, text, file } = block;
     const serves = /createServer\(|: RequestListener/.test(text);

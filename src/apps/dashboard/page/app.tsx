@@ -64,7 +64,7 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
           </button>
         </div>
         {typeof problem === 'string' && problem !== '' && (
-          <p class={isDenied ? 'card' : 'sick'}>
+          <p class={isDenied ? 'card denied' : 'sick'}>
             {isDenied ? 'Permission denied' : 'This view is currently unavailable'}: {problem}
           </p>
         )}

@@ -87,7 +87,7 @@ test('a role that may only use data finds its collections, queues and runs, and 
     'ask an administrator for a role with --read collection:billing',
   );
   for (const view of ['keys', 'routes', 'configuration', 'shop', 'requests'])
-    await visit(`view=${view}`, 'Permission denied: sue may not read');
+    await visit(`view=${view}`, 'Permission denied', 'for a role with --read');
   for (const view of ['services', 'traffic']) await visit(`view=${view}`, '--read registry');
 
   await root.close();
