@@ -4,7 +4,9 @@ import { admin, emailOTP, organization } from 'better-auth/plugins';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { kvorumAdapter } from '../../src/better-auth/better-auth.ts';
+import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
 import { connect } from '../../src/client/client.ts';
+import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { captureWarnings } from '../support/capture-output.ts';
 import { cases } from '../support/cases.ts';
@@ -131,6 +133,23 @@ test('sign-up, sign-in, OAuth, verification, rate limits and organizations read 
 
   await adapter.findOne({ model: 'user', where: [{ field: 'name', value: 'Ann' }] });
   await expect.poll(() => warnings.join()).toContain('searches all of large.user by name (eq)');
+});
+
+test('permission for its collections is enough, and an after hook finds the committed user', async () => {
+  const app = (['read', 'write'] as const).map((may) => parsePermissionText(may, 'collection:auth.*'));
+  await using guarded = await GuardedCluster.start(1, { app });
+  await using own = connect(guarded.cluster.address(1), { token: tokenOf('app') });
+  const counts: number[] = [];
+  const after = async () => void counts.push(await (await own.collections.open('auth.user')).count());
+  const advanced = { database: { generateId: 'serial' } } as const;
+  const auth = betterAuth({
+    ...BASE,
+    advanced,
+    database: kvorumAdapter(own),
+    databaseHooks: { user: { create: { after } } },
+  });
+  await auth.api.signUpEmail({ body: ANN });
+  expect(counts).toEqual([1]);
 });
 
 test('better-auth recognizes a duplicate, also within a transaction', async () => {

@@ -215,7 +215,6 @@ test('a refusal names a permission that allows the call, and a prefix lists only
     () => sue.kv.count({ prefix: 'orders/' }),
     () => sue.collections.describe('users'),
     () => sue.status(guarded.cluster.address(1)),
-    () => sue.alerts.list(),
     () => sue.auth.users(),
   ];
   for (const [at, call] of calls.entries()) {

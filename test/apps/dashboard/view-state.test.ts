@@ -31,7 +31,7 @@ test('pages of one viewer share one source, and each page gets only its own upda
   page.apply({ ...update, more: false });
   expect(page.shown.parts['list']).toEqual([{ id: 3 }, { id: 1 }]);
   expect(one?.hasChanges).toBe(false);
-  expect(other?.take()).toEqual({ parts: { list: [{ id: 3 }, { id: 1 }], problem: '' } });
+  expect(other?.take()).toEqual({ parts: { list: [{ id: 3 }, { id: 1 }], problem: '', isDenied: false } });
   one?.close();
   expect([started, ended]).toEqual([1, 0]);
   other?.close();

@@ -58,10 +58,6 @@ test('a role that may only use data finds its collections, queues and runs, and 
     for (const each of ['The cluster serves requests', ...expected]) await expect.poll(text).toContain(each);
     expect(await text()).not.toMatch(OUTAGE);
     expect(await text()).not.toContain('secrets');
-    (await import('node:fs')).writeFileSync(
-      '/tmp/stack-shot-' + query.replace(/\W/g, '').slice(0, 60) + '.png',
-      Buffer.from((await browser.send('Page.captureScreenshot')).data, 'base64'),
-    ); // SHOT
     const hidden = `[...document.querySelectorAll('.panel')].filter((each) => each.scrollWidth > each.clientWidth).length`;
     expect(await browser.evaluate(hidden)).toBe(0);
   };
