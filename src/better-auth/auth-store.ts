@@ -92,10 +92,10 @@ export class AuthStore {
     fieldsOf: (row: Row) => unknown,
     limit: number = Infinity,
   ): Promise<unknown[]> {
+    // A patch would merge the values of JSON fields.
+    const change = (row: object): Row => ({ ...(row as Row), ...(fieldsOf(row as Row) as object) });
     return this.transact(outer, async (tx) => {
       const collection = tx.collection((await this.#table(selection.model)).defined);
-      // A patch would merge the values of JSON fields.
-      const change = (row: object): Row => ({ ...(row as Row), ...(fieldsOf(row as Row) as object) });
       const rows = await this.find(tx, selection, limit);
       return Promise.all(rows.map(({ id }) => collection.update(id, change)));
     });

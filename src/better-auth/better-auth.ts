@@ -53,10 +53,6 @@ export function kvorumAdapter(
 }
 
 function methodsOf(store: AuthStore, tx: Transaction | undefined): AdapterFactoryCustomizeAdapterCreator {
-  /** The methods for one row select nothing without a condition. */
-  const limitOf = ({ where }: Selection, limit: number): number => (where?.length ? limit : 0);
-  const first = async (rows: Promise<readonly unknown[]>): Promise<never> =>
-    ((await rows)[0] ?? null) as never;
   return ({ getFieldName }) => ({
     create: ({ model, data }) => store.insert(tx, model, data) as never,
     findOne: (selection) => first(store.find(tx, selection, 1)),
@@ -85,6 +81,15 @@ function methodsOf(store: AuthStore, tx: Transaction | undefined): AdapterFactor
       return first(store.update(tx, selection, fieldsOf, limitOf(selection, 1)));
     },
   });
+}
+
+/** The methods for one row select nothing without a condition. */
+function limitOf({ where }: Selection, limit: number): number {
+  return where?.length ? limit : 0;
+}
+
+async function first(rows: Promise<readonly unknown[]>): Promise<never> {
+  return ((await rows)[0] ?? null) as never;
 }
 
 function compareAlphabetically(one: unknown, other: unknown): number {

@@ -164,21 +164,23 @@ test('better-auth recognizes a duplicate, also within a transaction', async () =
   }
 });
 
+const five = <Result>(call: () => Promise<Result>) => Promise.all([1, 2, 3, 4, 5].map(call));
+
 test('one of several concurrent consumers gets a record, and no increment is lost', async () => {
   const adapter = adapterOf('once', { code: { fields: { uses: { type: 'number' } } } });
   const { id } = await adapter.create<{ uses: number }, { id: string }>({ model: 'code', data: { uses: 0 } });
   const selection = { model: 'code', where: [{ field: 'id', value: id }] };
-  const five = <Result>(call: () => Promise<Result>) => Promise.all([1, 2, 3, 4, 5].map(call));
   await five(() => adapter.incrementOne({ ...selection, increment: { uses: 1 } }));
   expect((await five(() => adapter.consumeOne(selection))).filter(Boolean)).toEqual([{ id, uses: 5 }]);
 });
 
+const child = (onDelete: string) => ({
+  fields: {
+    userId: { type: 'string', fieldName: 'user_id', references: { model: 'user', field: 'id', onDelete } },
+  },
+});
+
 test('a deletion cascades, sets null or is refused as its references declare', async () => {
-  const child = (onDelete: string) => ({
-    fields: {
-      userId: { type: 'string', fieldName: 'user_id', references: { model: 'user', field: 'id', onDelete } },
-    },
-  });
   const schema = { note: child('cascade'), post: child('set null'), invoice: child('restrict') };
   const adapter = adapterOf('keys', schema, { user: { modelName: 'people' } });
   const { id } = await adapter.create<typeof ANN, { id: string }>({ model: 'user', data: ANN });
@@ -231,6 +233,14 @@ test('more expired records than fit into a transaction are deleted', async () =>
   expect(await adapter.deleteMany({ model: 'verification', where })).toBe(6_990);
 });
 
+const holds = (row: Record<string, number | null | undefined>) => (each: Where) => {
+  const [have, want] = [row[each.field] ?? Number.NaN, each.value as number];
+  const eq = Object.is(have, want ?? Number.NaN);
+  const isIn = [want].flat().includes(have);
+  const results = { eq, ne: !eq, lt: have < want, lte: have <= want, gt: have > want, gte: have >= want };
+  return { ...results, in: isIn, not_in: !isIn }[each.operator as 'eq'];
+};
+
 test('any conditions select the rows that a model selects, whichever index serves them', async () => {
   const number = { type: 'number', required: false };
   const fields = { a: { ...number, index: true }, b: number, c: number };
@@ -247,13 +257,6 @@ test('any conditions select the rows that a model selects, whichever index serve
     fc.record({ field, connector, operator: fc.constantFrom('lt', 'lte', 'gt', 'gte'), value: fc.nat(2) }),
     fc.record({ field, connector, operator: fc.constantFrom('in', 'not_in'), value: list }),
   );
-  const holds = (row: Record<string, number | null | undefined>) => (each: Where) => {
-    const [have, want] = [row[each.field] ?? Number.NaN, each.value as number];
-    const eq = Object.is(have, want ?? Number.NaN);
-    const isIn = [want].flat().includes(have);
-    const results = { eq, ne: !eq, lt: have < want, lte: have <= want, gt: have > want, gte: have >= want };
-    return { ...results, in: isIn, not_in: !isIn }[each.operator as 'eq'];
-  };
   const property = fc.asyncProperty(
     fc.array(condition, { maxLength: 3 }),
     fc.boolean(),

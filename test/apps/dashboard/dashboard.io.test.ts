@@ -117,6 +117,11 @@ test('with authentication, each user sees only what the nodes permit', async () 
   expect(await logIn('wrong')).toEqual([401, expect.stringContaining('the name or the password is wrong')]);
 });
 
+const denied = (grant: string) => ({
+  problem: expect.stringMatching(` with --read ${grant}$`),
+  isDenied: true,
+});
+
 test('a viewer sees only the collections that the nodes permit', async () => {
   const status = { machine: 'cluster', may: 'read', from: 'status', to: 'status\0' } as const;
   const read = { machine: 'kvorum-collection', may: 'read', from: 'tickets', to: 'tickets\0' } as const;
@@ -128,10 +133,6 @@ test('a viewer sees only the collections that the nodes permit', async () => {
     const updates = await readUpdates(dashboard, `events?view=collections${query}`, headersOf(user));
     return until('the view', () => updates.find(({ parts }) => parts !== undefined)?.parts);
   };
-  const denied = (grant: string) => ({
-    problem: expect.stringMatching(` with --read ${grant}$`),
-    isDenied: true,
-  });
   expect(await partsFor('watcher', '&collection=tickets')).toEqual(denied('collection:tickets'));
   expect(await partsFor('watcher', '')).toEqual(denied('collection'));
   expect(await partsFor('clerk', '')).toMatchObject({ collections: [{ name: 'tickets' }] });

@@ -8,6 +8,8 @@ export interface SeenSpan extends Pick<ReadableSpan, 'name' | 'kind' | 'attribut
   readonly parentId: string | undefined;
 }
 
+const done = (): Promise<void> => Promise.resolve();
+
 /** Registers OpenTelemetry's SDK in this process until the result is disposed. */
 export function registerSdk(onSpan: (span: SeenSpan) => void): Disposable {
   const onEnd = (span: ReadableSpan): void => {
@@ -22,7 +24,6 @@ export function registerSdk(onSpan: (span: SeenSpan) => void): Disposable {
       parentId: parentSpanContext?.spanId,
     });
   };
-  const done = (): Promise<void> => Promise.resolve();
   const processor = { onStart: () => undefined, onEnd, forceFlush: done, shutdown: done };
   new NodeTracerProvider({ spanProcessors: [processor] }).register();
   return { [Symbol.dispose]: () => [trace, context, propagation].forEach((api) => api.disable()) };

@@ -136,10 +136,11 @@ test("each job runs in its own sender's trace, however it is sent, and keeps tha
   expect(spans.filter(({ name }) => name.startsWith('receive'))).toEqual([]);
 });
 
+const fail = () => Promise.reject(new TypeError('secret'));
+
 test('failed attempts, undos and dead letters show in the trace', async () => {
   const spans = collectSpans();
   await using store = memoryStore({ time: 'virtual' });
-  const fail = () => Promise.reject(new TypeError('secret'));
   store.job(mail).work((_, run) => (run.attempt === 1 ? fail() : run.step('render', () => 'sent')));
   store.workflow(order).work(async (input, run) => {
     await run.step('charge', ({ attempt }) => (attempt === 1 ? fail() : 1), { undo: () => undefined });

@@ -14,6 +14,10 @@ import { AXE_VIOLATIONS, Browser } from './browser.ts';
 const OUTAGE = /leader is unknown|no leader|nodes respond|unavailable|refuses|0 of |rights/;
 const RUN = `booking-${randomUUID()}-${randomUUID()}`;
 
+const retryMs = (attempt: number) => (attempt < 2 ? 1 : 3_600_000);
+
+const fail = (message: string) => () => Promise.reject(new Error(message));
+
 test('a role that may only use data finds its collections, queues and runs, and sees only real outages', async () => {
   captureWarnings();
   const grants = [
@@ -34,8 +38,6 @@ test('a role that may only use data finds its collections, queues and runs, and 
       .collection(defineCollection(name, { schema: z.looseObject({ id: z.string() }), key: 'id' }))
       .insert({ id: RUN, ...ids, nights: 3, status: 'confirmed' });
   await root.queue('secrets').send('');
-  const retryMs = (attempt: number) => (attempt < 2 ? 1 : 3_600_000);
-  const fail = (message: string) => () => Promise.reject(new Error(message));
   const booking = root.workflow(defineWorkflow('app.booking', {}));
   booking.work((_, run) => run.step('charge', fail('card declined')), { signals: false, retryMs });
   await booking.start({}, { id: RUN });
