@@ -1,6 +1,6 @@
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import { json } from 'node:stream/consumers';
-import type { Verb } from '../../core/machine/framework/requests.ts';
+import type { Permission, Verb } from '../../core/machine/framework/requests.ts';
 import { PAGE_MAX, TOKEN_LABEL_LENGTH_MAX } from '../../core/machine/store/auth/auth-limits.ts';
 import { AUTH_REQUESTS } from '../../core/machine/store/auth/auth-requests.ts';
 import type {
