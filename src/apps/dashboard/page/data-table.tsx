@@ -72,7 +72,11 @@ export function DataTable<Row extends object & { readonly health?: Health }>({
   const covered =
     isFiltered && scope !== '' ? `Searched only ${countText(rows.length)} rows: ${scope}.` : coverage;
   return (
-    <div class={`panel ${tableKind ?? ''}`} {...order.listeners}>
+    <div
+      class={`panel ${tableKind ?? ''}`}
+      tabIndex={tableKind === 'grid' ? 0 : undefined}
+      {...order.listeners}
+    >
       <table>
         <caption>
           {title} <span class="count">({rowCountText(found.length, isFiltered ? rows.length : total)})</span>
