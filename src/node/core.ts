@@ -7,6 +7,7 @@ import type { Restored } from '../core/replica/shared/restored.ts';
 import { SeededRandom } from '../lib/base/seeded-random.ts';
 import { msgpackCodec } from '../lib/codec/msgpack-codec.ts';
 import { sha256Digest } from '../lib/codec/sha256-digest.ts';
+import { freeBuffers } from '../lib/process/free-buffers.ts';
 import { type NodeConfig, replicaConfig } from './config.ts';
 import { DiskWriter } from './disk/disk-writer.ts';
 import { OverrunFile } from './disk/overrun-file.ts';
@@ -50,6 +51,7 @@ export function startCore(options: CoreOptions): Core {
     root,
     codec: msgpackCodec,
     digest: sha256Digest,
+    freeBuffers,
     random: new SeededRandom(randomInt(2 ** 47)),
     restored: { ...restored, purged: storages.state.purgedIndex },
     stages: metrics.stages,

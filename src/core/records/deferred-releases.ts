@@ -16,6 +16,7 @@ export class DeferredReleases {
   readonly #release: (chunk: Handle) => void;
   /** Released chunks by batch, oldest first. */
   readonly #pending: PendingRelease[] = [];
+  #onClosed: (() => void) | undefined;
 
   /** @param release - frees a chunk that is no longer needed */
   constructor(release: (chunk: Handle) => void) {
@@ -31,7 +32,14 @@ export class DeferredReleases {
       pending.isOver = true;
       while (this.#pending[0]?.isOver === true)
         this.#end(present(this.#pending.shift(), 'there is a first one'));
+      if (this.#onClosed !== undefined) this.whenClosed(this.#onClosed);
     };
+  }
+
+  /** Calls the function once no batch is open. */
+  whenClosed(run: () => void): void {
+    this.#onClosed = this.#pending.length === 0 ? undefined : run;
+    if (this.#onClosed === undefined) run();
   }
 
   release(chunk: Handle): void {

@@ -58,12 +58,18 @@ export class IndexScanner {
     };
   }
 
+  /** Frees the links. */
+  release(): void {
+    this.#table.memory.release(this.#links);
+    this.#links = new Int32Array();
+  }
+
   #recordsOf(entries: readonly Row[], prefix: string): readonly Row[] {
     const table = this.#table;
     if (this.#links.length < table.rows) {
-      const links = new Int32Array(table.rows + (table.rows >> 2));
-      links.set(this.#links);
-      this.#links = links;
+      // The links are not copied, which would take time for each row.
+      this.release();
+      this.#links = table.memory.allocateWords(table.rows + (table.rows >> 1));
     }
     const records = entries.map((entry) => this.#links[entry] ?? 0);
     table.prefetch(entries);

@@ -2,6 +2,7 @@ import { binaryText } from '../../lib/base/binary-string.ts';
 import { type ByteRange, copyInto, lengthOf } from '../../lib/base/byte-range.ts';
 import type { KeyNumbers } from './key-numbers.ts';
 import { type Handle, RecordArena } from './record-arena.ts';
+import { type FreeBuffers, RecordMemory } from './record-memory.ts';
 
 /** A key's length is stored in one byte if it is at most `SHORT_MAX`, otherwise in four bytes that start with `LONG`. */
 const SHORT_MAX = 0x7f;
@@ -15,7 +16,9 @@ const LONG_BYTES = 4;
  * As objects, a million keys alone would take a hundred megabytes, and every garbage collection would scan them.
  */
 export class RecordChunks {
-  readonly #arena: RecordArena = new RecordArena();
+  /** Allocates the arena's pages, and the tables that point to its chunks. */
+  readonly memory: RecordMemory;
+  readonly arena: RecordArena;
   /** Start offset of the key in the chunk that was last passed to `#seek`. */
   #keyFrom = 0;
   /** End offset of the key, and start of the value, in the chunk that was last passed to `#seek`. */
@@ -23,9 +26,9 @@ export class RecordChunks {
   /** End offset of the value in the chunk that was last passed to `#seek`. */
   #to = 0;
 
-  /** See `RecordArena.usedBytes`. */
-  get usedBytes(): number {
-    return this.#arena.usedBytes;
+  constructor(free?: FreeBuffers) {
+    this.memory = new RecordMemory(free);
+    this.arena = new RecordArena(this.memory);
   }
 
   /** @param key - a binary string */
@@ -55,17 +58,17 @@ export class RecordChunks {
   }
 
   release(handle: Handle): void {
-    this.#arena.release(handle);
+    this.arena.release(handle);
   }
 
   /** Returns the chunk's slot size, which approximates its length without reading it. */
   capacityOf(handle: Handle): number {
-    return this.#arena.slotBytesOf(handle);
+    return this.arena.slotBytesOf(handle);
   }
 
   /** Prefetches the chunk into the CPU cache; see `RecordArena.touch`. */
   touch(handle: Handle): void {
-    this.#arena.touch(handle);
+    this.arena.touch(handle);
   }
 
   textOf(handle: Handle): string {
@@ -140,9 +143,9 @@ export class RecordChunks {
   /** Allocates a chunk for a key and a value of these lengths, and writes the length of the key. */
   #take(keyLength: number, valueLength: number): Handle {
     const isShort = keyLength <= SHORT_MAX;
-    const handle = this.#arena.take((isShort ? 1 : LONG_BYTES) + keyLength + valueLength);
-    const page = this.#arena.seek(handle);
-    const { from } = this.#arena;
+    const handle = this.arena.take((isShort ? 1 : LONG_BYTES) + keyLength + valueLength);
+    const page = this.arena.seek(handle);
+    const { from } = this.arena;
     page[from] = isShort ? keyLength : LONG;
     if (isShort) return handle;
     page[from + 1] = keyLength >>> 16;
@@ -153,8 +156,8 @@ export class RecordChunks {
 
   /** Returns the page that contains the chunk, and stores the offsets of its key and value. */
   #seek(handle: Handle): Uint8Array {
-    const page = this.#arena.seek(handle);
-    const { from, to } = this.#arena;
+    const page = this.arena.seek(handle);
+    const { from, to } = this.arena;
     const length = page[from] ?? 0;
     this.#to = to;
     if (length <= SHORT_MAX) {

@@ -47,8 +47,6 @@ export interface Journal {
   changedBytes: number;
   /** Number of the storage generation ("age") assigned to records that are now being stored or loaded; see `StorageAges`. */
   age: number;
-  /** Approximate number of records that will be loaded. */
-  expected: number;
   /** Undo log: the changes since the savepoint, oldest first; undefined if there is no savepoint. */
   undo: SpaceChange[] | undefined;
   /** Size limits for each record that is put until the savepoint ends; undefined if there are no limits. */

@@ -85,6 +85,13 @@ export class RecordOrder {
     return this.#settled();
   }
 
+  /** Forgets all rows. */
+  clear(): void {
+    this.#tree = new RowTree(this.#table);
+    this.#backlogs.clear();
+    [this.#loaded, this.#loadedRows, this.#backlogRows] = [NONE, 0, 0];
+  }
+
   /** Returns a copy-on-write snapshot of the sorted index. Later changes do not affect the copy. */
   copy(): RowTree {
     for (const backlog of this.#backlogs.values()) this.#catchUp(backlog);

@@ -2,11 +2,13 @@ import { type Codec, EncodedValue } from '../../lib/base/codec.ts';
 import { Slab } from '../../lib/base/slab.ts';
 import type { Handle } from './record-arena.ts';
 import type { RecordChunks } from './record-chunks.ts';
+import type { FreeBuffers } from './record-memory.ts';
 
 export interface Packing {
   readonly codec: Codec;
   /** Maximum number of records per state machine whose packed values are also cached in decoded form. */
   readonly openRecordsMax: number;
+  readonly freeBuffers?: FreeBuffers | undefined;
 }
 
 /**

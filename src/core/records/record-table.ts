@@ -1,11 +1,12 @@
 import { assert } from '../../lib/base/assert.ts';
-import { powerOfTwo } from '../../lib/base/buffer-pool.ts';
 import type { ByteRange } from '../../lib/base/byte-range.ts';
 import { hashOf, hashOfBytes } from '../../lib/base/hash.ts';
 import type { IntList } from '../../lib/base/int-list.ts';
 import type { KeyNumbers } from './key-numbers.ts';
 import { type Handle, NOWHERE, PREFETCH_SINK } from './record-arena.ts';
 import type { RecordChunks } from './record-chunks.ts';
+import type { RecordMemory } from './record-memory.ts';
+import { homeOf, nextSlot, RowIndex } from './row-index.ts';
 
 /** Flags of a row, one bit each: */
 
@@ -28,12 +29,19 @@ export type Row = number;
 export const NO_ROW: Row = -1;
 
 const FIRST_ROWS = 16;
-const SLOT_WORDS = 2;
-/** Arena chunk with the key, and the value if it is packed; NOWHERE for a free row. */
+/** Rows are stored in segments of `2 ** SEGMENT_BITS`, so that growing never copies more. Only the first may be smaller. */
+const SEGMENT_BITS = 17;
+const SEGMENT_ROWS: number = 2 ** SEGMENT_BITS;
+const NO_CELLS: Int32Array = new Int32Array();
+/** A table can be shrunk once this share of its rows is free. */
+const FREE_SHARE = 1 / 8;
+/** Number of rows that one search for a free row visits while the table shrinks. */
+const SEARCHED_ROWS = 64;
+/** Arena chunk with the key, and the value if it is packed, plus 1; 0 for a free row. */
 const CHUNK = 0;
 /** Approximate size of the value when stored; 0 if there is none. */
 const BYTES = 1;
-/** Version stamp (see `RecordChange.stamp`) of the key's record in storage; 0 if storage has none. */
+/** Version stamp (see `RecordChange.stamp`) of the key's record in storage; 0 if storage has none. In a free row, the next one. */
 const STAMP = 2;
 /** Index of the row's value in `#values`, plus 1; 0 if `#values` does not hold the value. */
 const VALUE = 3;
@@ -47,45 +55,38 @@ const AGE_SHIFT = 16;
 const AGE_MASK: number = 0xff << AGE_SHIFT;
 /** Number of rows that are prefetched at once. With more, rows would leave the CPU cache before they are used. */
 export const ROWS_AT_ONCE = 64;
-/** Maximum growth factor of the table while it is smaller than `expect` announced. Each resize copies all rows. */
-const EXPECTED_GROWTH = 16;
 
 /**
  * The rows of a space's records, found by key. They consist of numbers in typed arrays, so a million of them cost the
  * garbage collector next to nothing.
  *
- * An open-addressed hash table (linear probing, at most half full) finds the row of a key. Keys and packed values are
- * stored in `RecordChunks`. The table also holds values that are cached in decoded form or not packed.
+ * A `RowIndex` finds the row of a key. Keys and packed values are stored in `RecordChunks`.
+ * The table also holds values that are cached in decoded form or not packed.
  */
 export class RecordTable {
   readonly #chunks: RecordChunks;
-  readonly #freeRows: Row[] = [];
-  /** Exclusive upper bound of the row numbers that have ever been used. */
-  #rows = 0;
-  /**
-   * Two numbers for each slot: its row plus 1, or 0 for none, and the hash of the row's key. Comparing the
-   * hashes first avoids reading the keys of other rows.
-   */
-  #slots: Int32Array = new Int32Array(2 * FIRST_ROWS * SLOT_WORDS);
+  readonly memory: RecordMemory;
+  readonly #index: RowIndex;
   /** For each row, the words from `CHUNK` to `FLAGS`. They are adjacent, because most callers need several of them. */
-  #cells: Int32Array = new Int32Array(FIRST_ROWS * ROW_WORDS);
+  readonly #segments: Int32Array[] = [];
+  #rows = 0;
+  #usedRows = 0;
+  /** Head of the list of the free rows below `#listed`. */
+  #firstFree: Row = NO_ROW;
+  /** It is below `#rows` while the table shrinks, and then moves up as the free rows are found and filled. */
+  #listed: Row = 0;
   readonly #values: unknown[] = [];
   readonly #freeValues: number[] = [];
   #swept = 0;
-  /** Row count that was passed to `expect`, rounded to a power of two. */
-  #expected = 0;
 
   constructor(chunks: RecordChunks) {
     this.#chunks = chunks;
-  }
-
-  /** Sets a capacity hint: the expected maximum number of rows. The actual number may be far lower, or higher. */
-  expect(rows: number): void {
-    this.#expected = powerOfTwo(rows);
+    this.memory = chunks.memory;
+    this.#index = new RowIndex(chunks.memory);
   }
 
   find(key: string, hash: number = hashOf(key)): Row {
-    const slots = this.#slots;
+    const slots = this.#index.shardOf(hash);
     for (let slot = homeOf(hash, slots); ; slot = nextSlot(slot, slots)) {
       const row = (slots[slot] ?? 0) - 1;
       if (row === NO_ROW) return row;
@@ -95,7 +96,7 @@ export class RecordTable {
 
   /** Like `find`, for a key that is given as bytes. */
   findBytes(key: ByteRange, hash: number): Row {
-    const slots = this.#slots;
+    const slots = this.#index.shardOf(hash);
     for (let slot = homeOf(hash, slots); ; slot = nextSlot(slot, slots)) {
       const row = (slots[slot] ?? 0) - 1;
       if (row === NO_ROW) return row;
@@ -126,43 +127,80 @@ export class RecordTable {
 
   /** Allocates a row for a key that has none. Call `place` next. */
   add(hash: number): Row {
-    const row = this.#freeRows.pop() ?? this.#rows++;
-    const at = row * ROW_WORDS;
-    if (at === this.#cells.length) this.#grow();
-    const cells = this.#cells;
-    cells[at + CHUNK] = NOWHERE;
-    cells[at + BYTES] = 0;
+    const free = this.#takeFree();
+    const row = free === NO_ROW ? this.#append() : free;
+    this.#usedRows++;
+    const cells = this.#cellsOf(row);
+    const at = offsetOf(row);
     cells[at + STAMP] = 0;
     cells[at + VALUE] = 0;
     cells[at + FLAGS] = this.#swept;
-    this.#fillSlot(hash, row);
+    this.#index.add(hash, row);
     return row;
   }
 
   /** Removes the key from the hash table. The row itself stays until it is freed. */
   unlink(row: Row): void {
-    const slots = this.#slots;
-    const mask = slots.length - 1;
-    let hole = homeOf(this.hashOf(row), slots);
-    while (slots[hole] !== row + 1) {
-      assert(slots[hole] !== 0, 'a row that is unlinked was linked');
-      hole = nextSlot(hole, slots);
-    }
-    // Shift back the entries after the hole that would otherwise become unreachable (Knuth, TAOCP 3, 6.4, algorithm R).
-    for (let slot = nextSlot(hole, slots); slots[slot] !== 0; slot = nextSlot(slot, slots)) {
-      const home = homeOf(slots[slot + 1] ?? 0, slots);
-      if (((slot - home) & mask) < ((slot - hole) & mask)) continue;
-      slots[hole] = slots[slot] ?? 0;
-      slots[hole + 1] = slots[slot + 1] ?? 0;
-      hole = slot;
-    }
-    slots[hole] = 0;
+    this.#index.remove(this.hashOf(row), row);
   }
 
   /** Frees a row, but does not release its chunk. */
   free(row: Row): void {
     this.place(row, NOWHERE, 0);
-    this.#freeRows.push(row);
+    this.#usedRows--;
+    if (row >= this.#listed) return;
+    this.#set(row, STAMP, this.#firstFree);
+    this.#firstFree = row;
+  }
+
+  isFree(row: Row): boolean {
+    return this.#chunk(row) === NOWHERE;
+  }
+
+  /** Memory of the free rows, if they are enough for `beginShrinking`; otherwise 0. */
+  get spareBytes(): number {
+    const freeRows = this.#rows - this.#usedRows;
+    const isSparse = this.#listed === this.#rows && freeRows > FIRST_ROWS + FREE_SHARE * this.#rows;
+    return isSparse ? freeRows * ROW_WORDS * Int32Array.BYTES_PER_ELEMENT : 0;
+  }
+
+  beginShrinking(): void {
+    if (this.spareBytes === 0) return;
+    this.#firstFree = NO_ROW;
+    this.#listed = 0;
+  }
+
+  get isShrinking(): boolean {
+    return this.#listed < this.#rows;
+  }
+
+  /**
+   * Does one step of shrinking: removes the last row if it is free, and otherwise moves it to a free row. All rows in use
+   * must be linked.
+   *
+   * @param onMove - called before a row moves
+   */
+  shrink(onMove: (row: Row, to: Row) => void): void {
+    const last = this.#rows - 1;
+    if (!this.isFree(last)) {
+      const to = this.#takeFree();
+      if (to === NO_ROW) return;
+      onMove(last, to);
+      this.#index.replace(this.hashOf(last), last, to);
+      for (let word = 0; word < ROW_WORDS; word++) this.#set(to, word, this.#cell(last, word));
+    }
+    for (let word = 0; word < ROW_WORDS; word++) this.#set(last, word, 0);
+    this.#rows = last;
+    const { length } = this.#cellsOf(last);
+    if (offsetOf(last) === 0) this.memory.release(this.#segments.pop() ?? NO_CELLS);
+    else if (last >= FIRST_ROWS && 4 * last * ROW_WORDS <= length) this.#resizeFirst(length / 2);
+  }
+
+  /** Forgets all rows, without releasing their buffers and chunks. */
+  clear(): void {
+    this.#index.clear();
+    for (const list of [this.#segments, this.#values, this.#freeValues]) list.length = 0;
+    [this.#rows, this.#usedRows, this.#listed, this.#firstFree] = [0, 0, 0, NO_ROW];
   }
 
   keyOf(row: Row): string {
@@ -217,7 +255,7 @@ export class RecordTable {
     assert(this.#cell(row, VALUE) === 0, 'a row has one value');
     const place = this.#freeValues.pop() ?? this.#values.length;
     this.#values[place] = value;
-    this.#cells[row * ROW_WORDS + VALUE] = place + 1;
+    this.#set(row, VALUE, place + 1);
   }
 
   /** Stops holding the value of a row, if it was held. */
@@ -226,7 +264,7 @@ export class RecordTable {
     if (place < 0) return;
     this.#values[place] = undefined;
     this.#freeValues.push(place);
-    this.#cells[row * ROW_WORDS + VALUE] = 0;
+    this.#set(row, VALUE, 0);
   }
 
   /** Whether the row contains a record. */
@@ -249,11 +287,11 @@ export class RecordTable {
   }
 
   mark(row: Row, state: number): void {
-    this.#cells[row * ROW_WORDS + FLAGS] = this.#cell(row, FLAGS) | state;
+    this.#set(row, FLAGS, this.#cell(row, FLAGS) | state);
   }
 
   unmark(row: Row, state: number): void {
-    this.#cells[row * ROW_WORDS + FLAGS] = this.#cell(row, FLAGS) & ~state;
+    this.#set(row, FLAGS, this.#cell(row, FLAGS) & ~state);
   }
 
   /** Approximate size of the value when stored; 0 if there is none. */
@@ -271,16 +309,16 @@ export class RecordTable {
    * @param bytes - approximate size of the value when stored; 0 for none
    */
   place(row: Row, chunk: Handle, bytes: number): void {
-    this.#cells[row * ROW_WORDS + CHUNK] = chunk;
-    this.#cells[row * ROW_WORDS + BYTES] = bytes;
+    this.#set(row, CHUNK, chunk + 1);
+    this.#set(row, BYTES, bytes);
   }
 
   /** Sets the version stamp (see `RecordChange.stamp`) of the row's record in storage. */
   stamp(row: Row, stamp: number): void {
-    this.#cells[row * ROW_WORDS + STAMP] = stamp;
+    this.#set(row, STAMP, stamp);
   }
 
-  /** Exclusive upper bound of the row numbers that have ever been used. */
+  /** Exclusive upper bound of the rows in use. */
   get rows(): Row {
     return this.#rows;
   }
@@ -288,7 +326,7 @@ export class RecordTable {
   /** Records the storage generation ("age", see `StorageAges`) in which the row's content is stored. */
   stored(row: Row, age: number): void {
     const flags = this.#cell(row, FLAGS) & ~AGE_MASK;
-    this.#cells[row * ROW_WORDS + FLAGS] = flags | (age << AGE_SHIFT);
+    this.#set(row, FLAGS, flags | (age << AGE_SHIFT));
   }
 
   /** Whether the row must be rewritten to storage: it was last stored in generation `oldest`, or was never stored. */
@@ -310,22 +348,31 @@ export class RecordTable {
   sweep(row: Row): boolean {
     const flags = this.#cell(row, FLAGS);
     if ((flags & SWEPT) === this.#swept) return false;
-    this.#cells[row * ROW_WORDS + FLAGS] = flags ^ SWEPT;
+    this.#set(row, FLAGS, flags ^ SWEPT);
     return this.#chunk(row) !== NOWHERE;
   }
 
   #cell(row: Row, word: number): number {
-    return this.#cells[row * ROW_WORDS + word] ?? 0;
+    return this.#cellsOf(row)[offsetOf(row) + word] ?? 0;
+  }
+
+  /** Does nothing for a row that the table no longer has. */
+  #set(row: Row, word: number, value: number): void {
+    this.#cellsOf(row)[offsetOf(row) + word] = value;
+  }
+
+  #cellsOf(row: Row): Int32Array {
+    return this.#segments[row >>> SEGMENT_BITS] ?? NO_CELLS;
   }
 
   /** Returns the row's chunk; NOWHERE if the row is free or does not exist. */
   #chunk(row: Row): Handle {
-    return this.#cells[row * ROW_WORDS + CHUNK] ?? NOWHERE;
+    return this.#cell(row, CHUNK) - 1;
   }
 
   /** Returns the first row whose key has this hash, without checking for collisions, which are rare; NO_ROW if none. */
   #firstWith(hash: number): Row {
-    const slots = this.#slots;
+    const slots = this.#index.shardOf(hash);
     for (let slot = homeOf(hash, slots); ; slot = nextSlot(slot, slots)) {
       const row = (slots[slot] ?? 0) - 1;
       if (row === NO_ROW || slots[slot + 1] === hash) return row;
@@ -338,34 +385,37 @@ export class RecordTable {
     if (chunk !== NOWHERE) this.#chunks.touch(chunk);
   }
 
-  #fillSlot(hash: number, row: Row): void {
-    const slots = this.#slots;
-    let slot = homeOf(hash, slots);
-    while (slots[slot] !== 0) slot = nextSlot(slot, slots);
-    slots[slot] = row + 1;
-    slots[slot + 1] = hash;
-  }
-
-  #grow(): void {
-    const before = this.#cells.length / ROW_WORDS;
-    const rows = Math.max(2 * before, Math.min(EXPECTED_GROWTH * before, this.#expected));
-    const cells = new Int32Array(rows * ROW_WORDS);
-    cells.set(this.#cells);
-    this.#cells = cells;
-    const slots = this.#slots;
-    this.#slots = new Int32Array(2 * rows * SLOT_WORDS);
-    for (let slot = 0; slot < slots.length; slot += SLOT_WORDS) {
-      const filled = slots[slot] ?? 0;
-      if (filled !== 0) this.#fillSlot(slots[slot + 1] ?? 0, filled - 1);
+  /** Returns a free row, which the caller must use; NO_ROW if none is found. */
+  #takeFree(): Row {
+    const row = this.#firstFree;
+    if (row !== NO_ROW) {
+      this.#firstFree = this.#cell(row, STAMP);
+      return row;
     }
+    for (let left = SEARCHED_ROWS; left > 0 && this.isShrinking; left--)
+      if (this.isFree(this.#listed++)) return this.#listed - 1;
+    return NO_ROW;
+  }
+
+  #append(): Row {
+    if (!this.isShrinking) this.#listed++;
+    const row = this.#rows++;
+    const at = offsetOf(row);
+    if (at === 0)
+      this.#segments.push(this.memory.allocateWords((row === 0 ? FIRST_ROWS : SEGMENT_ROWS) * ROW_WORDS));
+    else if (at === this.#cellsOf(row).length) this.#resizeFirst(2 * at);
+    return row;
+  }
+
+  #resizeFirst(words: number): void {
+    const [old, cells] = [this.#cellsOf(0), this.memory.allocateWords(words)];
+    cells.set(old.subarray(0, words));
+    this.#segments[0] = cells;
+    this.memory.release(old);
   }
 }
 
-/** Returns the home slot for a hash, where probing starts. */
-function homeOf(hash: number, slots: Int32Array): number {
-  return (hash * SLOT_WORDS) & (slots.length - 1);
-}
-
-function nextSlot(slot: number, slots: Int32Array): number {
-  return (slot + SLOT_WORDS) & (slots.length - 1);
+/** Returns the position of a row's first word within its segment. */
+function offsetOf(row: Row): number {
+  return (row & (SEGMENT_ROWS - 1)) * ROW_WORDS;
 }

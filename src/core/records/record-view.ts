@@ -1,4 +1,5 @@
 import type { Codec } from '../../lib/base/codec.ts';
+import { StoreError } from '../../lib/base/errors.ts';
 import type { CountedRecords, RecordRangeOptions, ReadRecords, RecordEntry } from './records.ts';
 import type { SpaceView } from './space-view.ts';
 import { rangeOverSpaces, type ReadSpaces, sizeOfAll, spacesWithin, split } from './spaces.ts';
@@ -11,9 +12,11 @@ export class RecordView implements ReadRecords, ReadSpaces {
   readonly #spaces: ReadonlyMap<string, SpaceView>;
   /** Approximate size of the records when stored, see `RecordTree.bytes`. */
   readonly bytes: number;
+  readonly #isDiscarded: () => boolean;
 
   /** Use `RecordTree.view()`. */
-  constructor(spaces: ReadonlyMap<string, SpaceView>, bytes: number) {
+  constructor(spaces: ReadonlyMap<string, SpaceView>, bytes: number, isDiscarded: () => boolean) {
+    this.#isDiscarded = isDiscarded;
     this.#spaces = spaces;
     this.bytes = bytes;
   }
@@ -31,11 +34,19 @@ export class RecordView implements ReadRecords, ReadSpaces {
     return rangeOverSpaces(this.#spaces, from, to, options);
   }
 
-  /** Returns the records from the key `from` on, with values in the codec's encoding. */
+  /**
+   * Returns the records from the key `from` on, with values in the codec's encoding.
+   *
+   * @throws StoreError TOO_BUSY once the tree is discarded
+   */
   *encoded(from: string, codec: Codec): Generator<SizedRecord, void, undefined> {
+    this.#requireRecords();
     for (const { name, first } of spacesWithin(this.#spaces, from)) {
       const records = this.#spaces.get(name)?.encoded(first, codec) ?? [];
-      for (const [key, [encoded, bytes]] of records) yield [`${name}/${key}`, encoded, bytes];
+      for (const [key, [encoded, bytes]] of records) {
+        yield [`${name}/${key}`, encoded, bytes];
+        this.#requireRecords();
+      }
     }
   }
 
@@ -46,6 +57,11 @@ export class RecordView implements ReadRecords, ReadSpaces {
   /** Closes the view, which must not be read afterwards. An open view takes memory for each record that changes. */
   close(): void {
     for (const space of this.#spaces.values()) space.close();
+  }
+
+  #requireRecords(): void {
+    if (this.#isDiscarded())
+      throw new StoreError('TOO_BUSY', 'this node is replacing its state with a snapshot: use another node');
   }
 }
 

@@ -3,6 +3,8 @@ import type { RecordTable, Row } from './record-table.ts';
 
 /** Maximum number of rows in a leaf. */
 export const LEAF_ROWS = 128;
+/** Memory of a leaf: its cells, its objects, and its share of the branches. */
+export const LEAF_BYTES: number = 8 * LEAF_ROWS + 384;
 const HEAD_BYTES = 4;
 /** Flips the highest bit, so that heads compare as signed numbers. */
 const SIGN = 1 << 31;
@@ -70,6 +72,11 @@ export class RowLeaf {
     if (key !== undefined && this.#prefix !== undefined && startsWith(key, this.#prefix))
       cells[place] = headOf(key, this.#prefix.length);
     else this.#prefix = undefined;
+  }
+
+  /** Replaces a row of this leaf by one with the same key. */
+  replace(row: Row, other: Row): void {
+    this.#cells[this.#cells.indexOf(row, LEAF_ROWS)] = other;
   }
 
   /** Removes a row that is in this leaf. */

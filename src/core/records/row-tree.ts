@@ -5,7 +5,7 @@
 
 import { present } from '../../lib/base/assert.ts';
 import { NO_ROW, type RecordTable, type Row } from './record-table.ts';
-import { keyStart, LEAF_ROWS, RowLeaf } from './row-leaf.ts';
+import { keyStart, LEAF_BYTES, LEAF_ROWS, RowLeaf } from './row-leaf.ts';
 
 const BRANCH_CHILDREN = 64;
 /** A node that is filled to less than `below` is merged with a neighbour, if the result is filled to at most `upTo`. */
@@ -73,6 +73,7 @@ export class RowTree {
       nodes.push(new RowLeaf(tree.#owner, rows.subarray(at, at + LEAF_ROWS)));
       if (at > 0) separators.push(keyStart(table, rows[at - 1] ?? 0, rows[at] ?? 0, 1));
     }
+    table.memory.bytes += separators.length * LEAF_BYTES;
     while (nodes.length > 1) {
       const branches: TreeNode[] = [];
       for (let at = 0; at < nodes.length; at += BRANCH_CHILDREN) {
@@ -123,6 +124,16 @@ export class RowTree {
     this.#delete(root, row, root instanceof Branch ? this.#table.keyOf(row) : '');
     while (root instanceof Branch && root.children.length === 1) root = root.childAt(0);
     this.#root = root;
+  }
+
+  /** Replaces a row of the tree by one that will have its key. */
+  replace(row: Row, other: Row): void {
+    this.version++;
+    const key = this.#table.keyOf(row);
+    this.#root = this.#own(this.#root);
+    let node = this.#root;
+    while (node instanceof Branch) node = this.#ownChild(node, node.placeOf(key));
+    node.replace(row, other);
   }
 
   /** Counts the rows with `from <= key`, and `key < to` unless `to` is undefined. The cost does not grow with their number. */
@@ -204,6 +215,7 @@ export class RowTree {
     // Ascending keys leave full leaves behind.
     const kept = place === LEAF_ROWS ? LEAF_ROWS : LEAF_ROWS >> 1;
     const right = leaf.split(kept);
+    this.#table.memory.bytes += LEAF_BYTES;
     if (place < kept) leaf.insert(place, row, key);
     else right.insert(place - kept, row, key);
     return { separator: keyStart(this.#table, leaf.rowAt(leaf.size - 1), right.rowAt(0), 1), right };
@@ -216,6 +228,7 @@ export class RowTree {
     this.#delete(child, row, key);
     node.size--;
     if (child.size === 0) {
+      if (child instanceof RowLeaf) this.#table.memory.bytes -= LEAF_BYTES;
       node.children.splice(place, 1);
       node.separators.splice(Math.max(0, place - 1), 1);
     } else if (fillOf(child) < MERGE.below && !this.#merge(node, place - 1)) {
@@ -233,6 +246,7 @@ export class RowTree {
     parent.children.splice(place + 1, 1);
     if (left instanceof RowLeaf) {
       left.append((right as RowLeaf).rows);
+      this.#table.memory.bytes -= LEAF_BYTES;
     } else {
       left.separators.push(...separator, ...(right as Branch).separators);
       left.children.push(...(right as Branch).children);

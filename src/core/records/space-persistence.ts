@@ -7,6 +7,7 @@ import { CHANGED, NO_ROW, ROWS_AT_ONCE, type RecordTable, type Row } from './rec
 import type { RecordValues } from './record-values.ts';
 import { stampOf } from './stamp.ts';
 import type { AgeWalk } from './storage-ages.ts';
+import { StoredCursor } from './stored-cursor.ts';
 import type { TakenChanges } from './taken-changes.ts';
 
 /** The parts of a `RecordSpace` that loading and storing use. */
@@ -34,6 +35,10 @@ export class SpacePersistence {
   readonly #table: RecordTable;
   /** Rows of keys that were loaded as deleted. They are removed when loading ends. */
   readonly #gone: Row[] = [];
+  /** Next row that `renew` visits. */
+  #renewRow: Row = 0;
+  /** Set from `takeStored` until its records are closed. */
+  cursor: StoredCursor | undefined;
 
   constructor(
     journal: Journal,
@@ -125,29 +130,35 @@ export class SpacePersistence {
 
   /**
    * Storage garbage collection: adds the live records of generation `walk.age` to the batch, to be rewritten. Call
-   * `takeChanged` first. Returns false if the batch reaches `walk.bytesEnd` before all those records are added.
+   * `takeChanged` first. Returns false if the walk reaches one of its limits before all those records are added.
    */
   renew(batch: TakenChanges, walk: AgeWalk): boolean {
     const table = this.#table;
     batch.begin(this.#space.name);
-    for (; walk.row < table.rows; walk.row++) {
+    for (; this.#renewRow < table.rows; this.#renewRow++) {
+      const row = this.#renewRow;
+      if (walk.rowsLeft-- <= 0) return false;
       // Also skip rows of deleted records, which exist only because views still read them.
-      if (!table.isDue(walk.row, walk.age) || !table.isThere(walk.row)) continue;
+      if (!table.isDue(row, walk.age) || !table.isThere(row)) continue;
       if (batch.bytesBehind >= walk.bytesEnd) return false;
-      const stamp = table.stampOf(walk.row);
-      batch.add(this.#values.held(walk.row), stamp, stamp);
-      table.stored(walk.row, this.#journal.age);
+      const stamp = table.stampOf(row);
+      batch.add(this.#values.held(row), stamp, stamp);
+      table.stored(row, this.#journal.age);
     }
+    this.#renewRow = 0;
     return true;
   }
 
-  /** Adds every record to the batch as if it were new, with the stamp that it has in storage. */
-  takeStored(batch: TakenChanges): void {
-    const table = this.#table;
-    batch.begin(this.#space.name);
-    for (let row = 0; row < table.rows; row++) {
-      if (table.isLive(row)) batch.add(this.#values.held(row), table.stampOf(row), 0);
-    }
+  /** Handles a row that is about to move, so that neither `takeChanged` nor `renew` misses it. */
+  moves(row: Row, to: Row): void {
+    if (this.#table.has(row, CHANGED)) this.#changed.push(to);
+    this.#renewRow = Math.min(this.#renewRow, to);
+  }
+
+  /** Returns every record as if it were new, with the stamp that it has in storage. */
+  takeStored(): StoredCursor {
+    this.cursor = new StoredCursor(this.#space.name, this.#table, this.#values, this.#journal);
+    return this.cursor;
   }
 
   #findLoading(key: ByteRange, hash: number): Row {

@@ -1,5 +1,4 @@
 import type { Journal } from './record-journal.ts';
-import type { Row } from './record-table.ts';
 import type { AgeTransition } from './taken-changes.ts';
 import type { TakenChanges } from './taken-changes.ts';
 
@@ -34,6 +33,14 @@ const DELETED_SHARE = 1 / 32;
 /** Bytes of unchanged records that one batch of a full collection rewrites. */
 const COLLECTED_BYTES = 8 * 1024 * 1024;
 
+/** On a disk with enough space, a full collection starts once most of the data, and at least this many bytes, are deleted. */
+const AMPLE_DELETED_BYTES = 64 * 1024 * 1024;
+/**
+ * Rows that one batch scans for records of the oldest generation: `min` or `collecting`, and `perRecord` for each changed record of
+ * average size. One scan of all rows then takes at most half as many changes as fill a generation.
+ */
+const SCANNED_ROWS = { min: 2 ** 18, collecting: 2 ** 21, perRecord: 2 / LARGE_AGE_SHARE } as const;
+
 /** Free space of the disk that holds the storage. */
 export interface StorageSpace {
   /** Whether the disk is so short of space that all garbage must be collected. */
@@ -44,9 +51,10 @@ export interface StorageSpace {
   readonly deletedBytesMin: number;
 }
 
-/** Cursor of the garbage collection scan, which searches all rows for live records of the oldest storage generation. */
+/** State of the garbage collection scan, which searches all rows for live records of the oldest storage generation. */
 export interface AgeWalk {
-  row: Row;
+  /** The scan stops after this many more rows. */
+  rowsLeft: number;
   /** Number of the storage generation ("age") whose live records the scan collects. */
   age: number;
   /** The scan stops adding records when the batch's size (`TakenChanges.bytesBehind`) reaches this number of bytes. */
@@ -64,7 +72,8 @@ export interface Renewable {
  * contains too much outdated data, the live records of the oldest age are rewritten, a few with each batch. The storage
  * may then delete that age.
  *
- * While disk space is low, a full collection rewrites all ages, without waiting for changes.
+ * While disk space is low, or after most of the data was deleted, a full collection rewrites
+ * all ages, without waiting for changes.
  *
  * So the storage itself never has to search for live data or compact it. (Rosenblum and Ousterhout, The Design and
  * Implementation of a Log-Structured File System, 3.3.)
@@ -73,7 +82,7 @@ export class StorageAges {
   readonly #journal: Journal;
   /** Approximate number of bytes written in each storage generation ("age"), oldest first. */
   #bytes: number[] = [0];
-  readonly #walk: AgeWalk = { row: 0, age: 1, bytesEnd: 0 };
+  readonly #walk: AgeWalk = { rowsLeft: 0, age: 1, bytesEnd: 0 };
   /** Index of the space that the garbage collection scan (`#walk`) has reached. */
   #space = 0;
   /** Whether all live records of the oldest generation have been rewritten, so that the storage may delete it. */
@@ -82,8 +91,10 @@ export class StorageAges {
   #renewedBytes = 0;
   /** Number of generations that the full collection has yet to delete; 0 if none is in progress. */
   #agesToCollect = 0;
-  /** Largest size of the live data since the last full collection began; Infinity before the first. */
-  #peakBytes = Infinity;
+  /** Largest size of the live data since the start, or since the last full collection began. */
+  #peakBytes = 0;
+  /** Before the first full collection, the storage may hold any amount of garbage from before the start. */
+  #hasCollected = false;
   #freeBytes = Infinity;
 
   constructor(journal: Journal) {
@@ -102,14 +113,21 @@ export class StorageAges {
     this.#journal.age = this.#numberOf(place);
   }
 
-  /** Starts a full collection if disk space is low, and enough has been deleted since the last one. Call it regularly. */
+  /** Starts a full collection if enough has been deleted since the last one. Call it regularly. */
   adjust({ isLow, freeBytes, deletedBytesMin }: StorageSpace): void {
     const neededBytes = this.#neededBytes;
     this.#freeBytes = freeBytes;
     this.#peakBytes = Math.max(this.#peakBytes, neededBytes);
-    if (!isLow) return;
-    const garbageBytesMax = Math.min(this.#peakBytes - neededBytes, this.#storedBytes);
-    if (garbageBytesMax < Math.max(deletedBytesMin, DELETED_SHARE * neededBytes)) return;
+    const deletedBytes = this.#peakBytes - neededBytes;
+    const garbageBytesMax = Math.min(
+      isLow && !this.#hasCollected ? Infinity : deletedBytes,
+      this.#storedBytes,
+    );
+    const garbageBytesMin = isLow
+      ? Math.max(deletedBytesMin, DELETED_SHARE * neededBytes)
+      : Math.max(AMPLE_DELETED_BYTES, neededBytes);
+    if (garbageBytesMax < garbageBytesMin) return;
+    this.#hasCollected = true;
     this.#peakBytes = neededBytes;
     this.#agesToCollect = this.#bytes.length;
   }
@@ -144,6 +162,9 @@ export class StorageAges {
     const isDue = this.#agesToCollect > 0 || storedBytes > STORED_SHARE * this.#neededBytes;
     if (this.#bytes.length > 1 && isDue) {
       this.#walk.bytesEnd = (1 + RENEWED_SHARE) * changedBytes + (this.isCollecting ? COLLECTED_BYTES : 0);
+      const changedRecords = (this.#journal.records * changedBytes) / Math.max(1, this.#neededBytes);
+      const rowsMin = this.isCollecting ? SCANNED_ROWS.collecting : SCANNED_ROWS.min;
+      this.#walk.rowsLeft = rowsMin + SCANNED_ROWS.perRecord * changedRecords;
       this.#isOver = this.#renewOldest(spaces, changes);
       this.#renewedBytes += changes.bytesBehind - changedBytes;
     }
@@ -154,7 +175,6 @@ export class StorageAges {
   #renewOldest(spaces: readonly Renewable[], changes: TakenChanges): boolean {
     for (; this.#space < spaces.length; this.#space++) {
       if (spaces[this.#space]?.renew(changes, this.#walk) === false) return false;
-      this.#walk.row = 0;
     }
     return true;
   }

@@ -24,6 +24,8 @@ export interface AgeTransition {
   readonly endsAge: boolean;
 }
 
+export const NO_AGE_CHANGE: AgeTransition = { beginsAge: false, endsAge: false };
+
 /** Columnar data of the changes in a batch. Later batches reuse the memory. */
 export class ChangeColumns {
   readonly pieces: IntList = new IntList();

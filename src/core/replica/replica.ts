@@ -15,6 +15,7 @@ import type { LogWrite } from '../raft/log-writer.ts';
 import { isMaintenanceMessage, type Message } from '../raft/message.ts';
 import { Raft } from '../raft/raft.ts';
 import type { Ready } from '../raft/ready.ts';
+import type { FreeBuffers } from '../records/record-memory.ts';
 import type { RecordTree } from '../records/record-tree.ts';
 import { AppliedState, type AppliedStateDependencies } from './apply/applied-state.ts';
 import { ApplyThrottle } from './apply/apply-throttle.ts';
@@ -52,6 +53,8 @@ export interface ReplicaOptions extends Pick<ReplicaContext, 'config' | 'root' |
   readonly queryTimer?: QueryTimer;
   /** By default, an entry that exceeded the time limit is not remembered across restarts. */
   readonly overrunNotes?: OverrunNotes;
+  /** By default, the garbage collector frees the memory of deleted records. */
+  readonly freeBuffers?: FreeBuffers;
 }
 
 /**
@@ -113,7 +116,7 @@ export class Replica {
     this.#snapshots = new Snapshots(config, codec, digest, (id) =>
       maintenance.versions.isShared(id, SINCE.snapshotSizes),
     );
-    const packing = { codec, openRecordsMax: config.stateOpenRecordsMax };
+    const packing = { codec, openRecordsMax: config.stateOpenRecordsMax, freeBuffers: options.freeBuffers };
     this.#receiver = new SnapshotReceiver({ packing, digest, bytesMax: receivedBytesMax(config) });
     this.#traffic = new SnapshotTraffic(raft, this.#snapshots, this.#receiver);
     this.#snapshotHost = {
@@ -391,6 +394,7 @@ export class Replica {
 
   #tick(): void {
     this.#applyThrottle.tick();
+    if (!this.#isPartial) this.#state.tree.compact();
     this.#proposals.tick();
     this.#send.push(...this.#maintenance.tick(this.#state.tree), ...(this.#overruns?.vote.tick() ?? []));
     this.#raft.tick();

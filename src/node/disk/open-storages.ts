@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { exists } from '../../lib/files/disk-error.ts';
+import { freeBuffers } from '../../lib/process/free-buffers.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { acquireDirectoryLock } from '../storage/directory-lock.ts';
@@ -54,7 +55,7 @@ export async function openStorages(config: NodeConfig, metrics: Metrics): Promis
       }),
       state: new LevelState({
         directory: join(directory, 'state'),
-        packing: { codec: msgpackCodec, openRecordsMax: config.limits.stateOpenRecordsMax },
+        packing: { codec: msgpackCodec, openRecordsMax: config.limits.stateOpenRecordsMax, freeBuffers },
         distrust,
         onLoaded: (loaded, all) => {
           metrics.loadedRecords = loaded;

@@ -132,13 +132,10 @@ test('records may be loaded in any order, and the last value of each key wins', 
   );
 });
 
-const expected = fc.constantFrom(0, 10, 100, 5000);
-
 test('records may be loaded in reverse, and the first value of each key wins', () => {
   fc.assert(
-    fc.property(openRecordsMax, expected, loads, loads, (max, records, list, after) => {
+    fc.property(openRecordsMax, loads, loads, (max, list, after) => {
       const tree = RecordTree.untracked({ codec: msgpackCodec, openRecordsMax: max });
-      tree.expect(records, 1);
       const model = new Map<string, Loaded>();
       const seen = new Set<string>();
       for (const [step, [key, value]] of list.entries()) {

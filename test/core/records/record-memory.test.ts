@@ -4,6 +4,8 @@ import { sizeOf } from '../../../src/core/records/size-of.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 
 const PACKING = { codec: msgpackCodec, openRecordsMax: 100 };
+/** Above the first page of the arena and the smallest tables. */
+const FIRST_BYTES = 5_000;
 
 test.each([
   ['many objects', Array.from({ length: 3000 }, (_, at) => ({ at, tags: [] }))],
@@ -22,14 +24,14 @@ test.each([
     expect(Buffer.compare(held ?? new Uint8Array(), encoded)).toBe(0);
     expect(Buffer.compare(msgpackCodec.encode(tree.get('a/k')), encoded)).toBe(0);
     expect(tree.memoryBytes - encoded.length).toBeGreaterThan(0);
-    expect(tree.memoryBytes - encoded.length).toBeLessThan(200);
+    expect(tree.memoryBytes - encoded.length).toBeLessThan(FIRST_BYTES);
     tree.savepoint();
     tree.put('a/k', 1);
     tree.rollback();
     expect(tree.memoryBytes).toBeGreaterThan(encoded.length);
   }
   put.delete('a/k');
-  expect(put.memoryBytes).toBeLessThan(200);
+  expect(put.memoryBytes).toBeLessThan(FIRST_BYTES);
 });
 
 test('the cache of decoded values is limited by their size too', () => {

@@ -45,7 +45,7 @@ class AppendOnlyStorage {
 
   read(): RecordTree {
     const tree = RecordTree.untracked(packing);
-    tree.expect(this.written.length, this.#ages.length);
+    tree.expectAges(this.#ages.length);
     for (const { batch, key, encoded = new Uint8Array(), bytes, stamp } of this.written.toReversed()) {
       const age = this.#ages.findLastIndex((first) => first <= batch);
       tree.loads(age, bytes < LARGE_BYTES_MIN ? key.length + encoded.length : 0);
@@ -137,5 +137,38 @@ test('on a low disk, deleting a third of the records frees a third of the storag
     return storage.written.length;
   };
   expect([collect(false, 1e6), collect(true, 0), collect(true, 1e6)]).toEqual([400, 400, 200]);
+  expect(all(storage.read())).toEqual(all(tree));
+});
+
+test('on any disk, deleting most of a large store starts a full collection', () => {
+  const tree = new RecordTree([], packing);
+  const collects = (): boolean => {
+    tree.takeForStorage(1).close();
+    tree.ages.adjust({ isLow: false, freeBytes: Infinity, deletedBytesMin: 0 });
+    return tree.ages.isCollecting;
+  };
+  for (let key = 0; key < 10_000; key++) tree.put(`a/${key}`, new Uint8Array(15_000));
+  expect(collects()).toBe(false);
+  for (let key = 0; key < 4_900; key++) tree.delete(`a/${key}`);
+  expect(collects()).toBe(false);
+  for (let key = 4_900; key < 5_100; key++) tree.delete(`a/${key}`);
+  expect(collects()).toBe(true);
+});
+
+test('a record that compaction moves behind the scan for the oldest age is still rewritten', () => {
+  const storage = new AppendOnlyStorage();
+  const tree = storage.read();
+  for (let key = 0; key < 1000; key++) tree.put(`a/${key}`, key);
+  storage.take(tree);
+  for (let key = 0; key < 1000; key++) if (key % 10 > 0) tree.delete(`a/${key}`);
+  tree.put('b/1', 0);
+  storage.take(tree);
+  storage.take(tree);
+  for (let times = 0; times < 100; times++) {
+    tree.put('b/1', new Uint8Array(100));
+    storage.take(tree);
+    for (let tick = 0; tick < 5; tick++) tree.compact();
+  }
+  expect(tree.space('a').table.rows).toBe(100);
   expect(all(storage.read())).toEqual(all(tree));
 });

@@ -228,6 +228,7 @@ export class TestNode {
       if (value === undefined) this.#records.delete(key);
       else this.#records.set(key, value);
     }
+    output.state?.changes.close();
     if (output.state !== undefined) this.#applied = output.state.applied;
     for (const step of output.stage) {
       if (step.kind === 'discard') {

@@ -168,6 +168,7 @@ export class AppliedState {
   discard(): void {
     const { reads, packing, maintenance, watches } = this.#parts;
     reads.stateReplaced();
+    this.#tree.discard();
     this.#tree = new RecordTree([], packing);
     this.#applied = { index: 0, term: 0 };
     maintenance.audits.cancel();
@@ -179,6 +180,8 @@ export class AppliedState {
     const { reads, maintenance, stateWrites, raft } = this.#parts;
     tree.track();
     reads.stateReplaced();
+    maintenance.audits.cancel();
+    this.#tree.discard();
     this.#tree = tree;
     maintenance.follow(tree);
     this.#applied = position;

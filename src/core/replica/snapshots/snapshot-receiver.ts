@@ -144,7 +144,12 @@ export class SnapshotReceiver {
   drop(): readonly StageStep[] {
     this.#stream = undefined;
     this.#refusal = undefined;
+    return this.#discardStaged();
+  }
+
+  #discardStaged(): readonly StageStep[] {
     if (this.#staged === undefined) return [];
+    this.#staged.tree.discard();
     this.#staged = undefined;
     return [{ kind: 'discard' }];
   }
@@ -173,7 +178,7 @@ export class SnapshotReceiver {
     if (isDead) this.#refused(position, this.#tooLarge(total.bytes));
     const start = { nextChunk: 1, storedChunk: 1, chain: EMPTY_CHAIN, isDead };
     this.#stream = { from, to, term, number, position, total, ...start };
-    this.#staged ??= new StagedState(this.#options.packing, total.records);
+    this.#staged ??= new StagedState(this.#options.packing);
     this.#staged.rewind();
   }
 
@@ -224,13 +229,8 @@ export class SnapshotReceiver {
   #abort(stream: Stream, reason: string): Received {
     this.#refused(stream.position, reason);
     stream.isDead = true;
-    const isStaged = this.#staged !== undefined;
-    this.#staged = undefined;
-    return {
-      response: this.#response(stream, 'unusable', 0),
-      steps: isStaged ? [{ kind: 'discard' }] : [],
-      complete: undefined,
-    };
+    const steps = this.#discardStaged();
+    return { response: this.#response(stream, 'unusable', 0), steps, complete: undefined };
   }
 
   #refused({ index }: Position, reason: string): void {

@@ -46,10 +46,8 @@ export class StagedState {
   /** Number of records that have been stored. */
   #changes = 0;
 
-  /** @param records - approximate number of records that the state will have */
-  constructor(packing: Packing, records: number) {
+  constructor(packing: Packing) {
     this.tree = RecordTree.untracked(packing);
-    this.tree.expect(records, 1);
     this.#codec = packing.codec;
   }
 

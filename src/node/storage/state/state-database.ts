@@ -112,7 +112,7 @@ export class StateDatabase {
     onLoaded: (loaded: number, all: number) => void = () => undefined,
   ): Promise<StateMark> {
     const mark = await this.#readMark();
-    tree.expect(mark.count, mark.ages.length);
+    tree.expectAges(mark.ages.length);
     const tally: Tally = { count: 0, sum: 0 };
     const { large, unneeded } = await readState(this.#level, {
       ages: mark.ages,

@@ -147,7 +147,7 @@ export class StateDisk {
   read(packing: Packing): RecordTree {
     assert(this.#steps.length === 0, 'a state is read after a crash');
     const tree = RecordTree.untracked(packing);
-    tree.expect(this.#records.size, this.#ages.length);
+    tree.expectAges(this.#ages.length);
     for (const [key, { encoded, bytes, stamp, step }] of this.#records) {
       tree.loads(
         this.#ages.findLastIndex((first) => first <= step),

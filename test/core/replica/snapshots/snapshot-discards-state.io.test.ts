@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { KvQueryResult } from '../../../../src/core/machine/store/keys/kv-types.ts';
+import type { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import type { Input } from '../../../../src/core/replica/shared/input.ts';
 import { put, started, type ReplicaCluster, type TestNode } from '../replica-cluster.ts';
 
@@ -43,6 +44,15 @@ test('a follower that receives a snapshot discards its old state from memory, bu
   expect(behind.stored.records.size).toBeGreaterThan(0);
   cluster.tick(100);
   expectCaughtUp(cluster, behind);
+});
+
+test('the old state is freed although something still refers to it', () => {
+  let old: RecordTree | undefined;
+  receiving((behind) => {
+    old = behind.replica.records;
+    expect(old.space('kv').count('', undefined)).toBe(20);
+  });
+  expect([old!.memoryBytes, old!.space('kv').count('', undefined)]).toEqual([0, 0]);
 });
 
 test('a follower that restarts during a snapshot still has its old state, and catches up', () => {
