@@ -134,6 +134,7 @@ export const SINCE = {
   collectionShapes: 15,
   definedWorkflows: 15,
   exactTexts: 15,
+  largeStores: 15,
   lineages: 15,
   memberComparisons: 15,
   queuePrefixes: 15,

@@ -55,8 +55,8 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
    * its share of the store. `stateBytesMax` is 0 while the store is full.
    */
   dueForBudget?(records: ReadRecords, stateBytesMax: number): object | undefined;
-  /** Returns the body of an internal command that does background work on this many records, because no client is writing. */
-  dueWhileIdle?(records: CountedRecords, timeMs: number, recordsMax: number): object | undefined;
+  /** Returns the body of an internal command that does background work, because no client is writing. */
+  dueWhileIdle?(records: CountedRecords, turn: IdleTurn): object | undefined;
   /** Returns the log index after which nodes should retain their entries for the machine; `Infinity` if it needs none. */
   retainsLogAfter?(spaces: ReadSpaces): Index;
 
@@ -80,6 +80,16 @@ export type MachineOf<Declared> =
   Declared extends Requests<infer Command, infer Result, infer Query, infer Answer>
     ? BuiltInMachine<Command, Result, Query, Answer>
     : never;
+
+/** What the leader knows when it asks for background work. */
+export interface IdleTurn {
+  readonly timeMs: number;
+  /** Size of the step, in records to write. */
+  readonly recordsMax: number;
+  /** Whether the store and the leader's disk accept new data. */
+  readonly hasSpace: boolean;
+  readonly clusterVersion: number;
+}
 
 /** The steps in which an erasure waits for a state machine. Their names are stored. */
 export type RemovalStep = 'orders' | 'collections';

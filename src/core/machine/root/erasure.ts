@@ -10,7 +10,8 @@
  */
 
 import { unreachable } from '../../../lib/base/assert.ts';
-import type { RootState } from '../framework/root-records.ts';
+import { SINCE } from '../../../lib/base/version.ts';
+import { readVersion, type RootState } from '../framework/root-records.ts';
 import {
   completeErasure,
   type PendingErasure,
@@ -18,7 +19,7 @@ import {
   readPendingErasure,
   requestErasure,
 } from '../store/history/erasure-records.ts';
-import { appendHistory, eraseHistory } from '../store/history/history.ts';
+import { appendHistory, compactHistory, eraseHistory, hasOutdated } from '../store/history/history.ts';
 import { ERASURE_GRACE_MS, MVCC } from '../store/history/mvcc-requests.ts';
 import { newRevision } from '../store/history/revision-record.ts';
 import { eraseReplies } from '../store/sessions/session-records.ts';
@@ -51,9 +52,13 @@ export function continueErasure(entry: AppliedEntry, state: RootState): RootStat
       putPendingErasure(records, { ...pending, ...next });
       return state;
     }
-    case 'history':
+    case 'history': {
+      const isInSteps = readVersion(tree) >= SINCE.largeStores;
+      const compacted = isInSteps ? compactHistory(tree, state, pending.upTo) : state;
+      if (isInSteps && hasOutdated(tree, compacted)) return compacted;
       putPendingErasure(records, { ...pending, step: 'results', dueMs, upTo: index });
-      return eraseHistory(tree, state, pending.upTo);
+      return eraseHistory(tree, compacted, pending.upTo);
+    }
     case 'results':
       return eraseResults(entry, state, pending);
     default:

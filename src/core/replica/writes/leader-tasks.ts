@@ -168,9 +168,10 @@ function stepWhileIdle(machine: AnyBuiltInMachine, lacksSpace: (tree: RecordTree
       const { revision } = readRootState(tree);
       size = revision === seen ? Math.min(Math.max(2 * size, IDLE_STEP.first), IDLE_STEP.max) : 0;
       seen = revision;
-      if (size === 0 || readVersion(tree) < SINCE.idleSteps) return undefined;
-      const body = machine.dueWhileIdle?.(tree.space(machine.name), timeMs, size);
-      return body === undefined || lacksSpace(tree) ? undefined : body;
+      const clusterVersion = readVersion(tree);
+      if (size === 0 || clusterVersion < SINCE.idleSteps) return undefined;
+      const turn = { timeMs, recordsMax: size, hasSpace: !lacksSpace(tree), clusterVersion };
+      return machine.dueWhileIdle?.(tree.space(machine.name), turn);
     },
   };
 }

@@ -14,7 +14,7 @@
  */
 
 import { fromOrderedKey, orderedKey } from '../../../../lib/base/binary-string.ts';
-import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { ReadRecords, RecordEntry, Records } from '../../../records/records.ts';
 import type { CollectionLimits, CollectionRefusal, IndexStatus } from './collection-types.ts';
 
 export interface CollectionRecord {
@@ -128,14 +128,17 @@ export interface DueTask {
 
 /** Returns the task that is due first. */
 export function firstTask(records: ReadRecords): DueTask | undefined {
-  for (const [key, task] of records.range<Task>(TASK_PREFIX, TASKS_END, { limit: 1 }))
-    return { key, dueMs: fromOrderedKey(key.slice(1)), subject: key.slice(TASK_SUBJECT_AT), task };
+  for (const entry of records.range<Task>(TASK_PREFIX, TASKS_END, { limit: 1 })) return dueTaskOf(entry);
   return undefined;
 }
 
 /** Returns the first tasks that are due by a log time. */
-export function tasksDueBy(records: ReadRecords, dueMs: number, limit: number): readonly Task[] {
-  return Array.from(records.range<Task>(TASK_PREFIX, taskKey(dueMs + 1, ''), { limit }), ([, task]) => task);
+export function tasksDueBy(records: ReadRecords, dueMs: number, limit: number): readonly DueTask[] {
+  return Array.from(records.range<Task>(TASK_PREFIX, taskKey(dueMs + 1, ''), { limit }), dueTaskOf);
+}
+
+function dueTaskOf([key, task]: RecordEntry<Task>): DueTask {
+  return { key, dueMs: fromOrderedKey(key.slice(1)), subject: key.slice(TASK_SUBJECT_AT), task };
 }
 
 /** Five bytes, which last for 30 years of a thousand new indexes a second. */

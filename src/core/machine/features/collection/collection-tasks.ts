@@ -1,8 +1,11 @@
 /** The background work of collections: expiry of documents, backfills, and removal of dropped records. */
 
 import { present } from '../../../../lib/base/assert.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import { type CountedRecords, prefixEnd, type ReadRecords, type Records } from '../../../records/records.ts';
+import { AppliedAt } from '../../framework/applied-at.ts';
+import type { IdleTurn } from '../../framework/built-in-machine.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { BACKGROUND_STEP_RECORDS_MAX, STEP_PAUSE_MS } from './collection-limits.ts';
@@ -35,6 +38,14 @@ interface AdvanceBackfill {
   readonly records: number;
 }
 
+/** The body of a clock command by which the leader adds a step of this size to the removal of the records with a prefix. */
+interface AdvanceRemoval {
+  readonly advanceRemoval: string;
+  readonly records: number;
+}
+
+/** Number of records that can be removed in the time in which one is backfilled. */
+const REMOVAL_SPEED = 2;
 /** Maximum number of tasks that are searched for the next steps of backfills and removals. */
 const SEARCHED_TASKS_MAX = 1_000;
 
@@ -57,7 +68,7 @@ export function runDueTasks(records: Records, at: At): readonly MachineEvent[] {
 /** Whether records of dropped collections and indexes, or a backlog of expired documents, are still to be removed. */
 export function isRemoving(records: ReadRecords, timeMs: number): boolean {
   const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
-  return tasks.length === SEARCHED_TASKS_MAX || tasks.some(({ kind }) => kind === 'remove');
+  return tasks.length === SEARCHED_TASKS_MAX || tasks.some(({ task }) => task.kind === 'remove');
 }
 
 /** Returns the command that stops the backfills which are about to continue; undefined if there are none. */
@@ -66,8 +77,31 @@ export function backfillsToStop(records: ReadRecords, timeMs: number): StopBackf
   return names.length === 0 ? undefined : { stopBackfills: names };
 }
 
+/** Returns the command for an additional step of a removal, or else of a backfill. */
+export function stepToAdvance(
+  records: CountedRecords,
+  { timeMs, recordsMax, hasSpace, clusterVersion }: IdleTurn,
+): AdvanceRemoval | AdvanceBackfill | undefined {
+  const removal =
+    clusterVersion < SINCE.largeStores ? undefined : removalToAdvance(records, timeMs, recordsMax);
+  return removal ?? (hasSpace ? backfillToAdvance(records, timeMs, recordsMax) : undefined);
+}
+
+function removalToAdvance(records: CountedRecords, timeMs: number, size: number): AdvanceRemoval | undefined {
+  const prefix = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX)
+    .flatMap(({ task, subject }) => (task.kind === 'remove' ? subject.slice(1) : []))
+    .find((each) => records.count(each, prefixEnd(each)) > BACKGROUND_STEP_RECORDS_MAX);
+  return prefix === undefined ? undefined : { advanceRemoval: prefix, records: REMOVAL_SPEED * size };
+}
+
+/** Ids are never reused, so the prefix stays that of dropped records. The scheduled task ends the removal. */
+export function advanceRemoval(tree: RecordTree, body: AdvanceRemoval, at: At): void {
+  removeRecords(tree.space(COLLECTIONS), body.advanceRemoval, body.records);
+  AppliedAt.addWork(at, body.records / REMOVAL_SPEED);
+}
+
 /** Returns the command for an additional step of a backfill; undefined if none has that many documents left. */
-export function backfillToAdvance(
+function backfillToAdvance(
   records: CountedRecords,
   timeMs: number,
   size: number,
@@ -89,7 +123,7 @@ export function advanceBackfill(tree: RecordTree, body: AdvanceBackfill, at: At)
 /** Returns the names of the collections whose backfill is about to continue. */
 function backfilledNext(records: ReadRecords, timeMs: number): readonly string[] {
   const tasks = tasksDueBy(records, timeMs + STEP_PAUSE_MS, SEARCHED_TASKS_MAX);
-  return tasks.flatMap((task) => (task.kind === 'backfill' ? task.collection : []));
+  return tasks.flatMap(({ task }) => (task.kind === 'backfill' ? task.collection : []));
 }
 
 /** Returns the indexes whose backfill has more than this many documents left. */
@@ -122,7 +156,8 @@ export function stopBackfills(tree: RecordTree, body: StopBackfills, at: At): vo
 
 function runTask(records: Records, { task, subject }: DueTask, at: At): readonly MachineEvent[] {
   if (task.kind === 'remove') {
-    removeStep(records, subject.slice(1), at);
+    const prefix = subject.slice(1);
+    if (removeRecords(records, prefix, BACKGROUND_STEP_RECORDS_MAX)) scheduleRemoval(records, prefix, at);
     return [];
   }
   const collection = readCollection(records, task.collection);
@@ -143,10 +178,10 @@ function runTask(records: Records, { task, subject }: DueTask, at: At): readonly
   return step.events;
 }
 
-/** Removes the next records with a prefix: index entries, or documents with their expiry tasks. */
-function removeStep(records: Records, prefix: string, at: At): void {
+/** Removes the next records with a prefix: index entries, or documents with their expiry tasks. Returns false at their end. */
+function removeRecords(records: Records, prefix: string, recordsMax: number): boolean {
   const keys: string[] = [];
-  let left = BACKGROUND_STEP_RECORDS_MAX;
+  let left = recordsMax;
   for (const [key, value] of records.range<DocumentRecord | number>(prefix, prefixEnd(prefix))) {
     const [, text = '', expiresMs] = typeof value === 'number' ? [] : value;
     keys.push(key);
@@ -155,5 +190,5 @@ function removeStep(records: Records, prefix: string, at: At): void {
     if (left <= 0) break;
   }
   for (const key of keys) records.delete(key);
-  if (left <= 0) scheduleRemoval(records, prefix, at);
+  return left <= 0;
 }

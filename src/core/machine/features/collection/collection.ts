@@ -29,10 +29,11 @@ import {
 import { COLLECTION_REQUESTS } from './collection-requests.ts';
 import {
   backfillsToStop,
-  backfillToAdvance,
   advanceBackfill,
+  advanceRemoval,
   isRemoving,
   runDueTasks,
+  stepToAdvance,
   stopBackfills,
 } from './collection-tasks.ts';
 import type {
@@ -42,7 +43,7 @@ import type {
   CollectionResult,
   WriteDocument,
 } from './collection-types.ts';
-import { incrementField, removeDocument, writeDocument } from './documents.ts';
+import { incrementField, isShrinking, removeDocument, writeDocument } from './documents.ts';
 import {
   backfilledCount,
   backfillStep,
@@ -76,10 +77,11 @@ export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInM
   expire: runDueTasks,
   nextDeadlineMs: (records) => firstTask(records)?.dueMs,
   mayGrow: ({ kind }) => kind === 'write' || kind === 'increment' || kind === 'define' || kind === 'publish',
+  growth: (records, command) => (command.kind === 'write' && isShrinking(records, command) ? 0 : Infinity),
   compare: areDocumentsUnchanged,
   stepPauseMs: STEP_PAUSE_MS,
-  internalCommands: { stopBackfills, advanceBackfill },
-  dueWhileIdle: backfillToAdvance,
+  internalCommands: { stopBackfills, advanceBackfill, advanceRemoval },
+  dueWhileIdle: stepToAdvance,
   dueWithoutSpace: backfillsToStop,
   pendingRemoval: (records, timeMs) => (isRemoving(records, timeMs) ? 'collections' : undefined),
   watchFilter: (selection) => LiveQueryFilter.of(selection),

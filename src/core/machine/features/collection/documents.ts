@@ -3,7 +3,7 @@
 import { textKey } from '../../../../lib/base/binary-string.ts';
 import { utf8Bytes } from '../../../../lib/base/utf8-bytes.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
-import type { Records } from '../../../records/records.ts';
+import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { isDocumentKey } from './collection-fields.ts';
@@ -13,6 +13,7 @@ import {
   documentPrefix,
   type DocumentRecord,
   indexPrefix,
+  readCollection,
   readQuota,
   readUsage,
   Refusal,
@@ -56,6 +57,27 @@ export function writeDocument(
   const expiresMs = ttlMs === undefined ? before?.expiresMs : ttlMs === 0 ? undefined : at.timeMs + ttlMs;
   const change = changeDocument(records, collection, { key, encoded }, before, { text, json, expiresMs }, at);
   return { event: eventOf('put', collection, change), created: before === undefined };
+}
+
+/** Whether a write leaves an existing document no larger, with its index entries, and creates no index or expiry task. */
+export function isShrinking(records: ReadRecords, command: WriteDocument): boolean {
+  const { mode, document, unset = [], ttlMs = 0, definition } = command;
+  const collection = readCollection(records, command.collection);
+  if (collection === undefined || mode === 'insert') return false;
+  const { indexes } = collection;
+  if (definition?.indexes.some(({ name }) => !indexes.some((index) => index.name === name))) return false;
+  const given = JSON.parse(document) as JsonObject;
+  const key = Object.hasOwn(given, collection.key) ? given[collection.key] : undefined;
+  if (!isDocumentKey(key)) return false;
+  const encoded = encodeKey(key);
+  const before = readVersion(records, documentPrefix(collection) + encoded);
+  if (before === undefined || (ttlMs > 0 && before.expiresMs === undefined)) return false;
+  const bytesOf = (text: string, json: JsonObject): number =>
+    indexes
+      .flatMap((index) => heldEntries(indexEntries(index, json)))
+      .reduce((bytes, { values }) => bytes + values.length + encoded.length, utf8Bytes(text));
+  const json = mode === 'merge' ? mergeDocuments(before.json, given, unset) : given;
+  return bytesOf(json === given ? document : JSON.stringify(json), json) <= bytesOf(before.text, before.json);
 }
 
 /** Adds to a field of a document. Returns the event and the new value; undefined if the document does not exist. */
@@ -213,7 +235,7 @@ function account(
   records.put(usageKey(collection), { documents, bytes });
 }
 
-function readVersion(records: Records, recordKey: string): Version | undefined {
+function readVersion(records: ReadRecords, recordKey: string): Version | undefined {
   const record = records.get<DocumentRecord>(recordKey);
   if (record === undefined) return undefined;
   const [revision, text, expiresMs, baseRevision = revision] = record;

@@ -29,7 +29,7 @@ export function whyOverBudget(
 }
 
 /**
- * Whether the command is a transaction that frees at least as many bytes as it adds.
+ * Whether a command or transaction frees at least as many bytes as it adds.
  *
  * @param only - counts only the commands of this state machine
  */
@@ -39,9 +39,8 @@ export function freesSpace(
   tree: RecordTree,
   only?: string,
 ): boolean {
-  return (
-    machine === TXN && (body as Txn).puts === undefined && growthOf(body as Txn, builtIn, tree, only) <= 0
-  );
+  if (machine !== TXN) return (builtIn.get(machine)?.growth?.(tree.space(machine), body) ?? Infinity) <= 0;
+  return (body as Txn).puts === undefined && growthOf(body as Txn, builtIn, tree, only) <= 0;
 }
 
 /** Returns an upper estimate of the bytes that an operation adds, which is negative if it frees some. */
