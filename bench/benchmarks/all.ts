@@ -11,6 +11,7 @@ import { FAILOVER_BENCHMARK } from './failover.ts';
 import { GATEWAY_CHANGES_BENCHMARK } from './gateway-changes.ts';
 import { GATEWAY_GRPC_BENCHMARK, GATEWAY_HTTP2_BENCHMARK, GATEWAY_BENCHMARK } from './gateway.ts';
 import { JOB_TENANTS_BENCHMARK, JOBS_BENCHMARK } from './jobs.ts';
+import { LARGE_STORE_BENCHMARK } from './large-store.ts';
 import { LARGE_TXN_BENCHMARK } from './large-txn.ts';
 import { LEASE_KEEP_ALIVES_BENCHMARK } from './lease-keep-alives.ts';
 import { LOAD_BENCHMARKS } from './load.ts';
@@ -54,6 +55,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   ...COLLECTION_BENCHMARKS,
   COLLECTION_STATE_BENCHMARK,
   SQL_BENCHMARK,
+  LARGE_STORE_BENCHMARK,
   WATCHERS_BENCHMARK,
   WATCHED_KEYS_BENCHMARK,
   FAILOVER_BENCHMARK,
