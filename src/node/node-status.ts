@@ -1,5 +1,5 @@
 import { QUEUES } from '../core/machine/features/queue/queue-requests.ts';
-import { STORE_FULL_SHARE } from '../core/machine/framework/limits.ts';
+import { STATE_LIMIT_CAUSES, STORE_FULL_SHARE } from '../core/machine/framework/limits.ts';
 import type { FailedMigration } from '../core/machine/root/versions/machines-requests.ts';
 import { describeDivergence } from '../core/replica/audits/state-audit.ts';
 import type { RaftStatus, ReplicaStatus, SnapshotRefusal } from '../core/replica/shared/status.ts';
@@ -47,7 +47,7 @@ export function nodeStatus(
   const { role, term, leader, commitIndex, appliedIndex, firstIndex, lastIndex } = replica ?? FORMING_STATUS;
   const { revision, compactedRevision, sessions, watches, stateBytes } = replica ?? FORMING_STATUS;
   const { stateLimit, stateShare } = replica ?? FORMING_STATUS;
-  const full = replica === undefined ? [] : capacityAlarms(replica);
+  const full = replica === undefined ? [] : [...capacityAlarms(replica), ...memoryAlarms(replica)];
   // Only the leader reports quota alarms, since all nodes have the same quota counts.
   const fullQuotas = replica?.role === 'leader' ? quotaAlarms(replica.quotas) : [];
   return {
@@ -78,6 +78,7 @@ export function nodeStatus(
         stateBytesUsed: Math.round(stateShare * stateLimit.bytes),
         stateBytesMax: stateLimit.bytes,
         stateLimitMember: stateLimit.member ?? 0,
+        stateLimitCause: STATE_LIMIT_CAUSES.indexOf(stateLimit.cause),
       }),
       storeAlarms: full.length,
       quotaAlarms: fullQuotas.length,
@@ -150,18 +151,26 @@ function migrationAlarm({ machine, version, key, message, isActive }: FailedMigr
 function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
   const { stateShare, budgetShares, stateLimit } = status;
   const messagesShare = budgetShares.get(QUEUES) ?? 0;
-  const { bytes, member } = stateLimit;
+  const { bytes, cause, member } = stateLimit;
   const ofMessages = messagesShare > MESSAGES_ALARM ? [messagesAlarm(messagesShare)] : [];
   const state = ALARMS.find(({ share }) => stateShare > share)?.state;
   if (state === undefined) return ofMessages;
   const advice =
     member === undefined
-      ? 'raise the limit on every node'
+      ? `raise the limit on every node${cause === 'configuration' ? '' : ' with --limit stateBytesMax=N'}`
       : `give node ${member} more memory, since its memory determines the limit`;
   const message =
     `the store is ${state}: its records use ${percent(stateShare)} % of stateBytesMax, which is ` +
     `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, or ${advice}`;
   return [{ code: 'NO_SPACE', message }, ...ofMessages];
+}
+
+function memoryAlarms({ id, missingMemoryBytes }: ReplicaStatus): readonly Alarm[] {
+  if (missingMemoryBytes === 0) return [];
+  const message =
+    `the records exceed the memory of node ${id} by ${sizeText(missingMemoryBytes)}, so the system may kill it. ` +
+    'Give it more memory, or delete records';
+  return [{ code: 'NO_SPACE', message }];
 }
 
 function messagesAlarm(messagesShare: number): Alarm {

@@ -1,6 +1,7 @@
 import { describeOverrun, TimeLimit } from '../core/machine/root/time-limit/time-limit.ts';
 import { createTimedRoot } from '../core/machine/root/time-limit/timed-root.ts';
 import { NO_CONFIGURATION } from '../core/raft/configuration.ts';
+import { ADDRESSABLE_BYTES } from '../core/records/record-arena.ts';
 import { requireNodeJs } from '../lib/process/require-node-js.ts';
 import { systemLimits } from '../lib/process/system-limits.ts';
 import { VmWatchdog } from '../lib/process/vm-watchdog.ts';
@@ -62,7 +63,9 @@ async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<R
   requireNodeJs();
   const system = systemLimits();
   const { memoryBytes = system.memoryBytes } = settings;
-  const config = { ...settings, memoryBytes, limits: capClientLimits(settings.limits, system) };
+  const stateBytesMax = Math.min(settings.limits.stateBytesMax, ADDRESSABLE_BYTES);
+  const limits = { ...capClientLimits(settings.limits, system), stateBytesMax };
+  const config = { ...settings, memoryBytes, limits };
   const metrics = new Metrics();
   const log = parts.log ?? SILENT_LOG;
   const monitor = metrics.machineFailures.monitor(config.machines, log);
@@ -75,6 +78,8 @@ async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<R
     const message = `${reason} to accept more clients`;
     log.warn('fewer connections', { connectionsMax, message });
   }
+  if (stateBytesMax < settings.limits.stateBytesMax)
+    log.warn('limit lowered', { stateBytesMax, message: 'a node cannot address more bytes of records' });
   const tls = config.tls && new NodeTls({ ...config, settings: config.tls, log });
   const storages = await (parts.openStorages ?? openStorages)(config, metrics);
   try {

@@ -2,9 +2,12 @@ import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import type { Client } from '../../src/client/client.ts';
+import { defineCollection } from '../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
 import { op } from '../../src/client/txn/operations.ts';
+import { field } from '../../src/core/machine/framework/field.ts';
 import { run } from '../cli/run-cli.ts';
+import { until } from '../support/until.ts';
 import { InProcessCluster } from './in-process-cluster.ts';
 
 const VALUE = new Uint8Array(20_000);
@@ -49,6 +52,50 @@ test('operators see how full the store is, and are warned before it rejects writ
   expect(warnings).toEqual([[], ['the store is getting full'], ['the store is nearly full']]);
   const { stderr } = await run(['status'], { endpoints: [address] });
   expect(stderr).toMatch(/^records use 18\d KiB of 195 KiB, the limit configured on the node$/m);
+});
+
+test('a full store accepts a write that makes a document smaller, also from a new client', async () => {
+  await using cluster = await InProcessCluster.start(1, { stateBytesMax: 200_000 });
+  const schema = { id: field.integer(), text: field.text({ max: 1_000_000 }), tag: field.text({ max: 100 }) };
+  const notes = defineCollection('notes', { schema, key: 'id', indexes: { byTag: { on: ['tag'] } } });
+  await using first = connect(cluster.address(1));
+  await first.collection(notes).insert({ id: 1, text: 'x'.repeat(400_000), tag: '' });
+  await using client = connect(cluster.address(1));
+  const collection = client.collection(notes);
+  await collection.update(1, { text: 'x'.repeat(350_000) });
+  await collection.upsert({ id: 1, text: 'x'.repeat(300_000), tag: 'a' });
+  const more = defineCollection('notes', { schema, key: 'id', indexes: { byId: { on: ['id'] } } });
+  for (const growing of [
+    () => collection.update(1, { text: 'x'.repeat(300_001) }),
+    () => collection.update(1, { text: 'x'.repeat(299_950), tag: 'x'.repeat(50) }),
+    () => collection.upsert({ id: 2, text: '', tag: '' }),
+    () => client.collection(more).upsert({ id: 1, text: '', tag: '' }),
+  ])
+    await expect(growing()).rejects.toMatchObject({ code: 'NO_SPACE' });
+  await collection.update(1, { text: '' });
+  await collection.insert({ id: 2, text: '', tag: '' });
+});
+
+test('status names the maximum as the cause of a limit, and a limit that cannot be addressed is lowered', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  const endpoints = [cluster.address(1)];
+  const node = await cluster.startNode(1, { memoryBytes: 2 ** 36 });
+  await until('the limit', () => node.status().counts['stateBytesMax'] === 2 ** 34);
+  expect((await run(['status'], { endpoints })).stderr).toMatch(
+    / of 16(\.0)? GiB, the highest automatic limit/,
+  );
+  await using large = await InProcessCluster.start(1, { stateBytesMax: 2 ** 50 });
+  await until('the limit', () => large.nodes.get(1)!.status().counts['stateBytesMax'] === 2 ** 40);
+  expect(large.logged('limit lowered')).toHaveLength(1);
+});
+
+test('a node whose records exceed its memory raises an alarm, whatever its limit is', async () => {
+  await using cluster = await InProcessCluster.create(1, { stateBytesMax: 2 ** 30 });
+  const node = await cluster.startNode(1, { memoryBytes: 2 ** 29 });
+  await using client = connect(cluster.address(1), { timeoutMs: 60_000 });
+  for (let key = 0; key < 105; key++) await client.kv.put(`${key}`, new Uint8Array(1_000_000));
+  const message = expect.stringContaining('the records exceed the memory of node 1');
+  expect(node.status().alarms).toEqual([{ code: 'NO_SPACE', message }]);
 });
 
 test('messages fill at most half of the store, so that keys can still be put', async () => {

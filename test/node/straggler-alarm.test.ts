@@ -8,6 +8,7 @@ const NONE = { encrypted: 0, plain: 0 };
 
 const QUIET = {
   stateShare: 0,
+  missingMemoryBytes: 0,
   budgetShares: new Map(),
   stateLimit: { bytes: 1 },
   divergences: [],

@@ -8,6 +8,7 @@ import {
   isCatchingUp,
   PROBLEMS,
 } from '../../../src/client/cluster/cluster-state.ts';
+import { STATE_LIMIT_CAUSES, type StateLimitCause } from '../../../src/core/machine/framework/limits.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { rewordStored } from '../../../src/lib/text/reword-stored.ts';
@@ -230,6 +231,14 @@ function noteOn({ endpoint, name = '', status, condition, member, error }: Evalu
 function capacityNotes(counts: Readonly<Record<string, number>> = {}): readonly string[] {
   const { stateBytesUsed: used, stateBytesMax: max, stateLimitMember: member } = counts;
   if (used === undefined || max === undefined || member === undefined) return [];
-  const source = member === 0 ? 'the limit configured on the node' : `limited by the memory of n${member}`;
+  const sources: Readonly<Record<StateLimitCause, string>> = {
+    configuration: 'the limit configured on the node',
+    default: 'the default until all members have reported their memory',
+    memory: `limited by the memory of n${member}`,
+    maximum: 'the highest automatic limit, which --limit stateBytesMax=N raises',
+    data: `more than the memory of n${member} allows`,
+  };
+  const cause = STATE_LIMIT_CAUSES[counts['stateLimitCause'] ?? -1];
+  const source = sources[cause ?? (member === 0 ? 'configuration' : 'memory')];
   return [`records use ${sizeText(used)} of ${sizeText(max)}, ${source}`];
 }

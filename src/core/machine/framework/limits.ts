@@ -78,6 +78,12 @@ export const OBJECT_FIELDS_MAX = 65_535;
 export const STORE_FULL_SHARE = 0.98;
 /** Fraction by which a full store may exceed `stateBytesMax` for commands that finish or maintain existing work. */
 export const STORE_RESERVE_SHARE = 0.1;
+/**
+ * What determines the store's size limit: the node's `configuration`; the `default` until all members have reported their
+ * memory; a member's `memory`; the `maximum` of derived limits; or the size of the `data`, which exceeded a learner's memory.
+ */
+export const STATE_LIMIT_CAUSES = ['configuration', 'default', 'memory', 'maximum', 'data'] as const;
+export type StateLimitCause = (typeof STATE_LIMIT_CAUSES)[number];
 
 /**
  * Minimum number of revisions and IDs that a recovered or restored cluster skips, since the old cluster may have issued

@@ -128,6 +128,8 @@ export interface StateLimitRecord {
   readonly fits: number;
   /** The member with the least memory. */
   readonly member: NodeId;
+  /** From cluster version 15: the same for the voters alone. `bytes` is never higher than their `fits`. */
+  readonly voters?: Pick<StateLimitRecord, 'fits' | 'member'>;
 }
 
 /** Returns the state size limit; undefined if the log has not set one yet. */

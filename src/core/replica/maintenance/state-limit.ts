@@ -1,15 +1,18 @@
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import type { SetStateLimit } from '../../machine/framework/internal-command.ts';
+import type { StateLimitCause } from '../../machine/framework/limits.ts';
 import { readStateLimit, type StateLimitRecord } from '../../machine/framework/root-records.ts';
 import type { MemoryMessage, Message } from '../../raft/message.ts';
 import type { Raft } from '../../raft/raft.ts';
+import { RECORDS_MAX } from '../../records/record-arena.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ReplicaConfig } from '../shared/config.ts';
+import type { ReplicaStatus } from '../shared/status.ts';
 import type { Versions } from './versions.ts';
 
 const MIB = 1_024 * 1_024;
-/** Headroom: the store's size limit is never set below `times` × the store's current size + `bytes`. */
+/** Headroom: a learner's memory never lowers the limit below `times` × the store's current size + `bytes`. */
 const HEADROOM = { times: 1.25, bytes: 64 * MIB } as const;
 
 const NO_MESSAGES: readonly Message[] = [];
@@ -20,7 +23,7 @@ const GIB = 1_024 * MIB;
 const PROCESS_BYTES: number = 512 * MIB;
 /** Memory use of a record as a multiple of its size, including table overhead and old values that are still being read. */
 const RECORD_OVERHEAD_FACTOR = 1.5;
-/** The part of `RECORD_OVERHEAD_FACTOR` that `RecordTree.memoryBytes` may use. The rest is for free slots and old values. */
+/** The part of `RECORD_OVERHEAD_FACTOR` that `RecordTree.memoryBytes` may use. The rest is for old values. */
 const COUNTED_OVERHEAD_FACTOR = 1.4;
 /**
  * Minimum store size limit for members that share a host's memory. Applies only as far as a single member could hold
@@ -28,8 +31,10 @@ const COUNTED_OVERHEAD_FACTOR = 1.4;
  */
 const SHARED_HOST_BYTES: number = GIB;
 const CAPACITY_BYTES_MIN: number = 64 * MIB;
-/** Maximum store size limit. Arena handles for small records can address only 16 GiB, and part of that stays unused. */
-const CAPACITY_BYTES_MAX: number = 8 * GIB;
+/** Maximum of a derived limit, since starts and snapshots take time in proportion to the size. */
+const CAPACITY_BYTES_MAX: number = 16 * GIB;
+/** The same before cluster version 15, whose nodes pause in proportion to the size. */
+const EARLIER_CAPACITY_BYTES_MAX: number = 8 * GIB;
 
 export interface MemberMemory {
   readonly id: NodeId;
@@ -67,20 +72,38 @@ export class StateLimit {
     return fitsMemory === true ? (this.#record?.bytes ?? stateBytesMax) : stateBytesMax;
   }
 
-  /**
-   * The member whose memory determines the store size limit; undefined if the limit comes from this node's configuration.
-   */
-  get member(): NodeId | undefined {
-    return this.#config.fitsMemory === true ? this.#record?.member : undefined;
+  get status(): ReplicaStatus['stateLimit'] {
+    const { bytes } = this;
+    const without = (cause: StateLimitCause): ReplicaStatus['stateLimit'] => ({
+      bytes,
+      cause,
+      member: undefined,
+    });
+    const record = this.#record;
+    if (this.#config.fitsMemory !== true) return without('configuration');
+    if (record === undefined) return without('default');
+    const { fits, member } = bytes === record.voters?.fits ? record.voters : record;
+    const bytesMax = record.voters === undefined ? EARLIER_CAPACITY_BYTES_MAX : CAPACITY_BYTES_MAX;
+    if (fits >= bytesMax) return without('maximum');
+    return { bytes, cause: bytes > fits ? 'data' : 'memory', member };
+  }
+
+  /** Returns the memory that this node lacks for its records, whatever the limit is; 0 if they fit. */
+  missingMemoryBytes(tree: RecordTree): number {
+    const { memoryBytes = 0 } = this.#config;
+    const usableBytes = Math.max(RECORD_OVERHEAD_FACTOR * CAPACITY_BYTES_MIN, memoryBytes - PROCESS_BYTES);
+    return memoryBytes > 0 ? Math.max(0, tree.memoryBytes - usableBytes) : 0;
   }
 
   /**
    * Returns the size of the records that counts towards the limit. A limit that is derived from memory assumes
-   * `RECORD_OVERHEAD_FACTOR`, so records that take more memory than that count for more than their size.
+   * `RECORD_OVERHEAD_FACTOR`, so records that take more memory than that count for more than their size. Any limit is
+   * reached at `RECORDS_MAX` records.
    */
-  countedBytes({ settledBytes, memoryBytes }: RecordTree): number {
-    if (this.#config.fitsMemory !== true) return settledBytes;
-    return Math.max(settledBytes, Math.floor(memoryBytes / COUNTED_OVERHEAD_FACTOR));
+  countedBytes(tree: RecordTree): number {
+    const bytes = Math.max(tree.settledBytes, Math.floor((tree.settledSize / RECORDS_MAX) * this.bytes));
+    if (this.#config.fitsMemory !== true) return bytes;
+    return Math.max(bytes, Math.floor(tree.neededMemoryBytes / COUNTED_OVERHEAD_FACTOR));
   }
 
   /** Reloads the store size limit from its record, after a clock command was applied or a snapshot was installed. */
@@ -115,13 +138,20 @@ export class StateLimit {
    * @param usedBytes - returns the size of the records, excluding the event history
    * @param proposed - the limit that this leader has last proposed
    */
-  due(usedBytes: () => number, proposed: Fitting | undefined): SetStateLimit | undefined {
-    if (!this.#decides) return undefined;
-    const memories = this.#memories;
-    const fitting = memories && storeCapacity(memories);
-    if (fitting === undefined || isSame(fitting, this.#record) || isSame(fitting, proposed)) return undefined;
+  due(usedBytes: () => number, proposed: StateLimitRecord | undefined): SetStateLimit | undefined {
+    const memories = this.#decides ? this.#memories : undefined;
+    if (memories === undefined) return undefined;
+    const isCurrent = this.#versions.cluster >= SINCE.largeStores;
+    const all = storeCapacity(memories, isCurrent ? CAPACITY_BYTES_MAX : EARLIER_CAPACITY_BYTES_MAX);
+    if (all === undefined) return undefined;
+    const { voters: ids } = this.#raft.configuration;
+    const voters = isCurrent ? storeCapacity(memories, CAPACITY_BYTES_MAX, ids) : undefined;
+    const isKnown = (known: StateLimitRecord | undefined): boolean =>
+      isSame(all, known) && isSame(voters, known?.voters);
+    if (isKnown(this.#record) || isKnown(proposed)) return undefined;
     const withHeadroom = Math.ceil((HEADROOM.times * usedBytes() + HEADROOM.bytes) / MIB) * MIB;
-    return { stateLimit: { ...fitting, bytes: Math.max(fitting.fits, withHeadroom) } };
+    const bytes = Math.min(voters?.fits ?? Infinity, Math.max(all.fits, withHeadroom));
+    return { stateLimit: { ...all, bytes, ...(voters && { voters }) } };
   }
 
   /** Whether this node sets the store size limit: it is the leader, knows its memory, and the cluster version allows it. */
@@ -151,26 +181,35 @@ export class StateLimit {
 
 type Fitting = Pick<StateLimitRecord, 'fits' | 'member'>;
 
-function isSame(fitting: Fitting, known: Fitting | undefined): boolean {
-  return fitting.fits === known?.fits && fitting.member === known.member;
+function isSame(fitting: Fitting | undefined, known: Fitting | undefined): boolean {
+  return fitting?.fits === known?.fits && fitting?.member === known?.member;
 }
 
-/** Returns how many bytes of records fit into the smallest member's memory, and that member; undefined without members. */
-export function storeCapacity(members: readonly MemberMemory[]): Fitting | undefined {
+/**
+ * Returns how many bytes of records fit into the smallest member's memory, and that member; undefined without members.
+ *
+ * @param among - the members to consider; the others only share their hosts
+ */
+export function storeCapacity(
+  members: readonly MemberMemory[],
+  bytesMax: number = CAPACITY_BYTES_MAX,
+  among?: readonly NodeId[],
+): Fitting | undefined {
   const hosts = members.map(({ address }) => hostOf(address));
   let least: Fitting | undefined;
   members.forEach(({ id, bytes }, at) => {
+    if (among?.includes(id) === false) return;
     const membersOnHost = hosts.filter((host) => host === hosts[at]).length;
     const fits = Math.max(recordsIn(bytes / membersOnHost), Math.min(SHARED_HOST_BYTES, recordsIn(bytes)));
     if (least === undefined || fits < least.fits) least = { fits, member: id };
   });
-  return least;
+  return least && { ...least, fits: Math.min(bytesMax, least.fits) };
 }
 
 /** Returns how many bytes of records fit into this memory, rounded down to whole MiB to ignore small differences. */
 function recordsIn(memoryBytes: number): number {
   const bytes = Math.floor((memoryBytes - PROCESS_BYTES) / RECORD_OVERHEAD_FACTOR / MIB) * MIB;
-  return Math.min(CAPACITY_BYTES_MAX, Math.max(CAPACITY_BYTES_MIN, bytes));
+  return Math.max(CAPACITY_BYTES_MIN, bytes);
 }
 
 function hostOf(address: string): string {

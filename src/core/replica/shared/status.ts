@@ -1,6 +1,7 @@
 /** What a replica reports about itself. */
 
 import type { Index, NodeId, Revision } from '../../../lib/base/flavor.ts';
+import type { StateLimitCause } from '../../machine/framework/limits.ts';
 import type { FailedMigration, MachineStatus } from '../../machine/root/versions/machines-requests.ts';
 import type { KeyQuota } from '../../machine/store/quota/quota-requests.ts';
 import type { Position } from '../../raft/entry.ts';
@@ -103,11 +104,14 @@ export interface ReplicaStatus extends RaftStatus {
   readonly stateShare: number;
   /** For each state machine that has a budget of its own, the fraction that is in use. */
   readonly budgetShares: ReadonlyMap<string, number>;
-  /**
-   * Size limit of the store in bytes. `member` is the node whose memory determines the limit; undefined if the limit
-   * comes from this node's configuration.
-   */
-  readonly stateLimit: { readonly bytes: number; readonly member: NodeId | undefined };
+  /** Size limit of the store in bytes. `member` is the node with the least memory, if that is the cause or too little. */
+  readonly stateLimit: {
+    readonly bytes: number;
+    readonly cause: StateLimitCause;
+    readonly member: NodeId | undefined;
+  };
+  /** Memory that this node lacks for its records, in bytes; 0 if they fit. */
+  readonly missingMemoryBytes: number;
   /** Whether this node serves commands: it leads, and has applied an entry of its own term. */
   readonly serving: boolean;
   /** Progress of the snapshot that this node is receiving; undefined if there is none. */

@@ -26,39 +26,83 @@ function limits(cluster: ReplicaCluster): readonly ReplicaStatus['stateLimit'][]
 
 test("the store's size limit follows the memory of the smallest member", () => {
   const cluster = startWith([8, 5, 16]);
-  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 3 * GIB, member: 2 })));
+  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 3 * GIB, cause: 'memory', member: 2 })));
   restartWith(cluster, 2, 6.5 * GIB);
   cluster.tick(100);
-  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 4 * GIB, member: 2 })));
+  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 4 * GIB, cause: 'memory', member: 2 })));
   restartWith(cluster, 3, 3.5 * GIB);
   cluster.tick(100);
-  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 2 * GIB, member: 3 })));
+  expect(limits(cluster)).toEqual(members.map(() => ({ bytes: 2 * GIB, cause: 'memory', member: 3 })));
 });
 
 test('the limit stays unchanged while a member does not respond, or runs an earlier release', () => {
   const old = startWith([8, 8, 8], [10, 9, 10]);
-  expect(limits(old)).toEqual(members.map(() => ({ bytes: 1_000_000, member: undefined })));
+  expect(limits(old)).toEqual(members.map(() => ({ bytes: 1_000_000, cause: 'default', member: undefined })));
   const cluster = new ReplicaCluster();
   for (const id of members) cluster.node(id).memoryBytes = 8 * GIB;
   cluster.node(1).restart();
   cluster.node(2).restart();
   cluster.cut.add(3);
   cluster.tick(100);
-  expect(limits(cluster)[0]).toEqual({ bytes: 1_000_000, member: undefined });
+  expect(limits(cluster)[0]).toEqual({ bytes: 1_000_000, cause: 'default', member: undefined });
 });
 
-test("a lowered limit still leaves headroom above the store's current size", () => {
+test('the maximum is 8 GiB, and 16 GiB from cluster version 15', () => {
+  const cluster = startWith([64, 64, 64], [15, 14, 15]);
+  expect(limits(cluster)[0]).toEqual({ bytes: 8 * GIB, cause: 'maximum', member: undefined });
+  cluster.node(2).protocol = 15;
+  restartWith(cluster, 2, 64 * GIB);
+  cluster.tick(100);
+  expect(limits(cluster)[0]).toEqual({ bytes: 16 * GIB, cause: 'maximum', member: undefined });
+});
+
+/** Starts a cluster whose 105 MB of records exceed a member with 0.5 GiB. Returns a function that puts one more. */
+function filled(): { cluster: ReplicaCluster; put: () => unknown } {
   const cluster = startWith([8, 8, 8]);
   const session = { id: cluster.open(), ackedBelow: 1 };
   const value = new Uint8Array(1_500_000);
-  for (let sequence = 1; sequence <= 40; sequence++)
-    cluster.command('kv', { kind: 'put', key: `${sequence}`, value }, { ...session, sequence });
+  let sequence = 0;
+  const put = (): unknown =>
+    cluster.command('kv', { kind: 'put', key: `${++sequence}`, value }, { ...session, sequence });
+  for (let left = 70; left > 0; left--) put();
+  return { cluster, put };
+}
+
+test("a cluster takes no new data while its records exceed a voter's memory", () => {
+  const { cluster, put } = filled();
   restartWith(cluster, 1, 0.5 * GIB);
   cluster.tick(100);
-  const { stateBytes, stateShare, stateLimit } = cluster.leader.replica.status();
-  expect(stateBytes).toBeGreaterThan(60_000_000);
-  expect(stateLimit.member).toBe(1);
-  expect(stateShare).toBeLessThan(0.5);
+  expect(limits(cluster)[1]).toEqual({ bytes: GIB / 16, cause: 'memory', member: 1 });
+  expect(members.map((id) => cluster.node(id).replica.status().missingMemoryBytes > 0)).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  expect(put()).toMatchObject({ code: 'NO_SPACE' });
+  restartWith(cluster, 1, 8 * GIB);
+  cluster.tick(100);
+  expect(put()).toMatchObject({ kind: 'result' });
+});
+
+test("a learner's memory leaves headroom above the store's size, until it is promoted", () => {
+  const { cluster, put } = filled();
+  const id = members.find((each) => cluster.node(each) !== cluster.leader)!;
+  const change = (kind: 'demote' | 'promote'): void => {
+    cluster.ask(cluster.leader, (caller) => ({
+      kind: 'change-members',
+      caller,
+      change: { changes: [{ kind, id }], transition: 'auto' },
+    }));
+    cluster.tick(100);
+  };
+  change('demote');
+  restartWith(cluster, id, 0.5 * GIB);
+  cluster.tick(100);
+  expect(cluster.leader.replica.status().stateLimit).toMatchObject({ cause: 'data', member: id });
+  expect(cluster.node(id).replica.status().missingMemoryBytes).toBeGreaterThan(0);
+  expect(put()).toMatchObject({ kind: 'result' });
+  change('promote');
+  expect(put()).toMatchObject({ code: 'NO_SPACE' });
 });
 
 test('members on one host share its memory', () => {
@@ -68,7 +112,7 @@ test('members on one host share its memory', () => {
     bytes: gib * GIB,
   });
   expect(storeCapacity([])).toBeUndefined();
-  expect(storeCapacity([on('a', 1, 32), on('b', 2, 64)])).toEqual({ fits: 8 * GIB, member: 1 });
+  expect(storeCapacity([on('a', 1, 32), on('b', 2, 64)])).toEqual({ fits: 16 * GIB, member: 1 });
   expect(storeCapacity([on('a', 1, 15), on('a', 2, 15), on('a', 3, 15)])).toEqual({
     fits: 3 * GIB,
     member: 1,
@@ -78,7 +122,7 @@ test('members on one host share its memory', () => {
 });
 
 test.each([
-  ['tiny records', 1, 5],
+  ['tiny records', 1, 3],
   ['text of three bytes per character', '語'.repeat(300), 2],
 ])('%s count by their memory towards a limit that is derived from memory', (_, value, factor) => {
   const { replica } = startWith([8, 8, 8]).leader;
