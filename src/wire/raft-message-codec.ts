@@ -44,10 +44,18 @@ const MESSAGE_KIND_OF: ReadonlyMap<unknown, Message['kind']> = new Map(
   Object.entries(MESSAGE_KINDS).map(([kind, number]) => [number, kind as Message['kind']]),
 );
 
-/** Messages with dedicated encoders and decoders: those that contain lists, and the frequent `append-accepted`. */
+/** Messages with dedicated encoders and decoders: those that contain lists or optional fields, and the frequent `append-accepted`. */
 type ListMessage = Extract<
   Message,
-  { readonly kind: 'append-request' | 'append-accepted' | 'machines' | 'overrun' | 'repair-response' }
+  {
+    readonly kind:
+      | 'append-request'
+      | 'append-accepted'
+      | 'machines'
+      | 'memory'
+      | 'overrun'
+      | 'repair-response';
+  }
 >;
 type PlainMessage = Exclude<Message, ListMessage>;
 
@@ -84,7 +92,6 @@ const PLAIN_FIELDS: {
   'applied-report': { index: 'integer' },
   'repair-request': { first: 'index', last: 'index' },
   'state-hash': { index: 'integer', hash: 'bytes' },
-  memory: { bytes: 'integer', asks: 'flag' },
   'space-request': { historyBytesMax: 'integer' },
   'wall-clock': { wallMs: 'integer' },
   'snapshot-request': { snapshot: 'position', chunk: 'integer', last: 'flag', data: 'bytes' },
@@ -116,6 +123,13 @@ export function messageRow(message: Message): FrameFields {
       const modules = message.modules?.map(({ name, version, paths }) => [name, version, paths]);
       return [...head, message.names, message.asks, ...(modules === undefined ? [] : [modules])];
     }
+    case 'memory':
+      return [
+        ...head,
+        message.bytes,
+        message.asks,
+        ...(message.diskBytes === undefined ? [] : [message.diskBytes]),
+      ];
     case 'overrun':
       return [...head, message.index, message.step, message.hold, message.answer];
     case 'repair-response': {
@@ -174,6 +188,10 @@ function readMessage(kind: Message['kind'] | undefined, fields: FieldReader): Me
       const asks = fields.flag('asks');
       if (fields.isAtEnd) return { kind, from, to, term, names, asks };
       return { kind, from, to, term, names, asks, modules: fields.rows('modules', MACHINES_MAX, readModule) };
+    }
+    case 'memory': {
+      const message = { kind, from, to, term, bytes: fields.integer('bytes'), asks: fields.flag('asks') };
+      return fields.isAtEnd ? message : { ...message, diskBytes: fields.integer('diskBytes', 1) };
     }
     case 'overrun': {
       const [index, step] = [fields.integer('index', 1), fields.text('step', MACHINE_NAME_LENGTH_MAX)];

@@ -169,6 +169,8 @@ export interface MemoryMessage extends Envelope {
   readonly bytes: number;
   /** Whether the receiver should respond with its own memory limit. */
   readonly asks: boolean;
+  /** From protocol 15, if the sender has values on disk: its `diskValueBytesMax`. */
+  readonly diskBytes?: number;
 }
 
 /** A request or response about an entry that exceeds the time limit. The replica handles it; the Raft core ignores it. */

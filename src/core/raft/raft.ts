@@ -21,6 +21,7 @@ import {
   committedEntries,
   hasReady,
   type Ready,
+  peekCommitted,
   returnCommitted,
   takeCommitted,
   takeReady,
@@ -374,7 +375,7 @@ export class Raft {
    * Returns all pending work, each item only once (but see `returnCommitted`). The caller must do all of it, in any
    * order. With `holdsCommitted`, committed entries are left for a later call, except the rest of a batch that the
    * previous call returned in part.
-   * `entriesMax` limits the number of committed entries.
+   * `entriesMax` limits the number of committed entries, and 0 holds them all.
    */
   ready({
     holdsCommitted = false,
@@ -386,6 +387,11 @@ export class Raft {
   /** Returns the next committed entries, up to about this many bytes, after those of the last `ready`. */
   takeCommitted(bytesMax: number, entriesMax: number = Infinity): readonly Entry[] {
     return takeCommitted(this.#state, bytesMax, entriesMax);
+  }
+
+  /** Returns the committed entries that the next `ready` begins with. */
+  peekCommitted(entriesMax: number): readonly Entry[] {
+    return peekCommitted(this.#state, this.#state.config.committedBytesMax, entriesMax);
   }
 
   /** Takes back the last committed entries, which the caller has not applied, and returns them again in the next `ready`. */

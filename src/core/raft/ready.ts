@@ -72,7 +72,7 @@ export function takeReady(state: RaftState, holdsCommitted: boolean, entriesMax:
   // These two depend on what is applied, so they must not count the next entries, which the caller may give back.
   if (part.kind === 'leader') continueTransfer(state, part);
   const snapshotsWanted = part.kind === 'leader' ? takeSnapshotsWanted(state, part) : [];
-  const holds = holdsCommitted && !state.isHandingOut;
+  const holds = entriesMax === 0 || (holdsCommitted && !state.isHandingOut);
   const committed = holds ? [] : takeCommitted(state, state.config.committedBytesMax, entriesMax);
   state.heldTo = holds ? state.appliableIndex : 0;
   state.isHandingOut = !holds && committedEntries(state) > 0;
@@ -102,13 +102,20 @@ export function committedEntries(state: RaftState): number {
   return state.appliableIndex - state.appliedIndex;
 }
 
+/** Like `takeCommitted`, but leaves the entries to be taken. */
+export function peekCommitted(state: RaftState, bytesMax: number, entriesMax: number): readonly Entry[] {
+  const { log, appliedIndex, appliableIndex } = state;
+  return committedEntries(state) === 0
+    ? []
+    : log.slice(appliedIndex + 1, appliableIndex, { entriesMax, bytesMax });
+}
+
 /** Returns the next committed entries, up to about this many bytes. */
 export function takeCommitted(state: RaftState, bytesMax: number, entriesMax: number): readonly Entry[] {
-  if (committedEntries(state) === 0) return [];
-  const { log, appliedIndex, appliableIndex } = state;
-  const committed = log.slice(appliedIndex + 1, appliableIndex, { entriesMax, bytesMax });
+  const committed = peekCommitted(state, bytesMax, entriesMax);
+  if (committed.length === 0) return committed;
   state.appliedIndex += committed.length;
-  log.settle(state.appliedIndex);
+  state.log.settle(state.appliedIndex);
   return committed;
 }
 

@@ -36,9 +36,14 @@ export class DeferredReleases {
     };
   }
 
+  /** Whether no batch is open. */
+  get isIdle(): boolean {
+    return this.#pending.length === 0;
+  }
+
   /** Calls the function once no batch is open. */
   whenClosed(run: () => void): void {
-    this.#onClosed = this.#pending.length === 0 ? undefined : run;
+    this.#onClosed = this.isIdle ? undefined : run;
     if (this.#onClosed === undefined) run();
   }
 

@@ -22,9 +22,18 @@ export class RecordChecksum {
 
   /** @param keyHash - hash of the record's key and of its space */
   add(keyHash: number, encoded: Uint8Array): void {
+    this.#add(keyHash, this.#checksum === undefined ? encoded : [this.#checksum(encoded)]);
+  }
+
+  /** Like `add`, for a value whose checksum is known. Returns false if the bytes are hashed in another way. */
+  addKnown(keyHash: number, checksum: number): boolean {
+    if (this.#checksum !== undefined) this.#add(keyHash, [checksum]);
+    return this.#checksum !== undefined;
+  }
+
+  #add(keyHash: number, parts: ArrayLike<number>): void {
     let low = keyHash;
     let high = ~low;
-    const parts: ArrayLike<number> = this.#checksum === undefined ? encoded : [this.#checksum(encoded)];
     for (let at = 0; at < parts.length; at++) {
       const part = parts[at] ?? 0;
       low = Math.imul(low ^ part, LOW_FACTOR);

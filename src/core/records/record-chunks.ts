@@ -1,5 +1,7 @@
+import { present } from '../../lib/base/assert.ts';
 import { binaryText } from '../../lib/base/binary-string.ts';
-import { type ByteRange, copyInto, lengthOf } from '../../lib/base/byte-range.ts';
+import { allOf, type ByteRange, copyInto, lengthOf } from '../../lib/base/byte-range.ts';
+import type { ValuePlace, ValueSource } from './cold-values.ts';
 import type { KeyNumbers } from './key-numbers.ts';
 import { type Handle, RecordArena } from './record-arena.ts';
 import { type FreeBuffers, RecordMemory } from './record-memory.ts';
@@ -8,10 +10,15 @@ import { type FreeBuffers, RecordMemory } from './record-memory.ts';
 const SHORT_MAX = 0x7f;
 const LONG = 0x80;
 const LONG_BYTES = 4;
+/** Like `LONG`, for a chunk that has a `ValuePlace` instead of its value. */
+const LONG_AND_COLD = 0x81;
+/** Offsets of the fields of a `ValuePlace` after the key. */
+const PLACE = { extent: 0, offset: 4, length: 7, checksum: 10, end: 14 } as const;
 
 /**
  * Stores records as bytes. Each record is one arena chunk: the key's length, the key, and the value if it is packed
- * (encoded by the codec). Key and value are adjacent, so reading both costs one cache miss.
+ * (encoded by the codec). Key and value are adjacent, so reading both costs one cache miss. A cold chunk has the place of
+ * its value instead, and reading that value reads the storage.
  *
  * As objects, a million keys alone would take a hundred megabytes, and every garbage collection would scan them.
  */
@@ -25,6 +32,12 @@ export class RecordChunks {
   #keyTo = 0;
   /** End offset of the value in the chunk that was last passed to `#seek`. */
   #to = 0;
+  /** Whether the chunk that was last passed to `#seek` is cold. */
+  #isCold = false;
+  /** Reads the values of cold chunks; undefined until there is one. */
+  source: ValueSource | undefined;
+  /** The first error of `source`, in case a caller has caught it. */
+  failure: Error | undefined;
 
   constructor(free?: FreeBuffers) {
     this.memory = new RecordMemory(free);
@@ -57,6 +70,41 @@ export class RecordChunks {
     return handle;
   }
 
+  /** Stores a key with the place of its value. */
+  storeCold(key: ByteRange, place: ValuePlace, source: ValueSource): Handle {
+    const keyLength = lengthOf(key);
+    const handle = this.arena.take(LONG_BYTES + keyLength + PLACE.end);
+    const page = this.arena.seek(handle);
+    const { from } = this.arena;
+    page[from] = LONG_AND_COLD;
+    writeNumber(page, from + 1, from + LONG_BYTES, keyLength);
+    copyInto(page, from + LONG_BYTES, key);
+    this.relocate(handle, place);
+    this.source = source;
+    return handle;
+  }
+
+  /** Changes the place of a cold chunk's value, for all who hold the chunk. */
+  relocate(handle: Handle, { extent, offset, length, checksum }: ValuePlace): void {
+    const page = this.#seek(handle);
+    const at = this.#keyTo;
+    writeNumber(page, at + PLACE.extent, at + PLACE.offset, extent);
+    writeNumber(page, at + PLACE.offset, at + PLACE.length, offset);
+    writeNumber(page, at + PLACE.length, at + PLACE.checksum, length);
+    writeNumber(page, at + PLACE.checksum, at + PLACE.end, checksum);
+  }
+
+  isCold(handle: Handle): boolean {
+    if (this.source === undefined) return false;
+    this.#seek(handle);
+    return this.#isCold;
+  }
+
+  /** Returns the place of a chunk's value; undefined if the chunk is not cold. */
+  coldPlaceOf(handle: Handle): ValuePlace | undefined {
+    return this.isCold(handle) ? this.#placeIn(this.#seek(handle)) : undefined;
+  }
+
   release(handle: Handle): void {
     this.arena.release(handle);
   }
@@ -84,12 +132,13 @@ export class RecordChunks {
   /** Returns the byte range of the packed value. Valid until the chunk is released. */
   valueOf(handle: Handle): ByteRange {
     const bytes = this.#seek(handle);
-    return { bytes, from: this.#keyTo, to: this.#to };
+    return this.#isCold ? allOf(this.#readCold(bytes)) : { bytes, from: this.#keyTo, to: this.#to };
   }
 
   /** Returns a view of the packed value. Valid until the chunk is released. */
   peekValue(handle: Handle): Uint8Array {
-    return this.#seek(handle).subarray(this.#keyTo, this.#to);
+    const page = this.#seek(handle);
+    return this.#isCold ? this.#readCold(page) : page.subarray(this.#keyTo, this.#to);
   }
 
   is(handle: Handle, text: string): boolean {
@@ -148,10 +197,27 @@ export class RecordChunks {
     const { from } = this.arena;
     page[from] = isShort ? keyLength : LONG;
     if (isShort) return handle;
-    page[from + 1] = keyLength >>> 16;
-    page[from + 2] = keyLength >>> 8;
-    page[from + 3] = keyLength;
+    writeNumber(page, from + 1, from + LONG_BYTES, keyLength);
     return handle;
+  }
+
+  #placeIn(page: Uint8Array): ValuePlace {
+    const at = this.#keyTo;
+    return {
+      extent: readNumber(page, at + PLACE.extent, at + PLACE.offset),
+      offset: readNumber(page, at + PLACE.offset, at + PLACE.length),
+      length: readNumber(page, at + PLACE.length, at + PLACE.checksum),
+      checksum: readNumber(page, at + PLACE.checksum, at + PLACE.end),
+    };
+  }
+
+  #readCold(page: Uint8Array): Uint8Array {
+    try {
+      return present(this.source, 'a cold value has a source').read(this.#placeIn(page));
+    } catch (error) {
+      this.failure ??= error as Error;
+      throw error;
+    }
   }
 
   /** Returns the page that contains the chunk, and stores the offsets of its key and value. */
@@ -160,19 +226,27 @@ export class RecordChunks {
     const { from, to } = this.arena;
     const length = page[from] ?? 0;
     this.#to = to;
+    this.#isCold = length === LONG_AND_COLD;
     if (length <= SHORT_MAX) {
       this.#keyFrom = from + 1;
       this.#keyTo = from + 1 + length;
     } else {
       this.#keyFrom = from + LONG_BYTES;
-      this.#keyTo = from + LONG_BYTES + lengthAt(page, from);
+      this.#keyTo = from + LONG_BYTES + readNumber(page, from + 1, from + LONG_BYTES);
     }
     return page;
   }
 }
 
-function lengthAt(page: Uint8Array, at: number): number {
-  return ((page[at + 1] ?? 0) << 16) | ((page[at + 2] ?? 0) << 8) | (page[at + 3] ?? 0);
+/** Reads an unsigned big-endian integer of up to four bytes. */
+function readNumber(page: Uint8Array, from: number, to: number): number {
+  let number = 0;
+  for (let at = from; at < to; at++) number = (number << 8) | (page[at] ?? 0);
+  return number >>> 0;
+}
+
+function writeNumber(page: Uint8Array, from: number, to: number, number: number): void {
+  for (let at = from; at < to; at++) page[at] = number >>> (8 * (to - 1 - at));
 }
 
 function compareBytes(

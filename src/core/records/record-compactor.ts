@@ -29,6 +29,9 @@ export class RecordCompactor {
 
   /** Does one tick's work. Call it between commands. */
   tick(spaces: ReadonlyMap<string, RecordSpace>): void {
+    const { pieces: chunks, deferred } = this.#journal;
+    // A batch could not relocate the copy of a cold chunk.
+    if (chunks.source !== undefined && !deferred.isIdle) return;
     if (this.#tables.length === 0) this.#beginIfDue(spaces);
     // No row moves before the chunks have, or it might escape the scan.
     let rows = Math.floor(this.#moveChunks(TICK_WORK) / MOVE_WORK.row);

@@ -37,6 +37,8 @@ export interface Journal {
   largeBytes: number;
   /** Memory of the values that are held outside the arena, except those in the cache of decoded values. */
   heldBytes: number;
+  /** Approximate size of the cold values when stored. */
+  coldBytes: number;
   /** Number of records in all spaces. */
   records: number;
   /** Whether changes are tracked for `RecordTree.takeChanges`. */

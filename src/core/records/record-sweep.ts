@@ -56,6 +56,8 @@ export class SpaceSweep {
   /** Hashes a row. Returns its cost in `step`'s budget: `1 + floor(encoded size / RECORD_BYTES)`. */
   #add(row: Row): number {
     const { table, reader, codec, sum } = this.#options;
+    const known = table.coldChecksumOf(row);
+    if (known !== undefined && sum.addKnown(table.hashOf(row) ^ this.#seed, known)) return 1;
     let encoded = reader.peekPacked(row);
     if (encoded === undefined) {
       const value = reader.valueOf(row);

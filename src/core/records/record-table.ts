@@ -22,6 +22,8 @@ export const OPEN = 8;
 export const RECENTLY_READ = 16;
 /** The row changed while open views may still read it, so it must not be freed until they are closed. */
 export const VIEWED = 32;
+/** The row's chunk is cold: it has the place of the value in the storage. The value still counts as packed. */
+export const COLD = 64;
 
 /** Number of a row in the table. */
 export type Row = number;
@@ -45,7 +47,7 @@ const BYTES = 1;
 const STAMP = 2;
 /** Index of the row's value in `#values`, plus 1; 0 if `#values` does not hold the value. */
 const VALUE = 3;
-/** The row's flags (`CHANGED` to `VIEWED`), its `SWEPT` bit, and its storage generation (`AGE_MASK`). */
+/** The row's flags (`CHANGED` to `COLD`), its `SWEPT` bit, and its storage generation (`AGE_MASK`). */
 const FLAGS = 4;
 const ROW_WORDS = 5;
 /** Visited bit for the incremental checksum (sweep): the latest sweep has visited a row if this bit equals `#swept`. */
@@ -219,6 +221,11 @@ export class RecordTable {
     return chunk;
   }
 
+  /** Returns the checksum of a cold value, without reading it; undefined if the row is not cold. */
+  coldChecksumOf(row: Row): number | undefined {
+    return this.has(row, COLD) ? this.#chunks.coldPlaceOf(this.pieceOf(row))?.checksum : undefined;
+  }
+
   /** Returns the hash of the row's key. */
   hashOf(row: Row): number {
     const { bytes, from, to } = this.#chunks.keyOf(this.pieceOf(row));
@@ -329,9 +336,14 @@ export class RecordTable {
     this.#set(row, FLAGS, flags | (age << AGE_SHIFT));
   }
 
+  /** Returns the storage generation in which the row's content is stored; 0 if it never was. */
+  ageOf(row: Row): number {
+    return (this.#cell(row, FLAGS) & AGE_MASK) >>> AGE_SHIFT;
+  }
+
   /** Whether the row must be rewritten to storage: it was last stored in generation `oldest`, or was never stored. */
   isDue(row: Row, oldest: number): boolean {
-    const age = (this.#cell(row, FLAGS) & AGE_MASK) >>> AGE_SHIFT;
+    const age = this.ageOf(row);
     return (age === oldest || age === 0) && this.#chunk(row) !== NOWHERE;
   }
 

@@ -6,7 +6,7 @@ import type { RecordChunks } from './record-chunks.ts';
 import type { HeldValue } from './record-journal.ts';
 import type { Journal } from './record-journal.ts';
 import { opened, PackedValue, type RecordPacker } from './record-packer.ts';
-import { NO_ROW, OPEN, type RecordTable, type Row, RECENTLY_READ } from './record-table.ts';
+import { COLD, NO_ROW, OPEN, type RecordTable, type Row, RECENTLY_READ } from './record-table.ts';
 
 const NO_VALUE = new Uint8Array();
 
@@ -72,13 +72,15 @@ export class RecordValues {
     const value = this.#table.valueOf(row);
     if (value !== undefined) return this.#asRead(row, firstItems(opened(value), itemsMax));
     if (!this.#table.isThere(row)) return undefined;
+    if (itemsMax === 0 && this.#table.has(row, COLD)) return [];
     return this.#asRead(row, this.#packer?.head(this.#table.pieceOf(row), itemsMax));
   }
 
   /** See `Journal.dropsByteOrderMarks`. A value that is held decoded has kept its marks in every release. */
   #asRead<Value>(row: Row, value: Value): Value {
-    if (!this.#journal.dropsByteOrderMarks || this.peekPacked(row) === undefined) return value;
-    return dropByteOrderMarks(value);
+    if (!this.#journal.dropsByteOrderMarks) return value;
+    const isEncoded = this.#table.isPacked(row) || this.#packedOutside(row) !== undefined;
+    return isEncoded ? dropByteOrderMarks(value) : value;
   }
 
   /** Returns the content of a row. Its chunk stays valid until it is released. */
@@ -172,10 +174,19 @@ export class RecordValues {
     if (row === this.#lastRow) this.#forgetLast();
     const before = this.#table.has(row, OPEN) ? undefined : this.#table.valueOf(row);
     this.#journal.heldBytes += memoryOf(value, bytes) - memoryOf(before, this.#table.bytesOf(row));
+    if (this.#chunks.source !== undefined) this.#countCold(row, this.#chunks.isCold(chunk) ? bytes : 0);
     this.#table.unmark(row, OPEN);
     this.#table.letGo(row);
     this.#table.place(row, chunk, bytes);
     if (value !== undefined) this.#table.hold(row, value);
+  }
+
+  /** @param coldBytes - size of the row's next value if that is cold, and otherwise 0 */
+  #countCold(row: Row, coldBytes: number): void {
+    const table = this.#table;
+    this.#journal.coldBytes += coldBytes - (table.has(row, COLD) ? table.bytesOf(row) : 0);
+    if (coldBytes > 0) table.mark(row, COLD);
+    else table.unmark(row, COLD);
   }
 
   /** Returns the encoding of a value that is packed outside the arena; undefined for any other value. */

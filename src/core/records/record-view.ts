@@ -1,5 +1,6 @@
 import type { Codec } from '../../lib/base/codec.ts';
 import { StoreError } from '../../lib/base/errors.ts';
+import type { ReadPlan } from './read-plan.ts';
 import type { CountedRecords, RecordRangeOptions, ReadRecords, RecordEntry } from './records.ts';
 import type { SpaceView } from './space-view.ts';
 import { rangeOverSpaces, type ReadSpaces, sizeOfAll, spacesWithin, split } from './spaces.ts';
@@ -13,9 +14,17 @@ export class RecordView implements ReadRecords, ReadSpaces {
   /** Approximate size of the records when stored, see `RecordTree.bytes`. */
   readonly bytes: number;
   readonly #isDiscarded: () => boolean;
+  /** Returns an empty plan; undefined if the tree has no cold values. */
+  readonly planReads: () => ReadPlan | undefined;
 
   /** Use `RecordTree.view()`. */
-  constructor(spaces: ReadonlyMap<string, SpaceView>, bytes: number, isDiscarded: () => boolean) {
+  constructor(
+    spaces: ReadonlyMap<string, SpaceView>,
+    bytes: number,
+    isDiscarded: () => boolean,
+    planReads: () => ReadPlan | undefined,
+  ) {
+    this.planReads = planReads;
     this.#isDiscarded = isDiscarded;
     this.#spaces = spaces;
     this.bytes = bytes;
@@ -48,6 +57,16 @@ export class RecordView implements ReadRecords, ReadSpaces {
         this.#requireRecords();
       }
     }
+  }
+
+  /** Adds the records from the key `from` on to a plan, until they have this size. Returns the next key, if there is one. */
+  plan(plan: ReadPlan, from: string, bytes: number): string | undefined {
+    const budget = { bytes };
+    for (const { name, first } of spacesWithin(this.#spaces, from)) {
+      const next = this.#spaces.get(name)?.plan(plan, first, budget);
+      if (next !== undefined) return `${name}/${next}`;
+    }
+    return undefined;
   }
 
   space(name: string): CountedRecords {

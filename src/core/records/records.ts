@@ -1,5 +1,6 @@
 import type { ByteRange } from '../../lib/base/byte-range.ts';
 import type { Codec } from '../../lib/base/codec.ts';
+import type { Placements, ValuePlace } from './cold-values.ts';
 
 export interface RecordRangeOptions {
   /** Maximum number of records to return. */
@@ -72,6 +73,10 @@ export interface RecordChange {
   readonly stampBefore: number;
   /** Returns the encoded value, which is read-only and valid only until the changes are closed. A deletion has none. */
   encoded(codec: Codec): ByteRange;
+  /** The place from which the value is read, if it is cold. @internal */
+  readonly coldPlace?: ValuePlace | undefined;
+  /** Notes where a storage has written the value, so that it can leave memory. @internal */
+  placed?(placements: Placements, place: ValuePlace): void;
 }
 
 /** A batch of changes, each key at most once. With `StorageAges`, it also contains unchanged records to be stored again. */

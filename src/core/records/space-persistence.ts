@@ -1,6 +1,8 @@
 import { type ByteRange, lengthOf } from '../../lib/base/byte-range.ts';
 import { hashOfBytes } from '../../lib/base/hash.ts';
 import type { IntList } from '../../lib/base/int-list.ts';
+import type { Offload, ValuePlace, ValueSource } from './cold-values.ts';
+import type { Handle } from './record-arena.ts';
 import { type HeldValue, type Journal, updateSizes } from './record-journal.ts';
 import type { RecordOrder } from './record-order.ts';
 import { CHANGED, NO_ROW, ROWS_AT_ONCE, type RecordTable, type Row } from './record-table.ts';
@@ -22,6 +24,11 @@ export interface PersistedSpace {
   /** Unlinks a row, and frees it once no view reads it. */
   remove(row: Row): void;
   free(row: Row): void;
+}
+
+export interface ColdValue {
+  readonly place: ValuePlace;
+  readonly source: ValueSource;
 }
 
 /** Loads the records of one space from a storage, and collects those that the storage must write. */
@@ -81,11 +88,21 @@ export class SpacePersistence {
    * `stamp` of 0 marks a deletion, which makes this method ignore all older changes of the key.
    *
    * @param hash - hash of the key, by `hashOfBytes`
+   * @param value - the encoded value, or where it stays
    * @returns whether this call added a record
    */
-  loadEarlier(key: ByteRange, encoded: ByteRange, bytes: number, stamp: number, hash: number): boolean {
+  loadEarlier(
+    key: ByteRange,
+    value: ByteRange | ColdValue,
+    bytes: number,
+    stamp: number,
+    hash: number,
+  ): boolean {
     if (this.#findLoading(key, hash) !== NO_ROW) return false;
-    const held = this.#values.holdEncoded(key, encoded, bytes);
+    const held =
+      'place' in value
+        ? { piece: this.#journal.pieces.storeCold(key, value.place, value.source), value: undefined, bytes }
+        : this.#values.holdEncoded(key, value, bytes);
     if (stamp === 0) {
       const row = this.#table.add(hash);
       this.#values.set(row, held);
@@ -112,7 +129,7 @@ export class SpacePersistence {
    */
   takeChanged(batch: TakenChanges, index: number): void {
     this.#space.settle();
-    batch.begin(this.#space.name);
+    batch.begin(this.#space.name, this.#offloadAfterWrite());
     for (let change = 0; change < this.#changed.length; change++) {
       if (change % ROWS_AT_ONCE === 0) this.#table.fetch(this.#changed, change, change + ROWS_AT_ONCE);
       const row = this.#changed.at(change);
@@ -134,7 +151,7 @@ export class SpacePersistence {
    */
   renew(batch: TakenChanges, walk: AgeWalk): boolean {
     const table = this.#table;
-    batch.begin(this.#space.name);
+    batch.begin(this.#space.name, this.#offloadAfterWrite());
     for (; this.#renewRow < table.rows; this.#renewRow++) {
       const row = this.#renewRow;
       if (walk.rowsLeft-- <= 0) return false;
@@ -157,8 +174,40 @@ export class SpacePersistence {
 
   /** Returns every record as if it were new, with the stamp that it has in storage. */
   takeStored(): StoredCursor {
-    this.cursor = new StoredCursor(this.#space.name, this.#table, this.#values, this.#journal);
+    // No other batch is taken until the storage has written these records.
+    const offload: Offload = (place, source, chunk) => this.#offload(chunk, { place, source }, () => true);
+    this.cursor = new StoredCursor(this.#space.name, this.#table, this.#values, this.#journal, offload);
     return this.cursor;
+  }
+
+  /** Offloads a record that was loaded with this stamp, unless it has changed since, or an open batch may hold it. */
+  offloadLoaded(key: string, stamp: number, cold: ColdValue): void {
+    const table = this.#table;
+    const row = table.find(key);
+    if (row === NO_ROW || table.has(row, CHANGED) || table.stampOf(row) !== stamp) return;
+    if (this.#journal.deferred.isIdle) this.#offload(table.pieceOf(row), cold, () => true);
+  }
+
+  #offloadAfterWrite(): Offload {
+    const { age } = this.#journal;
+    const isLast = (row: Row): boolean =>
+      this.#table.ageOf(row) === age && this.cursor?.hasRead(row) !== true;
+    return (place, source, chunk) => this.#offload(chunk, { place, source }, isLast);
+  }
+
+  /**
+   * A cold chunk is relocated in place, so that its row and all batches follow. That needs one chunk for each stored value.
+   * So only the last batch that holds a chunk in memory replaces it by a cold one, and no chunk moves while a batch is open.
+   */
+  #offload(chunk: Handle, { place, source }: ColdValue, isLast: (row: Row) => boolean): void {
+    const [table, { pieces: chunks, deferred }] = [this.#table, this.#journal];
+    if (chunks.isCold(chunk)) return chunks.relocate(chunk, place);
+    const key = chunks.keyOf(chunk);
+    const row = table.findBytes(key, hashOfBytes(key.bytes, key.from, key.to));
+    if (row === NO_ROW || table.pieceOf(row) !== chunk || !isLast(row)) return;
+    const piece = chunks.storeCold(key, place, source);
+    this.#values.set(row, { piece, value: undefined, bytes: table.bytesOf(row) });
+    deferred.release(chunk);
   }
 
   #findLoading(key: ByteRange, hash: number): Row {

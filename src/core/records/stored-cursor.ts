@@ -1,3 +1,4 @@
+import type { Offload } from './cold-values.ts';
 import type { Journal } from './record-journal.ts';
 import type { RecordTable, Row } from './record-table.ts';
 import type { RecordValues } from './record-values.ts';
@@ -16,13 +17,15 @@ export class StoredCursor implements Iterable<RecordChange> {
   readonly #table: RecordTable;
   readonly #values: RecordValues;
   readonly #journal: Journal;
+  readonly #offload: Offload;
   readonly #end: Row;
   /** One bit for each row that was read. */
   readonly #read: Uint8Array;
   /** Records that were read, and not yet yielded. */
   #batch: TakenChanges;
 
-  constructor(name: string, table: RecordTable, values: RecordValues, journal: Journal) {
+  constructor(name: string, table: RecordTable, values: RecordValues, journal: Journal, offload: Offload) {
+    this.#offload = offload;
     this.#name = name;
     this.#table = table;
     this.#values = values;
@@ -34,10 +37,13 @@ export class StoredCursor implements Iterable<RecordChange> {
 
   /** Reads a row, unless it was read before. Call this before the row changes. */
   read(row: Row): void {
-    const [bits, bit] = [this.#read[row >>> 3] ?? 0, 1 << (row & 7)];
-    if (row >= this.#end || (bits & bit) !== 0) return;
-    this.#read[row >>> 3] = bits | bit;
+    if (row >= this.#end || this.hasRead(row)) return;
+    this.#read[row >>> 3] = (this.#read[row >>> 3] ?? 0) | (1 << (row & 7));
     if (this.#table.isLive(row)) this.#batch.add(this.#values.held(row), this.#table.stampOf(row), 0);
+  }
+
+  hasRead(row: Row): boolean {
+    return ((this.#read[row >>> 3] ?? 0) & (1 << (row & 7))) !== 0;
   }
 
   *[Symbol.iterator](): Generator<RecordChange, void, undefined> {
@@ -51,7 +57,7 @@ export class StoredCursor implements Iterable<RecordChange> {
 
   #newBatch(): TakenChanges {
     const batch = new TakenChanges(this.#journal, NO_AGE_CHANGE, new ChangeColumns(), () => undefined);
-    batch.begin(this.#name);
+    batch.begin(this.#name, this.#offload);
     return batch;
   }
 }

@@ -3,6 +3,7 @@ import { allOf, type ByteRange } from '../../lib/base/byte-range.ts';
 import type { Codec } from '../../lib/base/codec.ts';
 import { IntList } from '../../lib/base/int-list.ts';
 import { LARGE_BYTES_MIN } from '../../lib/base/large-bytes.ts';
+import type { Offload, Placements, ValuePlace } from './cold-values.ts';
 import type { Handle } from './record-arena.ts';
 import type { HeldValue, Journal } from './record-journal.ts';
 import { encodedAs, opened, PackedValue } from './record-packer.ts';
@@ -13,6 +14,7 @@ import type { HeldChanges, RecordChange } from './records.ts';
 interface SpacePart {
   readonly space: string;
   readonly from: number;
+  readonly offload: Offload;
 }
 
 /** Memory that contains the records of the changes. */
@@ -82,8 +84,8 @@ export class TakenChanges implements HeldChanges {
   }
 
   /** Announces that the next changes belong to the space of that name. */
-  begin(space: string): void {
-    this.#parts.push({ space, from: this.length });
+  begin(space: string, offload: Offload): void {
+    this.#parts.push({ space, from: this.length, offload });
   }
 
   add({ piece: chunk, value, bytes }: HeldValue, stamp: number, stampBefore: number): void {
@@ -96,15 +98,17 @@ export class TakenChanges implements HeldChanges {
     stampsBefore.push(stampBefore);
     this.#appendedBytes += this.from.pieces.capacityOf(chunk);
     // Do not count large values: the storage writes them separately, and never rewrites them.
-    if (value !== undefined && bytes < LARGE_BYTES_MIN) this.#appendedBytes += bytes;
+    const isOutsideChunk = value !== undefined || this.from.pieces.isCold(chunk);
+    if (isOutsideChunk && bytes < LARGE_BYTES_MIN) this.#appendedBytes += bytes;
   }
 
   *[Symbol.iterator](): Generator<RecordChange, void, undefined> {
-    for (const [at, { space, from }] of this.#parts.entries()) {
+    for (const [at, part] of this.#parts.entries()) {
+      const { from } = part;
       const end = this.#parts[at + 1]?.from ?? this.length;
       for (let change = from; change < end; change++) {
         if ((change - from) % ROWS_AT_ONCE === 0) this.#fetch(change, Math.min(end, change + ROWS_AT_ONCE));
-        yield this.#change(space, change);
+        yield this.#change(part, change);
       }
     }
   }
@@ -121,19 +125,21 @@ export class TakenChanges implements HeldChanges {
     for (let at = first; at < end; at++) this.from.pieces.touch(chunks.at(at));
   }
 
-  #change(space: string, at: number): RecordChange {
+  #change(part: SpacePart, at: number): RecordChange {
     assert(!this.#isOver, 'changes are looked at before they are closed');
-    return new TakenChange(this, space, at);
+    return new TakenChange(this, part, at);
   }
 }
 
 class TakenChange implements RecordChange {
   readonly space: string;
+  readonly #offload: Offload;
   readonly #of: TakenChanges;
   readonly #at: number;
 
-  constructor(of: TakenChanges, space: string, at: number) {
+  constructor(of: TakenChanges, { space, offload }: SpacePart, at: number) {
     this.space = space;
+    this.#offload = offload;
     this.#of = of;
     this.#at = at;
   }
@@ -165,7 +171,16 @@ class TakenChange implements RecordChange {
 
   get packed(): Uint8Array | undefined {
     const value = this.#of.values.get(this.#at);
-    return value instanceof PackedValue ? value.bytes : undefined;
+    if (value instanceof PackedValue) return value.bytes;
+    return this.coldPlace && this.#of.from.pieces.peekValue(this.#chunk);
+  }
+
+  get coldPlace(): ValuePlace | undefined {
+    return this.#of.from.pieces.coldPlaceOf(this.#chunk);
+  }
+
+  placed(placements: Placements, place: ValuePlace): void {
+    placements.add(this.#offload, this.#chunk, place);
   }
 
   encoded(codec: Codec): ByteRange {

@@ -153,6 +153,8 @@ export class Replica {
   /**
    * Processes all inputs since the last call, in order, and returns the resulting work. The caller must read
    * `now` after all inputs have arrived, because the safety of leader leases depends on that order.
+   *
+   * @throws UnreadableValueError, after which the replica must not be used
    */
   turn(inputs: readonly Input[], now: Now): Output {
     this.#now = now;
@@ -178,6 +180,7 @@ export class Replica {
     this.#leadership.recordHandover();
     const revision = (): number => readRootState(this.#state.tree).revision;
     this.#replies.push(...this.#changes.takeTransferred(revision, this.#state.applied.index));
+    this.#state.tree.requireReadable();
     this.#discardStateForSnapshot();
     this.#raft.applying.applied(this.#state.applied.index);
     return this.#output(ready);
@@ -207,6 +210,7 @@ export class Replica {
     if (this.#overruns === undefined)
       this.#state.applyAll(this.#raft.takeCommitted(Infinity), this.#now, this.#replies);
     else if (!this.#overruns.finish(this.#now, this.#replies)) return undefined;
+    this.#state.tree.requireReadable();
     return this.#disk.takeLast(this.#state.applied);
   }
 
@@ -235,6 +239,7 @@ export class Replica {
       stateShare: this.stateShare,
       budgetShares: budgetShares(this.#root.builtIn, this.#state.tree, this.#maintenance.stateLimit.bytes),
       stateLimit: this.#maintenance.stateLimit.status,
+      diskValues: this.#maintenance.stateLimit.diskValues(this.#state.tree),
       missingMemoryBytes: this.#maintenance.stateLimit.missingMemoryBytes(this.#state.tree),
       serving: this.#leadership.isServing,
       receiving: this.#receiver.progress,
@@ -366,6 +371,8 @@ export class Replica {
         return this.#raft.peerLost(input.peer);
       case 'commit-notice':
         return this.#raft.sendCommitNotice();
+      case 'prefetched':
+        return;
       case 'state-synced':
         return this.#disk.logCompactor.synced(input.index);
       case 'purged':

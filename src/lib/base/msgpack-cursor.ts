@@ -41,13 +41,14 @@ export class MsgpackCursor {
     return number;
   }
 
-  /** Reads the header of a string with fewer than 65,536 bytes, and returns their number. */
+  /** Reads the header of a string, and returns the number of its bytes. */
   readTextLength(): number {
     const { bytes } = this;
     const token = bytes[this.at++] ?? 0;
     if (token < 0xc0) return token & 0x1f;
-    const first = bytes[this.at++] ?? 0;
-    return token === 0xd9 ? first : (first << 8) | (bytes[this.at++] ?? 0);
+    let length = 0;
+    for (let left = 1 << (token - 0xd9); left > 0; left--) length = (length << 8) | (bytes[this.at++] ?? 0);
+    return length;
   }
 
   /** Writes the header of an array with fewer than 65,536 items. */

@@ -139,6 +139,7 @@ export const SINCE = {
   memberComparisons: 15,
   queuePrefixes: 15,
   sleepDates: 15,
+  valuesOnDisk: 15,
   snapshotSizes: 15,
   traceContext: 15,
 } as const;

@@ -223,6 +223,7 @@ test('deleting loaded records releases all their memory', () => {
         changedBytes: 0,
         largeBytes: 0,
         heldBytes: 0,
+        coldBytes: 0,
         records: 0,
         age: 0,
         expected: 0,

@@ -76,6 +76,8 @@ function configOf(id: NodeId, protocol: number, applyEntriesMin: number): Replic
     watchesMax: 10,
     watchBytesPerTurnMax: 10_000,
     stateBytesMax: 1_000_000,
+    diskValueBytesMax: 1_024 ** 3,
+    blockingReadsMax: 0,
     auditTicks: 20,
     auditRecordsPerTick: 64,
     stateWriteTicks: 3,

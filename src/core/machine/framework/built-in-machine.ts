@@ -1,6 +1,7 @@
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
 import type { KeySelection } from '../../../lib/base/key-selection.ts';
+import type { ReadPlan } from '../../records/read-plan.ts';
 import type { RecordSpace } from '../../records/record-space.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { CountedRecords, ReadRecords } from '../../records/records.ts';
@@ -29,6 +30,8 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
     comparison: { readonly target: string },
     visit: (keys: number) => void,
   ): boolean;
+  /** Names the records that its work will read, if their values may be cold. */
+  readonly planReads?: ReadPlanner<Command, Query>;
   /** Returns the person or application on whose behalf the sender of a command claims to act, for the audit log. */
   actorOf?(command: Command): string | undefined;
   /** Returns the numbers of its items for the node's status, such as `leases`. */
@@ -69,6 +72,17 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
   watchFilter?(selection: KeySelection): WatchFilter | undefined;
   /** Indexes the events that all watches of a turn share, so that an event does not cost time for each filter. */
   indexEvents?(events: readonly StoreEvent[]): EventIndex;
+}
+
+/** Each method adds the records to the plan that a request would read now. It reads no cold value, and changes nothing. */
+export interface ReadPlanner<Command, Query> {
+  command(plan: ReadPlan, records: RecordSpace, command: Command): void;
+  query(plan: ReadPlan, records: RecordSpace, query: Query): void;
+  comparison(plan: ReadPlan, records: RecordSpace, comparison: { readonly target: string }): void;
+  /** Plans the `expire` that precedes any command of this log time. */
+  expire(plan: ReadPlan, records: RecordSpace, timeMs: number): void;
+  /** @param body - that of any machine's internal command */
+  internal(plan: ReadPlan, records: RecordSpace, body: object): void;
 }
 
 /** A built-in state machine with erased types. */

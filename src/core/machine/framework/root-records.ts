@@ -130,6 +130,8 @@ export interface StateLimitRecord {
   readonly member: NodeId;
   /** From cluster version 15: the same for the voters alone. `bytes` is never higher than their `fits`. */
   readonly voters?: Pick<StateLimitRecord, 'fits' | 'member'>;
+  /** From cluster version 15, if all voters have values on disk: their lowest limit for those, which `bytes` then excludes. */
+  readonly diskBytes?: number;
 }
 
 /** Returns the state size limit; undefined if the log has not set one yet. */

@@ -5,6 +5,7 @@ import type { Ready } from '../../raft/ready.ts';
 import type { Now } from '../shared/input.ts';
 import type { ReplicaReply } from '../shared/output.ts';
 import type { AppliedState, AppliedStateDependencies } from './applied-state.ts';
+import { EntryPrefetcher } from './entry-prefetcher.ts';
 import type { TimedApply } from './overruns/timed-apply.ts';
 
 interface ApplyThrottleDependencies extends AppliedStateDependencies {
@@ -32,11 +33,13 @@ export class ApplyThrottle {
   readonly #parts: ApplyThrottleDependencies;
   /** The state machines whose commands or background steps may take long. */
   readonly #slow: readonly AnyBuiltInMachine[];
+  readonly #prefetcher: EntryPrefetcher;
   /** Ticks since `#canWait` last returned false. */
   #ticks = 0;
 
   constructor(parts: ApplyThrottleDependencies) {
     this.#parts = parts;
+    this.#prefetcher = new EntryPrefetcher(parts, parts.state);
     this.#slow = [...parts.root.builtIn.values()].filter(({ stepPauseMs }) => stepPauseMs !== undefined);
   }
 
@@ -50,7 +53,10 @@ export class ApplyThrottle {
     const isWaiting = (): boolean => timed?.isWaiting === true;
     const sinceMs = stages.nowMs();
     const limit = root.timed?.limit;
-    const entriesMax = this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
+    const sliceEntries = this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
+    const nextEntriesMax = (): number => Math.min(sliceEntries, this.#prefetcher.readyEntries());
+    this.#prefetcher.beginTurn();
+    let entriesMax = isWaiting() || !state.mayApply ? sliceEntries : nextEntriesMax();
     const ready = raft.ready({ holdsCommitted: isWaiting() || this.#canWait(), entriesMax });
     if (ready.committed.length === 0 && !isWaiting()) return ready;
     stages.ended('commit', sinceMs);
@@ -66,6 +72,8 @@ export class ApplyThrottle {
       if (left > 0 || slice.length < entriesMax || isWaiting()) break;
       for (const { data } of slice) bytesLeft -= data.length;
       if (bytesLeft <= 0 || state.tree.work >= workEnd || (limit?.nowMs() ?? 0) > endMs) break;
+      entriesMax = state.mayApply ? nextEntriesMax() : 0;
+      if (entriesMax === 0) break;
     }
     stages.ended('apply', appliesMs);
     return ready;

@@ -12,6 +12,8 @@ import type { DiskCapacity } from '../shared/input.ts';
 import type { StateLimit } from './state-limit.ts';
 import type { Versions } from './versions.ts';
 
+type Limit = Pick<StateLimit, 'bytes' | 'diskBytes' | 'countedBytes'>;
+
 /**
  * Minimum size of the event history, as a fraction of `stateBytesMax`. Retained even in a full store, because watches
  * need the latest events.
@@ -62,7 +64,7 @@ export function compactableBytes(tree: RecordTree): number {
  * and whenever a member requests it: see `DiskReclaimer`.
  */
 export class SpaceReclaimer {
-  readonly #limit: Pick<StateLimit, 'bytes' | 'countedBytes'>;
+  readonly #limit: Limit;
   readonly #raft: Raft;
   readonly #versions: Versions;
   /** Cursor of the scan for abandoned sessions: the id of the last session that was checked. */
@@ -70,7 +72,7 @@ export class SpaceReclaimer {
   /** Smallest size of the history that a member has requested from this leader, and the term of that request. */
   #requested: { readonly term: Term; readonly historyBytesMax: number } | undefined;
 
-  constructor(limit: Pick<StateLimit, 'bytes' | 'countedBytes'>, raft: Raft, versions: Versions) {
+  constructor(limit: Limit, raft: Raft, versions: Versions) {
     this.#limit = limit;
     this.#raft = raft;
     this.#versions = versions;
@@ -96,7 +98,13 @@ export class SpaceReclaimer {
 
   /** Whether the store is full. This is checked for every command. */
   isFull(tree: RecordTree): boolean {
+    if (this.isFullOfValues(tree)) return true;
     return this.#limit.countedBytes(tree) > this.#limit.bytes && this.share(tree) > 1;
+  }
+
+  /** Whether the values on disk exceed their limit. */
+  isFullOfValues(tree: RecordTree): boolean {
+    return tree.coldBytes > (this.#limit.diskBytes ?? Infinity);
   }
 
   /** Records a member's request to compact the history to this size. */

@@ -49,14 +49,16 @@ export interface MemberMemory {
  * that fits into the memory of the smallest member, and it is stored in a record so that all nodes agree.
  *
  * The leader asks each member for its memory limit, and writes the size limit to the log whenever that changes.
+ *
+ * Once all voters have values on disk, cold values count towards a limit of their own instead.
  */
 export class StateLimit {
   readonly #config: ReplicaConfig;
   readonly #raft: Raft;
   readonly #versions: Versions;
   #record: StateLimitRecord | undefined;
-  /** Memory limit of each peer, according to its last response. */
-  readonly #peers = new Map<NodeId, number>();
+  /** The last response of each peer. */
+  readonly #peers = new Map<NodeId, Pick<MemoryMessage, 'bytes' | 'diskBytes'>>();
   #ticks = 0;
 
   constructor(config: ReplicaConfig, raft: Raft, versions: Versions, tree: RecordTree) {
@@ -90,9 +92,16 @@ export class StateLimit {
 
   /** Returns the memory that this node lacks for its records, whatever the limit is; 0 if they fit. */
   missingMemoryBytes(tree: RecordTree): number {
-    const { memoryBytes = 0 } = this.#config;
-    const usableBytes = Math.max(RECORD_OVERHEAD_FACTOR * CAPACITY_BYTES_MIN, memoryBytes - PROCESS_BYTES);
-    return memoryBytes > 0 ? Math.max(0, tree.memoryBytes - usableBytes) : 0;
+    return Math.max(0, tree.memoryBytes - memoryForRecords(this.#config.memoryBytes));
+  }
+
+  /** The limit for cold values in bytes; undefined while they count towards `bytes`. */
+  get diskBytes(): number | undefined {
+    return this.#record?.diskBytes;
+  }
+
+  diskValues({ coldBytes: bytes }: RecordTree): ReplicaStatus['diskValues'] {
+    return this.diskBytes === undefined ? undefined : { bytes, bytesMax: this.diskBytes };
   }
 
   /**
@@ -101,7 +110,8 @@ export class StateLimit {
    * reached at `RECORDS_MAX` records.
    */
   countedBytes(tree: RecordTree): number {
-    const bytes = Math.max(tree.settledBytes, Math.floor((tree.settledSize / RECORDS_MAX) * this.bytes));
+    const hotBytes = tree.settledBytes - (this.diskBytes === undefined ? 0 : tree.coldBytes);
+    const bytes = Math.max(hotBytes, Math.floor((tree.settledSize / RECORDS_MAX) * this.bytes));
     if (this.#config.fitsMemory !== true) return bytes;
     return Math.max(bytes, Math.floor(tree.neededMemoryBytes / COUNTED_OVERHEAD_FACTOR));
   }
@@ -117,8 +127,9 @@ export class StateLimit {
   }
 
   /** Records a peer's memory limit. Returns the response if the sender requests one. */
-  receive({ from, bytes, asks }: MemoryMessage): Message | undefined {
-    this.#peers.set(from, bytes);
+  receive(message: MemoryMessage): Message | undefined {
+    const { from, asks } = message;
+    this.#peers.set(from, message);
     return asks ? this.#message(from, { asks: false }) : undefined;
   }
 
@@ -146,12 +157,28 @@ export class StateLimit {
     if (all === undefined) return undefined;
     const { voters: ids } = this.#raft.configuration;
     const voters = isCurrent ? storeCapacity(memories, CAPACITY_BYTES_MAX, ids) : undefined;
+    const diskBytes = isCurrent ? this.#lowestDiskBytes(ids) : undefined;
     const isKnown = (known: StateLimitRecord | undefined): boolean =>
-      isSame(all, known) && isSame(voters, known?.voters);
+      isSame(all, known) && isSame(voters, known?.voters) && diskBytes === known?.diskBytes;
     if (isKnown(this.#record) || isKnown(proposed)) return undefined;
     const withHeadroom = Math.ceil((HEADROOM.times * usedBytes() + HEADROOM.bytes) / MIB) * MIB;
     const bytes = Math.min(voters?.fits ?? Infinity, Math.max(all.fits, withHeadroom));
-    return { stateLimit: { ...all, bytes, ...(voters && { voters }) } };
+    return {
+      stateLimit: { ...all, bytes, ...(voters && { voters }), ...(diskBytes !== undefined && { diskBytes }) },
+    };
+  }
+
+  /** Returns the lowest limit for values on disk; undefined if one of these members holds all values in memory. */
+  #lowestDiskBytes(ids: readonly NodeId[]): number | undefined {
+    const self = this.#config.raft.id;
+    const lowest = Math.min(
+      ...ids.map((id) => (id === self ? this.#ownDiskBytes : this.#peers.get(id)?.diskBytes) ?? 0),
+    );
+    return lowest > 0 ? lowest : undefined;
+  }
+
+  get #ownDiskBytes(): number | undefined {
+    return this.#config.valuesOnDisk === true ? this.#config.diskValueBytesMax : undefined;
   }
 
   /** Whether this node sets the store size limit: it is the leader, knows its memory, and the cluster version allows it. */
@@ -165,7 +192,7 @@ export class StateLimit {
     const { raft, memoryBytes } = this.#config;
     const memories: MemberMemory[] = [];
     for (const { id, address } of this.#raft.configuration.members.values()) {
-      const bytes = id === raft.id ? memoryBytes : this.#peers.get(id);
+      const bytes = id === raft.id ? memoryBytes : this.#peers.get(id)?.bytes;
       if (bytes === undefined) return undefined;
       // A member that does not know its memory limit is ignored.
       if (bytes > 0) memories.push({ id, address, bytes });
@@ -175,8 +202,23 @@ export class StateLimit {
 
   #message(to: NodeId, { asks }: { readonly asks: boolean }): MemoryMessage {
     const { raft, memoryBytes = 0 } = this.#config;
-    return { kind: 'memory', from: raft.id, to, term: this.#raft.term, bytes: memoryBytes, asks };
+    const diskBytes = this.#versions.isShared(to, SINCE.valuesOnDisk) ? this.#ownDiskBytes : undefined;
+    const message = {
+      kind: 'memory',
+      from: raft.id,
+      to,
+      term: this.#raft.term,
+      bytes: memoryBytes,
+      asks,
+    } as const;
+    return diskBytes === undefined ? message : { ...message, diskBytes };
   }
+}
+
+/** Returns how much of a process's memory its records may use; `Infinity` if that memory is unknown. */
+export function memoryForRecords(memoryBytes: number = 0): number {
+  if (memoryBytes === 0) return Infinity;
+  return Math.max(RECORD_OVERHEAD_FACTOR * CAPACITY_BYTES_MIN, memoryBytes - PROCESS_BYTES);
 }
 
 type Fitting = Pick<StateLimitRecord, 'fits' | 'member'>;

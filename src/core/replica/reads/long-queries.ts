@@ -18,6 +18,7 @@ export interface DueQuery {
   readonly query: QueryInput;
   /** Upper bound in ms on the result's staleness, as of the query's arrival. Undefined if unknown. */
   readonly staleMs: number | undefined;
+  readonly isPrefetched?: boolean;
 }
 
 /** Outcome of a query, and the last entry that it reflects. */

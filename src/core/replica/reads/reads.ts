@@ -13,6 +13,7 @@ import type { Permissions } from '../shared/permissions.ts';
 import { NO_TIMER, type QueryTimer } from '../shared/query-timer.ts';
 import { type DueQuery, LongQueries, workToSend } from './long-queries.ts';
 import { PendingQueries } from './pending-queries.ts';
+import { QueryPrefetcher } from './query-prefetcher.ts';
 
 /**
  * The read path: holds a node's queries until its state is fresh enough for them. A stale query is served immediately
@@ -26,6 +27,7 @@ export class Reads {
   readonly #pending: PendingQueries;
   readonly #freshness: Freshness;
   readonly #long: LongQueries;
+  readonly #prefetcher: QueryPrefetcher;
   readonly #permissions: Permissions;
   readonly #timer: QueryTimer;
   #toConfirm: QueryInput[] = [];
@@ -39,6 +41,7 @@ export class Reads {
     this.#pending = new PendingQueries(config.raft.readTicksMax);
     this.#freshness = new Freshness(config.raft.clockDriftMax);
     this.#long = new LongQueries(config, timer);
+    this.#prefetcher = new QueryPrefetcher(config.blockingReadsMax);
     this.#permissions = permissions;
     this.#timer = timer;
   }
@@ -57,7 +60,10 @@ export class Reads {
   take(query: QueryInput, state: { readonly isRecovered: boolean }, nowMs: number): ReplicaReply | undefined {
     const { pendingQueriesMax } = this.#config;
     const isStale = query.consistency === 'stale' && state.isRecovered && this.#isFreshFor(query, nowMs);
-    const waiting = this.#long.size + (isStale ? 0 : this.#toConfirm.length + this.#pending.waiting);
+    const waiting =
+      this.#long.size +
+      this.#prefetcher.size +
+      (isStale ? 0 : this.#toConfirm.length + this.#pending.waiting);
     if (waiting >= pendingQueriesMax) return this.#busy(query, `${pendingQueriesMax} queries wait already`);
     if (isStale) this.#stale.push(query);
     else this.#toConfirm.push(query);
@@ -126,6 +132,7 @@ export class Reads {
         custom.push(due);
         continue;
       }
+      if (this.#prefetcher.holds(due, root.builtIn, tree)) continue;
       const outcome = root.shortQuery(tree, due.query.machine, due.query.body);
       if (outcome === undefined) this.#long.add(due);
       else if (this.#isFull && workToSend(outcome) > 0) this.#long.postpone(due);
@@ -199,12 +206,18 @@ export class Reads {
   #takeDue(applied: Index, nowMs: number): readonly DueQuery[] {
     const { queries, asOfMs } = this.#pending.takeAnswerable(applied);
     if (asOfMs !== undefined) this.#freshness.confirmed(asOfMs);
-    if (queries.length === 0 && this.#stale.length === 0) return [];
+    let prefetched = this.#prefetcher.takeReady();
+    if (this.#raft.isStateLost) {
+      // The state that was fresh enough for them is gone.
+      for (const due of prefetched) this.#long.postpone(due);
+      prefetched = [];
+    }
+    if (queries.length === 0 && this.#stale.length === 0) return prefetched;
     const staleMs = this.#freshness.staleMs(nowMs);
     const stale = this.#stale;
     this.#stale = [];
     const confirmed = queries.map((query) => ({ query, staleMs: 0 }));
-    return [...confirmed, ...stale.map((query) => ({ query, staleMs }))];
+    return [...prefetched, ...confirmed, ...stale.map((query) => ({ query, staleMs }))];
   }
 
   #requestReadIndex(

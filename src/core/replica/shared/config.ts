@@ -12,6 +12,8 @@ export interface ReplicaConfig {
    * `stateBytesMax` is the limit.
    */
   readonly fitsMemory?: boolean;
+  /** Whether this node's storage offloads the values of documents from memory. */
+  readonly valuesOnDisk?: boolean;
   /** Whether the log gets this node's wall clock as it is, since a test sets that clock. See `ClusterClock`. */
   readonly trustsWallClock?: boolean;
   /**
@@ -58,6 +60,13 @@ export interface ReplicaConfig {
    * limit even without that history, commands that may grow the state are rejected. See `SpaceReclaimer`.
    */
   readonly stateBytesMax: number;
+  /** Size limit of the documents that a node with values on disk has offloaded, in bytes. The lowest of all voters applies. */
+  readonly diskValueBytesMax: number;
+  /**
+   * A request that reads a single value on disk blocks for it, up to this many queries and as many commands per turn.
+   * All other reads are prefetched.
+   */
+  readonly blockingReadsMax: number;
   /**
    * Minimum interval in ticks between audits, in which all nodes compare state hashes. An audit runs only if entries
    * were applied since the last one, and less often if hashing a large state takes long.
@@ -107,7 +116,7 @@ export interface ReplicaConfig {
 /** Limits of a replica, excluding those of its Raft core. */
 export type ReplicaLimits = Omit<
   ReplicaConfig,
-  'raft' | 'protocol' | 'memoryBytes' | 'fitsMemory' | 'trustsWallClock'
+  'raft' | 'protocol' | 'memoryBytes' | 'fitsMemory' | 'valuesOnDisk' | 'trustsWallClock'
 >;
 
 const KIB = 1024;
@@ -127,6 +136,8 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   watchesMax: 262_144,
   watchBytesPerTurnMax: MIB,
   stateBytesMax: 1_024 * MIB,
+  diskValueBytesMax: 64 * 1_024 * MIB,
+  blockingReadsMax: 32,
   auditTicks: 3_000,
   auditRecordsPerTick: 512,
   stateWriteTicks: 1_500,

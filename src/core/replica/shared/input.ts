@@ -103,6 +103,11 @@ export interface CommitNotice {
   readonly kind: 'commit-notice';
 }
 
+/** A prefetch of cold values has finished, so work that waited for it can continue. */
+export interface Prefetched {
+  readonly kind: 'prefetched';
+}
+
 /** The outcome of a `PurgeStep`. */
 export interface Purged {
   readonly kind: 'purged';
@@ -216,6 +221,7 @@ export type Input =
   | Staged
   | StateSynced
   | Purged
+  | Prefetched
   | CommitNotice
   | PeerLost;
 

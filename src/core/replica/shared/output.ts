@@ -7,6 +7,7 @@ import type { Contradiction } from '../../raft/contradiction.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { LogWrite } from '../../raft/log-writer.ts';
 import type { Message } from '../../raft/message.ts';
+import type { RecordTree } from '../../records/record-tree.ts';
 import type { HeldChanges, RecordChange } from '../../records/records.ts';
 import type { CallerId, WatchId } from './input.ts';
 import type { Divergence } from './status.ts';
@@ -79,6 +80,8 @@ export interface StagedChange extends Pick<RecordChange, 'key' | 'bytes' | 'stam
   readonly encoded: Uint8Array | undefined;
   /** The result of `Codec.view` for a large value, so that nobody decodes it again. */
   readonly viewed?: unknown;
+  /** The tree that has loaded the record, and can offload it. */
+  readonly tree?: Pick<RecordTree, 'offloadLoaded'>;
 }
 
 /**

@@ -110,6 +110,8 @@ export interface ReplicaStatus extends RaftStatus {
     readonly cause: StateLimitCause;
     readonly member: NodeId | undefined;
   };
+  /** Size of the values that this node holds only on disk, and its limit; undefined unless all voters have values on disk. */
+  readonly diskValues?: { readonly bytes: number; readonly bytesMax: number } | undefined;
   /** Memory that this node lacks for its records, in bytes; 0 if they fit. */
   readonly missingMemoryBytes: number;
   /** Whether this node serves commands: it leads, and has applied an entry of its own term. */

@@ -5,6 +5,7 @@ import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import type { RecordView, SizedRecord } from '../../records/record-view.ts';
 import type { StateSize } from '../shared/status.ts';
 import { type DigestedRange, digestRange, encodeRecords, isBeyond, keyAfter } from './snapshot-chunk.ts';
+import { ViewPrefetcher } from './view-prefetcher.ts';
 
 export interface RangeReaderOptions {
   /** The records to read. The view stays the same while the state changes. */
@@ -12,6 +13,8 @@ export interface RangeReaderOptions {
   readonly codec: Codec;
   readonly digest: Digest;
   readonly chunkBytes: number;
+  /** Called when `isReady` may have become true. */
+  readonly onPrefetched?: () => void;
 }
 
 export interface ReadRange {
@@ -31,6 +34,7 @@ export interface ReadRange {
  */
 export class RangeReader {
   readonly #options: RangeReaderOptions;
+  readonly #prefetcher: ViewPrefetcher;
   #records: Iterator<SizedRecord>;
   #ahead: IteratorResult<SizedRecord>;
   #after = '';
@@ -43,6 +47,7 @@ export class RangeReader {
 
   constructor(options: RangeReaderOptions) {
     this.#options = options;
+    this.#prefetcher = new ViewPrefetcher(options.view, 2 * options.chunkBytes, options.onPrefetched);
     this.#records = options.view.encoded(keyAfter(''), options.codec);
     this.#ahead = this.#records.next();
   }
@@ -50,6 +55,11 @@ export class RangeReader {
   /** Whether the last range has been read. */
   get atEnd(): boolean {
     return this.#atEnd;
+  }
+
+  /** Prefetches cold values, and returns whether `next` would not wait for the disk. */
+  isReady(): boolean {
+    return this.#prefetcher.isReady(keyAfter(this.#after));
   }
 
   /** Size of the ranges that have been read. */

@@ -291,6 +291,10 @@ const RECEIVED_TIMES_MAX = 2;
 export function receivedBytesMax({
   stateBytesMax,
   memoryBytes = 0,
-}: Pick<ReplicaConfig, 'stateBytesMax' | 'memoryBytes'>): number {
-  return RECEIVED_TIMES_MAX * (Math.max(stateBytesMax, memoryBytes) + MVCC_BYTES_MAX);
+  valuesOnDisk,
+  diskValueBytesMax = 0,
+}: Pick<ReplicaConfig, 'stateBytesMax' | 'memoryBytes' | 'valuesOnDisk'> &
+  Partial<Pick<ReplicaConfig, 'diskValueBytesMax'>>): number {
+  const diskBytes = valuesOnDisk === true ? diskValueBytesMax : 0;
+  return RECEIVED_TIMES_MAX * (Math.max(stateBytesMax, memoryBytes) + diskBytes + MVCC_BYTES_MAX);
 }

@@ -142,13 +142,13 @@ export class SnapshotSender {
   }
 
   /**
-   * Whether another chunk may be built: records remain, the send window has space, and the sender is not waiting for
-   * the follower to report which of the next ranges it already has.
+   * Whether another chunk may be built: records remain, the send window has space, and the sender waits neither for
+   * the follower to report which of the next ranges it already has, nor for cold values.
    */
   get #mayMake(): boolean {
     if (this.#isProbing || this.#acked === 0 || this.#reader.atEnd) return false;
     if (this.#unacked.length >= this.#options.windowChunks * this.windowTimes) return false;
-    return this.#unacked.length === 0 || !this.#reader.isBeyondHeld;
+    return (this.#unacked.length === 0 || !this.#reader.isBeyondHeld) && this.#reader.isReady();
   }
 
   #taken(nextChunk: number, answer: SnapshotAck): void {

@@ -138,7 +138,7 @@ export class StagedState {
 
   #keysIn(range: ChunkRange): readonly string[] {
     const keys: string[] = [];
-    for (const [key] of this.tree.range(keyAfter(range.after), undefined)) {
+    for (const key of this.tree.keysFrom(keyAfter(range.after))) {
       if (isBeyond(key, range)) break;
       keys.push(key);
     }
@@ -152,7 +152,15 @@ export class StagedState {
         const value = this.#codec.view(encoded);
         const viewed = encoded.length > PACKED_BYTES_MAX ? value : undefined;
         const computed = sizeOfRecord(value);
-        return { key, encoded, bytes: sizes[at] ?? computed, stamp: 0, stampBefore: 0, viewed };
+        return {
+          key,
+          encoded,
+          bytes: sizes[at] ?? computed,
+          stamp: 0,
+          stampBefore: 0,
+          viewed,
+          tree: this.tree,
+        };
       });
     } catch {
       return undefined;

@@ -85,7 +85,9 @@ function lackOfSpace(
 ): string | undefined {
   const { spaceReclaimer, stateLimit, diskReclaimer } = maintenance;
   if (spaceReclaimer.isFull(tree) && root.mayGrow(command) && !freesSpace(command, root.builtIn, tree)) {
-    const message = `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
+    const message = spaceReclaimer.isFullOfValues(tree)
+      ? `the values on disk take more than diskValueBytesMax, which is ${stateLimit.diskBytes} bytes`
+      : `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
     if (!root.usesReserve(command)) return message;
     if (spaceReclaimer.isReserveUsed(tree)) return `${message}, and the reserve for existing work is used up`;
   }

@@ -55,6 +55,8 @@ export function nodeConfig(id: NodeId, swarm: Swarm, protocol: number = PROTOCOL
     watchesMax: 1000,
     watchBytesPerTurnMax: limits.watchBytesPerTurnMax,
     stateBytesMax: limits.stateBytesMax,
+    diskValueBytesMax: 1_024 ** 3,
+    blockingReadsMax: id % 3,
     auditTicks: AUDIT_TICKS,
     auditRecordsPerTick: AUDIT_RECORDS_PER_TICK,
     stateWriteTicks: limits.stateWriteTicks,

@@ -114,7 +114,7 @@ test('no compaction is proposed for a store that has no events left', () => {
   store.tick({ historyBytesMax: 0, endSessions: [] });
   expect(readRootState(store.tree).compactedRevision).toBe(store.revision);
   for (let stateBytesMax = 100; stateBytesMax < 2_000; stateBytesMax += 50) {
-    const limit = { bytes: stateBytesMax, countedBytes: () => store.tree.settledBytes };
+    const limit = { bytes: stateBytesMax, diskBytes: undefined, countedBytes: () => store.tree.settledBytes };
     const reclaimer = new SpaceReclaimer(
       limit,
       { term: 1 } as Raft,

@@ -140,7 +140,7 @@ function getMany(
 }
 
 /** The records of one range of a span. A position is a record key without its first `skipped` bytes. */
-interface RecordRange {
+export interface RecordRange {
   /** The prefix of the collection's documents. */
   readonly documents: string;
   readonly from: string;
@@ -149,7 +149,7 @@ interface RecordRange {
 }
 
 /** Returns the records of a span. The primary key of a collection that does not exist has none. */
-function locate(records: CountedRecords, span: IndexSpan): readonly RecordRange[] {
+export function locate(records: CountedRecords, span: IndexSpan): readonly RecordRange[] {
   const { collection: name, index } = span;
   const isPrimary = index.name === '';
   const collection = isPrimary ? keyedCollection(records, name, index.on[0]) : readCollection(records, name);

@@ -62,6 +62,7 @@ export class Refusal extends Error {
 }
 
 export const COLLECTION_PREFIX = 'c';
+export const DOCUMENT_PREFIX = 'd';
 export const QUOTA_PREFIX = 'q';
 export const SHAPES_PREFIX = 's';
 export const USAGE_PREFIX = 'u';
@@ -92,7 +93,7 @@ export function nextId(records: Records): number {
 }
 
 export function documentPrefix({ id }: CollectionRecord): string {
-  return `d${idKey(id)}`;
+  return DOCUMENT_PREFIX + idKey(id);
 }
 
 export function indexPrefix({ id }: IndexRecord): string {

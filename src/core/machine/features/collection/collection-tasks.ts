@@ -33,13 +33,13 @@ interface StopBackfills {
 }
 
 /** The body of a clock command by which the leader adds a step of this size to the backfill of a collection. */
-interface AdvanceBackfill {
+export interface AdvanceBackfill {
   readonly advanceBackfill: string;
   readonly records: number;
 }
 
 /** The body of a clock command by which the leader adds a step of this size to the removal of the records with a prefix. */
-interface AdvanceRemoval {
+export interface AdvanceRemoval {
   readonly advanceRemoval: string;
   readonly records: number;
 }

@@ -12,6 +12,7 @@ import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-m
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { COLLECTIONS_MAX, SHAPES_KEPT, STEP_PAUSE_MS, TXN_COLLECTION_WORK_MAX } from './collection-limits.ts';
 import { areDocumentsUnchanged, keyedCollection, queryCollection } from './collection-query.ts';
+import { COLLECTION_READS } from './collection-reads.ts';
 import {
   COLLECTION_PREFIX,
   documentPrefix,
@@ -79,6 +80,7 @@ export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInM
   mayGrow: ({ kind }) => kind === 'write' || kind === 'increment' || kind === 'define' || kind === 'publish',
   growth: (records, command) => (command.kind === 'write' && isShrinking(records, command) ? 0 : Infinity),
   compare: areDocumentsUnchanged,
+  planReads: COLLECTION_READS,
   stepPauseMs: STEP_PAUSE_MS,
   internalCommands: { stopBackfills, advanceBackfill, advanceRemoval },
   dueWhileIdle: stepToAdvance,

@@ -45,11 +45,11 @@ export function writeDocument(
   at: At,
 ): { readonly event: MachineEvent; readonly created: boolean } {
   const given = JSON.parse(document) as JsonObject;
-  const key = Object.hasOwn(given, collection.key) ? given[collection.key] : undefined;
-  if (!isDocumentKey(key)) throw new Refusal({ reason: 'key-invalid', field: collection.key });
+  const key = keyOfDocument(collection, given);
+  if (key === undefined) throw new Refusal({ reason: 'key-invalid', field: collection.key });
   const encoded = encodeKey(key);
   const recordKey = documentPrefix(collection) + encoded;
-  if (mode === 'insert' && records.head(recordKey, 1) !== undefined)
+  if (mode === 'insert' && records.head(recordKey, 0) !== undefined)
     throw new Refusal({ reason: 'duplicate', on: [collection.key] });
   const before = mode === 'insert' ? undefined : readVersion(records, recordKey);
   const json = before !== undefined && mode === 'merge' ? mergeDocuments(before.json, given, unset) : given;
@@ -57,6 +57,12 @@ export function writeDocument(
   const expiresMs = ttlMs === undefined ? before?.expiresMs : ttlMs === 0 ? undefined : at.timeMs + ttlMs;
   const change = changeDocument(records, collection, { key, encoded }, before, { text, json, expiresMs }, at);
   return { event: eventOf('put', collection, change), created: before === undefined };
+}
+
+/** Returns the primary key of a document; undefined if it has no valid one. */
+export function keyOfDocument(collection: CollectionRecord, document: JsonObject): DocumentKey | undefined {
+  const key = Object.hasOwn(document, collection.key) ? document[collection.key] : undefined;
+  return isDocumentKey(key) ? key : undefined;
 }
 
 /** Whether a write leaves an existing document no larger, with its index entries, and creates no index or expiry task. */
@@ -67,8 +73,8 @@ export function isShrinking(records: ReadRecords, command: WriteDocument): boole
   const { indexes } = collection;
   if (definition?.indexes.some(({ name }) => !indexes.some((index) => index.name === name))) return false;
   const given = JSON.parse(document) as JsonObject;
-  const key = Object.hasOwn(given, collection.key) ? given[collection.key] : undefined;
-  if (!isDocumentKey(key)) return false;
+  const key = keyOfDocument(collection, given);
+  if (key === undefined) return false;
   const encoded = encodeKey(key);
   const before = readVersion(records, documentPrefix(collection) + encoded);
   if (before === undefined || (ttlMs > 0 && before.expiresMs === undefined)) return false;

@@ -1,0 +1,169 @@
+/** Which values of collections may be cold, and which of them a request will read. */
+
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { ReadPlan } from '../../../records/read-plan.ts';
+import type { RecordSpace } from '../../../records/record-space.ts';
+import { prefixEnd } from '../../../records/records.ts';
+import type { ReadPlanner } from '../../framework/built-in-machine.ts';
+import { expireRecordsMax } from '../../framework/limits.ts';
+import {
+  BACKGROUND_STEP_RECORDS_MAX,
+  GET_MANY_BYTES_MAX,
+  PAGE_DOCUMENT_BYTES_MAX,
+  STEP_RECORDS_MAX,
+} from './collection-limits.ts';
+import { locate, type RecordRange } from './collection-query.ts';
+import {
+  DOCUMENT_PREFIX,
+  documentPrefix,
+  firstTask,
+  readCollection,
+  Refusal,
+  tasksDueBy,
+} from './collection-records.ts';
+import { COLLECTIONS } from './collection-requests.ts';
+import type { AdvanceBackfill, AdvanceRemoval } from './collection-tasks.ts';
+import type {
+  CollectionCommand,
+  CollectionDefinition,
+  CollectionQuery,
+  DocumentKey,
+  DocumentsComparison,
+  IndexSpan,
+} from './collection-types.ts';
+import type { JsonObject } from './document-json.ts';
+import { keyOfDocument } from './documents.ts';
+import { encodeKey } from './index-keys.ts';
+import { isBuilding } from './indexes.ts';
+
+/** Whether a record holds a document. @param first - the first byte of its key within the space */
+export function isDocumentRecord(space: string, first: number | undefined): boolean {
+  return space === COLLECTIONS && first === DOCUMENT_PREFIX.charCodeAt(0);
+}
+
+/** The most that a comparison or the expiry of documents prefetches. Either seldom reads more. */
+const PLANNED_BYTES_MAX = 64 * 1024 * 1024;
+
+export const COLLECTION_READS: ReadPlanner<CollectionCommand, CollectionQuery> = {
+  command(plan, records, command) {
+    const name = command.collection;
+    if (command.kind === 'increment' || command.kind === 'delete')
+      planKeys(plan, records, name, [command.key]);
+    if (command.kind === 'drop') plan.hasNextStep = true;
+    if (command.kind === 'define') planBackfills(plan, records, name, STEP_RECORDS_MAX, command.definition);
+    if (command.kind !== 'write') return;
+    if (command.definition !== undefined)
+      planBackfills(plan, records, name, STEP_RECORDS_MAX, command.definition);
+    const collection = command.mode === 'insert' ? undefined : readCollection(records, name);
+    const key = collection && keyOfDocument(collection, JSON.parse(command.document) as JsonObject);
+    if (key !== undefined) planKeys(plan, records, name, [key]);
+  },
+  query(plan, records, query) {
+    if (query.kind === 'get') planKeys(plan, records, query.collection, [query.key]);
+    if (query.kind === 'get-many') planKeys(plan, records, query.collection, query.keys);
+    if (query.kind === 'page') planSpan(plan, records, query, { ...query, bytes: PAGE_DOCUMENT_BYTES_MAX });
+  },
+  comparison(plan, records, given) {
+    if (given.target !== 'documents') return;
+    const comparison = given as DocumentsComparison;
+    const { collection, member, revision, count } = comparison;
+    if (member !== undefined) planKeys(plan, records, collection, [member]);
+    else if (revision !== undefined)
+      planSpan(plan, records, comparison, { limit: count, reverse: false, bytes: PLANNED_BYTES_MAX });
+  },
+  expire(plan, records, timeMs) {
+    if ((firstTask(records)?.dueMs ?? Infinity) > timeMs) return;
+    plan.hasNextStep = true;
+    let bytes = 0;
+    for (const { task, subject } of tasksDueBy(
+      records,
+      timeMs,
+      expireRecordsMax({ clusterVersion: SINCE.valuesOnDisk }),
+    )) {
+      if (task.kind === 'remove')
+        return planStep(plan, records, subject.slice(1), '', BACKGROUND_STEP_RECORDS_MAX);
+      if (task.kind === 'backfill')
+        return planBackfills(plan, records, task.collection, BACKGROUND_STEP_RECORDS_MAX);
+      bytes += plan.add(records, subject);
+      if (bytes > PLANNED_BYTES_MAX) return;
+    }
+  },
+  internal(plan, records, body: Partial<AdvanceBackfill & AdvanceRemoval>) {
+    const { advanceBackfill, advanceRemoval, records: size = 0 } = body;
+    if (advanceBackfill !== undefined) planBackfills(plan, records, advanceBackfill, size);
+    if (advanceRemoval !== undefined) planStep(plan, records, advanceRemoval, '', size);
+  },
+};
+
+function planKeys(plan: ReadPlan, records: RecordSpace, name: string, keys: readonly DocumentKey[]): void {
+  const collection = readCollection(records, name);
+  if (collection === undefined) return;
+  let bytes = 0;
+  for (const key of keys) {
+    bytes += plan.add(records, documentPrefix(collection) + encodeKey(key));
+    if (bytes > GET_MANY_BYTES_MAX) return;
+  }
+}
+
+/** Plans the next step of each index that is building, or that the definition adds or retries. */
+function planBackfills(
+  plan: ReadPlan,
+  records: RecordSpace,
+  name: string,
+  size: number,
+  definition?: CollectionDefinition,
+): void {
+  const collection = readCollection(records, name);
+  if (collection === undefined) return;
+  const starts = new Set(collection.indexes.filter(isBuilding).map(({ next }) => next));
+  const usable = collection.indexes.filter(({ state }) => state !== 'failed').map((index) => index.name);
+  if (definition?.indexes.some((index) => !usable.includes(index.name)) === true) starts.add('');
+  for (const start of starts) planStep(plan, records, documentPrefix(collection), start, size);
+}
+
+/** Plans a step of background work, in which a record counts once, and once more for each KiB. */
+function planStep(plan: ReadPlan, records: RecordSpace, prefix: string, start: string, size: number): void {
+  plan.hasNextStep = true;
+  if (!prefix.startsWith(DOCUMENT_PREFIX)) return;
+  let left = size;
+  for (const key of records.keys(prefix + start, prefixEnd(prefix))) {
+    const bytes = plan.add(records, key);
+    if (left <= 0) return;
+    // A record is slightly larger than its document, and this must not end before the step does.
+    left -= 1 + (Math.max(0, bytes - 64) >>> 10);
+  }
+}
+
+interface SpanLimits {
+  readonly limit: number;
+  readonly reverse: boolean;
+  readonly bytes: number;
+}
+
+/** Plans the first documents of each range of a span, and the one by which a page sees that more follow. */
+function planSpan(plan: ReadPlan, records: RecordSpace, span: IndexSpan, limits: SpanLimits): void {
+  const options = { limit: limits.limit + 1, reverse: limits.reverse };
+  for (const { documents, from, to } of rangesOrNone(records, span)) {
+    const keys =
+      span.index.name === ''
+        ? records.keys(from, to, options)
+        : Array.from(
+            records.range<number>(from, to, options),
+            ([key, length]) => documents + key.slice(-length),
+          );
+    let bytes = 0;
+    for (const key of keys) {
+      if (bytes > limits.bytes) break;
+      bytes += plan.add(records, key);
+    }
+  }
+}
+
+function rangesOrNone(records: RecordSpace, span: IndexSpan): readonly RecordRange[] {
+  try {
+    return locate(records, span);
+  } catch (error) {
+    if (error instanceof Refusal) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,39 @@
+import type { ValuePlace } from './cold-values.ts';
+import type { RecordChunks } from './record-chunks.ts';
+import { COLD, NO_ROW, type RecordTable, type Row } from './record-table.ts';
+
+/** Collects the cold values that are about to be read, to prefetch them. It affects only how long their reads block. */
+export class ReadPlan {
+  readonly #chunks: RecordChunks;
+  readonly #places: ValuePlace[] = [];
+  /** Set by work that continues in further steps, which can be planned only after it has run. */
+  hasNextStep = false;
+
+  /** Use `RecordTree.planReads()`. */
+  constructor(chunks: RecordChunks) {
+    this.#chunks = chunks;
+  }
+
+  /** Number of cold values. */
+  get size(): number {
+    return this.#places.length;
+  }
+
+  /** Adds a record, if it is cold. Returns the size of its value, or 0 if there is none. */
+  add({ table }: { readonly table: RecordTable }, key: string): number {
+    const row = table.find(key);
+    return row === NO_ROW ? 0 : this.addRow(table, row);
+  }
+
+  addRow(table: RecordTable, row: Row): number {
+    const place = table.has(row, COLD) ? this.#chunks.coldPlaceOf(table.pieceOf(row)) : undefined;
+    if (place !== undefined) this.#places.push(place);
+    return table.bytesOf(row);
+  }
+
+  /** Starts the prefetch. Returns false, and never calls `onDone`, if no value is cold. */
+  prefetch(onDone: () => void): boolean {
+    if (this.size > 0) this.#chunks.source?.prefetch(this.#places, onDone);
+    return this.size > 0;
+  }
+}

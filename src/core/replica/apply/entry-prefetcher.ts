@@ -1,0 +1,52 @@
+import type { Index } from '../../../lib/base/flavor.ts';
+import { planEntry } from '../../machine/root/plan-reads.ts';
+import { type AppliedState, type AppliedStateDependencies, readAhead } from './applied-state.ts';
+
+/** Maximum number of entries whose cold values are prefetched together. */
+const PLANNED_ENTRIES_MAX = 256;
+
+/** Holds committed entries back until the cold values that they read are prefetched. */
+export class EntryPrefetcher {
+  readonly #parts: AppliedStateDependencies;
+  readonly #state: AppliedState;
+  /** The last entry that was planned. */
+  #planned: Index = 0;
+  #isWaiting = false;
+  #blockingReads = 0;
+
+  constructor(parts: AppliedStateDependencies, state: AppliedState) {
+    this.#parts = parts;
+    this.#state = state;
+  }
+
+  beginTurn(): void {
+    this.#blockingReads = 0;
+  }
+
+  /** Returns how many of the next committed entries may be applied now. All earlier ones must have been applied. */
+  readyEntries(): number {
+    const { tree, applied } = this.#state;
+    if (tree.coldBytes === 0) return Infinity;
+    if (!this.#isWaiting && this.#planned <= applied.index) this.#plan();
+    return this.#isWaiting ? 0 : Math.max(1, this.#planned - applied.index);
+  }
+
+  #plan(): void {
+    const { config, raft, root, codec, proposals } = this.#parts;
+    const { tree, applied } = this.#state;
+    const entries = raft.peekCommitted(PLANNED_ENTRIES_MAX);
+    const plan = tree.planReads();
+    let isBulk = false;
+    this.#planned = applied.index;
+    for (const logged of readAhead(codec, tree, entries, 0, proposals.loggedAt, PLANNED_ENTRIES_MAX)) {
+      const { size } = plan;
+      if (logged !== undefined) planEntry({ plan, builtIn: root.builtIn, tree }, logged);
+      isBulk ||= plan.size > size + 1;
+      this.#planned++;
+      if (plan.hasNextStep) break;
+    }
+    this.#blockingReads += plan.size;
+    if (isBulk || this.#blockingReads > config.blockingReadsMax)
+      this.#isWaiting = plan.prefetch(() => (this.#isWaiting = false));
+  }
+}
