@@ -66,7 +66,10 @@ export class DrillCluster implements AsyncDisposable {
       const restored = await restoreBackup(backup, folder, (part) => counts.add(part));
       const address = `${HOST}:${await freePort()}`;
       const { nodeId: id, clusterId } = restored;
-      const node = await startNode(nodeConfig({ id, clusterId, directory: folder, address, machines }));
+      const { valuesOnDisk = false } = restored.header;
+      const node = await startNode(
+        nodeConfig({ id, clusterId, directory: folder, address, machines, valuesOnDisk }),
+      );
       return new DrillCluster({ folder, node, restored, counts });
     } catch (error) {
       rmSync(folder, { recursive: true, force: true });

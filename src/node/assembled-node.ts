@@ -2,6 +2,7 @@ import type { Principal } from '../core/machine/framework/requests.ts';
 import { readRootState } from '../core/machine/framework/root-records.ts';
 import { authMode } from '../core/machine/root/auth/authorize.ts';
 import type { Root } from '../core/machine/root/root.ts';
+import { UnreadableValueError } from '../core/records/cold-values.ts';
 import type { Replica } from '../core/replica/replica.ts';
 import type { Output } from '../core/replica/shared/output.ts';
 import type { Restored } from '../core/replica/shared/restored.ts';
@@ -36,7 +37,14 @@ import { openListener } from './open-listener.ts';
 import { PeerGroup } from './peers/peer-group.ts';
 import { Readiness } from './readiness.ts';
 import type { RunningNode, PendingPromotion } from './running-node.ts';
-import { failureOf, outdated, STATE_INTERRUPTED, type StopReason } from './stop-reason.ts';
+import {
+  failureOf,
+  isReload,
+  outdated,
+  STATE_INTERRUPTED,
+  type StopReason,
+  VALUE_UNREADABLE,
+} from './stop-reason.ts';
 import type { Identity } from './storage/identity.ts';
 import { Ticker } from './ticker.ts';
 import type { NodeTls } from './tls/node-tls.ts';
@@ -281,14 +289,22 @@ export class AssembledNode implements RunningNode {
       onOutput: (output) => this.#executeOutput(output, core.replica),
       onRefused: (replies) => this.#hub.deliver(replies, []),
       onDiskFailure: (error) => this.#stopping.fail(failureOf(error)),
-      onInterrupted: () => {
-        this.#stopping.fail(STATE_INTERRUPTED);
-        this.#view.core = undefined;
-      },
+      onInterrupted: (error) => this.#reload(error),
     });
     this.#peers.follow(core.replica.configuration, core.replica.committedConfiguration);
     this.#tls?.follow(core.replica.committedConfiguration);
     return core;
+  }
+
+  /** Stops a node whose replica is unusable, and frees its state for the next start: see `ReloadingNode`. */
+  #reload(error: Error): void {
+    const { core } = this.#view;
+    if (core === undefined) return;
+    const isUnreadable = error instanceof UnreadableValueError;
+    if (isUnreadable) this.#log.error('value unreadable', { message: error.message });
+    this.#stopping.fail(isUnreadable ? VALUE_UNREADABLE : STATE_INTERRUPTED);
+    this.#view.core = undefined;
+    void this.stopped.then((reason) => isReload(reason) && core.replica.records.abandon());
   }
 
   #noteMembers(frame: AdminFrame, by: Principal): void {

@@ -20,6 +20,7 @@ import { type Address, parseAddress } from './address.ts';
 import { AUDIT_LIMITS, type AuditLimits } from './audit/audit-limits.ts';
 import { CLIENT_LIMITS, type ClientLimits, SOCKETS_BESIDES_CLIENTS } from './clients/client-limits.ts';
 import { DISK_LIMITS, type DiskLimits } from './disk/disk-limits.ts';
+import { COLD_VALUE_LIMITS, type ColdValueLimits } from './storage/state/cold/values-on-disk.ts';
 import type { TlsSettings } from './tls/tls-settings.ts';
 import { PEER_LIMITS, type PeerLimits } from './transport/peer-limits.ts';
 
@@ -32,7 +33,7 @@ export interface Timing {
 }
 
 export interface NodeLimits
-  extends AuditLimits, ClientLimits, DiskLimits, PeerLimits, RaftLimits, ReplicaLimits {
+  extends AuditLimits, ClientLimits, ColdValueLimits, DiskLimits, PeerLimits, RaftLimits, ReplicaLimits {
   /** Maximum size of a key's value, in bytes. */
   readonly valueBytesMax: number;
   /** @deprecated The former name of `commitNoticeDelayMs`. */
@@ -69,6 +70,8 @@ export interface NodeConfig extends Timing {
   readonly protocol?: number;
   /** Moves the stored state out of the way at startup, and rebuilds it from the log or from the other nodes. */
   readonly rebuild: boolean;
+  /** Keeps only the keys and index entries of documents in memory, and reads their values from the disk. */
+  readonly valuesOnDisk?: boolean;
   /** Origins whose web pages may connect. */
   readonly originsAllowed: readonly string[];
   /** Custom state machines, in addition to the built-in ones; must be the same on all nodes. */
@@ -114,6 +117,7 @@ export const DEFAULT_LIMITS: NodeLimits = {
   certificateDays: 365,
   ...AUDIT_LIMITS,
   ...CLIENT_LIMITS,
+  ...COLD_VALUE_LIMITS,
   ...DISK_LIMITS,
   ...PEER_LIMITS,
   ...RAFT_LIMITS,
@@ -162,6 +166,7 @@ export function nodeConfig(settings: NodeSettings): NodeConfig {
     clockDriftMax,
     allowFaults: settings.allowFaults ?? false,
     rebuild: settings.rebuild ?? false,
+    ...(settings.valuesOnDisk === true && { valuesOnDisk: true }),
     originsAllowed: settings.originsAllowed ?? [],
     machines: settings.machines ?? [],
     limits,
@@ -180,6 +185,7 @@ export function replicaConfig(config: NodeConfig): ReplicaConfig {
     ...limits,
     protocol,
     fitsMemory: config.fitsMemory,
+    valuesOnDisk: config.valuesOnDisk === true,
     memoryBytes: config.memoryBytes,
     raft: {
       ...limits,

@@ -39,8 +39,8 @@ export interface CoreOptions {
   /** Sends the responses to commands that never reached the replica. */
   readonly onRefused: (replies: readonly ReplicaReply[]) => void;
   readonly onDiskFailure: (error: unknown) => void;
-  /** Called if the time limit has left the replica unusable. */
-  readonly onInterrupted: () => void;
+  /** Called if the time limit or an unreadable value has left the replica unusable, possibly more than once. */
+  readonly onInterrupted: (error: Error) => void;
 }
 
 /** Creates the replica, its disk writer, and the loop that runs both. Called once the cluster is formed. */
@@ -78,6 +78,10 @@ export function startCore(options: CoreOptions): Core {
     onOutput,
     onRefused,
     onInterrupted: options.onInterrupted,
+  });
+  storages.state.observe?.({
+    prefetched: () => loop.push({ kind: 'prefetched' }),
+    unreadable: options.onInterrupted,
   });
   return { replica, disk, loop };
 }

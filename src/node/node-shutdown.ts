@@ -12,7 +12,7 @@ import { closeStorages, type NodeStorages } from './disk/storages.ts';
 import type { EventLog } from './event-log.ts';
 import type { Listener } from './http/listener.ts';
 import type { PeerGroup } from './peers/peer-group.ts';
-import { failureOf, STATE_INTERRUPTED, type StopReason } from './stop-reason.ts';
+import { failureOf, isReload, type StopReason } from './stop-reason.ts';
 
 /** The node components that are closed on shutdown. */
 export interface NodeShutdownDependencies {
@@ -78,7 +78,7 @@ export class NodeShutdown {
     const isFirst = !this.isOver;
     this.#reason = reason;
     const { log } = this.#dependencies;
-    if (reason === STATE_INTERRUPTED) log.warn('reloading', { message: reason.message });
+    if (isReload(reason)) log.warn('reloading', { message: reason.message });
     else log.error('node failed', { code: reason.code, message: reason.message });
     this.#dependencies.core()?.loop.stop();
     if (isFirst) void this.#close(reason);

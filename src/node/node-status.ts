@@ -47,7 +47,10 @@ export function nodeStatus(
   const { role, term, leader, commitIndex, appliedIndex, firstIndex, lastIndex } = replica ?? FORMING_STATUS;
   const { revision, compactedRevision, sessions, watches, stateBytes } = replica ?? FORMING_STATUS;
   const { stateLimit, stateShare } = replica ?? FORMING_STATUS;
-  const full = replica === undefined ? [] : [...capacityAlarms(replica), ...memoryAlarms(replica)];
+  const full =
+    replica === undefined
+      ? []
+      : [...capacityAlarms(replica), ...diskValueAlarms(replica), ...memoryAlarms(replica)];
   // Only the leader reports quota alarms, since all nodes have the same quota counts.
   const fullQuotas = replica?.role === 'leader' ? quotaAlarms(replica.quotas) : [];
   return {
@@ -79,6 +82,10 @@ export function nodeStatus(
         stateBytesMax: stateLimit.bytes,
         stateLimitMember: stateLimit.member ?? 0,
         stateLimitCause: STATE_LIMIT_CAUSES.indexOf(stateLimit.cause),
+      }),
+      ...(replica?.diskValues && {
+        diskValueBytes: replica.diskValues.bytes,
+        diskValueBytesMax: replica.diskValues.bytesMax,
       }),
       storeAlarms: full.length,
       quotaAlarms: fullQuotas.length,
@@ -163,6 +170,17 @@ function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
     `the store is ${state}: its records use ${percent(stateShare)} % of stateBytesMax, which is ` +
     `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, or ${advice}`;
   return [{ code: 'NO_SPACE', message }, ...ofMessages];
+}
+
+function diskValueAlarms({ diskValues }: ReplicaStatus): readonly Alarm[] {
+  if (diskValues === undefined) return [];
+  const { bytes, bytesMax } = diskValues;
+  const state = ALARMS.find(({ share }) => bytes > share * bytesMax)?.state;
+  if (state === undefined) return [];
+  const message =
+    `the store is ${state}: its values on disk use ${percent(bytes / bytesMax)} % of diskValueBytesMax, which is ` +
+    `${sizeText(bytesMax)}. Delete documents, or raise the limit on every node with --limit diskValueBytesMax=N`;
+  return [{ code: 'NO_SPACE', message }];
 }
 
 function memoryAlarms({ id, missingMemoryBytes }: ReplicaStatus): readonly Alarm[] {

@@ -105,7 +105,7 @@ export class NodeView {
   beginBackup(): BackupState {
     const { replica } = present(this.core, 'the route checks that the node has started');
     const { revision, counts } = replica.status();
-    const { clusterId } = this.#dependencies.config;
+    const { clusterId, valuesOnDisk } = this.#dependencies.config;
     const { clusterNumber } = counts;
     const header = {
       clusterId,
@@ -115,6 +115,7 @@ export class NodeView {
       // A follower's clock may be slightly behind, but a backup must not seem older than its contents.
       takenMs: Math.max(this.#clusterWallMs, lastCommandWallMs(replica)),
       ...lineageIn(replica.records.space(BACKUPS)),
+      ...(valuesOnDisk === true && { valuesOnDisk }),
     };
     return { header, view: replica.records.view() };
   }

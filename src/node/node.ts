@@ -53,7 +53,7 @@ const INTERVAL_MS = 1_000;
  */
 export async function startNode(settings: NodeConfig, parts: NodeOptions = {}): Promise<RunningNode> {
   const node = await assembleNode(settings, parts);
-  if (settings.machines.length === 0) return node;
+  if (settings.machines.length === 0 && settings.valuesOnDisk !== true) return node;
   return new ReloadingNode(node, (address) =>
     assembleNode({ ...settings, rebuild: false, listen: parseAddress('listen', address) }, parts),
   );

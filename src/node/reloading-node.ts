@@ -1,11 +1,11 @@
 import type { MemberAddress, NodeStatus } from '../wire/client-frames.ts';
 import type { PendingPromotion, RunningNode } from './running-node.ts';
-import { failureOf, STATE_INTERRUPTED, type StopReason } from './stop-reason.ts';
+import { failureOf, isReload, type StopReason } from './stop-reason.ts';
 
 /**
- * A node with custom state machines. If their time limit has interrupted the store's own code, as it can after the process
- * was paused, the node restarts within the process, and so rebuilds its state from its disk. To its peers and clients,
- * that is an ordinary restart.
+ * A node with custom state machines, or with values on disk. If the time limit has interrupted the store's own code, as it
+ * can after the process was paused, or if a value is unreadable, the node restarts within the process, and so rebuilds its
+ * state from its disk. To its peers and clients, that is an ordinary restart.
  */
 export class ReloadingNode implements RunningNode {
   readonly stopped: Promise<StopReason>;
@@ -48,7 +48,7 @@ export class ReloadingNode implements RunningNode {
       const { address } = this.#node;
       if (this.#isStopping) await this.#node.stop();
       const reason = await this.#node.stopped;
-      if (reason !== STATE_INTERRUPTED) return reason;
+      if (!isReload(reason)) return reason;
       if (this.#isStopping) return { kind: 'asked' };
       try {
         this.#node = await restart(address);

@@ -1,3 +1,4 @@
+import { UnreadableValueError } from '../core/records/cold-values.ts';
 import type { ReplicaStatus } from '../core/replica/shared/status.ts';
 import { ERROR_FACTS, type ErrorCode, StoreError } from '../lib/base/errors.ts';
 
@@ -20,6 +21,18 @@ export const STATE_INTERRUPTED: Extract<StopReason, { kind: 'failed' }> = {
   message:
     'the time limit for custom state machines interrupted the store, so the node reloads its state from disk',
 };
+
+/** Like `STATE_INTERRUPTED`. The restart verifies the whole state, and replaces a damaged one by that of a peer. */
+export const VALUE_UNREADABLE: Extract<StopReason, { kind: 'failed' }> = {
+  kind: 'failed',
+  code: 'STATE_CORRUPT',
+  message: 'a value on disk is damaged or unreadable, so the node verifies and reloads its state',
+};
+
+/** Whether a node that stops for this reason restarts within its process. */
+export function isReload(reason: StopReason): boolean {
+  return reason === STATE_INTERRUPTED || reason === VALUE_UNREADABLE;
+}
 
 /** Exit code for failures that have no specific code. */
 export const EXIT_FAILURE = 1;
@@ -58,6 +71,7 @@ export function exitCode(code: ErrorCode): number {
  * the process.
  */
 export function failureOf(error: unknown): Extract<StopReason, { kind: 'failed' }> {
+  if (error instanceof UnreadableValueError) return VALUE_UNREADABLE;
   if (!(error instanceof StoreError)) throw error;
   const { code, message, advice } = error;
   return { kind: 'failed', code, message, ...(advice === ERROR_FACTS[code].advice ? {} : { advice }) };

@@ -240,5 +240,8 @@ function capacityNotes(counts: Readonly<Record<string, number>> = {}): readonly 
   };
   const cause = STATE_LIMIT_CAUSES[counts['stateLimitCause'] ?? -1];
   const source = sources[cause ?? (member === 0 ? 'configuration' : 'memory')];
-  return [`records use ${sizeText(used)} of ${sizeText(max)}, ${source}`];
+  const { diskValueBytes, diskValueBytesMax } = counts;
+  const note = `records use ${sizeText(used)} of ${sizeText(max)}, ${source}`;
+  if (diskValueBytes === undefined || diskValueBytesMax === undefined) return [note];
+  return [note, `values on disk use ${sizeText(diskValueBytes)} of ${sizeText(diskValueBytesMax)}`];
 }

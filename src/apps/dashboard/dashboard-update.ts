@@ -19,8 +19,10 @@ export interface NodeRow {
   readonly isHeld?: true;
   /** Number of committed entries that this node has not applied. Undefined if it does not respond. */
   readonly behind: number | undefined;
-  /** Bytes of records in memory. */
+  /** Bytes of all records. */
   readonly stateBytes: number | undefined;
+  /** With values on disk: the used bytes and the limit of the memory, and of the values. */
+  readonly limits?: Readonly<Record<'memory' | 'disk', readonly [bytes: number, bytesMax: number]>>;
   readonly release: string;
   /** Uptime in whole units, such as `3 h`. */
   readonly uptime: string;

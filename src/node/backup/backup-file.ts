@@ -24,6 +24,8 @@ export interface BackupHeader extends Lineage {
   readonly position: Position;
   /** When the backup was taken, in ms since the Unix epoch. */
   readonly takenMs: number;
+  /** Set if the node had values on disk, so that the records may not fit into memory. */
+  readonly valuesOnDisk?: boolean;
 }
 
 /** The state to back up. `view` is a snapshot, which later changes do not affect. */
@@ -85,8 +87,17 @@ export async function* encodeBackup(begin: () => BackupState): AsyncGenerator<Ui
   try {
     yield* withHash(Buffer.from(`${MAGIC}${JSON.stringify(header)}\n`));
     const codec = msgpackCodec;
-    const reader = new RangeReader({ view, codec, digest: () => NO_DIGEST, chunkBytes: PART_BYTES });
+    let wake = (): void => undefined;
+    const onPrefetched = (): void => wake();
+    const reader = new RangeReader({
+      view,
+      codec,
+      digest: () => NO_DIGEST,
+      chunkBytes: PART_BYTES,
+      onPrefetched,
+    });
     while (!reader.atEnd) {
+      while (!reader.isReady()) await new Promise<void>((resolve) => (wake = resolve));
       const { data } = reader.next();
       yield* withHash(lengthOf(data), data);
       await nextRound();

@@ -23,6 +23,7 @@ import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { builtInMachines } from '../built-in-machines.ts';
 import { type Backup, type BackupHeader, encodeBackup } from './backup-file.ts';
 import type { LogChunk } from './log-chunk.ts';
+import { ScratchValues } from './scratch-values.ts';
 
 /** Where a replay stops. A field that does not limit it is `Infinity`. */
 export interface RecoveryTarget {
@@ -51,6 +52,8 @@ export class LogReplay {
   readonly #root: Root;
   readonly #modules: LocalModules;
   readonly #target: RecoveryTarget;
+  /** Set if the backup is from a node with values on disk. */
+  #scratch: ScratchValues | undefined;
   #position: Position;
   #wallMs: number | undefined;
   #isPastTime = false;
@@ -81,10 +84,17 @@ export class LogReplay {
   ): Promise<LogReplay> {
     const openRecordsMax = REPLICA_LIMITS.stateOpenRecordsMax;
     const tree = RecordTree.untracked({ codec: msgpackCodec, openRecordsMax });
-    for await (const part of records())
-      for (const { key, encoded, bytes } of part) tree.load(key, encoded, bytes, 0);
+    const scratch = header.valuesOnDisk === true ? new ScratchValues() : undefined;
+    for await (const part of records()) {
+      for (const record of part) {
+        tree.load(record.key, record.encoded, record.bytes, 0);
+        scratch?.offloadLoaded(tree, record);
+      }
+    }
     tree.track();
-    return new LogReplay(header, tree, machines, target);
+    const replay = new LogReplay(header, tree, machines, target);
+    replay.#scratch = scratch;
+    return replay;
   }
 
   /** Describes the current state. Its time is that of the last applied command. */
@@ -129,7 +139,9 @@ export class LogReplay {
       if (entry.index > this.#position.index) this.#applyEntry(entry, steps.get(entry.index));
     }
     // Nothing stores the changes, so release the memory that tracks them.
-    this.#tree.takeChanges().close();
+    const changes = this.#tree.takeChanges();
+    this.#scratch?.offload(changes);
+    changes.close();
     const reached = this.header.revision;
     if (this.hasReachedTarget || revision === undefined || revision === reached) return;
     throw wrongModules(

@@ -11,6 +11,7 @@ import { requireEmpty } from '../peers/join-directory.ts';
 import { acquireDirectoryLock } from '../storage/directory-lock.ts';
 import { readIdentity, RESTORING_FILE, writeIdentity } from '../storage/identity.ts';
 import { LogStore } from '../storage/log/log-store.ts';
+import { COLD_VALUE_LIMITS } from '../storage/state/cold/values-on-disk.ts';
 import { LevelState } from '../storage/state/level-state.ts';
 import { type Backup, type BackupHeader, type BackupRecord, readBackup } from './backup-file.ts';
 import { NewCluster } from './new-cluster.ts';
@@ -114,7 +115,8 @@ async function fill(
 ): Promise<RestoredBackup> {
   const cluster = new NewCluster();
   const packing = { codec: msgpackCodec, openRecordsMax: 1 };
-  const state = new LevelState({ directory: join(directory, 'state'), packing });
+  const valuesOnDisk = header.valuesOnDisk === true ? COLD_VALUE_LIMITS : undefined;
+  const state = new LevelState({ directory: join(directory, 'state'), packing, valuesOnDisk });
   const log = new LogStore({ directory: join(directory, 'log') });
   try {
     await state.open();

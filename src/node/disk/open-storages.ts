@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { memoryForRecords } from '../../core/replica/maintenance/state-limit.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { exists } from '../../lib/files/disk-error.ts';
@@ -57,6 +58,8 @@ export async function openStorages(config: NodeConfig, metrics: Metrics): Promis
         directory: join(directory, 'state'),
         packing: { codec: msgpackCodec, openRecordsMax: config.limits.stateOpenRecordsMax, freeBuffers },
         distrust,
+        valuesOnDisk: config.valuesOnDisk === true ? config.limits : undefined,
+        memoryBytesMax: memoryForRecords(config.memoryBytes),
         onLoaded: (loaded, all) => {
           metrics.loadedRecords = loaded;
           metrics.storedRecords = all;

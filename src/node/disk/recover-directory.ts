@@ -14,7 +14,9 @@ import { generateIncarnation, type Identity, readIdentity, writeIdentity } from 
 import type { LogContents } from '../storage/log-storage.ts';
 import { LogStore } from '../storage/log/log-store.ts';
 import type { StateContents } from '../storage/state-storage.ts';
+import { COLD_VALUE_LIMITS } from '../storage/state/cold/values-on-disk.ts';
 import { LevelState } from '../storage/state/level-state.ts';
+import { StateDirectory } from '../storage/state/state-directory.ts';
 import { DISK_LIMITS } from './disk-limits.ts';
 import { latestConfiguration, requireCompleteLog } from './force-new-cluster.ts';
 import { restore } from './restore.ts';
@@ -93,8 +95,10 @@ async function readSurvivor(directory: string, identity: Identity): Promise<Surv
     segmentBytes: DISK_LIMITS.logSegmentBytes,
     create: identity.peers === undefined || identity.joined?.isNew === true,
   });
+  const path = join(directory, 'state');
   const state = new LevelState({
-    directory: join(directory, 'state'),
+    directory: path,
+    valuesOnDisk: (await new StateDirectory(path, 0).hasValuesOnDisk()) ? COLD_VALUE_LIMITS : undefined,
     packing: { codec: msgpackCodec, openRecordsMax: 1 },
     keepsDamaged: true,
   });

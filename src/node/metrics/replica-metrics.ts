@@ -37,6 +37,20 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
       stateShare,
     ),
     gauge('kvorum_state_bytes_max', 'Size limit of all records, stateBytesMax.', status.stateLimit.bytes),
+    ...(status.diskValues === undefined
+      ? []
+      : [
+          gauge(
+            'kvorum_disk_value_bytes',
+            'Size of the values that are only on disk.',
+            status.diskValues.bytes,
+          ),
+          gauge(
+            'kvorum_disk_value_bytes_max',
+            'Their size limit, diskValueBytesMax.',
+            status.diskValues.bytesMax,
+          ),
+        ]),
     ...quotaMetrics(status.quotas),
     {
       kind: 'gauge',

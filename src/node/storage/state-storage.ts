@@ -1,4 +1,5 @@
 import type { Position } from '../../core/raft/entry.ts';
+import type { UnreadableValueError } from '../../core/records/cold-values.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { RecordChanges } from '../../core/records/records.ts';
 import type { StagedChange } from '../../core/replica/shared/output.ts';
@@ -13,6 +14,14 @@ export interface StateContents {
   readonly applied: Position;
   /** Why an earlier state was quarantined, and the directory that holds it. Undefined if the state was valid or absent. */
   readonly setAside: { readonly reason: string; readonly directory: string } | undefined;
+}
+
+/** Learns what happens to cold values. */
+export interface ColdValueObserver {
+  /** Called when a prefetch has finished. */
+  prefetched(): void;
+  /** Called when a read or the scrubber has found a value that is damaged or cannot be read. */
+  unreadable(error: UnreadableValueError): void;
 }
 
 /**
@@ -61,5 +70,7 @@ export interface StateStorage {
   readonly isFull: boolean;
   /** Sets whether files are retained for reuse: only with `many`, which is the initial setting. */
   setPreallocation(spares: PreallocatedFiles): void;
+  /** Sets the observer of the values on disk, if there are any, and starts to verify them in the background. */
+  observe?(observer: ColdValueObserver): void;
   close(): Promise<void>;
 }

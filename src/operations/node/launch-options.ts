@@ -31,6 +31,7 @@ export interface LaunchOptions {
   readonly machine?: readonly string[];
   readonly allowFaults?: boolean;
   readonly rebuild?: boolean;
+  readonly valuesOnDisk?: boolean;
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;

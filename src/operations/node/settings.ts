@@ -48,6 +48,7 @@ export async function settingsFrom(
     electionTicksMax: 2 * electionTicksMin,
     allowFaults: options.allowFaults ?? false,
     rebuild: options.rebuild ?? false,
+    valuesOnDisk: options.valuesOnDisk ?? false,
     originsAllowed: options.allowOrigin ?? [],
     machines: await loadMachines(options.machine ?? []),
     limits,

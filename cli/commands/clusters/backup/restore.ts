@@ -88,8 +88,9 @@ async function restoreAll(file: string, directory: string, flags: RestoreFlags):
   await source.warnOfErasure(header);
   if (json) return printJson({ clusterId, node: nodeId, revision: header.revision });
   note(`restored revision ${header.revision} of cluster ${header.clusterId} as the new cluster ${clusterId}`);
+  const flag = header.valuesOnDisk === true ? ' --values-on-disk' : '';
   note(
-    `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT`,
+    `Start its first node, which is node ${nodeId}: npx kvorum node --dir ${directory} --address HOST:PORT${flag}`,
   );
 }
 

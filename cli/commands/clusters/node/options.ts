@@ -144,6 +144,9 @@ function tuningOptions(): readonly Option[] {
     new Option('--value-bytes-max <bytes>', 'maximum size of a value')
       .env('KVORUM_VALUE_BYTES_MAX')
       .argParser(parseBytes),
+    new Option('--values-on-disk', 'keep only the keys and indexes of documents in memory').env(
+      'KVORUM_VALUES_ON_DISK',
+    ),
     new Option('--limit <name=number>', 'any other limit, by its name; may be given more than once')
       .env('KVORUM_LIMIT')
       .argParser(parseLimits),

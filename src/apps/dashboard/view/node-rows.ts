@@ -78,7 +78,14 @@ function rowOf(node: EvaluatedNode, commitIndex: number): NodeRow {
     notes: notes.map(truncateNote),
     behind: status && Math.max(0, commitIndex - status.appliedIndex),
     stateBytes: status?.stateBytes,
+    ...limitsOf(status?.counts),
     release: status?.version ?? '',
     uptime: status === undefined ? '' : coarseDuration(status.uptimeMs),
   };
+}
+
+function limitsOf(counts: Readonly<Record<string, number>> = {}): Pick<NodeRow, 'limits'> {
+  const { stateBytesUsed = 0, stateBytesMax = 0, diskValueBytes = 0, diskValueBytesMax } = counts;
+  if (diskValueBytesMax === undefined) return {};
+  return { limits: { memory: [stateBytesUsed, stateBytesMax], disk: [diskValueBytes, diskValueBytesMax] } };
 }

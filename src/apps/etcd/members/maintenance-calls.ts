@@ -135,11 +135,16 @@ export function alarmsOf({
     quotaAlarms = 0,
     stateBytesUsed = 0,
     stateBytesMax = Infinity,
+    diskValueBytes = 0,
+    diskValueBytesMax = Infinity,
   } = counts;
   // The first alarms also warn of a store that is merely getting full, and of quotas. In etcd, NOSPACE means that
   // writes fail, and health checks fail with it. Any later NO_SPACE alarm is about the node's disk.
   const isDiskFull = alarms.slice(storeAlarms + quotaAlarms).some(({ code }) => code === 'NO_SPACE');
-  const isFull = isDiskFull || stateBytesUsed > STORE_FULL_SHARE * stateBytesMax;
+  const isFull =
+    isDiskFull ||
+    stateBytesUsed > STORE_FULL_SHARE * stateBytesMax ||
+    diskValueBytes > STORE_FULL_SHARE * diskValueBytesMax;
   const memberID = memberIdOf(nodeId);
   return [
     ...(isFull ? [{ memberID, alarm: 'NOSPACE' as const }] : []),

@@ -1,5 +1,5 @@
 import { type FileHandle, open, readdir, rename, stat, unlink } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { present } from '../../../lib/base/assert.ts';
 import { loadNativeCrc32 } from '../../../lib/codec/native-crc32.ts';
 import { syncDirectory } from '../../../lib/files/atomic-file.ts';
@@ -22,8 +22,8 @@ export async function largeFiles(directory: string): Promise<ReadonlyMap<number,
   return files;
 }
 
-function pathOf(directory: string, file: number): string {
-  return join(directory, `large-${file}.values`);
+export function pathOf(directory: string, file: number): string {
+  return `${directory}${sep}large-${file}.values`;
 }
 
 /** Maximum number of files retained for reuse. */

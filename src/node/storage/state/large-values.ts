@@ -2,6 +2,7 @@ import { present } from '../../../lib/base/assert.ts';
 import { checksumOf } from '../../../lib/codec/known-checksums.ts';
 import { loadNativeCrc32 } from '../../../lib/codec/native-crc32.ts';
 import type { PreallocatedFiles } from '../log-storage.ts';
+import type { Offloader } from './cold/offloader.ts';
 import { FILE_BYTES, LargeFileReader, largeFiles, LargeFileWriter, UsedFiles } from './large-files.ts';
 import type { ValueLocation } from './split-value.ts';
 import { DamagedStateError } from './state-block.ts';
@@ -65,15 +66,18 @@ export class LargeValues {
   /** New locations of the byte arrays that garbage collection has moved since the last `write`, by old location. */
   readonly #moved = new Map<string, ValueLocation>();
 
-  private constructor(directory: string, lastFile: number) {
+  readonly #offloader: Offloader | undefined;
+
+  private constructor(directory: string, lastFile: number, offloader: Offloader | undefined) {
+    this.#offloader = offloader;
     this.#directory = directory;
     this.#reader = new LargeFileReader(directory);
     this.#used = new UsedFiles(directory);
     this.#lastFile = lastFile;
   }
 
-  static async open(directory: string): Promise<LargeValues> {
-    return new LargeValues(directory, Math.max(0, ...(await largeFiles(directory)).keys()));
+  static async open(directory: string, offloader?: Offloader): Promise<LargeValues> {
+    return new LargeValues(directory, Math.max(0, ...(await largeFiles(directory)).keys()), offloader);
   }
 
   /** Sets whether files are retained for reuse. */
@@ -108,6 +112,11 @@ export class LargeValues {
     return place;
   }
 
+  /** Returns the location of a block, or of the first large byte array of a record. */
+  locationOf(key: string): ValueLocation | undefined {
+    return this.#locations.get(key)?.[0];
+  }
+
   /** Replaces the value file locations that a record refers to. */
   put(key: string, places: readonly ValueLocation[]): void {
     this.delete(key);
@@ -127,6 +136,7 @@ export class LargeValues {
     const places = this.#locations.get(key);
     if (places === undefined) return;
     this.#locations.delete(key);
+    this.#offloader?.remove(key);
     for (const { file: number, offset, length } of places) {
       const file = present(this.#needed.get(number), 'a file that is needed is known');
       const uses = present(file.uses.get(offset), 'a part that is needed is known');
@@ -225,6 +235,7 @@ export class LargeValues {
   async remove(files: ReadonlyMap<number, number>): Promise<void> {
     // The space of a removed file is freed only once the file is closed.
     await this.#reader.close();
+    if (files.size > 0) this.#offloader?.closeFiles();
     await this.#used.add(files, this.#isLowOnSpace ? 0 : this.#bytesLeft);
   }
 

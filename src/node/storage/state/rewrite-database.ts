@@ -1,7 +1,6 @@
 import type { RecordChanges } from '../../../core/records/records.ts';
 import { assert } from '../../../lib/base/assert.ts';
-import type { Codec } from '../../../lib/base/codec.ts';
-import { StateDatabase } from './state-database.ts';
+import type { StateDatabase } from './state-database.ts';
 import type { StateDirectory } from './state-directory.ts';
 import { EMPTY_MARK, FIRST_BLOCK, type StateMark } from './state-mark.ts';
 
@@ -16,7 +15,9 @@ export interface NextDatabase {
 /** What `rewriteDatabase` writes, and where. */
 export interface Rewrite {
   readonly directory: StateDirectory;
-  readonly codec: Codec;
+  readonly create: (generation: number) => Promise<StateDatabase>;
+  /** Removes the new database after an error. */
+  readonly remove: (generation: number) => Promise<void>;
   /** All records of the current database. */
   readonly records: RecordChanges;
   /** Summary of the current database. */
@@ -33,7 +34,7 @@ export interface Rewrite {
  * with an age earlier than `StorageAges` expects.
  */
 export async function rewriteDatabase(rewrite: Rewrite): Promise<NextDatabase> {
-  const { directory, codec, records, mark: old, onRecord } = rewrite;
+  const { directory, create, remove, records, mark: old, onRecord } = rewrite;
   const generation = await directory.nextGeneration();
   const observed: RecordChanges = {
     length: records.length,
@@ -46,7 +47,7 @@ export async function rewriteDatabase(rewrite: Rewrite): Promise<NextDatabase> {
   };
   let database: StateDatabase | undefined;
   try {
-    database = await StateDatabase.create(directory.generationPath(generation), codec);
+    database = await create(generation);
     const empty = { ...EMPTY_MARK, ages: old.ages.map(() => FIRST_BLOCK) };
     const mark = await database.write(observed, old.applied, empty);
     assert(mark.count === old.count && mark.sum === old.sum, 'a rewritten state has the same records');
@@ -54,7 +55,7 @@ export async function rewriteDatabase(rewrite: Rewrite): Promise<NextDatabase> {
     return { generation, database, mark };
   } catch (error) {
     await database?.close().catch(() => undefined);
-    await directory.remove(generation);
+    await remove(generation);
     throw error;
   }
 }

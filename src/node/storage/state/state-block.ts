@@ -4,6 +4,8 @@ import { binaryBytes } from '../../../lib/base/binary-string.ts';
 import { allOf, type ByteRange, copyInto, lengthOf } from '../../../lib/base/byte-range.ts';
 import { hashOfBytes } from '../../../lib/base/hash.ts';
 import { Scratch } from '../../../lib/base/scratch.ts';
+import type { Offloader } from './cold/offloader.ts';
+import type { ValueLocation } from './split-value.ts';
 import type { Tally } from './state-mark.ts';
 import { readUint32, writeUint32 } from './state-value.ts';
 
@@ -52,6 +54,16 @@ export interface StateBlock {
   readonly age: number | undefined;
   /** The encoded records, concatenated; see `BlockWriter`. */
   readonly records: Uint8Array;
+  /** Where the values are stored, if that is one range of a value file. */
+  readonly stored?: StoredBlock | undefined;
+}
+
+/** A block in a value file, or the value of a single large record. */
+export interface StoredBlock {
+  readonly key: string;
+  readonly location: ValueLocation;
+  /** Added to an offset in `StateBlock.records`, it gives the offset from `location`. */
+  readonly shift: number;
 }
 
 /** Maximum block size in bytes. A block exceeds it only if it holds a single oversized record. */
@@ -88,8 +100,8 @@ export class BlockWriter {
     return this.#records === 0 || (space === this.#space && this.#bytes + bytes <= BLOCK_BYTES);
   }
 
-  /** Copies a record into the block. Keeps no reference to the record's memory. */
-  add({ space, key, value, bytes, stamp }: BlockRecord): void {
+  /** Copies a record into the block, and returns the offset of its value. Keeps no reference to the record's memory. */
+  add({ space, key, value, bytes, stamp }: BlockRecord): number {
     const keyLength = lengthOf(key);
     const valueLength = lengthOf(value);
     if (this.#records === 0) this.#begin(space, RECORD_HEADER_BYTES + keyLength + valueLength);
@@ -103,6 +115,7 @@ export class BlockWriter {
     copyInto(block, at + RECORD_HEADER_BYTES + keyLength, value);
     this.#bytes += RECORD_HEADER_BYTES + keyLength + valueLength;
     this.#records++;
+    return this.#bytes - valueLength;
   }
 
   /** Finishes the block and returns it, or undefined if it is empty. The bytes are valid until the next `add`. */
@@ -149,11 +162,28 @@ function keyHashes({ count, records }: StateBlock): Int32Array {
   return hashes;
 }
 
+/** Whether a block has a value to offload. */
+export function hasValueToOffload(
+  { space, count, records: bytes }: StateBlock,
+  offloader: Offloader,
+): boolean {
+  for (let [record, at] = [0, 0]; record < count; record++) {
+    const key = {
+      bytes,
+      from: at + RECORD_HEADER_BYTES,
+      to: at + RECORD_HEADER_BYTES + readUint32(bytes, at),
+    };
+    at = key.to + readUint32(bytes, at + 4);
+    if (offloader.wants({ space, key, value: { bytes, from: key.to, to: at } })) return true;
+  }
+  return false;
+}
+
 /**
  * Loads a block's records into the tree, except those already loaded from newer blocks. Keeps no reference to the
  * block's memory.
  */
-export function loadBlock(tree: RecordTree, block: StateBlock, tally: Tally): void {
+export function loadBlock(tree: RecordTree, block: StateBlock, tally: Tally, offloader?: Offloader): void {
   tree.loads(block.age ?? 0, block.age === undefined ? 0 : block.records.length);
   const space = tree.space(block.space);
   const bytes = block.records;
@@ -161,6 +191,9 @@ export function loadBlock(tree: RecordTree, block: StateBlock, tally: Tally): vo
   space.table.lookAhead(hashes);
   const key = { bytes, from: 0, to: 0 };
   const value = { bytes, from: 0, to: 0 };
+  const record = { space: block.space, key, value };
+  const { stored } = block;
+  let coldAt: ReturnType<Offloader['loads']> | undefined;
   let at = 0;
   for (let count = 0; count < block.count; count++) {
     key.from = at + RECORD_HEADER_BYTES;
@@ -168,7 +201,13 @@ export function loadBlock(tree: RecordTree, block: StateBlock, tally: Tally): vo
     value.from = key.to;
     value.to = key.to + readUint32(bytes, at + 4);
     const stamp = readUint32(bytes, at + 12);
-    if (space.persistence.loadEarlier(key, value, readUint32(bytes, at + 8), stamp, hashes[count] ?? 0)) {
+    const cold =
+      stored !== undefined && offloader?.wants(record) === true
+        ? (coldAt ??= offloader.loads(stored.key, stored.location))(stored.shift + value.from, value)
+        : undefined;
+    if (
+      space.persistence.loadEarlier(key, cold ?? value, readUint32(bytes, at + 8), stamp, hashes[count] ?? 0)
+    ) {
       tally.count++;
       tally.sum = (tally.sum + stamp) >>> 0;
     }

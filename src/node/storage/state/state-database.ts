@@ -2,7 +2,7 @@ import { setImmediate as nextRound } from 'node:timers/promises';
 import { Level } from 'level';
 import type { Position } from '../../../core/raft/entry.ts';
 import type { RecordTree } from '../../../core/records/record-tree.ts';
-import type { RecordChanges } from '../../../core/records/records.ts';
+import type { RecordChange, RecordChanges } from '../../../core/records/records.ts';
 import type { StagedChange } from '../../../core/replica/shared/output.ts';
 import { present } from '../../../lib/base/assert.ts';
 import { allOf } from '../../../lib/base/byte-range.ts';
@@ -10,12 +10,30 @@ import type { Codec, CutBytes } from '../../../lib/base/codec.ts';
 import { LARGE_BYTES_MIN } from '../../../lib/base/large-bytes.ts';
 import type { Scratch } from '../../../lib/base/scratch.ts';
 import type { PreallocatedFiles } from '../log-storage.ts';
+import type { Offloader } from './cold/offloader.ts';
 import { type FileToMove, LargeValues } from './large-values.ts';
 import { openSplit, type LocatedPart, sealSplit } from './split-value.ts';
-import { blockRecord, createBlockScratch, BlockWriter, DamagedStateError, loadBlock } from './state-block.ts';
+import {
+  blockRecord,
+  createBlockScratch,
+  BlockWriter,
+  type BlockRecord,
+  DamagedStateError,
+  decodeBlock,
+  hasValueToOffload,
+  loadBlock,
+} from './state-block.ts';
 import { EMPTY_MARK, encodeMark, type StateMark, type Tally, addToTally } from './state-mark.ts';
 import { checkMark, matchesMark, readMark, readState } from './state-reader.ts';
-import { BLOCK_PREFIX, blockKey, blockNumber, MARK_KEY, RECORD_PREFIX, sealValue } from './state-value.ts';
+import {
+  BLOCK_PREFIX,
+  blockKey,
+  blockNumber,
+  MARK_KEY,
+  openValue,
+  RECORD_PREFIX,
+  sealValue,
+} from './state-value.ts';
 
 /** LevelDB-specific operations. The types of `level` declare only what all of its backends support. */
 interface LevelDb {
@@ -52,6 +70,8 @@ export class StateDatabase {
   readonly #level: Level<string, Uint8Array>;
   readonly #codec: Codec;
   readonly #large: LargeValues;
+  /** Set on a node with values on disk. */
+  readonly #offloader: Offloader | undefined;
   readonly #scratch: Scratch = createBlockScratch();
   /** Numbers of the stored blocks, ascending. */
   #blocks: number[] = [];
@@ -63,17 +83,23 @@ export class StateDatabase {
   /** Bytes staged since large values were last synced. */
   #stagedBytes = 0;
 
-  private constructor(level: Level<string, Uint8Array>, codec: Codec, large: LargeValues) {
+  private constructor(
+    level: Level<string, Uint8Array>,
+    codec: Codec,
+    large: LargeValues,
+    offloader: Offloader | undefined,
+  ) {
+    this.#offloader = offloader;
     this.#level = level;
     this.#codec = codec;
     this.#large = large;
   }
 
   /** Creates an empty database, which must not exist yet. Durable when the promise settles. */
-  static async create(directory: string, codec: Codec): Promise<StateDatabase> {
+  static async create(directory: string, codec: Codec, offloader?: Offloader): Promise<StateDatabase> {
     const level = new Level<string, Uint8Array>(directory, { ...ENCODINGS, errorIfExists: true });
     await level.open();
-    const database = new StateDatabase(level, codec, await LargeValues.open(directory));
+    const database = new StateDatabase(level, codec, await LargeValues.open(directory, offloader), offloader);
     try {
       // Without a synced write, a power failure can leave a database that cannot be opened.
       await database.sync(EMPTY_MARK);
@@ -84,13 +110,13 @@ export class StateDatabase {
     return database;
   }
 
-  static async open(directory: string, codec: Codec): Promise<StateDatabase> {
+  static async open(directory: string, codec: Codec, offloader?: Offloader): Promise<StateDatabase> {
     const level = new Level<string, Uint8Array>(directory, {
       ...ENCODINGS,
       createIfMissing: false,
     });
     await level.open();
-    const database = new StateDatabase(level, codec, await LargeValues.open(directory));
+    const database = new StateDatabase(level, codec, await LargeValues.open(directory, offloader), offloader);
     try {
       await database.#list();
     } catch (error) {
@@ -117,7 +143,7 @@ export class StateDatabase {
     const { large, unneeded } = await readState(this.#level, {
       ages: mark.ages,
       take: (block) => {
-        loadBlock(tree, block, tally);
+        loadBlock(tree, block, tally, this.#offloader);
         onLoaded(tally.count, mark.count);
       },
       isWhole: () => matchesMark(mark, tally),
@@ -144,6 +170,27 @@ export class StateDatabase {
     return mark;
   }
 
+  /** Moves the small blocks that have values to offload from LevelDB to value files. Call it before `read`. */
+  async moveSmallBlocks(): Promise<void> {
+    const offloader = present(this.#offloader, 'only cold values need it');
+    const range = { ...ENCODINGS, gte: blockKey(0), lt: MARK_KEY };
+    let batch = this.#level.batch();
+    const write = async (): Promise<void> => {
+      await this.#large.sync();
+      await batch.write({ sync: false });
+    };
+    for await (const [key, stored] of this.#level.iterator(range)) {
+      const block = openSplit(key, stored) === undefined ? openValue(key, stored)?.value : undefined;
+      if (block === undefined || !hasValueToOffload(decodeBlock(block), offloader)) continue;
+      await this.#putBlockInFile(batch, key, block);
+      if (this.#large.unsyncedBytes < STAGED_BYTES_MAX) continue;
+      await write();
+      batch = this.#level.batch();
+    }
+    await write();
+    await this.#large.endFile();
+  }
+
   async #readMark(): Promise<StateMark> {
     const mark = await readMark(this.#level, this.#codec);
     // Even if no block is left, number new blocks from the first block number of the newest age (storage generation).
@@ -153,9 +200,10 @@ export class StateDatabase {
 
   /**
    * Writes one atomic, unsynced batch on top of the state that `before` describes, and returns the `StateMark` that
-   * summarizes the new state. The batch is built in slices, to avoid blocking the event loop.
+   * summarizes the new state. The batch is built in slices, to avoid blocking the event loop. Call `offload` next.
    */
   async write(changes: RecordChanges, applied: Position, before: StateMark): Promise<StateMark> {
+    this.#offloader?.begin();
     const batch = this.#level.batch();
     try {
       const ages = this.#rotateAges(batch, before.ages, changes);
@@ -174,6 +222,11 @@ export class StateDatabase {
     }
   }
 
+  /** Offloads and relocates the values of the last batch, once it is certain that this database has and keeps that batch. */
+  async offload(): Promise<void> {
+    await this.#offloader?.commit((key) => this.#large.locationOf(key));
+  }
+
   /**
    * Adds the changes to the batch, and yields what must be awaited before it continues. The loop is not part of `write`,
    * because V8 would discard and recompile its optimized code for each rarely run line there.
@@ -184,24 +237,30 @@ export class StateDatabase {
     changes: RecordChanges,
     tally: Tally,
   ): Generator<Promise<void>> {
-    let slice = 0;
-    for (const change of changes) {
-      addToTally(tally, change);
-      if (change.bytes < LARGE_BYTES_MIN) {
-        const value = change.stamp === 0 ? EMPTY_RANGE : change.encoded(this.#codec);
-        const { space, keyBytes: key, bytes, stamp } = change;
-        const record = { space, key, value, bytes, stamp };
-        if (!blocks.fits(record)) yield this.#putBlock(batch, blocks.take());
-        blocks.add(record);
-        if (this.#spacesWithRows.has(space)) this.#deleteRow(batch, change.key);
-      } else if (change.stamp !== change.stampBefore) {
-        const { packed } = change;
-        const cut = packed === undefined ? this.#cut(change.value) : { rest: packed, parts: [] };
-        yield this.#putRow(batch, change, cut);
+    for (const slice of slicesOf(changes)) {
+      if (this.#offloader !== undefined) yield this.#offloader.prefetch(slice.filter(isWritten));
+      for (const change of slice) {
+        addToTally(tally, change);
+        if (change.bytes < LARGE_BYTES_MIN) {
+          const value = change.stamp === 0 ? EMPTY_RANGE : change.encoded(this.#codec);
+          const { space, keyBytes: key, bytes, stamp } = change;
+          const record = { space, key, value, bytes, stamp };
+          if (!blocks.fits(record)) yield this.#putBlock(batch, blocks.take());
+          this.#addToBlock(batch, blocks, change, record);
+        } else if (isWritten(change)) {
+          yield this.#putRow(batch, change, change.packed, () => change.value);
+        }
+        if (this.#large.unsyncedBytes >= SYNC_BYTES) yield this.#large.syncAdded();
       }
-      if (this.#large.unsyncedBytes >= SYNC_BYTES) yield this.#large.syncAdded();
-      if (++slice % SLICE_RECORDS === 0) yield nextRound();
+      if (slice.length === SLICE_RECORDS) yield nextRound();
     }
+  }
+
+  #addToBlock(batch: LevelBatch, blocks: BlockWriter, change: Change, record: BlockRecord): void {
+    const offset = blocks.add(record);
+    if (this.#offloader?.wants(record) === true)
+      this.#offloader.add(change, blockKey(this.#lastBlock + 1), offset, record.value);
+    if (this.#spacesWithRows.has(record.space)) this.#deleteRow(batch, change.key);
   }
 
   /**
@@ -210,18 +269,24 @@ export class StateDatabase {
    */
   async stage(changes: readonly StagedChange[]): Promise<void> {
     if (changes.length === 0) return;
+    this.#offloader?.begin();
     const batch = this.#level.batch();
     try {
       const blocks = new BlockWriter(this.#scratch);
       for (const change of changes) {
         const { encoded } = change;
         if (encoded !== undefined && change.bytes >= LARGE_BYTES_MIN) {
-          await this.#putRow(batch, change, this.#cut(change.viewed ?? this.#codec.view(encoded)));
+          const isWhole = this.#offloader?.wants(blockRecord(change, encoded)) === true;
+          await this.#putRow(
+            batch,
+            change,
+            isWhole ? encoded : undefined,
+            () => change.viewed ?? this.#codec.view(encoded),
+          );
         } else {
           const record = blockRecord(change, encoded ?? EMPTY_BYTES);
           if (!blocks.fits(record)) await this.#putBlock(batch, blocks.take());
-          blocks.add(record);
-          if (this.#spacesWithRows.has(record.space)) this.#deleteRow(batch, change.key);
+          this.#addToBlock(batch, blocks, change, record);
         }
         this.#stagedBytes += encoded?.length ?? 0;
       }
@@ -232,6 +297,7 @@ export class StateDatabase {
     } finally {
       await batch.close();
     }
+    await this.offload();
   }
 
   /**
@@ -260,6 +326,7 @@ export class StateDatabase {
    * @param mark - the summary of all records as of the last batch
    */
   async collectGarbage(freeBytes: number, mark: StateMark): Promise<void> {
+    this.#offloader?.begin();
     const batch = this.#level.batch();
     try {
       await this.#large.endFile();
@@ -269,6 +336,7 @@ export class StateDatabase {
     } finally {
       await batch.close();
     }
+    await this.offload();
     await this.sync(mark);
   }
 
@@ -333,23 +401,35 @@ export class StateDatabase {
     if (block === undefined) return;
     const key = blockKey(++this.#lastBlock);
     this.#blocks.push(this.#lastBlock);
-    if (block.length < LARGE_BYTES_MIN) {
-      batch.put(key, sealValue(key, { value: block, bytes: 0, stamp: 0 }));
-      return;
-    }
+    if (block.length >= LARGE_BYTES_MIN || this.#offloader?.has(key) === true)
+      await this.#putBlockInFile(batch, key, block);
+    else batch.put(key, sealValue(key, { value: block, bytes: 0, stamp: 0 }));
+  }
+
+  async #putBlockInFile(batch: LevelBatch, key: string, block: Uint8Array): Promise<void> {
     const parts = [{ at: 0, ...(await this.#large.addNow(block)) }];
     this.#large.put(key, parts);
     batch.put(key, sealSplit(key, { rest: EMPTY_BYTES, parts, bytes: 0, stamp: 0 }));
   }
 
-  #cut(value: unknown): CutBytes {
-    return this.#codec.cut(value, LARGE_BYTES_MIN);
-  }
-
-  async #putRow(batch: LevelBatch, { key, bytes, stamp }: Change, cut: CutBytes): Promise<void> {
+  /** @param packed - the encoded value, if it need not be searched for large byte arrays */
+  async #putRow(
+    batch: LevelBatch,
+    change: Change,
+    packed: Uint8Array | undefined,
+    value: () => unknown,
+  ): Promise<void> {
+    const { key, bytes, stamp } = change;
     const row = RECORD_PREFIX + key;
     const parts: LocatedPart[] = [];
-    const { rest, parts: cuts } = withoutLongRest(cut);
+    if (packed !== undefined && this.#offloader?.wants(blockRecord(change, packed)) === true)
+      this.#offloader.add(change, row, 0, allOf(packed));
+    const cut =
+      packed === undefined ? this.#codec.cut(value(), LARGE_BYTES_MIN) : { rest: packed, parts: [] };
+    const { rest, parts: cuts } = withoutLongRest(
+      cut,
+      this.#offloader?.has(row) === true ? 0 : LARGE_BYTES_MIN,
+    );
     for (const { at, bytes: part } of cuts) parts.push({ at, ...(await this.#large.add(part)) });
     this.#addRow(row);
     this.#large.put(row, parts);
@@ -399,13 +479,28 @@ export class StateDatabase {
 /**
  * Moves a long encoding that has no large byte arrays entirely into a value file, so that LevelDB does not have to copy it.
  */
-function withoutLongRest({ rest, parts }: CutBytes): CutBytes {
-  if (rest.length < LARGE_BYTES_MIN || parts.length > 0) return { rest, parts };
+function withoutLongRest({ rest, parts }: CutBytes, bytesMin: number): CutBytes {
+  if (rest.length < bytesMin || parts.length > 0) return { rest, parts };
   return { rest: EMPTY_BYTES, parts: [{ at: 0, bytes: rest }] };
+}
+
+function* slicesOf(changes: RecordChanges): Generator<readonly RecordChange[]> {
+  let slice: RecordChange[] = [];
+  for (const change of changes) {
+    if (slice.push(change) < SLICE_RECORDS) continue;
+    yield slice;
+    slice = [];
+  }
+  yield slice;
+}
+
+/** A large record has a row of its own, which garbage collection does not rewrite. */
+function isWritten({ bytes, stamp, stampBefore }: RecordChange): boolean {
+  return bytes < LARGE_BYTES_MIN || stamp !== stampBefore;
 }
 
 const EMPTY_BYTES = new Uint8Array();
 const EMPTY_RANGE = allOf(EMPTY_BYTES);
 
-type Change = Pick<StagedChange, 'key' | 'bytes' | 'stamp'>;
+type Change = RecordChange | StagedChange;
 type LevelBatch = ReturnType<Level<string, Uint8Array>['batch']>;

@@ -11,6 +11,7 @@ import { systemCode } from '../../../lib/files/disk-error.ts';
 const CURRENT = 'current';
 const OPENING = 'opening';
 const PURGED = 'purged';
+const VALUES_ON_DISK = 'values-on-disk';
 const GENERATION = /^state-(\d+)$/;
 const SET_ASIDE = /^set-aside-(\d+)$/;
 const CURRENT_TEXT = /^state-(\d+)\n$/;
@@ -26,7 +27,8 @@ export type CurrentState =
 /**
  * The files in a state directory. Each `state-<generation>` is a database, and the file `current` names the active one.
  * Each `set-aside-<n>` is a rejected, quarantined database. The file `opening` exists while a database is being opened
- * and verified. The file `purged` holds the log index of the last purge.
+ * and verified. The file `purged` holds the log index of the last purge. The file `values-on-disk` exists if the state was
+ * last used with values on disk, so that it may not fit into memory.
  */
 export class StateDirectory {
   readonly #path: string;
@@ -105,6 +107,15 @@ export class StateDirectory {
       await rm(join(this.#path, `set-aside-${number}`), { recursive: true, force: true });
     await syncDirectory(this.#path);
     await replaceFile(join(this.#path, PURGED), `${index}\n${index}\n`);
+  }
+
+  hasValuesOnDisk(): Promise<boolean> {
+    return exists(join(this.#path, VALUES_ON_DISK));
+  }
+
+  async setValuesOnDisk({ isOn }: { readonly isOn: boolean }): Promise<void> {
+    const path = join(this.#path, VALUES_ON_DISK);
+    if (isOn !== (await exists(path))) await (isOn ? replaceFile(path, '') : rm(path));
   }
 
   /** Records on disk that a database is being opened. Returns whether an earlier attempt was interrupted. */

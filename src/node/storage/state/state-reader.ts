@@ -182,7 +182,11 @@ class StateReader {
     if (part !== undefined) this.#large.push([key, [part]]);
     const block = part === undefined ? openValue(key, stored)?.value : await reader.read(part);
     if (block === undefined) throw corruptionError(key);
-    return decodeBlock(block, this.#ageOf(blockNumber(key)));
+    const decoded = decodeBlock(block, this.#ageOf(blockNumber(key)));
+    return {
+      ...decoded,
+      stored: part && { key, location: part, shift: block.length - decoded.records.length },
+    };
   }
 
   /**
@@ -204,8 +208,13 @@ class StateReader {
       throw new DamagedStateError(`the record ${JSON.stringify(key)} belongs to no key space`);
     const { value, bytes, stamp } = record;
     const row = blockRecord({ key: key.slice(RECORD_PREFIX.length), bytes, stamp }, value);
-    if (!this.#writer.fits(row)) this.#loadRows(this.#writer.take());
+    const [location, ...others] = split?.rest.length === 0 ? split.parts : [];
+    const isContiguous = location !== undefined && others.length === 0;
+    if (isContiguous || !this.#writer.fits(row)) this.#loadRows(this.#writer.take());
     this.#writer.add(row);
+    if (!isContiguous) return;
+    const block = decodeBlock(present(this.#writer.take(), 'a record was added'));
+    this.#options.take({ ...block, stored: { key, location, shift: value.length - block.records.length } });
   }
 
   #loadRows(block: Uint8Array | undefined): void {

@@ -125,10 +125,23 @@ function nodeColumns(figures: readonly NodeTraffic[]): readonly Column<NodeRow>[
         );
       },
     },
-    { title: 'Data size', kind: 'number optional', cellOf: ({ stateBytes }) => bytesText(stateBytes) },
+    { title: 'Data size', kind: 'number optional', cellOf: dataSizeOf },
     { title: 'Version', kind: 'optional', cellOf: ({ release }) => release || '–' },
     { title: 'Uptime', kind: 'optional', cellOf: ({ uptime }) => uptime || '–' },
   ];
+}
+
+function dataSizeOf({ stateBytes, limits }: NodeRow): JSX.Element {
+  return (
+    <>
+      {bytesText(stateBytes)}
+      {Object.entries(limits ?? {}).map(([name, [bytes, bytesMax]]) => (
+        <div key={name} class="dim">
+          {name}: {bytesText(bytes)} of {bytesText(bytesMax)}
+        </div>
+      ))}
+    </>
+  );
 }
 
 interface AlertsProps {
