@@ -135,6 +135,9 @@ export class World {
       marks,
       codec,
       cpuRandom: new SeededRandom(-seed),
+      coldRandom: new SeededRandom(seed + 2 ** 40),
+      isCalmed: (): boolean => this.#calmed,
+      unreadable: (node, { isDamaged }) => this.#nemesis.reload(node, { losesState: isDamaged }),
       timed,
       started: (node: SimulatedNode): void => this.#started(node),
       turned: (node: SimulatedNode, inputs: readonly Input[], output: Output): void =>

@@ -92,6 +92,8 @@ export class Arena {
       openFilesMax,
       environment: (id) => ({
         ...arena.authority?.settingsOf(id),
+        // Members differ, unless the variable is set for all.
+        ...(id % 3 !== 0 && { KVORUM_VALUES_ON_DISK: '1' }),
         ...arena.#clocks.get(id)?.environment,
         ...arena.#injected.get(id)?.environment,
       }),

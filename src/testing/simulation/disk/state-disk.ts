@@ -1,7 +1,8 @@
 import type { Position } from '../../../core/raft/entry.ts';
+import { Placements, type ValuePlace } from '../../../core/records/cold-values.ts';
 import type { Packing } from '../../../core/records/record-packer.ts';
 import { RecordTree } from '../../../core/records/record-tree.ts';
-import type { HeldChanges } from '../../../core/records/records.ts';
+import type { HeldChanges, RecordChange } from '../../../core/records/records.ts';
 import type { StageStep, StateReplacement, StateWrite } from '../../../core/replica/shared/output.ts';
 import { assert } from '../../../lib/base/assert.ts';
 import type { ByteRange } from '../../../lib/base/byte-range.ts';
@@ -13,6 +14,7 @@ import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { deepEqual, holdsBytes } from '../deep-equal.ts';
 import type { CoverageMarks } from '../reports/coverage-marks.ts';
 import { claim } from '../violation.ts';
+import type { SimulatedValues } from './simulated-values.ts';
 
 const NAME = 'a record takes the place of what is stored';
 const PURGE = 'a purge writes exactly the stored records';
@@ -31,6 +33,7 @@ interface Stored {
 interface Replacing {
   readonly records: ReadonlyMap<string, Stored>;
   readonly applied: Position;
+  readonly extents: number[];
   done: boolean;
 }
 
@@ -53,6 +56,11 @@ export class StateDisk {
   /** Number of the first disk operation of each storage generation ("age"), oldest first; see `StorageAges`. */
   #ages: readonly number[] = [0];
   readonly #copies = new Slab();
+  /** Set while the node runs with values on disk. */
+  values: SimulatedValues | undefined;
+  /** The extents of the cold values in each age, and in the staged state. */
+  #extents: number[][] = [[]];
+  #stagedExtents: number[] = [];
 
   /**
    * Log position of the stored state, including unsynced batches, which survive a restart but may be lost in a power
@@ -73,24 +81,30 @@ export class StateDisk {
     this.#steps.push({ kind: 'write', write });
   }
 
-  stage(step: StageStep): void {
+  /** Call the returned function when the step is written. */
+  stage(step: StageStep): () => void {
     if (step.kind === 'discard') {
       this.#stage.clear();
-      return;
+      this.values?.delete(this.#stagedExtents.splice(0));
+      return () => undefined;
     }
-    for (const { key, encoded, bytes, stamp, stampBefore } of step.changes) {
+    const offloads: (() => void)[] = [];
+    for (const { key, encoded, bytes, stamp, stampBefore, tree } of step.changes) {
       const found = this.#stage.get(key)?.stamp ?? 0;
       claim(found === stampBefore, NAME, () => `${key} has the stamp ${found} instead of ${stampBefore}`);
       if (encoded === undefined) this.#stage.delete(key);
       else this.#stage.set(key, { encoded, bytes, stamp, step: 0 });
+      const [source, place] = [this.values, encoded && this.#place(key, encoded, this.#stagedExtents)];
+      if (source && place) offloads.push(() => tree?.offloadLoaded(key, stamp, { place, source }));
     }
+    return () => offloads.forEach((offload) => offload());
   }
 
   /** Replaces the whole state by the staged one. Call the returned function when the new state is durable. */
   replace({ applied }: StateReplacement): () => void {
     const records = this.#stage;
     this.#stage = new Map();
-    const by: Replacing = { records, applied, done: false };
+    const by: Replacing = { records, applied, extents: this.#stagedExtents.splice(0), done: false };
     this.#steps.push({ kind: 'replace', by });
     return () => {
       by.done = true;
@@ -134,6 +148,7 @@ export class StateDisk {
     this.#fold(surviving);
     this.#steps = [];
     this.#stage.clear();
+    this.#stagedExtents = [];
   }
 
   /** Removes the stored state, as a node does when it finds the state corrupted. */
@@ -148,14 +163,27 @@ export class StateDisk {
     assert(this.#steps.length === 0, 'a state is read after a crash');
     const tree = RecordTree.untracked(packing);
     tree.expectAges(this.#ages.length);
+    this.#extents = this.#ages.map(() => []);
     for (const [key, { encoded, bytes, stamp, step }] of this.#records) {
-      tree.loads(
-        this.#ages.findLastIndex((first) => first <= step),
-        bytes < LARGE_BYTES_MIN ? encoded.length : 0,
-      );
+      const age = this.#ages.findLastIndex((first) => first <= step);
+      tree.loads(age, bytes < LARGE_BYTES_MIN ? encoded.length : 0);
       tree.load(key, encoded, bytes, stamp);
+      const [source, place] = [this.values, this.#place(key, encoded, this.#extents[age])];
+      if (source && place) tree.offloadLoaded(key, stamp, { place, source });
     }
     return tree;
+  }
+
+  /** Stores a value that may be cold, and adds its extent to a list: by default, that of the newest age. */
+  #place(key: string, encoded: Uint8Array, extents = this.#extents.at(-1)): ValuePlace | undefined {
+    const place = this.values?.store(key, encoded);
+    if (place !== undefined) extents?.push(place.extent);
+    return place;
+  }
+
+  #placed(placements: Placements, change: RecordChange, encoded: Uint8Array): void {
+    const place = this.#place(change.key, encoded);
+    if (place !== undefined) change.placed?.(placements, place);
   }
 
   #fold(steps: number): void {
@@ -167,6 +195,8 @@ export class StateDisk {
       }
       if (step.kind === 'replace') {
         this.#ages = [this.#foldedSteps];
+        this.values?.delete(this.#extents.flat());
+        this.#extents = [step.by.extents];
         this.#records = new Map(
           Array.from(step.by.records, ([key, record]) => [key, { ...record, step: this.#foldedSteps }]),
         );
@@ -174,7 +204,11 @@ export class StateDisk {
         continue;
       }
       if (step.write.changes.endsAge === true) this.#retireAge();
-      if (step.write.changes.beginsAge === true) this.#ages = [...this.#ages, this.#foldedSteps];
+      if (step.write.changes.beginsAge === true) {
+        this.#ages = [...this.#ages, this.#foldedSteps];
+        this.#extents.push([]);
+      }
+      const placements = new Placements();
       for (const change of step.write.changes) {
         const { key, bytes, stamp, stampBefore } = change;
         const before = this.#records.get(key);
@@ -191,7 +225,9 @@ export class StateDisk {
           ? before.encoded
           : this.#copies.copy(range.bytes.subarray(range.from, range.to));
         this.#records.set(key, { encoded, bytes, stamp, step: this.#foldedSteps });
+        this.#placed(placements, change, encoded);
       }
+      if (this.values !== undefined) placements.apply(this.values);
       step.write.changes.close();
       this.#synced = step.write.applied;
     }
@@ -201,12 +237,18 @@ export class StateDisk {
   #rewrite(records: HeldChanges): void {
     const { size } = this.#records;
     claim(records.length === size, PURGE, () => `it writes ${records.length} records instead of ${size}`);
+    const [placements, earlier] = [new Placements(), this.#extents.flat()];
+    this.#extents = this.#ages.map(() => []);
     for (const record of records) {
       const stored = this.#records.get(record.key);
       const isKept = stored?.stamp === record.stamp && isSame(stored.encoded, record.encoded(msgpackCodec));
       claim(isKept, PURGE, () => `${record.key} is not what was stored`);
-      if (stored !== undefined) this.#records.set(record.key, { ...stored, step: this.#foldedSteps });
+      if (stored === undefined) continue;
+      this.#records.set(record.key, { ...stored, step: this.#foldedSteps });
+      this.#placed(placements, record, stored.encoded);
     }
+    if (this.values !== undefined) placements.apply(this.values);
+    this.values?.delete(earlier);
     records.close();
   }
 
@@ -216,6 +258,8 @@ export class StateDisk {
    */
   #retireAge(): void {
     this.#ages = this.#ages.slice(1);
+    const extents = this.#extents.shift() ?? [];
+    this.values?.delete(extents);
     const first = this.#ages[0] ?? Infinity;
     for (const [key, { step }] of this.#records) {
       claim(step >= first, AGE, () => `${key} was stored with step ${step}, before step ${first}`);

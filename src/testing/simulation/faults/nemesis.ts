@@ -258,6 +258,12 @@ export class Nemesis {
     again();
   }
 
+  /** Restarts a node that could not read a cold value. */
+  reload(node: SimulatedNode, { losesState }: { readonly losesState: boolean }): void {
+    this.#dependencies.marks.count(losesState ? 'cold value damaged' : 'cold value unreadable');
+    this.#crash(node, this.#random.integer(1, 1_000), { losesState, keepsWrites: true });
+  }
+
   #cutPower(downMs: number): void {
     for (const node of this.#dependencies.nodes) {
       this.#crash(node, downMs * (1 + this.#random.integer(0, 10) / 10), {

@@ -42,6 +42,8 @@ export interface Swarm extends Pick<
   readonly nodes: number;
   /** Probability that some nodes start with an earlier release, and are upgraded when they restart. */
   readonly upgradeChance: number;
+  /** Probability that a node starts with values on disk; 0 by default. */
+  readonly valuesOnDiskChance?: number;
   /** Clock drift that leases tolerate, as a fraction. 0 disables leases. */
   readonly clockDriftMax: number;
   /** Whether clocks drift by more than leases tolerate. */
@@ -200,6 +202,7 @@ export function drawSwarm(random: Random, { nodes, faults }: SwarmOptions): Swar
     // The rarest bugs need five nodes. Some need an even number of nodes.
     nodes: nodes ?? random.pick([1, 2, 3, 3, 4, 4, 5, 5, 5, 5, 5, 6, 7]),
     upgradeChance: 0.2,
+    valuesOnDiskChance: 0.7,
     tickMs,
     electionTicksMin,
     electionTicksMax: electionTicksMin * 2,

@@ -1,5 +1,5 @@
 import type { Command } from '../../../core/machine/framework/command.ts';
-import { readRootState } from '../../../core/machine/framework/root-records.ts';
+import { readRootState, readStateLimit } from '../../../core/machine/framework/root-records.ts';
 import { TXN } from '../../../core/machine/root/txn/txn-requests.ts';
 import { DELETED_RECORDS } from '../../../core/machine/store/history/mvcc-requests.ts';
 import { tombstoneBytes } from '../../../core/machine/store/history/tombstones.ts';
@@ -47,10 +47,11 @@ const FREES: Readonly<Record<string, readonly string[]>> = {
 /** State machines whose commands may send a queue message. */
 const MAY_SEND: readonly string[] = ['kvorum-queue', 'kvorum-txn'];
 
-/** Whether the records take more than `bytesMax` bytes plus that share of them, not counting the history and staged chunks. */
+/** Whether the records take more than `bytesMax` bytes plus that share of them, not counting the history, staged chunks and values on disk. */
 export function isStoreFull(tree: RecordTree, bytesMax: number, share = 0): boolean {
   const uncounted = readRootState(tree).historyBytes + tombstoneBytes(tree) + tree.space(TXN).settledBytes;
-  return (tree.settledBytes - uncounted) / bytesMax > 1 + share;
+  const coldBytes = readStateLimit(tree)?.diskBytes === undefined ? 0 : tree.coldBytes;
+  return (tree.settledBytes - uncounted - coldBytes) / bytesMax > 1 + share;
 }
 
 /**

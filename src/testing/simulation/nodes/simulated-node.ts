@@ -6,6 +6,7 @@ import { StateInterruptedError, TimeLimit } from '../../../core/machine/root/tim
 import type { TimedRoot } from '../../../core/machine/root/time-limit/timed-root.ts';
 import type { Configuration } from '../../../core/raft/configuration.ts';
 import type { LogWrite } from '../../../core/raft/log-writer.ts';
+import { UnreadableValueError } from '../../../core/records/cold-values.ts';
 import type { OverrunNote } from '../../../core/replica/apply/overruns/timed-apply.ts';
 import { Replica } from '../../../core/replica/replica.ts';
 import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
@@ -20,6 +21,7 @@ import { sha256Digest } from '../../../lib/codec/sha256-digest.ts';
 import { realLog } from '../disk/real-log.ts';
 import { SimulatedDisk } from '../disk/simulated-disk.ts';
 import { simulatePurge } from '../disk/simulated-purge.ts';
+import { SimulatedValues } from '../disk/simulated-values.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Swarm } from '../faults/swarm.ts';
 import {
@@ -43,6 +45,8 @@ export interface SimulatedNodeDependencies {
   readonly codec: Codec;
   /** Draws the speeds of CPUs. It is separate, so that lessons and saved runs do not depend on them. */
   readonly cpuRandom: SeededRandom;
+  readonly coldRandom: SeededRandom;
+  isCalmed(): boolean;
   /** Returns the state machines of a root, under a time limit. */
   timed(root: Root, limit: TimeLimit): TimedRoot;
   started(node: SimulatedNode): void;
@@ -50,6 +54,8 @@ export interface SimulatedNodeDependencies {
   failed(node: SimulatedNode): void;
   /** Called when the time limit has left the replica unusable. The node must be restarted. */
   interrupted(node: SimulatedNode): void;
+  /** Called when a cold value could not be read. The node must be restarted, and a damaged state be removed before. */
+  unreadable(node: SimulatedNode, fault: { readonly isDamaged: boolean }): void;
   /** Called when the node cannot be restarted. */
   lost(node: SimulatedNode): void;
   /** Called after each call of `Replica.turn`, before its output is processed. */
@@ -71,6 +77,15 @@ const INBOX_MAX = 1000;
 const MISSED_TICKS_MAX = 100;
 /** Maximum time in µs to store a snapshot chunk. Storing a chunk needs no fsync. */
 const STAGE_MAX_US = 5000;
+/** Maximum time in µs of a prefetch of cold values. */
+const PREFETCH_MAX_US = 5000;
+/** Nodes offload documents from a random size on, up to this, so that audits compare cold values with others. */
+const COLD_BYTES_MIN_MAX = 60;
+const READ_FAULT_CHANCE = 0.01;
+const READ_FAULTS = [
+  { kind: 'disk-error', is: 'error' },
+  { kind: 'lose-state', is: 'damage' },
+] as const;
 const EXTRA_TURNS_MAX = 10_000;
 /** Maximum time until a node resumes its work after being interrupted by other inputs. */
 const INTERRUPTION_MAX_US = 20_000;
@@ -84,6 +99,8 @@ export class SimulatedNode {
   readonly #release: (start: number) => Release;
   readonly #dependencies: SimulatedNodeDependencies;
   readonly #random: SeededRandom;
+  /** Decides about values on disk. It is separate for the same reason as `cpuRandom`. */
+  readonly #coldRandom: SeededRandom;
   readonly #configuration: Configuration;
   #gone = false;
   #replica: Replica | undefined;
@@ -125,6 +142,7 @@ export class SimulatedNode {
     this.#release = release;
     this.#dependencies = around;
     this.#random = random;
+    this.#coldRandom = around.coldRandom.fork();
     this.#configuration = configuration;
     this.lies = around.swarm.disk.lies;
     this.disk = new SimulatedDisk(around.swarm.disk.segmentEntries, realLog(around.swarm.disk, random));
@@ -183,6 +201,7 @@ export class SimulatedNode {
 
   start(): void {
     if (this.#gone) return;
+    this.disk.state.values = this.#drawValuesOnDisk();
     try {
       const packing = { codec: this.#dependencies.codec, openRecordsMax: OPEN_RECORDS_MAX };
       const restored = this.disk.recover(packing, this.#configuration, this.#dependencies.marks);
@@ -194,13 +213,35 @@ export class SimulatedNode {
     }
   }
 
+  /** Each start decides anew, so that members differ, and nodes switch either way. */
+  #drawValuesOnDisk(): SimulatedValues | undefined {
+    const { swarm, marks } = this.#dependencies;
+    const random = this.#coldRandom;
+    if (!random.chance(swarm.valuesOnDiskChance ?? 0)) return undefined;
+    return new SimulatedValues(random.integer(1, COLD_BYTES_MIN_MAX), {
+      mark: (what) => marks.count(what),
+      drawFault: () => {
+        const fault =
+          this.#dependencies.isCalmed() || !random.chance(READ_FAULT_CHANCE)
+            ? undefined
+            : random.pick(READ_FAULTS);
+        return fault !== undefined && swarm.faults.enabled.includes(fault.kind) ? fault.is : undefined;
+      },
+      afterPrefetch: (run) =>
+        this.#later(random.integer(100, PREFETCH_MAX_US) * this.#slowness, () => {
+          run();
+          this.give({ kind: 'prefetched' });
+        }),
+    });
+  }
+
   #start(restored: Restored): void {
     const { codec } = this.#dependencies;
     this.#life++;
     this.#lowDisk = new LowDiskCheck(restored.applied.index);
     const { config, root } = this.#release(++this.#starts);
     this.#replica = new Replica({
-      config,
+      config: { ...config, valuesOnDisk: this.disk.state.values !== undefined },
       root: this.#dependencies.timed(root, new TimeLimit(config.machineTimeMs, this.cpu)),
       overrunNotes: { restored: this.#overrunNote, save: (note) => (this.#overrunNote = note) },
       codec,
@@ -362,7 +403,9 @@ export class SimulatedNode {
     if (replica === undefined) return;
     const space = this.#spaceFor(replica, inputs);
     const output = this.#timedTurn(replica, inputs);
-    if (output === undefined) return this.#dependencies.interrupted(this);
+    if (output instanceof StateInterruptedError) return this.#dependencies.interrupted(this);
+    if (output instanceof Error)
+      return this.#dependencies.unreadable(this, { isDamaged: this.disk.state.values?.fault === 'damage' });
     if (space !== undefined) checkSpace(inputs, output, space);
     this.#lowDisk.afterTurn(inputs, output, replica, this.#dependencies.swarm.limits);
     if (space?.isFull === true) this.#dependencies.marks.count('command for a full store');
@@ -371,15 +414,18 @@ export class SimulatedNode {
     this.#dependencies.say(this, output);
   }
 
-  /** Runs a turn, and keeps the node busy for its duration. Returns undefined if the time limit has interrupted the store. */
-  #timedTurn(replica: Replica, inputs: readonly Input[]): Output | undefined {
+  /** Runs a turn, and keeps the node busy for its duration. Returns the error that has left the replica unusable. */
+  #timedTurn(replica: Replica, inputs: readonly Input[]): Output | Error {
     const { nowUs } = this.#dependencies.events;
+    const { values } = this.disk.state;
+    if (values !== undefined) values.isInTurn = true;
     try {
       return replica.turn(inputs, this.clock.now(nowUs));
     } catch (error) {
-      if (error instanceof StateInterruptedError) return undefined;
+      if (error instanceof StateInterruptedError || error instanceof UnreadableValueError) return error;
       throw error;
     } finally {
+      if (values !== undefined) values.isInTurn = false;
       this.#busyUntilUs = nowUs + Math.round(this.cpu.endTurn() * 1000);
     }
   }
@@ -434,12 +480,15 @@ export class SimulatedNode {
   }
 
   #stage(step: StageStep): void {
-    this.disk.state.stage(step);
+    const written = this.disk.state.stage(step);
     if (step.kind !== 'write') return;
     const { nowUs } = this.#dependencies.events;
     const doneUs = nowUs + this.#random.integer(100, STAGE_MAX_US) * this.#slowness;
     this.#stateFreeUs = Math.max(this.#stateFreeUs, doneUs);
-    this.#later(this.#stateFreeUs - nowUs, () => this.give({ kind: 'staged', id: step.id }));
+    this.#later(this.#stateFreeUs - nowUs, () => {
+      written();
+      this.give({ kind: 'staged', id: step.id });
+    });
   }
 
   #releaseWrites(): void {

@@ -17,6 +17,10 @@ export const COLLECTION_SITUATIONS: readonly string[] = [
   'document expired',
   'page read by a cursor',
   'live query changed',
+  'cold value read',
+  'cold values prefetched',
+  'cold value unreadable',
+  'cold value damaged',
 ];
 
 /** Coverage targets: each situation must occur somewhere in a large batch of runs. One that never occurs is untested. */

@@ -21,8 +21,9 @@ export const TEAMS: readonly number[] = [0, 1];
 const MEMBERS_MAX = 3;
 const TIMEOUT_MS = 3_000;
 
+/** The note makes a document large enough to leave the memory of a node with values on disk. */
 const members = defineCollection('members', {
-  schema: z.object({ id: z.string(), team: z.number() }),
+  schema: z.object({ id: z.string(), team: z.number(), note: z.string().default('x'.repeat(600)) }),
   key: 'id',
   indexes: { byTeam: { on: ['team'] } },
 });

@@ -1,0 +1,167 @@
+/** A tree whose values a storage offloads, relocates and deletes at any time reads like a map. */
+
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { UnreadableValueError } from '../../../src/core/records/cold-values.ts';
+import { RecordTree } from '../../../src/core/records/record-tree.ts';
+import type { RecordView } from '../../../src/core/records/record-view.ts';
+import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
+import { SimulatedValues } from '../../../src/testing/simulation/disk/simulated-values.ts';
+import { StateDisk } from '../../../src/testing/simulation/disk/state-disk.ts';
+
+const PACKING = { codec: msgpackCodec, openRecordsMax: 2 };
+const keyOf = (number: number): string => `kvorum-collection/d${number}`;
+
+class Node {
+  readonly disk = new StateDisk();
+  readonly model = new Map<string, string>();
+  readonly tree: RecordTree;
+  /** Completes the open batches, oldest first. */
+  readonly #pending: (() => void)[] = [];
+  #index = 0;
+  #isPurging = false;
+  #view: { readonly view: RecordView; readonly model: Map<string, string> } | undefined;
+
+  constructor(drawFault = (): 'error' | undefined => undefined) {
+    this.disk.values = new SimulatedValues(20, { afterPrefetch: (run) => run(), drawFault, mark: () => {} });
+    this.tree = this.disk.read(PACKING);
+    this.tree.track();
+  }
+
+  put(number: number, length: number): void {
+    const value = `${++this.#index}`.padEnd(length, '.');
+    this.tree.put(keyOf(number), value);
+    this.model.set(keyOf(number), value);
+  }
+
+  delete(number: number): void {
+    this.tree.delete(keyOf(number));
+    this.model.delete(keyOf(number));
+  }
+
+  /** Changes a record and rolls that back. A batch may complete in between, as under the time limit. */
+  rollBack(number: number, completes: boolean): void {
+    this.tree.savepoint();
+    this.tree.put(keyOf(number), 'undone');
+    if (completes) this.complete();
+    this.tree.rollback();
+  }
+
+  write(): void {
+    if (this.#isPurging) return;
+    const applied = { index: ++this.#index, term: 1 };
+    this.disk.write({ changes: this.tree.takeForStorage(applied.index), applied });
+    const upTo = this.disk.startSync();
+    this.#pending.push(() => this.disk.synced(upTo));
+  }
+
+  purge(): void {
+    if (this.#isPurging) return;
+    this.write();
+    const finish = this.disk.purge(this.tree.takeStored()!, this.#index);
+    this.#isPurging = true;
+    this.#pending.push(() => ((this.#isPurging = false), finish()));
+  }
+
+  complete(): void {
+    this.#pending.shift()?.();
+  }
+
+  completeAll(): void {
+    while (this.#pending.length > 0) this.complete();
+  }
+
+  compact(): void {
+    for (let tick = 0; tick < 30; tick++) this.tree.compact();
+  }
+
+  toggleView(): void {
+    const open = this.#view;
+    this.#view = open === undefined ? { view: this.tree.view(), model: new Map(this.model) } : undefined;
+    if (open !== undefined) expect(new Map(open.view.range('', undefined))).toEqual(open.model);
+    open?.view.close();
+  }
+
+  check(): void {
+    expect(new Map(this.tree.range('', undefined))).toEqual(this.model);
+    const hashOf = (tree: RecordTree): unknown => tree.sweep(msgpackCodec, true).step(Infinity);
+    expect(hashOf(this.tree)).toEqual(hashOf(new RecordTree(this.model, PACKING)));
+  }
+}
+
+const key = fc.nat(5);
+const step = fc.oneof(
+  { weight: 5, arbitrary: fc.tuple(fc.constant('put'), key, fc.constantFrom(5, 30, 300, 20_000)) },
+  { weight: 5, arbitrary: fc.tuple(fc.constant('write')) },
+  { weight: 4, arbitrary: fc.tuple(fc.constant('complete')) },
+  fc.tuple(fc.constant('delete'), key),
+  fc.tuple(fc.constant('rollBack'), key, fc.boolean()),
+  fc.tuple(fc.constantFrom('purge', 'compact', 'toggleView', 'check')),
+);
+
+test('reads, views and audits give the same results, whenever values are offloaded', () => {
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 100, maxLength: 300 }), (steps) => {
+      const node = new Node();
+      for (const [name, ...values] of steps) Reflect.apply(node[name], node, values);
+      node.completeAll();
+      node.check();
+    }),
+    { numRuns: 150 },
+  );
+});
+
+function filled(count: number, drawFault?: () => 'error'): Node {
+  const node = new Node(drawFault);
+  for (let number = 0; number < count; number++) node.put(number, 1_000);
+  node.write();
+  node.completeAll();
+  return node;
+}
+
+test('stored values leave memory, and a change counts them out again', () => {
+  const node = filled(5_000);
+  node.compact();
+  expect(node.tree.coldBytes).toBeGreaterThan(0.95 * node.tree.bytes);
+  expect(node.tree.memoryBytes).toBeLessThan(0.25 * node.tree.bytes);
+  for (let number = 0; number < 5_000; number++) node.delete(number);
+  expect(node.tree.coldBytes).toBe(0);
+});
+
+test('records that compaction would move during a purge follow their values', () => {
+  const node = filled(5_000);
+  for (let number = 0; number < 5_000; number++) if (number % 10 !== 0) node.delete(number);
+  node.write();
+  node.completeAll();
+  node.purge();
+  // The purge reads a record before it changes.
+  for (let number = 0; number < 5_000; number += 10) node.rollBack(number, false);
+  node.compact();
+  node.completeAll();
+  node.check();
+});
+
+test('a value that an open purge holds is not offloaded by an earlier write', () => {
+  const node = new Node();
+  node.put(0, 300);
+  node.purge();
+  node.rollBack(0, false);
+  node.completeAll();
+  node.check();
+});
+
+test('garbage collection counts the cold values that it rewrites', () => {
+  const node = filled(1_000);
+  node.tree.ages.adjust({ isLow: true, freeBytes: Infinity, deletedBytesMin: 1 });
+  const changes = node.tree.takeForStorage(9_999);
+  expect(changes.length).toBe(1_000);
+  expect(Reflect.get(changes, 'bytesBehind')).toBeGreaterThan(1_000_000);
+});
+
+test('a tree remembers a failed read, even if its error is caught', () => {
+  const node = filled(1, () => 'error');
+  node.tree.requireReadable();
+  node.disk.values!.isInTurn = true;
+  expect(() => node.tree.get(keyOf(0))).toThrow(UnreadableValueError);
+  expect(() => node.tree.requireReadable()).toThrow(UnreadableValueError);
+});
