@@ -30,6 +30,7 @@ import { FIVE_NODES_BENCHMARK, LARGE_VALUES_BENCHMARK, MILLION_KEYS_BENCHMARK } 
 import { SQL_BENCHMARK } from './sql.ts';
 import { START_BENCHMARK } from './start.ts';
 import { TXNS_BENCHMARK } from './txns.ts';
+import { VALUES_ON_DISK_BENCHMARK } from './values-on-disk.ts';
 import { WATCHED_KEYS_BENCHMARK } from './watched-keys.ts';
 import { WATCHERS_BENCHMARK } from './watchers.ts';
 import { WORKFLOWS_BENCHMARK } from './workflows.ts';
@@ -56,6 +57,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   COLLECTION_STATE_BENCHMARK,
   SQL_BENCHMARK,
   LARGE_STORE_BENCHMARK,
+  VALUES_ON_DISK_BENCHMARK,
   WATCHERS_BENCHMARK,
   WATCHED_KEYS_BENCHMARK,
   FAILOVER_BENCHMARK,

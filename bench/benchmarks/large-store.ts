@@ -77,7 +77,7 @@ async function measure(bench: Bench): Promise<Measurements> {
   const count = bench.isQuick ? DOCUMENTS_QUICK : DOCUMENTS;
   const orders = target.client.collection(ORDERS);
 
-  await inTxns(target, count, (at) => [orders.op.insert(orderAt(at))]);
+  await insertOrders(target, count);
   const loadingPauseMs = longestPauseMs();
   const residentMib = usage(target, LEADER).rssMib;
   bench.note(`loaded ${count} documents into ${Math.round(residentMib)} MiB`);
@@ -99,8 +99,11 @@ async function measure(bench: Bench): Promise<Measurements> {
   };
 }
 
-/** Returns a document of about 300 bytes, whose key is a UUID. */
-function orderAt(at: number): { id: string; customer: number; status: string; at: number; note: string } {
+/** Returns a document whose key is a UUID: by default, one of about 300 bytes. */
+export function orderAt(
+  at: number,
+  noteLength = 192,
+): { id: string; customer: number; status: string; at: number; note: string } {
   const hex = createHash('md5').update(String(at)).digest('hex');
   const id = hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
   return {
@@ -108,8 +111,14 @@ function orderAt(at: number): { id: string; customer: number; status: string; at
     customer: (at * 7_919) % 100_003,
     status: at % 3 === 0 ? 'open' : 'done',
     at,
-    note: hex.repeat(6),
+    note: ''.padEnd(noteLength, hex),
   };
+}
+
+/** Fills the collection `orders`, which has three indexes. */
+export function insertOrders(target: KvorumTarget, count: number, noteLength?: number): Promise<void> {
+  const orders = target.client.collection(ORDERS);
+  return inTxns(target, count, (at) => [orders.op.insert(orderAt(at, noteLength))]);
 }
 
 function inTxns(

@@ -17,7 +17,7 @@ const name = args[0]?.startsWith('-') === false ? args.shift() : 'compare';
 
 if (!Object.hasOwn(programs, name)) {
   console.error(`npm run ${script} -- NAME [FLAGS]\n`);
-  for (const [each, [, purpose]] of Object.entries(programs)) console.error(`  ${each.padEnd(13)}${purpose}`);
+  for (const [each, [, purpose]] of Object.entries(programs)) console.error(`  ${each.padEnd(17)}${purpose}`);
   process.exit(args.includes('--help') ? 0 : BAD_USAGE);
 }
 
