@@ -297,11 +297,11 @@ export class AssembledNode implements RunningNode {
   }
 
   /** Stops a node whose replica is unusable, and frees its state for the next start: see `ReloadingNode`. */
-  #reload(error: Error): void {
+  #reload(cause: Error): void {
     const { core } = this.#view;
     if (core === undefined) return;
-    const isUnreadable = error instanceof UnreadableValueError;
-    if (isUnreadable) this.#log.error('value unreadable', { message: error.message });
+    const isUnreadable = cause instanceof UnreadableValueError;
+    if (isUnreadable) this.#log.error('value unreadable', { message: cause.message });
     this.#stopping.fail(isUnreadable ? VALUE_UNREADABLE : STATE_INTERRUPTED);
     this.#view.core = undefined;
     void this.stopped.then((reason) => isReload(reason) && core.replica.records.abandon());

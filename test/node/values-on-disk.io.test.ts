@@ -8,6 +8,8 @@ import { z } from 'zod';
 import { DrillCluster } from '../../cluster/drill-cluster.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
+import { sizeOf } from '../../src/core/records/size-of.ts';
+import { AdmissionPrefetcher } from '../../src/core/replica/writes/admission-prefetcher.ts';
 import { readBackup } from '../../src/node/backup/backup-file.ts';
 import { decodeLogChunks } from '../../src/node/backup/log-chunk.ts';
 import { LogReplay } from '../../src/node/backup/log-replay.ts';
@@ -87,11 +89,19 @@ class Cluster {
   /** Inserts documents, and waits until all nodes have offloaded them. */
   async fill(count: number): Promise<void> {
     await this.client.collection(posts).insertMany(range(count).map((id) => post(id)));
+    await this.offloaded();
+  }
+
+  /** Waits until all nodes have applied all writes, and offloaded all documents of `posts`. */
+  async offloaded(): Promise<void> {
+    const { revision } = await this.client.kv.put('mark', '');
+    const { documents = 0, bytes = 0 } = (await this.client.collections.describe('posts')) ?? {};
+    const coldBytes = bytes + documents * (sizeOf([1, 'a']) - 1);
     for (const node of this.nodes.values())
-      await until(
-        'the values are offloaded',
-        () => (node.status().counts['diskValueBytes'] ?? 0) > count * 1_000,
-      );
+      await until('the values are offloaded', () => {
+        const status = node.status();
+        return status.revision >= revision && (status.counts['diskValueBytes'] ?? 0) >= coldBytes;
+      });
   }
 
   async backup(): Promise<Uint8Array> {
@@ -148,25 +158,19 @@ test('no result depends on which members have values on disk', async () => {
 });
 
 test('bulk reads are prefetched', async () => {
-  const cluster = await Cluster.start([true, true, true], { blockingReadsMax: 1, logEntriesMax: 20 });
+  const cluster = await Cluster.start([true, true, true], { logEntriesMax: 20 });
   await cluster.fill(3_000);
-  const prefetched = new WeakMap<ColdFiles, Set<string>>();
+  const prefetched = new WeakMap<ColdFiles, Set<number>>();
   const counts = { blocking: 0, prefetched: 0 };
   const { read, prefetch } = ColdFiles.prototype;
   onTestFinished(() => void vi.restoreAllMocks());
   vi.spyOn(ColdFiles.prototype, 'prefetch').mockImplementation(function (this: ColdFiles, places, onDone) {
     const known = prefetched.get(this) ?? new Set();
     prefetched.set(this, known);
-    prefetch.call(
-      this,
-      places,
-      () => (places.forEach(({ extent, offset }) => known.add(`${extent} ${offset}`)), onDone()),
-    );
+    prefetch.call(this, places, () => (places.forEach(({ checksum }) => known.add(checksum)), onDone()));
   });
   vi.spyOn(ColdFiles.prototype, 'read').mockImplementation(function (this: ColdFiles, place) {
-    counts[
-      prefetched.get(this)?.has(`${place.extent} ${place.offset}`) === true ? 'prefetched' : 'blocking'
-    ]++;
+    counts[prefetched.get(this)?.has(place.checksum) === true ? 'prefetched' : 'blocking']++;
     return read.call(this, place);
   });
   const { client } = cluster;
@@ -213,9 +217,8 @@ test('bulk reads are prefetched', async () => {
     for (const files of vi.mocked(ColdFiles.prototype.prefetch).mock.contexts)
       prefetched.get(files as ColdFiles)?.clear();
     await act();
-    expect(counts.prefetched, name).toBeGreaterThanOrEqual(200);
-    // A single read may block, and so may one whose value garbage collection has moved since its prefetch.
-    expect(counts.blocking, name).toBeLessThan(counts.prefetched / 20);
+    await cluster.offloaded();
+    expect([name, counts.prefetched >= 200, counts.blocking]).toEqual([name, true, 0]);
   }
 });
 
@@ -244,6 +247,7 @@ test('a node that reads a damaged value responds with none of it, and repairs it
 test('values on disk have their own limit, while all voters have the option', async () => {
   const cluster = await Cluster.start([true, true, true], {
     stateBytesMax: 1_000_000,
+    blockingReadsMax: 1,
     diskValueBytesMax: 2_000_000,
   });
   const collection = cluster.client.collection(posts);
@@ -264,8 +268,17 @@ test('values on disk have their own limit, while all voters have the option', as
   expect(leader()?.status().alarms).toEqual([
     { code: 'NO_SPACE', message: expect.stringMatching(/is full: its values on disk/) },
   ]);
-  for (const key of range(6)) await collection.delete(key);
+  // The leader reads these documents to see that they shrink, and prefetches them first.
+  const prefetch = vi.spyOn(AdmissionPrefetcher.prototype, 'isReady');
+  onTestFinished(() => void vi.restoreAllMocks());
+  await cluster.client
+    .txn()
+    .do(collection.op.delete(0), ...range(5).map((at) => collection.op.upsert(post(at + 1))))
+    .commit();
+  expect(prefetch.mock.results.map(({ value }) => value)).toContain(false);
   await collection.insert(post(99));
+  await cluster.nodes.get(3)?.stop();
+  cluster.nodes.delete(3);
   await cluster.restart(2, false);
   await until('all values count as memory', () => leader() !== undefined && diskBytes() === undefined);
   await expect(collection.insert(post(98))).rejects.toMatchObject({

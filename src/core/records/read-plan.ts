@@ -2,10 +2,15 @@ import type { ValuePlace } from './cold-values.ts';
 import type { RecordChunks } from './record-chunks.ts';
 import { COLD, NO_ROW, type RecordTable, type Row } from './record-table.ts';
 
+/** A plan is full at this many records or bytes, so that making it takes a bounded time. Further reads block. */
+const PLAN_MAX = { records: 50_000, bytes: 256 * 1024 * 1024 } as const;
+
 /** Collects the cold values that are about to be read, to prefetch them. It affects only how long their reads block. */
 export class ReadPlan {
   readonly #chunks: RecordChunks;
   readonly #places: ValuePlace[] = [];
+  #records = 0;
+  #bytes = 0;
   /** Set by work that continues in further steps, which can be planned only after it has run. */
   hasNextStep = false;
 
@@ -19,15 +24,21 @@ export class ReadPlan {
     return this.#places.length;
   }
 
+  get isFull(): boolean {
+    return this.#records >= PLAN_MAX.records || this.#bytes >= PLAN_MAX.bytes;
+  }
+
   /** Adds a record, if it is cold. Returns the size of its value, or 0 if there is none. */
   add({ table }: { readonly table: RecordTable }, key: string): number {
     const row = table.find(key);
+    this.#records++;
     return row === NO_ROW ? 0 : this.addRow(table, row);
   }
 
   addRow(table: RecordTable, row: Row): number {
     const place = table.has(row, COLD) ? this.#chunks.coldPlaceOf(table.pieceOf(row)) : undefined;
     if (place !== undefined) this.#places.push(place);
+    this.#bytes += place?.length ?? 0;
     return table.bytesOf(row);
   }
 

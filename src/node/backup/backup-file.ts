@@ -87,8 +87,8 @@ export async function* encodeBackup(begin: () => BackupState): AsyncGenerator<Ui
   try {
     yield* withHash(Buffer.from(`${MAGIC}${JSON.stringify(header)}\n`));
     const codec = msgpackCodec;
-    let wake = (): void => undefined;
-    const onPrefetched = (): void => wake();
+    let wake: (() => void) | undefined;
+    const onPrefetched = (): void => wake?.();
     const reader = new RangeReader({
       view,
       codec,

@@ -1,16 +1,29 @@
 /** A tree whose values a storage offloads, relocates and deletes at any time reads like a map. */
 
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import {
+  documentPrefix,
+  writeCollection,
+} from '../../../src/core/machine/features/collection/collection-records.ts';
+import { COLLECTIONS } from '../../../src/core/machine/features/collection/collection-requests.ts';
+import { collections } from '../../../src/core/machine/features/collection/collection.ts';
+import { encodeKey, INDEX_END } from '../../../src/core/machine/features/collection/index-keys.ts';
+import { planCommand } from '../../../src/core/machine/root/plan-reads.ts';
+import { TXN } from '../../../src/core/machine/root/txn/txn-requests.ts';
 import { UnreadableValueError } from '../../../src/core/records/cold-values.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
 import type { RecordView } from '../../../src/core/records/record-view.ts';
+import { KeySearch } from '../../../src/core/replica/audits/key-search.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { SimulatedValues } from '../../../src/testing/simulation/disk/simulated-values.ts';
 import { StateDisk } from '../../../src/testing/simulation/disk/state-disk.ts';
 
 const PACKING = { codec: msgpackCodec, openRecordsMax: 2 };
 const keyOf = (number: number): string => `kvorum-collection/d${number}`;
+const hashOf = (tree: RecordTree): unknown => tree.sweep(msgpackCodec, true).step(Infinity);
+const hashesOf = (tree: RecordTree): unknown =>
+  new KeySearch(1, COLLECTIONS, tree.space(COLLECTIONS).view(), msgpackCodec).walk(100);
 
 class Node {
   readonly disk = new StateDisk();
@@ -84,7 +97,6 @@ class Node {
 
   check(): void {
     expect(new Map(this.tree.range('', undefined))).toEqual(this.model);
-    const hashOf = (tree: RecordTree): unknown => tree.sweep(msgpackCodec, true).step(Infinity);
     expect(hashOf(this.tree)).toEqual(hashOf(new RecordTree(this.model, PACKING)));
   }
 }
@@ -164,4 +176,38 @@ test('a tree remembers a failed read, even if its error is caught', () => {
   node.disk.values!.isInTurn = true;
   expect(() => node.tree.get(keyOf(0))).toThrow(UnreadableValueError);
   expect(() => node.tree.requireReadable()).toThrow(UnreadableValueError);
+});
+
+test('the plan of a transaction is bounded, whatever it claims to compare', () => {
+  const tree = new RecordTree([], PACKING);
+  const records = tree.space(COLLECTIONS);
+  const collection = { name: 'a', id: 1, key: 'id', indexes: [] };
+  writeCollection(records, collection);
+  for (let id = 0; id < 1_000; id++) records.put(documentPrefix(collection) + encodeKey(id), [1, '{}']);
+  const index = { name: '', on: ['id'], unique: true, collation: 'binary' };
+  const comparison = {
+    target: 'documents',
+    collection: 'a',
+    index,
+    from: '',
+    to: INDEX_END,
+    count: 1e6,
+    revision: 1,
+  };
+  const plan = tree.planReads();
+  const add = vi.spyOn(plan, 'add');
+  const body = {
+    kind: 'txn',
+    compare: Array.from({ length: 1_000 }, () => comparison),
+    success: [],
+    failure: [],
+  };
+  planCommand({ plan, tree, builtIn: new Map([[COLLECTIONS, collections]]) }, { machine: TXN, body });
+  expect(add).toHaveBeenCalledTimes(50_000);
+});
+
+test('the search for a differing key reads no cold value', () => {
+  const node = filled(3, () => 'error');
+  node.disk.values!.isInTurn = true;
+  expect(hashesOf(node.tree)).toEqual(hashesOf(new RecordTree(node.model, PACKING)));
 });

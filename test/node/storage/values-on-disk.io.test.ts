@@ -8,6 +8,7 @@ import { UnreadableValueError } from '../../../src/core/records/cold-values.ts';
 import type { RecordTree } from '../../../src/core/records/record-tree.ts';
 import { StagedState } from '../../../src/core/replica/snapshots/staged-state.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
+import { ExtentTable } from '../../../src/node/storage/state/cold/extent-table.ts';
 import { COLD_VALUE_LIMITS } from '../../../src/node/storage/state/cold/values-on-disk.ts';
 import { LevelState, type LevelStateOptions } from '../../../src/node/storage/state/level-state.ts';
 import { StateDatabase } from '../../../src/node/storage/state/state-database.ts';
@@ -265,6 +266,16 @@ test('the scrubber finds damage that nobody reads', async () => {
   node.state.observe({ prefetched: () => {}, unreadable: (error) => errors.push(error) });
   damage(node);
   expect((await until('the report', () => errors[0])).message).toMatch(/large-1.values are corrupt/);
+});
+
+test('a pass of the scrubber ends although extents are added', () => {
+  const extents = new ExtentTable();
+  const add = (): void => {
+    const number = extents.next();
+    extents.add('state', `b${number}`, number, { file: 1, offset: 0, length: 1, crc: 0 });
+  };
+  for (let count = 0; count < 3; count++) add();
+  expect(Array.from(extents.entries(), ([number]) => (add(), number))).toEqual([1, 2, 3]);
 });
 
 test('a state that does not fit into memory refuses to switch the option off, and stays intact', async () => {

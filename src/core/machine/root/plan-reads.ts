@@ -33,7 +33,7 @@ export function planEntry(planning: Planning, logged: LoggedCommand): void {
   planCommand(planning, logged);
 }
 
-function planCommand(planning: Planning, { machine, body }: Request): void {
+export function planCommand(planning: Planning, { machine, body }: Request): void {
   const { plan, builtIn, tree } = planning;
   if (machine === TXN) planTxn(planning, body as Txn);
   else builtIn.get(machine)?.planReads?.command(plan, tree.space(machine), body);
@@ -41,10 +41,13 @@ function planCommand(planning: Planning, { machine, body }: Request): void {
 
 function planTxn(planning: Planning, { compare, success, failure }: Txn): void {
   const { plan, builtIn, tree } = planning;
-  for (const { name, planReads } of builtIn.values())
-    if (planReads !== undefined)
-      for (const each of compare) planReads.comparison(plan, tree.space(name), each);
+  for (const comparison of compare) {
+    if (plan.isFull) return;
+    for (const { name, planReads } of builtIn.values())
+      planReads?.comparison(plan, tree.space(name), comparison);
+  }
   for (const operation of [...success, ...failure]) {
+    if (plan.isFull) return;
     if (operation.kind === 'txn') planTxn(planning, operation);
     if (operation.kind === 'command') planCommand(planning, operation);
   }

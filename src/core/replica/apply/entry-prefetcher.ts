@@ -42,8 +42,10 @@ export class EntryPrefetcher {
       const { size } = plan;
       if (logged !== undefined) planEntry({ plan, builtIn: root.builtIn, tree }, logged);
       isBulk ||= plan.size > size + 1;
+      // An entry that was cut short gets a plan of its own.
+      if (plan.isFull && this.#planned > applied.index) break;
       this.#planned++;
-      if (plan.hasNextStep) break;
+      if (plan.hasNextStep || plan.isFull) break;
     }
     this.#blockingReads += plan.size;
     if (isBulk || this.#blockingReads > config.blockingReadsMax)

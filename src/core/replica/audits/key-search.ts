@@ -2,7 +2,7 @@ import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, NodeId } from '../../../lib/base/flavor.ts';
 import { hashOf } from '../../../lib/base/hash.ts';
 import type { RecordEntry } from '../../records/records.ts';
-import type { EncodedRow, SpaceView } from '../../records/space-view.ts';
+import type { HashedRow, SpaceView } from '../../records/space-view.ts';
 import type { AuditPayload } from './audit-payload.ts';
 
 /** What one peer has sent for a search. */
@@ -30,7 +30,7 @@ export class KeySearch {
   readonly #view: SpaceView;
   readonly #codec: Codec;
   /** The records that are not hashed yet; undefined once all are. */
-  #rest: Iterator<RecordEntry<EncodedRow>> | undefined;
+  #rest: Iterator<RecordEntry<HashedRow>> | undefined;
   #count = 0;
   readonly #firstKeys: string[] = [];
   readonly #hashes: number[] = [];
@@ -43,7 +43,7 @@ export class KeySearch {
     this.space = space;
     this.#view = view;
     this.#codec = codec;
-    this.#rest = view.encoded('', codec)[Symbol.iterator]();
+    this.#rest = view.checksums('', codec)[Symbol.iterator]();
   }
 
   get isWalking(): boolean {
@@ -58,11 +58,11 @@ export class KeySearch {
         this.#rest = undefined;
         return { kind: 'blocks', hashes: this.#hashes };
       }
-      const [key, [encoded]] = next.value;
+      const [key, [checksum, readBytes]] = next.value;
       const block = Math.floor(this.#count++ / BLOCK_RECORDS);
       this.#firstKeys[block] ??= key;
-      this.#hashes[block] = (Math.imul(this.#hashes[block] ?? 0, 31) + this.#hash(key, encoded)) | 0;
-      left -= 1 + Math.floor(encoded.length / RECORD_BYTES);
+      this.#hashes[block] = (Math.imul(this.#hashes[block] ?? 0, 31) + hashOf(key, checksum | 0)) | 0;
+      left -= 1 + Math.floor(readBytes / RECORD_BYTES);
     }
     return undefined;
   }
@@ -97,15 +97,11 @@ export class KeySearch {
     const keys: string[] = [];
     const hashes: number[] = [];
     const first = this.#firstKeys[block];
-    for (const [key, [encoded]] of first === undefined ? [] : this.#view.encoded(first, this.#codec)) {
+    for (const [key, [checksum]] of first === undefined ? [] : this.#view.checksums(first, this.#codec)) {
       keys.push(key.slice(0, KEY_LENGTH_MAX));
-      if (hashes.push(this.#hash(key, encoded)) === BLOCK_RECORDS) break;
+      if (hashes.push(hashOf(key, checksum | 0)) === BLOCK_RECORDS) break;
     }
     return { kind: 'records', block, keys, hashes };
-  }
-
-  #hash(key: string, encoded: Uint8Array): number {
-    return hashOf(key, this.#codec.checksum(encoded) | 0);
   }
 }
 

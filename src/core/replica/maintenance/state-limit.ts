@@ -150,30 +150,38 @@ export class StateLimit {
    * @param proposed - the limit that this leader has last proposed
    */
   due(usedBytes: () => number, proposed: StateLimitRecord | undefined): SetStateLimit | undefined {
-    const memories = this.#decides ? this.#memories : undefined;
-    if (memories === undefined) return undefined;
-    const isCurrent = this.#versions.cluster >= SINCE.largeStores;
-    const all = storeCapacity(memories, isCurrent ? CAPACITY_BYTES_MAX : EARLIER_CAPACITY_BYTES_MAX);
-    if (all === undefined) return undefined;
-    const { voters: ids } = this.#raft.configuration;
-    const voters = isCurrent ? storeCapacity(memories, CAPACITY_BYTES_MAX, ids) : undefined;
-    const diskBytes = isCurrent ? this.#lowestDiskBytes(ids) : undefined;
+    if (!this.#decides) return undefined;
+    const memory = this.#memoryLimit(usedBytes) ?? this.#record;
+    if (memory === undefined) return undefined;
+    const { diskBytes: _, ...rest } = memory;
+    const diskBytes = this.#diskLimit;
     const isKnown = (known: StateLimitRecord | undefined): boolean =>
-      isSame(all, known) && isSame(voters, known?.voters) && diskBytes === known?.diskBytes;
+      isSame(memory, known) && isSame(memory.voters, known?.voters) && diskBytes === known?.diskBytes;
     if (isKnown(this.#record) || isKnown(proposed)) return undefined;
-    const withHeadroom = Math.ceil((HEADROOM.times * usedBytes() + HEADROOM.bytes) / MIB) * MIB;
-    const bytes = Math.min(voters?.fits ?? Infinity, Math.max(all.fits, withHeadroom));
-    return {
-      stateLimit: { ...all, bytes, ...(voters && { voters }), ...(diskBytes !== undefined && { diskBytes }) },
-    };
+    return { stateLimit: diskBytes === undefined ? rest : { ...rest, diskBytes } };
   }
 
-  /** Returns the lowest limit for values on disk; undefined if one of these members holds all values in memory. */
-  #lowestDiskBytes(ids: readonly NodeId[]): number | undefined {
-    const self = this.#config.raft.id;
-    const lowest = Math.min(
-      ...ids.map((id) => (id === self ? this.#ownDiskBytes : this.#peers.get(id)?.diskBytes) ?? 0),
-    );
+  /** Returns the limit that the members' memory allows; undefined if a member has not responded yet. */
+  #memoryLimit(usedBytes: () => number): StateLimitRecord | undefined {
+    const memories = this.#memories;
+    const isCurrent = this.#versions.cluster >= SINCE.largeStores;
+    const all =
+      memories && storeCapacity(memories, isCurrent ? CAPACITY_BYTES_MAX : EARLIER_CAPACITY_BYTES_MAX);
+    if (memories === undefined || all === undefined) return undefined;
+    const voters = isCurrent
+      ? storeCapacity(memories, CAPACITY_BYTES_MAX, this.#raft.configuration.voters)
+      : undefined;
+    const withHeadroom = Math.ceil((HEADROOM.times * usedBytes() + HEADROOM.bytes) / MIB) * MIB;
+    const bytes = Math.min(voters?.fits ?? Infinity, Math.max(all.fits, withHeadroom));
+    return { ...all, bytes, ...(voters && { voters }) };
+  }
+
+  /** The voters' lowest limit for values on disk; undefined if one has none. A voter that is down counts as before. */
+  get #diskLimit(): number | undefined {
+    if (this.#versions.cluster < SINCE.valuesOnDisk) return undefined;
+    const limitOf = (id: NodeId): number | undefined =>
+      id === this.#config.raft.id ? this.#ownDiskBytes : (this.#peers.get(id) ?? this.#record)?.diskBytes;
+    const lowest = Math.min(...this.#raft.configuration.voters.map((id) => limitOf(id) ?? 0));
     return lowest > 0 ? lowest : undefined;
   }
 

@@ -22,6 +22,7 @@ import {
   type Now,
 } from '../shared/input.ts';
 import { errorReply, NO_REPLIES, notLeader, type ReplicaReply } from '../shared/output.ts';
+import { AdmissionPrefetcher } from './admission-prefetcher.ts';
 import { checkCommand, CHECKS, type WriteContext } from './command-checks.ts';
 import { DryRuns } from './dry-runs.ts';
 import { type DueTask, LeaderTasks, NO_TASKS, type TaskTurn } from './leader-tasks.ts';
@@ -35,6 +36,7 @@ import { NOTHING_RELEASED, type Released, type StagedTxn, TxnStaging } from './t
 export class Proposals {
   readonly tasks: LeaderTasks;
   readonly #parts: WriteContext;
+  readonly #prefetcher: AdmissionPrefetcher;
   readonly #commands: PendingCommands;
   readonly #staging: TxnStaging;
   readonly #dryRuns: DryRuns | undefined;
@@ -48,6 +50,7 @@ export class Proposals {
   constructor(parts: WriteContext) {
     const { config, root, codec } = parts;
     this.#parts = parts;
+    this.#prefetcher = new AdmissionPrefetcher(parts);
     this.#dryRuns = root.timed && new DryRuns(root.timed, codec, config);
     this.#commands = new PendingCommands(config.pendingCommandsMax);
     this.#staging = new TxnStaging(config.txnChunkBytes);
@@ -82,6 +85,8 @@ export class Proposals {
     if (!leadership.isOpen) return notLeader(input.caller, raft.leader);
     if (!this.#commands.hasCapacity(commandCount(input.command), this.#staging.count))
       return this.#busy(input, `${config.pendingCommandsMax} commands wait already`);
+    if (!this.#prefetcher.isReady(input.command, tree))
+      return this.#busy(input, 'the leader is reading its documents from disk');
     const checked = this.#admit(input, tree);
     if (checked.kind !== 'command') return checked;
     this.#commands.enqueue(checked);

@@ -3,7 +3,7 @@
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadPlan } from '../../../records/read-plan.ts';
 import type { RecordSpace } from '../../../records/record-space.ts';
-import { prefixEnd } from '../../../records/records.ts';
+import { prefixEnd, type RecordRangeOptions } from '../../../records/records.ts';
 import type { ReadPlanner } from '../../framework/built-in-machine.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import {
@@ -41,9 +41,6 @@ export function isDocumentRecord(space: string, first: number | undefined): bool
   return space === COLLECTIONS && first === DOCUMENT_PREFIX.charCodeAt(0);
 }
 
-/** The most that a comparison or the expiry of documents prefetches. Either seldom reads more. */
-const PLANNED_BYTES_MAX = 64 * 1024 * 1024;
-
 export const COLLECTION_READS: ReadPlanner<CollectionCommand, CollectionQuery> = {
   command(plan, records, command) {
     const name = command.collection;
@@ -69,12 +66,11 @@ export const COLLECTION_READS: ReadPlanner<CollectionCommand, CollectionQuery> =
     const { collection, member, revision, count } = comparison;
     if (member !== undefined) planKeys(plan, records, collection, [member]);
     else if (revision !== undefined)
-      planSpan(plan, records, comparison, { limit: count, reverse: false, bytes: PLANNED_BYTES_MAX });
+      planSpan(plan, records, comparison, { limit: count, reverse: false, bytes: Infinity });
   },
   expire(plan, records, timeMs) {
     if ((firstTask(records)?.dueMs ?? Infinity) > timeMs) return;
     plan.hasNextStep = true;
-    let bytes = 0;
     for (const { task, subject } of tasksDueBy(
       records,
       timeMs,
@@ -84,8 +80,7 @@ export const COLLECTION_READS: ReadPlanner<CollectionCommand, CollectionQuery> =
         return planStep(plan, records, subject.slice(1), '', BACKGROUND_STEP_RECORDS_MAX);
       if (task.kind === 'backfill')
         return planBackfills(plan, records, task.collection, BACKGROUND_STEP_RECORDS_MAX);
-      bytes += plan.add(records, subject);
-      if (bytes > PLANNED_BYTES_MAX) return;
+      plan.add(records, subject);
     }
   },
   internal(plan, records, body: Partial<AdvanceBackfill & AdvanceRemoval>) {
@@ -128,7 +123,7 @@ function planStep(plan: ReadPlan, records: RecordSpace, prefix: string, start: s
   let left = size;
   for (const key of records.keys(prefix + start, prefixEnd(prefix))) {
     const bytes = plan.add(records, key);
-    if (left <= 0) return;
+    if (left <= 0 || plan.isFull) return;
     // A record is slightly larger than its document, and this must not end before the step does.
     left -= 1 + (Math.max(0, bytes - 64) >>> 10);
   }
@@ -143,20 +138,25 @@ interface SpanLimits {
 /** Plans the first documents of each range of a span, and the one by which a page sees that more follow. */
 function planSpan(plan: ReadPlan, records: RecordSpace, span: IndexSpan, limits: SpanLimits): void {
   const options = { limit: limits.limit + 1, reverse: limits.reverse };
-  for (const { documents, from, to } of rangesOrNone(records, span)) {
+  for (const range of rangesOrNone(records, span)) {
+    let bytes = 0;
     const keys =
       span.index.name === ''
-        ? records.keys(from, to, options)
-        : Array.from(
-            records.range<number>(from, to, options),
-            ([key, length]) => documents + key.slice(-length),
-          );
-    let bytes = 0;
+        ? records.keys(range.from, range.to, options)
+        : indexedKeys(records, range, options);
     for (const key of keys) {
-      if (bytes > limits.bytes) break;
+      if (bytes > limits.bytes || plan.isFull) break;
       bytes += plan.add(records, key);
     }
   }
+}
+
+function* indexedKeys(
+  records: RecordSpace,
+  { documents, from, to }: RecordRange,
+  options: RecordRangeOptions,
+): Generator<string> {
+  for (const [key, length] of records.range<number>(from, to, options)) yield documents + key.slice(-length);
 }
 
 function rangesOrNone(records: RecordSpace, span: IndexSpan): readonly RecordRange[] {

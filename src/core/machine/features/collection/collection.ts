@@ -77,8 +77,9 @@ export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInM
   },
   expire: runDueTasks,
   nextDeadlineMs: (records) => firstTask(records)?.dueMs,
-  mayGrow: ({ kind }) => kind === 'write' || kind === 'increment' || kind === 'define' || kind === 'publish',
-  growth: (records, command) => (command.kind === 'write' && isShrinking(records, command) ? 0 : Infinity),
+  mayGrow,
+  growth: (records, command) =>
+    !mayGrow(command) || (command.kind === 'write' && isShrinking(records, command)) ? 0 : Infinity,
   compare: areDocumentsUnchanged,
   planReads: COLLECTION_READS,
   stepPauseMs: STEP_PAUSE_MS,
@@ -89,6 +90,10 @@ export const collections: MachineOf<typeof COLLECTION_REQUESTS> = defineBuiltInM
   watchFilter: (selection) => LiveQueryFilter.of(selection),
   indexEvents: (events) => new LiveQueryEvents(events),
 });
+
+function mayGrow({ kind }: CollectionCommand): boolean {
+  return kind === 'write' || kind === 'increment' || kind === 'define' || kind === 'publish';
+}
 
 function applyCommand(records: Space, command: CollectionCommand, at: At): Applied<CollectionResult> {
   const name = command.collection;

@@ -52,7 +52,10 @@ function growthOf(
 ): number {
   if (operation.kind === 'txn') {
     const sum = (branch: readonly TxnOperation[]): number =>
-      branch.reduce((bytes, each) => bytes + growthOf(each, builtIn, tree, only), 0);
+      branch.reduce(
+        (bytes, each) => (bytes === Infinity ? bytes : bytes + growthOf(each, builtIn, tree, only)),
+        0,
+      );
     const { compare, success, failure } = operation;
     return compare.length === 0 ? sum(success) : Math.max(sum(success), sum(failure));
   }

@@ -22,9 +22,13 @@ export class ExtentTable {
     return this.#extents.get(number);
   }
 
-  /** Iterates over the extents, including those that are added meanwhile. */
-  entries(): Iterable<readonly [number, Extent]> {
-    return this.#extents;
+  /** Yields the extents that exist now, unless they are removed first. */
+  *entries(): Generator<readonly [number, Extent]> {
+    const last = this.#last;
+    for (const entry of this.#extents) {
+      if (entry[0] > last) return;
+      yield entry;
+    }
   }
 
   /** Adds an extent, which replaces any under the same key. */
