@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { apiReference, INTERNAL_TYPES } from './api-reference.ts';
+import { API_TOPICS, apiReference, INTERNAL_TYPES } from './api-reference.ts';
 import { readPage } from './pages.ts';
 
 const INDEX = readPage('src/index.ts');
@@ -7,7 +7,10 @@ const SECTION = /^### (\w+)\n\n([^]*?)\n(?=\n#|$(?!\n))/gm;
 
 /** The text under each heading of the reference, by the name of its export. */
 const SECTIONS: ReadonlyMap<string, string> = new Map(
-  Array.from(apiReference().matchAll(SECTION), ([, name = '', text = '']) => [name, text]),
+  Array.from(
+    Object.keys(API_TOPICS).map(apiReference).join('\n').matchAll(SECTION),
+    ([, name = '', text = '']) => [name, text],
+  ),
 );
 
 test('the reference omits internal types, which the package still exports', () => {
@@ -27,7 +30,7 @@ test('each deprecated alias is marked, and links to its current name', () => {
   expect(SECTIONS.get('PastClient')).toBe('**Deprecated.** Use [HistoryClient](#historyclient).');
   const aliases = Array.from(INDEX.matchAll(/@deprecated.*\n.* as (\w+)/g), ([, alias = '']) => alias);
   const marked = [...SECTIONS].filter(([, text]) => text.startsWith('**Deprecated.**')).map(([name]) => name);
-  expect(marked).toEqual(aliases.filter((alias) => SECTIONS.has(alias)));
+  expect(marked.toSorted()).toEqual(aliases.filter((alias) => SECTIONS.has(alias)).toSorted());
 });
 
 test('every type is complete, also a union whose members have comments', () => {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { assert } from '../../../src/lib/base/assert.ts';
 import { type Declared, resolvedExports } from '../../lint/public-types.ts';
 import { declarationsIn } from './declarations.ts';
@@ -46,26 +46,84 @@ const INTERNAL_MEMBER = new RegExp(
 const INTERNAL_INTERFACE = new RegExp(`(?<= implements .*), ${INTERNAL}`, 'g');
 const DEPRECATED_ALIAS = /@deprecated .*\*\/\s*(\w+) as (\w+)/g;
 
-/** Renders the public exports of the package from the built declaration files, each under its first entry point. */
-export function apiReference(): string {
+/** The pages of the reference. An export is on the first one whose pattern matches its entry point and declaring file. */
+export const API_TOPICS: Readonly<Record<string, RegExp>> = {
+  testing: /^kvorum\/testing /,
+  gateway: /^kvorum\/gateway |gateway/,
+  services: /^kvorum\/service |regist/,
+  shop: /shop|passwords/,
+  collections: /^kvorum\/(sql|better-auth) |collection/,
+  workflows: /workflow|frozen-steps/,
+  queues: /queue|jobs|calendar/,
+  locks: /\/lock\/|lease/,
+  keys: /\/(kv|keys|txn|mvcc|history|mirror)\/|watch/,
+  administration: /\/(auth|alerts?|quota|spares?)[/-]|members|admin-frames|statuses|maintenance/,
+  'state-machines': /framework|records|machine-client/,
+  node: /src\/(node|core)\//,
+  client: /./,
+};
+
+interface Export {
+  readonly entry: string;
+  readonly name: string;
+  readonly declared: Declared;
+  readonly successor: string | undefined;
+  /** Whether an earlier entry point has it too. */
+  readonly isRepeated: boolean;
+}
+
+/** Returns the public exports of the package, from the built declaration files. */
+function publicExports(): readonly Export[] {
   const { exports }: { readonly exports: EntryPoints } = JSON.parse(readPage('package.json'));
   const seen = new Set<string>();
-  const sections = Object.entries(exports).flatMap(([path, { types }]) => {
+  return Object.entries(exports).flatMap(([path, { types }]) => {
     if (types === undefined) return [];
     const successors = successorsIn(readPage(types));
-    const all = [...resolvedExports(join(ROOT, types))].filter(
-      ([name]) => !INTERNAL_TYPES.includes(successors.get(name) ?? name),
-    );
-    const repeated = all.filter(([, { file, name }]) => seen.has(`${file}#${name}`));
-    const own = all.filter((each) => !repeated.includes(each));
-    for (const [, { file, name }] of own) seen.add(`${file}#${name}`);
-    return [
-      `## ${join('kvorum', path)}`,
-      repeated.length === 0 ? '' : `Also exports ${repeated.map(([name]) => linkTo(name)).join(', ')}.`,
-      ...own.flatMap(([name, declared]) => [`### ${name}`, describe(declared, successors.get(name))]),
-    ];
+    const all = [...resolvedExports(join(ROOT, types))]
+      .filter(([name]) => !INTERNAL_TYPES.includes(successors.get(name) ?? name))
+      .map(([name, declared]) => {
+        const isRepeated = seen.has(`${declared.file}#${declared.name}`);
+        return { entry: join('kvorum', path), name, declared, successor: successors.get(name), isRepeated };
+      });
+    for (const { declared } of all) seen.add(`${declared.file}#${declared.name}`);
+    return all;
+  });
+}
+
+const EXPORTS = publicExports();
+const ENTRIES = [...new Set(EXPORTS.map(({ entry }) => entry))];
+
+function topicOf({ declared: { file, name } }: Export): string {
+  const first = EXPORTS.find(({ declared }) => declared.file === file && declared.name === name);
+  const subject = `${first?.entry} ${relative(ROOT, file)}`;
+  return Object.entries(API_TOPICS).find(([, pattern]) => pattern.test(subject))?.[0] ?? '';
+}
+
+/** Renders the exports of a topic, each under its first entry point. */
+export function apiReference(topic: string): string {
+  const own = EXPORTS.filter((each) => !each.isRepeated && topicOf(each) === topic);
+  const sections = ENTRIES.flatMap((entry) => {
+    const some = own.filter((each) => each.entry === entry);
+    const parts = some.flatMap(({ name, declared, successor }) => [
+      `### ${name}`,
+      describe(declared, successor),
+    ]);
+    return some.length === 0 ? [] : [`## ${entry}`, ...parts];
   });
   return paragraphs(sections);
+}
+
+/** Renders links to all exports of each entry point. */
+export function apiIndex(): string {
+  return paragraphs(
+    ENTRIES.flatMap((entry) => [
+      `## ${entry}`,
+      EXPORTS.filter((each) => each.entry === entry)
+        .toSorted((one, other) => (one.name.toLowerCase() < other.name.toLowerCase() ? -1 : 1))
+        .map((each) => linkTo(each.name, `client-api/${topicOf(each)}.md`))
+        .join(',\n'),
+    ]),
+  );
 }
 
 /** Returns the current name for each deprecated alias of an entry point. */

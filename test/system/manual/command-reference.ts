@@ -8,6 +8,7 @@ import { EXIT_MEANINGS, exitStatusHelp } from '../../../cli/output/exit-status.t
 import { CONNECTION_GROUP } from '../../../cli/output/help-page.ts';
 import { createProgram } from '../../../cli/program.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/program-kinds.ts';
+import { present } from '../../../src/lib/base/assert.ts';
 import { code, escapeHtml, fenced, linkTo, paragraphs, type Row, table } from './markdown.ts';
 
 const OPTION_HEAD = ['Description', 'Default', 'Environment variable'];
@@ -20,18 +21,43 @@ const TOP_LEVEL = await Promise.all(
 ).then((commands) => commands.flat());
 const COMMANDS = TOP_LEVEL.flatMap(withSubcommands);
 
-export function commandReference(): string {
+/** The pages of the reference, with the names of their commands and help groups. A command's name comes first. */
+export const COMMAND_TOPICS: Readonly<Record<string, readonly string[]>> = {
+  keys: ['Keys:'],
+  collections: ['collection', 'migrate', 'sql'],
+  queues: ['queue', 'schedule', 'lock', 'elect'],
+  shop: ['shop'],
+  services: ['Applications:'],
+  monitoring: ['What is going on:'],
+  backups: ['backup', 'erase'],
+  clusters: ['Clusters:'],
+  security: ['Security and quotas:'],
+  tools: ['Learning and testing:', 'Your shell:'],
+};
+
+function topicOf(command: Command): string {
+  const having = (word: string): string | undefined =>
+    Object.keys(COMMAND_TOPICS).find((topic) => COMMAND_TOPICS[topic]?.includes(word));
+  return present(having(command.name()) ?? having(command.helpGroup()), 'each command has a page');
+}
+
+export function commandReference(topic: string): string {
+  const commands = TOP_LEVEL.filter((command) => topicOf(command) === topic);
+  return paragraphs(commands.flatMap(withSubcommands).flatMap(commandSection));
+}
+
+/** Renders links to all top-level commands, and the flags that they share. */
+export function commandIndex(): string {
   const connection = COMMANDS.flatMap(visibleOptions).filter(isConnectionFlag).map(flagRow);
   const overview = TOP_LEVEL.map((command) => [
     command.helpGroup().replace(/:$/, ''),
-    linkTo(pathOf(command)),
+    linkTo(pathOf(command), `commands/${topicOf(command)}.md`),
     escapeHtml(command.summary() || command.description()),
   ]);
   return paragraphs([
     table(['Group', 'Command', 'Description'], overview),
     '## Connection flags',
     table(['Flag', ...OPTION_HEAD], [...new Map(connection.map((row) => [row.join(), row])).values()]),
-    ...COMMANDS.flatMap(commandSection),
   ]);
 }
 
@@ -95,7 +121,9 @@ function commandSection(command: Command): readonly string[] {
     aliases.length === 0 ? '' : `Aliases: ${aliases.join(', ')}.`,
     subcommands.length === 0 ? '' : `Subcommands: ${subcommands.join(', ')}.`,
     rows.length === 0 ? '' : table(['Argument or flag', ...OPTION_HEAD], rows),
-    connection.length === 0 ? '' : `${linkTo('Connection flags')}: ${connection.join(', ')}.`,
+    connection.length === 0
+      ? ''
+      : `${linkTo('Connection flags', '../commands.md')}: ${connection.join(', ')}.`,
     notes.trim() === '' ? '' : fenced('text', notes),
   ];
 }

@@ -24,8 +24,13 @@ test.each(SHIPPED_PAGES)('page %s links only to files that the package ships', (
   expect(linksOf(ROOT, page).filter(({ path }) => !isShipped(path))).toEqual([]);
 });
 
-test('the front page links to the index, which lists every page of the manual', () => {
+test('the front page links to the index, which lists every page of the manual or its overview', () => {
   expect(linksOf(ROOT, 'README.md').map(({ path }) => path)).toContain(INDEX);
-  const listed = new Set(['README.md', INDEX, ...linksOf(ROOT, INDEX).map(({ path }) => path)]);
+  const overviews = [INDEX, 'src/docs/reference/client-api.md', 'src/docs/reference/commands.md'];
+  const listed = new Set([
+    'README.md',
+    INDEX,
+    ...overviews.flatMap((page) => linksOf(ROOT, page)).map(({ path }) => path),
+  ]);
   expect(SHIPPED_PAGES.filter((page) => !listed.has(page))).toEqual([]);
 });

@@ -38,7 +38,7 @@ export function anchorOf(heading: string): string {
     .replaceAll(' ', '-');
 }
 
-/** Formats a link to a heading on the same page. */
-export function linkTo(heading: string): string {
-  return `[${heading}](#${anchorOf(heading)})`;
+/** Formats a link to a heading, by default on the same page. */
+export function linkTo(heading: string, page = ''): string {
+  return `[${heading}](${page}#${anchorOf(heading)})`;
 }

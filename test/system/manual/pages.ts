@@ -20,7 +20,7 @@ export const PAGES: readonly string[] = [
 ];
 
 /** Generated text, between `<!-- table: name -->` and `<!-- end -->`. */
-export const GENERATED: RegExp = /(?<=<!-- table: (\w+) -->\n)[\s\S]*?(?=<!-- end -->)/g;
+export const GENERATED: RegExp = /(?<=<!-- table: ([\w/-]+) -->\n)[\s\S]*?(?=<!-- end -->)/g;
 
 export interface CodeBlock {
   readonly page: string;

@@ -8,8 +8,14 @@ import { ERROR_FACTS } from '../../../src/lib/base/errors.ts';
 import { PLAY_ACTIONS } from '../../../src/testing/simulation/play/play-actions.ts';
 import { COMMANDS } from '../../../src/testing/simulation/scenario/commands.ts';
 import { LAYERS } from '../../lint/layers.ts';
-import { apiReference } from './api-reference.ts';
-import { clusterSections, commandReference, flagVariables } from './command-reference.ts';
+import { API_TOPICS, apiIndex, apiReference } from './api-reference.ts';
+import {
+  clusterSections,
+  COMMAND_TOPICS,
+  commandIndex,
+  commandReference,
+  flagVariables,
+} from './command-reference.ts';
 import { gatewayReference } from './gateway-reference.ts';
 import { fixedLimits, gatewayLimits, nodeLimits } from './limits-reference.ts';
 import { type Row, table } from './markdown.ts';
@@ -18,8 +24,12 @@ import { metricsReference } from './metrics-reference.ts';
 /** Tables that pages generate from the code, by the name in their markers. */
 export const TABLES: Readonly<Record<string, () => string | Promise<string>>> = {
   alerts,
-  api: apiReference,
-  cli: commandReference,
+  api: apiIndex,
+  ...Object.fromEntries(Object.keys(API_TOPICS).map((topic) => [`api/${topic}`, () => apiReference(topic)])),
+  cli: commandIndex,
+  ...Object.fromEntries(
+    Object.keys(COMMAND_TOPICS).map((topic) => [`cli/${topic}`, () => commandReference(topic)]),
+  ),
   clusterSections,
   commands: () => commandTable('Command', COMMANDS),
   consul,
