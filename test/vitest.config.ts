@@ -89,7 +89,7 @@ const config: ViteUserConfig = defineConfig({
       project('unit', 1, { include: ALL, exclude: ['test/system/processes/**', ...SLOW] }),
       project('io', 2, { include: [...IO], exclude: [...SLOW, ...(HAS_FILTER ? [] : SMOKE)] }),
       project('releases', 2, { include: [...RELEASES], ...LONG_TIMEOUTS }),
-      project('package', 2, { include: [...PACKAGE], ...LONG_TIMEOUTS }),
+      project('package', 2, { include: [...PACKAGE, ...SAMPLES], ...LONG_TIMEOUTS }),
       project('long', 2, { include: [...LONG], exclude: HAS_FILTER ? [] : [...RELEASES], ...LONG_TIMEOUTS }),
       project('peers', 3, {
         include: [...PEERS],

@@ -63,7 +63,7 @@ export const NODES: readonly string[] = [
   'test/service/tls.io.test.ts',
 ];
 
-/** Run by `npm run test:nodes` on the newest Node alone, since they install the package and take a minute. */
+/** Run with the tests of the package, which they install, and by `npm run test:nodes` on the newest Node. */
 export const SAMPLES: readonly string[] = ['test/system/manual/samples.io.test.ts'];
 
 /** Files that take about a minute or more, and therefore start first. */
