@@ -2,6 +2,7 @@ import type { Client } from '../client/client.ts';
 import type { SnapshotPart } from '../client/collection/read-snapshot.ts';
 import type { Shape } from '../core/machine/features/collection/collection-types.ts';
 import { StoreError } from '../lib/base/errors.ts';
+import { invalidSql } from './statement.ts';
 
 /** The rows of a result, each in the order of `columns`. */
 export interface SqlTable {
@@ -64,6 +65,12 @@ export async function loadCollections(
         advice:
           '`npx kvorum collection list` shows the names. They are case-sensitive, and need double quotes if they have a `-` or `:`.',
       });
+    const twin = names.find((other) => other !== name && other.toLowerCase() === name.toLowerCase());
+    if (twin !== undefined)
+      throw invalidSql(
+        `the names ${JSON.stringify(name)} and ${JSON.stringify(twin)} differ only in case, which SQL ignores`,
+        'Spell a collection as it is named. Two such collections need separate snapshots.',
+      );
     total += status.documents;
   }
   const add = async (part: SnapshotPart): Promise<void> => {

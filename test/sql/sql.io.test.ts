@@ -106,6 +106,8 @@ test('types come from all documents, and a field of several kinds compares exact
     rows: [{ price: 5_001.5, count: 3_123_750, twos: 2_500, texts: 1, half: '\ufffd' }],
     mixedFields: ['t.code'],
   });
+  const above = await sql(client, 'SELECT code, code.number > 10 AS exact FROM t WHERE code > 10');
+  expect(above.rows).toEqual([{ code: '2', exact: null }]);
   await expect(sql(client, 'SELECT sum(code) FROM t')).rejects.toMatchObject({ code: 'BAD_REQUEST' });
 });
 
@@ -178,6 +180,13 @@ test('a statement reads exactly the collections that it names', async () => {
   await expect(snapshot.query('FROM shop.orders')).rejects.toMatchObject({ code: 'COLLECTION_UNKNOWN' });
   await snapshot.close();
   await expect(snapshot.query('FROM a')).rejects.toMatchObject({ code: 'CLOSED' });
+});
+
+test('collections that differ only in case are refused together', async () => {
+  const client = open();
+  for (const name of ['users', 'Users']) await store(client, name, [{ id: name }]);
+  expect((await sql(client, 'FROM Users')).rows).toEqual([{ id: 'Users' }]);
+  await expect(sql(client, 'FROM users, Users')).rejects.toThrow(/"users" and "Users" differ only in case/);
 });
 
 test('a statement changes nothing, and reaches no file or extension', async () => {
