@@ -2,7 +2,7 @@ import { PROGRAM, startNode } from './run-cli.ts';
 import type { Ended, RunOptions } from './run-cli.ts';
 
 /** Makes a process treat its pipes as an 80-column terminal. */
-const TERMINAL = `data:text/javascript,${encodeURIComponent(`
+export const TERMINAL: string = `data:text/javascript,${encodeURIComponent(`
   for (const stream of [process.stdin, process.stdout, process.stderr]) {
     Object.defineProperty(stream, 'isTTY', { value: true });
     Object.defineProperties(stream, { columns: { value: 80 }, rows: { value: 24 } });

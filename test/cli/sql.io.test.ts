@@ -1,8 +1,11 @@
-import { expect, test } from 'vitest';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { store } from '../sql/documents.ts';
-import { run } from './run-cli.ts';
+import { runAtTerminal, TERMINAL } from './at-terminal.ts';
+import { PROGRAM, run } from './run-cli.ts';
 
 test('sql prints tables, JSON and CSV, reads scripts, and refuses with a code', async () => {
   await using cluster = await InProcessCluster.start(1);
@@ -55,4 +58,29 @@ test('sql prints tables, JSON and CSV, reads scripts, and refuses with a code', 
   const exported = await run(['collection', 'export', 'notes', '--snapshot'], { endpoints });
   expect(exported).toEqual(await run(['collection', 'export', 'notes'], { endpoints }));
   expect(exported.stdout.split('\n')).toHaveLength(3);
+});
+
+test('in a terminal, a request for help does not become part of the next statement', async () => {
+  const { stdout, stderr } = await runAtTerminal(['sql'], 'help\n.tables\n\\d\nSELECT 1 AS one;\n');
+  expect(stdout).toBe('one\n  1\n');
+  expect(stderr.match(/End a statement with a semicolon/g)).toHaveLength(4);
+});
+
+test('in a terminal, a statement that was not ended is reported, and a result starts on a cleared line', async () => {
+  const { stdout, stderr } = await runAtTerminal(['sql'], 'SELECT\n1 AS one;\nSELECT 2\n');
+  expect(stdout).toBe('one\n  1\n');
+  expect(stderr).toContain('\r\u001b[K1 row\n');
+  expect(stderr).toContain('The last statement was not run');
+});
+
+test('in a terminal, SIGINT ends a statement after the input has ended', async () => {
+  const child = spawn(process.execPath, ['--import', TERMINAL, PROGRAM, 'sql']);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let stderr = '';
+  child.stderr.on('data', (data) => (stderr += data));
+  child.stdin.end('SELECT 1; SELECT sum(range) FROM range(1e15::BIGINT);\n');
+  await once(child.stdout, 'data');
+  child.kill('SIGINT');
+  expect(await once(child, 'close')).toEqual([130, null]);
+  expect(stderr).not.toContain('error');
 });

@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { type Command, Option } from 'commander';
+import { eitherSignal } from '../../../../src/lib/process/either-signal.ts';
 import { textOf } from '../../../../src/lib/text/decode-text.ts';
 import { splitStatements } from '../../../../src/sql/statement.ts';
 import { dataCommand } from '../../../connection/data-command.ts';
@@ -19,6 +20,8 @@ Without a statement, the command reads statements that end with a semicolon, fro
 snapshot. In a terminal, a statement that names a further collection takes a new one, and so does the next one after .refresh.
 Ctrl-C cancels a statement, and Ctrl-D quits.`;
 
+const USAGE = 'End a statement with a semicolon. .refresh discards the snapshot, and Ctrl-D quits.';
+
 /** Adds `kvorum sql`. */
 export function addSqlCommand(parent: Command): void {
   const command = dataCommand(parent, 'sql [statement]', 'Query collections in SQL, read-only', [
@@ -36,7 +39,7 @@ export function addSqlCommand(parent: Command): void {
     .addHelpText('after', HELP);
   onCollection(command, async ({ client, signal }, given: string | undefined, flags: SqlFlags) => {
     await using session = new SqlSession(client, flags);
-    if (given === undefined && context().stdin.isTTY) return await interact(session, flags);
+    if (given === undefined && context().stdin.isTTY) return await interact(session, flags, signal);
     const { statements, rest } = splitStatements(given ?? textOf(await buffer(context().stdin), 'stdin'));
     const all = rest === '' ? statements : [...statements, rest];
     if (all.length === 0) throw badUsage('there is no statement');
@@ -47,8 +50,8 @@ export function addSqlCommand(parent: Command): void {
   });
 }
 
-async function interact(session: SqlSession, flags: SqlFlags): Promise<void> {
-  const lines = createInterface({ input: context().stdin, output: context().stderr, terminal: true });
+async function interact(session: SqlSession, flags: SqlFlags, signal: AbortSignal): Promise<void> {
+  const lines = createInterface({ input: context().stdin, output: context().stderr, terminal: true, signal });
   let pending = '';
   let running: AbortController | undefined;
   let isClosed = false;
@@ -65,18 +68,24 @@ async function interact(session: SqlSession, flags: SqlFlags): Promise<void> {
     context().stderr.write('\n');
     return prompt();
   });
-  note('End a statement with a semicolon. .refresh discards the snapshot, and Ctrl-D quits.');
+  note(USAGE);
   prompt();
   for await (const line of lines) {
     const word = pending === '' ? line.trim().replace(/;$/, '') : '';
     if (/^(?:\.?exit|\.?quit|\\q)$/.test(word)) break;
+    // A pasted statement has left the prompts of its first lines.
+    context().stderr.write('\r\u001b[K');
+    const isCommand = /^(?:[.\\]|help$)/i.test(word);
     if (word === '.refresh') await session.refresh();
-    const { statements, rest } = splitStatements(word === '.refresh' ? '' : `${pending}${line}\n`);
+    else if (isCommand) note(USAGE);
+    const { statements, rest } = splitStatements(isCommand ? '' : `${pending}${line}\n`);
     pending = rest;
     running = new AbortController();
     try {
-      for (const statement of statements) await session.run(statement, running.signal);
+      for (const statement of statements)
+        await session.run(statement, eitherSignal([running.signal, signal]));
     } catch (error) {
+      if (signal.aborted) throw error;
       if (running.signal.aborted) note('Cancelled.');
       else reportFailure(printableError(error), flags);
     }
@@ -84,4 +93,5 @@ async function interact(session: SqlSession, flags: SqlFlags): Promise<void> {
     prompt();
   }
   lines.close();
+  if (pending !== '') note('\nThe last statement was not run, since it has no semicolon.');
 }
