@@ -176,6 +176,9 @@ export function nodeConfig(settings: NodeSettings): NodeConfig {
   };
 }
 
+/** With values on disk, changes are stored at this share of either size limit, since they count as memory until then. */
+const UNSTORED_SHARE = 1 / 16;
+
 /** Derives the replica's configuration from the node's. */
 export function replicaConfig(config: NodeConfig): ReplicaConfig {
   const { id, limits, clockDriftMax, tickMs, heartbeatTicks, electionTicksMin, electionTicksMax } = config;
@@ -186,6 +189,12 @@ export function replicaConfig(config: NodeConfig): ReplicaConfig {
     protocol,
     fitsMemory: config.fitsMemory,
     valuesOnDisk: config.valuesOnDisk === true,
+    ...(config.valuesOnDisk === true && {
+      stateWriteBytesMax: Math.min(
+        limits.stateWriteBytesMax,
+        UNSTORED_SHARE * Math.min(limits.stateBytesMax, limits.diskValueBytesMax),
+      ),
+    }),
     memoryBytes: config.memoryBytes,
     raft: {
       ...limits,

@@ -28,6 +28,12 @@ import type { PeerGroup } from './peers/peer-group.ts';
 import { exposureAlarm } from './tls/exposure.ts';
 import type { NodeTls } from './tls/node-tls.ts';
 
+const STATE_LOST: Alarm = {
+  code: 'STATE_CORRUPT',
+  message:
+    'the state of this node is lost, and it knows no member that could send one. Restore a backup with `npx kvorum backup restore`',
+};
+
 /** The node components that the view reads from. */
 export interface NodeViewDependencies {
   readonly config: NodeConfig;
@@ -165,7 +171,9 @@ export class NodeView {
     ];
     const isLeader = this.leader === config.id;
     const { stallAlarm } = this;
+    const isLost = this.core?.replica.hasState === false && peers.members.length <= 1;
     return [
+      ...(isLost ? [STATE_LOST] : []),
       ...(stallAlarm === undefined ? [] : [stallAlarm]),
       ...(held.has(config.id) ? [] : local),
       ...(isLeader

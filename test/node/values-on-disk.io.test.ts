@@ -104,6 +104,21 @@ class Cluster {
       });
   }
 
+  damage(id: number): void {
+    const state = join(this.directory, String(id), 'state');
+    for (const name of readdirSync(state, { recursive: true, encoding: 'utf8' }).filter((each) =>
+      each.endsWith('.values'),
+    ))
+      writeFileSync(
+        join(state, name),
+        readFileSync(join(state, name), 'latin1').replaceAll('.....', '..!..'),
+        {
+          encoding: 'latin1',
+          flag: 'r+',
+        },
+      );
+  }
+
   async backup(): Promise<Uint8Array> {
     return new Uint8Array(
       await (await fetch(`http://${this.endpoints[0]}/backup`, { method: 'POST' })).arrayBuffer(),
@@ -225,14 +240,7 @@ test('bulk reads are prefetched', async () => {
 test('a node that reads a damaged value responds with none of it, and repairs itself from its peers', async () => {
   const cluster = await Cluster.start([true, true, true], { scrubBytesPerSecond: 1 });
   await cluster.fill(100);
-  const state = join(cluster.directory, '2', 'state');
-  for (const name of readdirSync(state, { recursive: true, encoding: 'utf8' }).filter((each) =>
-    each.endsWith('.values'),
-  ))
-    writeFileSync(join(state, name), readFileSync(join(state, name), 'latin1').replaceAll('.....', '..!..'), {
-      encoding: 'latin1',
-      flag: 'r+',
-    });
+  cluster.damage(2);
   const collection = cluster.client.collection(posts);
   expect(await collection.increment(7, 'views')).toBe(1);
   await until('the damage is found', () => cluster.events.includes('2 state set aside'));
@@ -242,6 +250,33 @@ test('a node that reads a damaged value responds with none of it, and repairs it
   await until('the repair', () => node.status().revision >= revision);
   await using own = connect(node.address, { timeoutMs: 60_000 });
   expect(await own.collection(posts).get(7, { consistency: 'stale' })).toEqual({ ...post(7), views: 1 });
+});
+
+test('a single node whose state is damaged says that it needs a restore', async () => {
+  const cluster = await Cluster.start([true]);
+  await cluster.fill(100);
+  const node = cluster.nodes.get(1)!;
+  await until(
+    'the log is compacted',
+    async () => (await cluster.client.kv.put('a', ''), node.status().firstIndex > 1),
+  );
+  cluster.damage(1);
+  const alarm = await until('the alarm', () => node.status().alarms[0]);
+  expect(alarm).toEqual({ code: 'STATE_CORRUPT', message: expect.stringContaining('Restore a backup') });
+});
+
+test('documents are offloaded before they fill a small memory limit', async () => {
+  const cluster = await Cluster.start([true], {
+    stateBytesMax: 4_000_000,
+    stateWriteTicks: 1e6,
+    logEntriesMax: 1e5,
+  });
+  const collection = cluster.client.collection(posts);
+  for (const key of range(100)) await collection.insert(post(key, 5_000));
+  await until(
+    'values are offloaded',
+    () => (cluster.nodes.get(1)?.status().counts['diskValueBytes'] ?? 0) > 250_000,
+  );
 });
 
 test('values on disk have their own limit, while all voters have the option', async () => {
