@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { TOP_LEVEL_FIELDS } from '../../../cluster/site/plan-site.ts';
+import { LAYERS } from '../../lint/layers.ts';
 import { SOURCES } from './declarations.ts';
 import { handwritten, readPage } from './pages.ts';
 
@@ -39,6 +40,14 @@ test('the code uses every environment variable that the reference lists', () => 
 test('the reference lists exactly the top-level fields of kvorum.yaml', () => {
   const [, section = ''] = handwritten(CLUSTER_PAGE).split('\n## ');
   expect(firstColumn(section).toSorted()).toEqual(TOP_LEVEL_FIELDS.toSorted());
+});
+
+test("the contributor's table has every library that the product may import", () => {
+  const [, section = ''] = readPage('src/README.md').split('\n## Libraries');
+  const used = LAYERS.filter(({ path }) => /^(src|cli|cluster)/.test(path)).flatMap(
+    ({ packages = [] }) => packages,
+  );
+  expect(used.filter((name) => !section.includes(`\`${name}\``))).toEqual([]);
 });
 
 /** Returns the inline code in the first column of all tables. */
