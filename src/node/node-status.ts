@@ -87,6 +87,7 @@ export function nodeStatus(
         diskValueBytes: replica.diskValues.bytes,
         diskValueBytesMax: replica.diskValues.bytesMax,
       }),
+      ...(config.valuesOnDisk === true && { valuesOnDisk: 1 }),
       storeAlarms: full.length,
       quotaAlarms: fullQuotas.length,
       openPorts: isOpenToNodes({ listen: config.listen, tls: config.tls?.mode }) ? 1 : 0,

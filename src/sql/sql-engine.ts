@@ -22,7 +22,7 @@ const CONFIGURATION = {
 const INTERRUPT_INTERVAL_MS = 20;
 /** A commit reports a lack of memory under its own kind of error. */
 const OUT_OF_MEMORY = /^Out of Memory Error:|Failed to commit: (?:could not|failed to) (?:allocate|pin)/;
-const INSTALL_ADVICE = 'Run `npm install @duckdb/node-api@2` in the project that has kvorum.';
+const INSTALL_ADVICE = 'Run `npm install @duckdb/node-api` in the project that has kvorum.';
 
 /** A database of DuckDB in this process's memory. */
 export class SqlEngine implements SqlDatabase, Disposable {

@@ -114,9 +114,7 @@ export class StagedCollection {
       };
     // Only a map can have such names. None of them keeps its plain name, so that no statement gets the wrong one.
     const columns = all.map(({ field, ...conversion }) => ({
-      name: quoteName(
-        unusable.includes(field) ? `${field.replaceAll('\0', '')}#${unusable.indexOf(field) + 1}` : field,
-      ),
+      name: quoteName(unusable.includes(field) ? numbered(field, unusable) : field),
       type: conversion.type,
       value: convertJson(`d[${field.split('\0').map(quoteText).join(' || chr(0) || ')}]`, conversion, 'f'),
     }));
@@ -131,4 +129,11 @@ function withoutLoneSurrogates(json: string): string {
   return json.replace(escapes, (escape, lone: string | undefined) =>
     lone === undefined ? escape : '\ufffd',
   );
+}
+
+/** Returns a field's name with its number among those that SQL cannot tell from it. */
+function numbered(field: string, fields: readonly string[]): string {
+  const name = field.replaceAll('\0', '');
+  const alike = fields.filter((each) => each.replaceAll('\0', '').toLowerCase() === name.toLowerCase());
+  return `${name}#${alike.indexOf(field) + 1}`;
 }

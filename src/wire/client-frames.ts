@@ -203,6 +203,7 @@ export interface NodeStatus {
    * - `earlierClients`: connections from clients of earlier releases
    * - `wallMs`, `clusterWallMs`: the node's wall clock, and the cluster's
    * - `slowLogSyncs`: number of `logSyncs` that took more than 100 ms
+   * - `valuesOnDisk`: 1 if this node has that option
    * - `diskValueBytes`, `diskValueBytesMax`: size and limit of the values on disk, if all voters have that option
    * - `stateLimitCause`: what determines `stateBytesMax`: 0 the configuration, 1 the default, 2 a member's memory, 3 the maximum, 4 the data
    * - `storeAlarms`: number of alarms about the store, which come first in `alarms`

@@ -316,6 +316,8 @@ test('values on disk have their own limit, while all voters have the option', as
   cluster.nodes.delete(3);
   await cluster.restart(2, false);
   await until('all values count as memory', () => leader() !== undefined && diskBytes() === undefined);
+  const mixed = await run(['status'], { endpoints: cluster.endpoints.slice(0, 2) });
+  expect(mixed.stdout + mixed.stderr).toContain('without --values-on-disk: n2.');
   await expect(collection.insert(post(98))).rejects.toMatchObject({
     code: 'NO_SPACE',
     message: expect.stringContaining('stateBytesMax'),

@@ -118,10 +118,10 @@ test('fields that differ only in case are numbered, so that no statement reads t
     { id: 2, Email: 'b', "a'/\0": [2] },
   ]);
   expect((await sql(client, 'FROM t ORDER BY id')).rows.map(withoutNulls)).toEqual([
-    { id: 1, 'email#4': 'a', '#1': 1, at: new Date(5) },
-    { id: 2, 'Email#2': 'b', "a'/#3": [2] },
+    { id: 1, 'email#2': 'a', '#1': 1, at: new Date(5) },
+    { id: 2, 'Email#1': 'b', "a'/#1": [2] },
   ]);
-  await expect(sql(client, 'SELECT email FROM t')).rejects.toThrow(/email#4/);
+  await expect(sql(client, 'SELECT email FROM t')).rejects.toThrow(/email#2/);
 });
 
 test('the published shape adds the columns that no document has', async () => {

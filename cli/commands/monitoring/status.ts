@@ -186,6 +186,7 @@ export function statusNotes({ leader, nodes, isAtRisk }: ClusterState): readonly
   const ages = statuses.flatMap((status) => status.counts['backupAgeMs'] ?? []);
   return [
     ...capacityNotes(counts),
+    ...valuesOnDiskNotes(nodes),
     ...summarizeMachines(statuses).map((machine) => `state machine ${describeMachine(machine)}`),
     ...nodes.flatMap(noteOn),
     ...(leader !== undefined && lacksVoter && isAtRisk
@@ -225,6 +226,13 @@ function noteOn({ endpoint, name = '', status, condition, member, error }: Evalu
     ...alarms,
   ];
   return all.map((text) => `node ${name.slice(1)}: ${text}`);
+}
+
+function valuesOnDiskNotes(nodes: readonly EvaluatedNode[]): readonly string[] {
+  const without = nodes.filter(({ status }) => status !== undefined && status.counts['valuesOnDisk'] !== 1);
+  if (without.length === 0 || !nodes.some(({ status }) => status?.counts['valuesOnDisk'] === 1)) return [];
+  const names = without.map(({ name }) => name).join(', ');
+  return [`without --values-on-disk: ${names}. Documents count as memory until all voters have that option`];
 }
 
 /** Describes the storage used and what determines the storage limit. Empty for nodes of earlier releases. */
