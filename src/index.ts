@@ -477,6 +477,7 @@ export type { Address } from './node/address.ts';
 export type { ClientLimits } from './node/clients/client-limits.ts';
 export type { AuditLimits } from './node/audit/audit-limits.ts';
 export type { DiskLimits } from './node/disk/disk-limits.ts';
+export type { ColdValueLimits } from './node/storage/state/cold/values-on-disk.ts';
 export type { RaftConfig, RaftLimits } from './core/raft/raft-config.ts';
 export type { ConfigurationChange, Member, MemberChange } from './core/raft/configuration.ts';
 export type { ReplicaConfig, ReplicaLimits } from './core/replica/shared/config.ts';

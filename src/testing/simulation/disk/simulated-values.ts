@@ -1,4 +1,4 @@
-import { isDocumentRecord } from '../../../core/machine/features/collection/collection-reads.ts';
+import { isDocumentRecord } from '../../../core/machine/features/collection/collection-requests.ts';
 import {
   UnreadableValueError,
   type ValuePlace,

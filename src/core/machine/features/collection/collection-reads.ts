@@ -1,4 +1,4 @@
-/** Which values of collections may be cold, and which of them a request will read. */
+/** Finds the documents that a request will read, so that cold ones can be prefetched. */
 
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadPlan } from '../../../records/read-plan.ts';
@@ -13,15 +13,8 @@ import {
   STEP_RECORDS_MAX,
 } from './collection-limits.ts';
 import { locate, type RecordRange } from './collection-query.ts';
-import {
-  DOCUMENT_PREFIX,
-  documentPrefix,
-  firstTask,
-  readCollection,
-  Refusal,
-  tasksDueBy,
-} from './collection-records.ts';
-import { COLLECTIONS } from './collection-requests.ts';
+import { documentPrefix, firstTask, readCollection, Refusal, tasksDueBy } from './collection-records.ts';
+import { DOCUMENT_PREFIX } from './collection-requests.ts';
 import type { AdvanceBackfill, AdvanceRemoval } from './collection-tasks.ts';
 import type {
   CollectionCommand,
@@ -35,11 +28,6 @@ import type { JsonObject } from './document-json.ts';
 import { keyOfDocument } from './documents.ts';
 import { encodeKey } from './index-keys.ts';
 import { isBuilding } from './indexes.ts';
-
-/** Whether a record holds a document. @param first - the first byte of its key within the space */
-export function isDocumentRecord(space: string, first: number | undefined): boolean {
-  return space === COLLECTIONS && first === DOCUMENT_PREFIX.charCodeAt(0);
-}
 
 export const COLLECTION_READS: ReadPlanner<CollectionCommand, CollectionQuery> = {
   command(plan, records, command) {

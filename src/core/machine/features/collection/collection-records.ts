@@ -15,6 +15,7 @@
 
 import { fromOrderedKey, orderedKey } from '../../../../lib/base/binary-string.ts';
 import type { ReadRecords, RecordEntry, Records } from '../../../records/records.ts';
+import { DOCUMENT_PREFIX } from './collection-requests.ts';
 import type { CollectionLimits, CollectionRefusal, IndexStatus } from './collection-types.ts';
 
 export interface CollectionRecord {
@@ -62,7 +63,6 @@ export class Refusal extends Error {
 }
 
 export const COLLECTION_PREFIX = 'c';
-export const DOCUMENT_PREFIX = 'd';
 export const QUOTA_PREFIX = 'q';
 export const SHAPES_PREFIX = 's';
 export const USAGE_PREFIX = 'u';

@@ -190,3 +190,11 @@ export function isSmallInsert(command: object): boolean {
   if (mode !== 'insert' || definition !== undefined || unset !== undefined) return false;
   return document.length <= BATCH_FIELD_BYTES_MAX;
 }
+
+/** Start of the record key of each document. */
+export const DOCUMENT_PREFIX = 'd';
+
+/** Whether a record holds a document. @param first - the first byte of its key within the space */
+export function isDocumentRecord(space: string, first: number | undefined): boolean {
+  return space === COLLECTIONS && first === DOCUMENT_PREFIX.charCodeAt(0);
+}

@@ -1,5 +1,5 @@
 import { setImmediate as nextRound } from 'node:timers/promises';
-import { isDocumentRecord } from '../../../../core/machine/features/collection/collection-reads.ts';
+import { isDocumentRecord } from '../../../../core/machine/features/collection/collection-requests.ts';
 import { Placements, type ValuePlace } from '../../../../core/records/cold-values.ts';
 import type { RecordChange } from '../../../../core/records/records.ts';
 import type { ColdValue } from '../../../../core/records/space-persistence.ts';
