@@ -36,9 +36,11 @@ export const COMMAND_TOPICS: Readonly<Record<string, readonly string[]>> = {
 };
 
 function topicOf(command: Command): string {
-  const having = (word: string): string | undefined =>
-    Object.keys(COMMAND_TOPICS).find((topic) => COMMAND_TOPICS[topic]?.includes(word));
-  return present(having(command.name()) ?? having(command.helpGroup()), 'each command has a page');
+  return present(topicWith(command.name()) ?? topicWith(command.helpGroup()), 'each command has a page');
+}
+
+function topicWith(word: string): string | undefined {
+  return Object.keys(COMMAND_TOPICS).find((topic) => COMMAND_TOPICS[topic]?.includes(word));
 }
 
 export function commandReference(topic: string): string {
