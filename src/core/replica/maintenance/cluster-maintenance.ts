@@ -5,7 +5,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import { Audits } from '../audits/audits.ts';
 import type { ReplicaContext } from '../shared/context.ts';
-import type { Now } from '../shared/input.ts';
+import { isDiskSpaceLow, type Now } from '../shared/input.ts';
 import type { ReplicaStatus } from '../shared/status.ts';
 import { ClusterClock } from './cluster-clock.ts';
 import { DiskReclaimer } from './disk-reclaimer.ts';
@@ -95,6 +95,11 @@ export class ClusterMaintenance {
     else if (message.kind === 'wall-clock') this.clock.receive(message, now);
     else this.audits.receive(message);
     return undefined;
+  }
+
+  /** Whether the store is full, or this node's disk space is low. */
+  lacksSpace(tree: RecordTree): boolean {
+    return isDiskSpaceLow(this.diskReclaimer.diskSpace) || this.spaceReclaimer.isFull(tree);
   }
 
   tick(tree: RecordTree): readonly Message[] {

@@ -3,7 +3,6 @@ import { planCommand } from '../../machine/root/plan-reads.ts';
 import { hasCustomCommand } from '../../machine/root/time-limit/timed-root.ts';
 import { TXN } from '../../machine/root/txn/txn-requests.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import { isDiskSpaceLow } from '../shared/input.ts';
 import type { WriteContext } from './command-checks.ts';
 
 /** Number of commands after which the prefetches of clients that never retried are forgotten. */
@@ -25,9 +24,7 @@ export class AdmissionPrefetcher {
   isReady(command: Command, tree: RecordTree): boolean {
     if (tree.coldBytes === 0 || command.machine !== TXN) return true;
     const { config, root, maintenance } = this.#parts;
-    const lacksSpace =
-      maintenance.spaceReclaimer.isFull(tree) || isDiskSpaceLow(maintenance.diskReclaimer.diskSpace);
-    if (!(lacksSpace && root.mayGrow(command)) && !hasCustomCommand(command)) return true;
+    if (!(maintenance.lacksSpace(tree) && root.mayGrow(command)) && !hasCustomCommand(command)) return true;
     const id = `${command.session?.id} ${command.session?.sequence}`;
     const isDone = this.#prefetches.get(id);
     if (isDone !== undefined) return isDone;

@@ -6,7 +6,8 @@ import { readClusterNumber, readRootState, readVersion } from '../../machine/fra
 import { DISCARD_CHUNKS, hasStagedChunks } from '../../machine/root/txn/txn-chunks.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
-import { isDiskSpaceLow, type Now } from '../shared/input.ts';
+import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
+import type { Now } from '../shared/input.ts';
 import type { WriteContext } from './command-checks.ts';
 import type { TxnStaging } from './txn-staging.ts';
 
@@ -110,14 +111,14 @@ function isPending(last: Proposed<unknown> | undefined, { applied }: TaskTurn): 
 
 function maintenanceTasks({ root, maintenance }: LeaderTasksOptions): readonly LeaderTask[] {
   const { rollout, migrations, spaceReclaimer, stateLimit, spares, preferredLeaders, audits } = maintenance;
-  const lacksSpace = (tree: RecordTree): boolean =>
-    isDiskSpaceLow(maintenance.diskReclaimer.diskSpace) || spaceReclaimer.isFull(tree);
   const ofMachines = [...root.builtIn.values()]
     .filter((machine) => machine.dueWithoutSpace !== undefined)
     .map((machine): LeaderTask => ({
       overlaps: true,
       due: ({ tree, timeMs }) =>
-        lacksSpace(tree) ? machine.dueWithoutSpace?.(tree.space(machine.name), timeMs) : undefined,
+        maintenance.lacksSpace(tree)
+          ? machine.dueWithoutSpace?.(tree.space(machine.name), timeMs)
+          : undefined,
     }));
   const budgets = [...root.builtIn.values()]
     .filter((machine) => machine.dueForBudget !== undefined)
@@ -127,11 +128,11 @@ function maintenanceTasks({ root, maintenance }: LeaderTasksOptions): readonly L
     }));
   const idleSteps = [...root.builtIn.values()]
     .filter((machine) => machine.dueWhileIdle !== undefined)
-    .map((machine) => stepWhileIdle(machine, lacksSpace));
+    .map((machine) => stepWhileIdle(machine, maintenance));
   return [
     { due: ({ tree }) => rollout.due(tree) },
     // A migration may grow the records, so it pauses while there is no space. Reads still see the new shape.
-    { due: ({ tree }) => (lacksSpace(tree) ? undefined : migrations.due(tree)) },
+    { due: ({ tree }) => (maintenance.lacksSpace(tree) ? undefined : migrations.due(tree)) },
     ...ofMachines,
     ...budgets,
     ...idleSteps,
@@ -161,7 +162,7 @@ function maintenanceTasks({ root, maintenance }: LeaderTasksOptions): readonly L
 }
 
 /** Proposes steps of a machine's background work. Their size doubles for as long as no client writes. */
-function stepWhileIdle(machine: AnyBuiltInMachine, lacksSpace: (tree: RecordTree) => boolean): LeaderTask {
+function stepWhileIdle(machine: AnyBuiltInMachine, maintenance: ClusterMaintenance): LeaderTask {
   let [seen, size] = [0, 0];
   return {
     due({ tree, timeMs }) {
@@ -170,7 +171,7 @@ function stepWhileIdle(machine: AnyBuiltInMachine, lacksSpace: (tree: RecordTree
       seen = revision;
       const clusterVersion = readVersion(tree);
       if (size === 0 || clusterVersion < SINCE.idleSteps) return undefined;
-      const turn = { timeMs, recordsMax: size, hasSpace: !lacksSpace(tree), clusterVersion };
+      const turn = { timeMs, recordsMax: size, hasSpace: !maintenance.lacksSpace(tree), clusterVersion };
       return machine.dueWhileIdle?.(tree.space(machine.name), turn);
     },
   };

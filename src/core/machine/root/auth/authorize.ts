@@ -10,7 +10,7 @@ import type { Permission } from '../../framework/requests.ts';
 import { getUser, readAuth } from '../../store/auth/auth-records.ts';
 import { AUTH, MAY_NOT } from '../../store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode, CLUSTER } from '../../store/auth/auth-types.ts';
-import { formatPermission, MACHINES } from '../../store/auth/permission-names.ts';
+import { formatPermission, permissionPrefixOf } from '../../store/auth/permission-names.ts';
 import { UserPermissionCheck } from './user-permission-check.ts';
 
 /** A request to authorize. Commands and queries are already parsed. */
@@ -63,7 +63,7 @@ export function missingDelegation(tree: RecordTree, server: string, user: string
 export function explainDenial(user: string, lack: Permission): string {
   if (user === ANONYMOUS) return rewordStored(describeDenial(user, lack));
   const { machine, may, from, to } = lack;
-  const [word = machine] = [...MACHINES].find(([, full]) => full === machine) ?? [];
+  const word = permissionPrefixOf(machine) ?? machine;
   const keys = describeKeys(word, from, to).replace(/^all of (collection|queue|lock|lease)$/, 'all $1s');
   const isWritable = from.length <= SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
   const grant = isWritable ? shellQuote(formatPermission(lack)) : `on a prefix of ${word} that covers it`;

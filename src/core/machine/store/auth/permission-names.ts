@@ -21,10 +21,15 @@ export const EVERYTHING = 'everything';
 /** The permission to administer auth is written `cluster:auth` (`short`), but stored as `kvorum-auth` (`full`). */
 export const AUTH_PART = { short: 'auth', full: 'kvorum-auth' } as const;
 
+/** Returns the permission prefix of a state machine; undefined for a custom one. */
+export function permissionPrefixOf(machine: string): string | undefined {
+  return [...MACHINES].find(([, full]) => full === machine)?.[0];
+}
+
 /** Formats a permission in the syntax of `parsePermissionText`. A range that is not a prefix gets quoted bounds. */
 export function formatPermission({ machine, from, to }: Permission): string {
   if (machine === '*') return EVERYTHING;
-  const [word = `${CUSTOM_MACHINE}:${machine}`] = [...MACHINES].find(([, full]) => full === machine) ?? [];
+  const word = permissionPrefixOf(machine) ?? `${CUSTOM_MACHINE}:${machine}`;
   const name = displayText(from);
   if (to === `${from}\0`)
     return `${word}:${machine === 'cluster' && name === AUTH_PART.full ? AUTH_PART.short : name}`;
