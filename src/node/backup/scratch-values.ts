@@ -66,7 +66,7 @@ export class ScratchValues implements ValueSource {
     throw new UnreadableValueError(`a temporary file in ${tmpdir()} is corrupt`);
   }
 
-  /** A replay serves nobody else, so its reads may block. */
+  /** A replay has no concurrent requests, so its reads may block. */
   prefetch(_: readonly ValuePlace[], onDone: () => void): void {
     setImmediate(onDone);
   }

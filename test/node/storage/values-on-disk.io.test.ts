@@ -260,7 +260,7 @@ test('a damaged value is never returned, and is reported', async () => {
   expect((await until('the report', () => errors[0])).message).toMatch(/large-1.values is corrupt/);
 });
 
-test('the scrubber finds damage that nobody reads', async () => {
+test('the scrubber finds damage in values that are never read', async () => {
   const node = await filled();
   const errors: Error[] = [];
   node.state.observe({ prefetched: () => {}, unreadable: (error) => errors.push(error) });

@@ -213,7 +213,7 @@ export class SimulatedNode {
     }
   }
 
-  /** Each start decides anew, so that members differ, and nodes switch either way. */
+  /** Drawn at each start, so that members differ, and nodes switch either way. */
   #drawValuesOnDisk(): SimulatedValues | undefined {
     const { swarm, marks } = this.#dependencies;
     const random = this.#coldRandom;

@@ -40,7 +40,7 @@ export class ColdFiles implements ValueSource {
   /** Prefetches take turns, so that a page does not wait for a backup. */
   readonly #queue: Prefetch[] = [];
   #reading = 0;
-  /** Receives prefetched bytes, which nobody reads. */
+  /** Receives prefetched bytes, which are discarded. */
   readonly #sink = new Uint8Array(PREFETCH_BYTES_MAX);
   #slab = new Uint8Array();
   #isClosed = false;
