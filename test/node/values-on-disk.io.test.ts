@@ -212,13 +212,13 @@ test('bulk reads are prefetched', async () => {
     snapshot: async () => {
       await cluster.nodes.get(3)?.stop();
       const { requestIndex } = await client.past.erase();
-      for (const id of [1, 2])
-        await until(
-          'the purge',
-          () => (cluster.nodes.get(id)?.status().counts['purgedIndex'] ?? 0) >= requestIndex,
-        );
+      const isPurged = (id: number) =>
+        (cluster.nodes.get(id)?.status().counts['purgedIndex'] ?? 0) >= requestIndex;
+      await until('the purge', () => [1, 2].every(isPurged));
       await cluster.restart(3, true);
       await until('the snapshot', () => cluster.events.includes('3 snapshot installed'));
+      // The next case forgets what was prefetched, so no read of this one may be left.
+      await until('the purge after the snapshot', () => isPurged(3));
     },
     drop: async () => {
       await client.collections.drop('posts');
