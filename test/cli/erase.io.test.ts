@@ -92,16 +92,20 @@ test('erase completes on an idle cluster in which the log of a member was trunca
   await Promise.all([cluster.startNode(1), cluster.startNode(2), startOnDisk()]);
   await using client = connect(endpoints, { timeoutMs: 60_000 });
   await caughtUp((await client.kv.put('a', '')).revision);
-  for (const id of [3, 2, 1]) await cluster.stop(id);
+  await cluster.stop(3);
+  await client.kv.put('missed', '');
+  for (const id of [2, 1]) await cluster.stop(id);
 
-  // Several segments of entries that only this member has, and that the next leader overwrites.
+  // Several segments of entries that only this member has, and that the next leader overwrites. They follow the last real
+  // entry of their term, because Raft takes entries with the same index and term to be equal.
   const log = new LogStore({ directory: join(directory, 'log'), segmentBytes });
   const { index, term } = (await log.open()).entries.at(-1)!;
-  for (let id = 1; id <= 60; id++)
-    await log.write({
-      id,
-      entries: [{ index: index + id, term, kind: 'command', data: new Uint8Array(4_096) }],
-    });
+  const others = await Promise.all([1, 2].map((id) => cluster.directories.get(id)!.log.open()));
+  const real = others.flatMap(({ entries }) => entries).filter((entry) => entry.term === term);
+  for (let id = 1; id <= 60; id++) {
+    const invented = { index: index + id, term, kind: 'command', data: new Uint8Array(4_096) } as const;
+    await log.write({ id, entries: [real.find((entry) => entry.index === invented.index) ?? invented] });
+  }
   await log.close();
   await Promise.all([cluster.startNode(1), cluster.startNode(2)]);
   const { revision } = await client.kv.put('b', '');
