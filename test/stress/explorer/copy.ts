@@ -45,9 +45,9 @@ function copyList(
 
 /**
  * Returns a canonical string for a value, independent of the insertion order of maps and sets. Objects in `shared` are
- * omitted.
+ * omitted, as is a field that refers back to the `owner` of its object.
  */
-export function describe(value: unknown, shared: ReadonlySet<unknown>): string {
+export function describe(value: unknown, shared: ReadonlySet<unknown>, owner?: object): string {
   if (typeof value !== 'object' || value === null) return String(value);
   if (shared.has(value)) return '';
   if (value instanceof Uint8Array) return `<${value.join(' ')}>`;
@@ -67,6 +67,8 @@ export function describe(value: unknown, shared: ReadonlySet<unknown>): string {
   }
   const fields = value as Record<string, unknown>;
   let text = '(';
-  for (const name in fields) text += `${name}=${describe(fields[name], shared)};`;
+  for (const name in fields)
+    if (owner === undefined || fields[name] !== owner)
+      text += `${name}=${describe(fields[name], shared, value)};`;
   return `${text})`;
 }

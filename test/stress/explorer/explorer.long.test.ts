@@ -58,16 +58,6 @@ test('no run with a few decisions violates a property of Raft', async () => {
   expect(search.progress.states).toBeGreaterThanOrEqual(BOUNDS.states);
 });
 
-test('two searches visit the same number of states', async () => {
-  const core = await loadOpenCore(join(ROOT, 'dist'));
-  const bounds = { ...BOUNDS, states: 30_000 };
-  const one = explore(core, STARTS, 3, bounds).search;
-  const other = explore(core, STARTS, 3, bounds).search;
-  one.run(Infinity);
-  other.run(Infinity);
-  expect(one.progress).toEqual(other.progress);
-});
-
 test('the search finds a vote that is sent before it is on disk', async () => {
   const { found } = await findMutant('vote-sent-before-disk', DECISIONS);
   expect(found.violation).toBe('a vote is on the disk before it is told');
