@@ -6,8 +6,10 @@ import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { checkAll, readAll } from './aftermath.ts';
 import { Arena, type ArenaOptions } from './arena.ts';
 import { Recorder } from './history.ts';
+import { checkUnchangedDocuments, storeUnchangedDocuments } from './unchanged-documents.ts';
 import { appendWorkload } from './workloads/append.ts';
 import { counterWorkload } from './workloads/counter.ts';
+import { documentsWorkload } from './workloads/documents.ts';
 import { registerWorkload } from './workloads/register.ts';
 import { setWorkload } from './workloads/set.ts';
 import { Watchers } from './workloads/watchers.ts';
@@ -68,7 +70,15 @@ async function runAndCheck(
   const recorder = new Recorder(join(path, 'history.jsonl'));
   const watchers = new Watchers(() => cluster.endpoints, 1);
   const problems: string[] = [];
-  const load = startWorkloads([registerWorkload(5), appendWorkload(3), setWorkload(4), counterWorkload(4)], {
+  await storeUnchangedDocuments(cluster);
+  const workloads = [
+    registerWorkload(5),
+    appendWorkload(3),
+    setWorkload(4),
+    counterWorkload(4),
+    documentsWorkload(2),
+  ];
+  const load = startWorkloads(workloads, {
     endpoints: () => cluster.endpoints,
     recorder,
     seed,
@@ -78,6 +88,7 @@ async function runAndCheck(
   await harm({ arena, recorder, problems, random: new SeededRandom(seed) });
   await load.stop();
   const aftermath = await readAll(cluster, recorder.operations, watchers);
+  problems.push(...(await checkUnchangedDocuments(cluster)));
   await arena.close();
   problems.push(
     ...checkAll({ operations: recorder.operations, ownKeys: [] }, aftermath, watchers, (line) =>
