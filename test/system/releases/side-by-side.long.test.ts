@@ -23,20 +23,21 @@ import { ReleasedProgram } from './released-program.ts';
 import { RELEASES } from './releases.ts';
 
 /** Rolling upgrades are supported from the second release on. */
-const [BEFORE, MIDDLE, UNBATCHED, LATEST] = RELEASES.slice(1).map(({ commit }) => commit);
+const [BEFORE, MIDDLE, UNBATCHED, BATCHED] = RELEASES.slice(1).map(({ commit }) => commit);
 const SERVER = `require('node:http').createServer((_, answer) => answer.end('hi')).listen(process.argv[1])`;
 
 let before: BuiltCommit;
 let middle: BuiltCommit;
 /** The last release without batches. */
 let unbatched: BuiltCommit;
-let latest: BuiltCommit;
+/** The first release with batches. */
+let batching: BuiltCommit;
 
 beforeAll(async () => {
   before = await builtCommit(present(BEFORE, 'the release is listed'));
   middle = await builtCommit(present(MIDDLE, 'the release is listed'));
   unbatched = await builtCommit(present(UNBATCHED, 'the release is listed'));
-  latest = await builtCommit(present(LATEST, 'the release is listed'));
+  batching = await builtCommit(present(BATCHED, 'the release is listed'));
 });
 
 /** Sends requests through a gateway sequentially, until it is stopped. */
@@ -82,33 +83,38 @@ async function reach(cluster: ProcessCluster, version: number): Promise<void> {
     await cluster.statusWhere(id, 'goes over', ({ clusterVersion }) => clusterVersion === version);
 }
 
+async function transferTo(cluster: ProcessCluster, client: Client, leader: NodeId): Promise<void> {
+  await until(`node ${leader} leads`, async () => {
+    await client.leader.transfer(leader).catch(() => undefined);
+    return (await cluster.leader()) === leader;
+  });
+}
+
+async function moreBatches(bursts: BurstLoad): Promise<void> {
+  const { batched } = bursts;
+  await until('batches', () => bursts.batched > batched + 10 || bursts.failures.length > 0);
+}
+
 /**
  * Upgrades nodes 1 and 3 to this release, while a client of this release changes from single puts to batches. Node 3 runs
- * the latest release in between, as a follower and as the leader, and a client of that release runs throughout.
+ * release 0.13 in between, as a follower and as the leader, and a client of that release runs throughout.
  */
 async function finishUpgrade(cluster: ProcessCluster, client: Client): Promise<void> {
-  using program = new ReleasedProgram(latest.library, cluster.endpoints);
+  using program = new ReleasedProgram(batching.library, cluster.endpoints);
   const bursts = new BurstLoad(client);
-  const moreBatches = async (): Promise<void> => {
-    const { batched } = bursts;
-    await until('batches', () => bursts.batched > batched + 10 || bursts.failures.length > 0);
-  };
   try {
     await until('single puts', () => bursts.single + bursts.failures.length > 0);
     await change(cluster, 1, undefined);
     expect(bursts.batched).toBe(0);
-    await change(cluster, 3, latest.program);
+    await change(cluster, 3, batching.program);
     await reach(cluster, PROTOCOL_13);
     for (const leader of [1, 3]) {
-      await until(`node ${leader} leads`, async () => {
-        await client.leader.transfer(leader).catch(() => undefined);
-        return (await cluster.leader()) === leader;
-      });
-      await moreBatches();
+      await transferTo(cluster, client, leader);
+      await moreBatches(bursts);
     }
     await change(cluster, 3, undefined);
     await reach(cluster, PROTOCOL_VERSION);
-    await moreBatches();
+    await moreBatches(bursts);
   } finally {
     await bursts.stop();
   }
@@ -189,4 +195,31 @@ test('clients, gateways and services of earlier releases work while the nodes ar
   } finally {
     service.kill('SIGTERM');
   }
+});
+
+test('no call fails in a rolling upgrade from the last release, whichever release leads', async () => {
+  const { commit, protocol } = RELEASES.at(-1)!;
+  const last = await builtCommit(commit);
+  await using cluster = await ProcessCluster.create(3);
+  cluster.local.program = last.program;
+  await cluster.local.start();
+  await reach(cluster, protocol);
+  await using client = connect(cluster.endpoints);
+  using program = new ReleasedProgram(last.library, cluster.endpoints);
+  const bursts = new BurstLoad(client);
+  try {
+    for (const id of cluster.local.ids) {
+      await transferTo(cluster, client, id);
+      await moreBatches(bursts);
+      await change(cluster, id, undefined);
+      await transferTo(cluster, client, id);
+      await moreBatches(bursts);
+    }
+    await reach(cluster, PROTOCOL_VERSION);
+    await moreBatches(bursts);
+  } finally {
+    await bursts.stop();
+  }
+  expect(bursts.failures).toEqual([]);
+  expect((await program.stop()).failures).toEqual([]);
 });
