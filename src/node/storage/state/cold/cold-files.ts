@@ -7,7 +7,6 @@ import {
 import { errorMessage } from '../../../../lib/base/errors.ts';
 import { loadNativeCrc32 } from '../../../../lib/codec/native-crc32.ts';
 import type { ColdValueObserver } from '../../state-storage.ts';
-import { pathOf } from '../large-files.ts';
 import { ExtentTable } from './extent-table.ts';
 import { type OpenFile, OpenFiles } from './open-files.ts';
 
@@ -91,7 +90,7 @@ export class ColdFiles implements ValueSource {
   #locate({ extent: number, offset }: ExtentRange): { readonly path: string; readonly position: number } {
     const extent = this.#isClosed ? undefined : this.extents.get(number);
     if (extent === undefined) throw new Error('the file of a value is no longer part of the state');
-    return { path: pathOf(extent.directory, extent.file), position: extent.offset + offset };
+    return { path: extent.path, position: extent.offset + offset };
   }
 
   #continue(): void {

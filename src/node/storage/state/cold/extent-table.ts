@@ -1,9 +1,12 @@
+import { pathOf } from '../large-files.ts';
 import type { ValueLocation } from '../split-value.ts';
 
 /** A block, or the value of a large record, that holds cold values. */
 export interface Extent extends ValueLocation {
   /** Directory of the database. */
   readonly directory: string;
+  /** Path of the value file. Every read looks it up, which is faster with the same string each time. */
+  readonly path: string;
 }
 
 /** Says where each extent is stored now. It outlives the databases, which are reopened and replaced while values are read. */
@@ -49,7 +52,7 @@ export class ExtentTable {
       this.#extents.delete(number);
     } else {
       const { file, offset, length, crc } = location;
-      this.#extents.set(number, { directory, file, offset, length, crc });
+      this.#extents.set(number, { directory, path: pathOf(directory, file), file, offset, length, crc });
     }
   }
 

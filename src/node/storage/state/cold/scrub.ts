@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage } from '../../../../lib/base/errors.ts';
-import { LargeFileReader, pathOf } from '../large-files.ts';
+import { LargeFileReader } from '../large-files.ts';
 import { createBlockScratch } from '../state-block.ts';
 import { hasExternalCause } from '../state-errors.ts';
 import type { ColdFiles } from './cold-files.ts';
@@ -23,8 +23,7 @@ export async function scrub(cold: ColdFiles, bytesPerSecond: number, signal: Abo
       await reader.close().catch(() => undefined);
       // The extent may have been moved or deleted during the read.
       if (reason !== undefined && cold.extents.get(number) === extent) {
-        const path = pathOf(extent.directory, extent.file);
-        cold.unreadable(`the values at byte ${extent.offset} of ${path} ${reason}`);
+        cold.unreadable(`the values at byte ${extent.offset} of ${extent.path} ${reason}`);
         return;
       }
       if (!(await pause((1_000 * Math.max(EXTENT_BYTES_MIN, extent.length)) / bytesPerSecond))) return;
