@@ -1,7 +1,9 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { CLUSTER_FILE } from '../src/client/development-endpoints.ts';
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
+import type { DirectoryIdentity } from '../src/lib/files/directory-identity.ts';
 import { OPERATOR_FILE } from '../src/node/auth/login-tokens.ts';
 import { damaged, readJson, writeJson } from './json-file.ts';
 import { readProcess } from './local-process.ts';
@@ -25,6 +27,8 @@ export interface ClusterFile {
   readonly nodes: readonly LocalNodeAddress[];
   /** Flags that every node gets unchanged at each start. */
   readonly nodeFlags: readonly string[];
+  /** The directory in which the cluster was last started. Absent before release 0.15. */
+  readonly origin?: DirectoryIdentity;
 }
 
 /** Groups of nodes that can reach each other; undefined if there is no partition. */
@@ -110,7 +114,7 @@ export class ClusterDirectory {
   }
 
   get #clusterPath(): string {
-    return join(this.path, 'cluster.json');
+    return join(this.path, CLUSTER_FILE);
   }
 
   get #partitionPath(): string {

@@ -3,6 +3,6 @@ import type { LocalCluster } from './local-cluster.ts';
 
 /** Connects to a local cluster as its operator, who has all permissions. */
 export function connectLocal(cluster: LocalCluster, timeoutMs: number): Client {
-  const { endpoints, token } = cluster;
-  return connect(endpoints, { name: 'kvorum cluster', operator: true, timeoutMs, token });
+  const { endpoints, clusterId, token } = cluster;
+  return connect(endpoints, { name: 'kvorum cluster', operator: true, clusterId, timeoutMs, token });
 }

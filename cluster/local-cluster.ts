@@ -1,5 +1,6 @@
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import { readIdentity } from '../src/node/storage/identity.ts';
+import { claimDirectory } from './claim-directory.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterDirectory, type ClusterFile, type LocalNodeAddress, type Partition } from './cluster-file.ts';
 import { withClusterLock } from './cluster-lock.ts';
@@ -104,6 +105,13 @@ export class LocalCluster {
   /** Nodes that have a process, including paused ones. */
   get living(): readonly NodeId[] {
     return this.ids.filter((id) => this.processState(id) !== 'stopped');
+  }
+
+  /** Adapts a copied or moved cluster to its directory. No node may be running. */
+  async claim(): Promise<void> {
+    this.#file = await withClusterLock(this.directory.path, () =>
+      claimDirectory(this.directory, this.#read()),
+    );
   }
 
   /** Moves all nodes to the first consecutive free ports from `firstPort` up. No node may be running. */

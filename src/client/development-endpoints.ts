@@ -6,8 +6,8 @@ import { DEFAULT_DIRECTORY } from './default-endpoints.ts';
 
 /** File in a local cluster's directory that holds its endpoints while `kvorum dev` runs. */
 export const ENDPOINTS_FILE = 'endpoints';
-/** File beside it that identifies the directory for which the endpoints were written. */
-export const ORIGIN_FILE = 'endpoints-origin.json';
+/** File beside it that describes the cluster. */
+export const CLUSTER_FILE = 'cluster.json';
 
 /**
  * Returns the endpoints of the `kvorum dev` that runs in the working directory, or in the project's root; undefined if
@@ -27,15 +27,22 @@ export function developmentEndpoints(): string | undefined {
 
 function endpointsIn(directory: string): string | undefined {
   const folder = join(directory, DEFAULT_DIRECTORY);
-  const [path, originPath] = [join(folder, ENDPOINTS_FILE), join(folder, ORIGIN_FILE)];
+  refuseCopiedCluster(folder);
+  const path = join(folder, ENDPOINTS_FILE);
   if (!existsSync(path)) return undefined;
-  const origin =
-    existsSync(originPath) && (JSON.parse(readFileSync(originPath, 'utf8')) as DirectoryIdentity);
-  if (origin !== false && isCopyOf(folder, origin))
-    throw new StoreError('CONFIG_INVALID', `${folder} is a copy of ${origin.path}, and has no running node`, {
-      advice: `Run \`npx kvorum dev\` in this project, or set KVORUM_ENDPOINTS, or delete ${path}.`,
-    });
   return readFileSync(path, 'utf8').trim() || undefined;
+}
+
+/** Throws StoreError CONFIG_INVALID for a copy of a local cluster that has not been started, and so still names the original. */
+export function refuseCopiedCluster(folder: string): void {
+  const path = join(folder, CLUSTER_FILE);
+  if (!existsSync(path)) return;
+  const { origin } = JSON.parse(readFileSync(path, 'utf8')) as { readonly origin?: DirectoryIdentity };
+  if (origin === undefined || !isCopyOf(folder, origin)) return;
+  throw new StoreError('CONFIG_INVALID', `${folder} is a copy of ${origin.path}, and has no running node`, {
+    advice:
+      'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.',
+  });
 }
 
 /** As for npm, the root is the nearest directory that has a `package.json`. */

@@ -3,6 +3,7 @@ import { ClusterError, type ClusterErrorKind } from '../../../../cluster/cluster
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
+import { refuseCopiedCluster } from '../../../../src/client/development-endpoints.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { context } from '../../../context.ts';
 import { EXIT, EXIT_MEANINGS, type ExitStatus, exitStatusHelp } from '../../../output/exit-status.ts';
@@ -56,6 +57,7 @@ export async function withCluster(
     // Both `act` and the supervisor may start nodes, with the executable of this process.
     requireNodeJs();
     const cluster = LocalCluster.open({ path: flags.dir });
+    refuseCopiedCluster(flags.dir);
     await act(cluster);
     await new SupervisorProcess(cluster).ensure();
   });

@@ -251,6 +251,7 @@ export async function openOrCreate(flags: OpenFlags, size: number = DEFAULT_NODE
     return cluster;
   }
   refuseRunningOriginal(cluster, flags);
+  await cluster.claim();
   // Only now, since otherwise the flags would apply to just the next node that restarts.
   cluster.tryFlags(nodeFlags(flags) ?? cluster.nodeFlags);
   // Stop the previous supervisor and all nodes, because that supervisor may have just restarted a node.
@@ -270,7 +271,7 @@ export async function openOrCreate(flags: OpenFlags, size: number = DEFAULT_NODE
   return cluster;
 }
 
-/** Copied nodes remember their peers' addresses, and the original's nodes there would accept them as members. */
+/** Running nodes are copied at different moments, so the copies may lack votes and entries that they have acknowledged. */
 function refuseRunningOriginal({ nodes, parts }: LocalCluster, { dir }: OpenFlags): void {
   if (nodes.length === 1 || !parts.some(({ process }) => process.isOriginalRunning)) return;
   const message = `${dir} is a copy of a running cluster of several nodes; delete the copy, or choose another --dir`;

@@ -3,7 +3,6 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
 import { ClusterRun } from '../../../../cluster/cluster-run.ts';
-import { writeJson } from '../../../../cluster/json-file.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
@@ -11,8 +10,7 @@ import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import type { DashboardServer } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { onAbort } from '../../../../src/client/calls/on-abort.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
-import { ENDPOINTS_FILE, ORIGIN_FILE, projectRootOf } from '../../../../src/client/development-endpoints.ts';
-import { identifyDirectory } from '../../../../src/lib/files/directory-identity.ts';
+import { ENDPOINTS_FILE, projectRootOf } from '../../../../src/client/development-endpoints.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { connectedParent, namesOtherCluster } from '../../../connection/connected-parent.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';
@@ -71,8 +69,6 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   try {
     supervisor.claim();
     writeFileSync(endpointsPath, `${cluster.endpoints.join(',')}\n`);
-    // Written second, since until then it marks the endpoints in a copied directory as the original's.
-    writeJson(join(flags.dir, ORIGIN_FILE), identifyDirectory(flags.dir));
     shortenElection(cluster);
     await cluster.startUnderLock(cluster.ids);
     // Loaded while the node starts.

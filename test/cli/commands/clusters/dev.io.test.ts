@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process';
-import { cpSync, existsSync, lstatSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { connectLocal } from '../../../../cluster/connect-local.ts';
 import { readText } from '../../../../cluster/json-file.ts';
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
@@ -147,6 +148,65 @@ test('a copy of a running cluster of several nodes does not start', async () => 
   copy(original.cwd, copied.cwd);
   const refused = { status: 2, stderr: expect.stringContaining('a copy of a running cluster') };
   expect(await copied.dev('--', 'true').ended).toMatchObject(refused);
+});
+
+const countIn = async ({ dev }: Project): Promise<string> =>
+  (await dev('--', process.execPath, ...COUNT).ended).stdout;
+
+test('a copy of a stopped cluster becomes a cluster of its own, with the same data', async () => {
+  const [original, copied] = [await createProject(), await createProject()];
+  const startIn = async ({ cwd }: Project): Promise<{ clusterId: string }> => {
+    const flags = ['--port', String(original.port), '--no-consul', '--detach', '--json'];
+    const started = await run(['cluster', 'start', ...flags], { cwd });
+    expect(started).toMatchObject({ status: 0 });
+    return JSON.parse(started.stdout);
+  };
+  const { clusterId } = await startIn(original);
+  expect(await countIn(original)).toBe('count 1\n');
+  await run(['cluster', 'stop'], { cwd: original.cwd });
+  copy(original.cwd, copied.cwd);
+  expect(await startIn(original)).toMatchObject({ clusterId });
+
+  const refused = { status: 2, stderr: expect.stringContaining('is a copy of') };
+  expect(await run(['cluster', 'restart', '3'], { cwd: copied.cwd })).toMatchObject(refused);
+  const lookup = `import('${pathToFileURL(join(PROGRAM, '../../src/client/development-endpoints.js')).href}')
+    .then((module) => module.developmentEndpoints())`;
+  expect((await startNode(['--eval', lookup], { cwd: copied.cwd }).ended).stderr).toContain('is a copy of');
+  expect(await startIn(copied)).not.toMatchObject({ clusterId });
+  for (const expected of [2, 3]) expect(await countIn(copied)).toBe(`count ${expected}\n`);
+  expect(await countIn(original)).toBe('count 2\n');
+  for (const { cluster } of [original, copied]) {
+    await using client = connectLocal(cluster(), 60_000);
+    const addresses = async () => (await client.members.list()).members.map(({ address }) => address).join();
+    await until('its own members', async () => (await addresses()) === cluster().endpoints.join());
+  }
+});
+
+test('a moved or copied project keeps its data and runs its own `--machine`, and only a move keeps the cluster ID', async () => {
+  const [first, moved] = [await createProject(), await createProject()];
+  const module = `import { command, defineMachine } from '${pathToFileURL(join(PROGRAM, '../index.js')).href}';
+    const commands = { run: command({ fields: {}, apply: () => ({ result: 0 }) }) };
+    export const idle = defineMachine({ name: 'idle', commands, queries: {} });`;
+  writeFileSync(join(first.cwd, 'idle.mjs'), module);
+  const count = ['--', process.execPath, ...COUNT];
+  expect(await first.dev('--machine', 'idle.mjs', ...count).ended).toMatchObject({ stdout: 'count 1\n' });
+  const { clusterId } = first.cluster();
+  renameSync(first.cwd, moved.cwd);
+  // This copy even has the path that the original had.
+  copy(moved.cwd, first.cwd);
+  for (const { cwd, dev, cluster } of [moved, first]) {
+    expect(await dev(...count).ended).toMatchObject({ stdout: 'count 2\n' });
+    expect(cluster().nodeFlags).toContain(`--machine=${join(cwd, 'idle.mjs')}`);
+    expect(cluster().clusterId === clusterId).toBe(cwd === moved.cwd);
+  }
+  const incomplete = await createProject();
+  copy(moved.cwd, incomplete.cwd);
+  const missing = join(incomplete.cwd, 'idle.mjs');
+  rmSync(missing);
+  expect(await incomplete.dev(...count).ended).toMatchObject({
+    status: 3,
+    stderr: expect.stringContaining(missing),
+  });
 });
 
 test('`--machine` is remembered only if the node starts with it', async () => {

@@ -1,0 +1,45 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync, realpathSync, rmSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
+import { identifyDirectory, isCopyOf } from '../src/lib/files/directory-identity.ts';
+import { readIdentity, writeIdentity } from '../src/node/storage/identity.ts';
+import { ClusterError } from './cluster-error.ts';
+import { ClusterDirectory, type ClusterFile } from './cluster-file.ts';
+
+const MACHINE_FLAG = '--machine=';
+
+/**
+ * Ties a stopped cluster to its current directory. A copy gets a new cluster ID, so that its nodes and the original's refuse
+ * each other. The cluster file is written last, so the next start repeats an interrupted claim.
+ */
+export async function claimDirectory(directory: ClusterDirectory, file: ClusterFile): Promise<ClusterFile> {
+  const origin = identifyDirectory(directory.path);
+  if (isDeepStrictEqual(origin, file.origin)) return file;
+  const former = file.origin ?? origin;
+  const isCopy = isCopyOf(directory.path, former);
+  const nodeFlags = file.nodeFlags.map((flag) => {
+    if (!flag.startsWith(MACHINE_FLAG) || former.path === origin.path) return flag;
+    const saved = flag.slice(MACHINE_FLAG.length);
+    const own = resolve(origin.path, relative(former.path, existsSync(saved) ? realpathSync(saved) : saved));
+    // Data that has moved without its project still uses the project's module.
+    return isCopy || existsSync(own) ? `${MACHINE_FLAG}${own}` : flag;
+  });
+  const clusterId = isCopy ? await separateCopy(new ClusterDirectory(origin.path), file) : file.clusterId;
+  return directory.write({ ...file, clusterId, nodeFlags, origin });
+}
+
+/** Gives the nodes a new cluster ID, and returns it. */
+async function separateCopy(directory: ClusterDirectory, { nodes }: ClusterFile): Promise<string> {
+  const clusterId = randomUUID();
+  for (const path of nodes.map(({ id }) => directory.dataPath(id))) {
+    const identity = await readIdentity(path);
+    if (identity === undefined) continue;
+    if (realpathSync(path) !== path)
+      throw new ClusterError('bad-request', `${path} is a copied link; replace it with a copy of its target`);
+    await writeIdentity(path, { ...identity, clusterId });
+  }
+  rmSync(join(directory.path, ENDPOINTS_FILE), { force: true });
+  return clusterId;
+}
