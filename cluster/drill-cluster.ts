@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Client, connect } from '../src/client/client.ts';
 import { StoreError } from '../src/lib/base/errors.ts';
@@ -12,6 +10,7 @@ import { nodeConfig } from '../src/node/config.ts';
 import { loadMachines } from '../src/node/load-machines.ts';
 import { startNode } from '../src/node/node.ts';
 import type { RunningNode } from '../src/node/running-node.ts';
+import { createTemporaryFolder, type TemporaryFolder } from './temporary-folder.ts';
 import { waitUntil } from './wait-until.ts';
 
 const HOST = '127.0.0.1';
@@ -22,7 +21,7 @@ const START_TIMEOUT_MS = 60_000;
 const COUNT_MAX = 1_000_000;
 
 interface Started {
-  readonly folder: string;
+  readonly folder: TemporaryFolder;
   readonly node: RunningNode;
   readonly restored: RestoredBackup;
   readonly counts: BackupCounts;
@@ -35,14 +34,14 @@ export class DrillCluster implements AsyncDisposable {
   readonly address: string;
   /** Path of the operator token, which grants all permissions. Undefined if permissions are not enforced. */
   readonly tokenFile: string | undefined;
-  readonly #folder: string;
+  readonly #folder: TemporaryFolder;
   readonly #node: RunningNode;
 
   private constructor({ folder, node, restored, counts }: Started) {
     this.header = restored.header;
     this.counts = counts;
     this.address = node.address;
-    this.tokenFile = counts.hasAuth ? join(folder, OPERATOR_FILE) : undefined;
+    this.tokenFile = counts.hasAuth ? join(folder.path, OPERATOR_FILE) : undefined;
     this.#folder = folder;
     this.#node = node;
   }
@@ -58,21 +57,19 @@ export class DrillCluster implements AsyncDisposable {
     modules: readonly string[] = [],
   ): Promise<DrillCluster> {
     const machines = await loadMachines(modules);
-    const folder = mkdtempSync(join(tmpdir(), 'kvorum-drill-'));
-    // Also removes the directory on process exit, because a second Ctrl-C exits immediately.
-    process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+    const folder = createTemporaryFolder('kvorum-drill-');
     try {
       const counts = new BackupCounts();
-      const restored = await restoreBackup(backup, folder, (part) => counts.add(part));
+      const restored = await restoreBackup(backup, folder.path, (part) => counts.add(part));
       const address = `${HOST}:${await freePort()}`;
       const { nodeId: id, clusterId } = restored;
       const { valuesOnDisk = false } = restored.header;
       const node = await startNode(
-        nodeConfig({ id, clusterId, directory: folder, address, machines, valuesOnDisk }),
+        nodeConfig({ id, clusterId, directory: folder.path, address, machines, valuesOnDisk }),
       );
       return new DrillCluster({ folder, node, restored, counts });
     } catch (error) {
-      rmSync(folder, { recursive: true, force: true });
+      folder[Symbol.dispose]();
       throw error;
     }
   }
@@ -115,7 +112,7 @@ export class DrillCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#node.stop();
-    rmSync(this.#folder, { recursive: true, force: true });
+    this.#folder[Symbol.dispose]();
   }
 }
 

@@ -34,11 +34,8 @@ export interface UserProgramOptions {
   readonly isOwnGroup?: boolean;
 }
 
-/**
- * Watcher shell script: waits for EOF on stdin, sends SIGTERM to `$1`, and sends SIGKILL `$2` seconds later. A negative
- * `$1` is a process group.
- */
-const SCRIPT = 'read -r _; kill -s TERM -- "$1"; sleep "$2"; kill -s KILL -- "$1"';
+/** Shell script that sends SIGTERM to `$1`, and SIGKILL `$2` seconds later. A negative `$1` is a process group. */
+const STOP_SCRIPT = 'kill -s TERM -- "$1"; sleep "$2"; kill -s KILL -- "$1"';
 
 /** Maximum wait in ms for remaining output after a process exits. Its child processes may keep the stream open longer. */
 const OUTPUT_DRAIN_MS = 500;
@@ -118,13 +115,13 @@ export class UserProgram implements Workload {
   }
 
   /**
-   * Ensures that the program also stops if this process is killed.
+   * Ensures that the program also stops if this process is killed. It would keep its port, or work without its lock.
    *
    * @param graceMs - time allowed for a graceful shutdown
    */
   stopIfParentKilled(graceMs: number = GROUP_EXIT_GRACE_MS): void {
     if (this.isOver) return;
-    const end = stopIfKilled(this.#isOwnGroup ? -this.pid : this.pid, graceMs);
+    const end = runIfKilled(STOP_SCRIPT, [this.#isOwnGroup ? -this.pid : this.pid, graceMs / 1_000]);
     void this.ended.then(end);
   }
 
@@ -180,15 +177,11 @@ export function exitStatusOfSignal(signal: NodeJS.Signals | null, isStopped: boo
 }
 
 /**
- * Stops a child process if this process is killed and cannot do so itself. Otherwise the child would keep its port, or
- * keep working without its lock. A watcher shell waits for EOF on a pipe that the OS closes when this process dies.
- * Returns a function that stops the shell.
- *
- * @param target - process id; negative for a process group
- * @param graceMs - grace period between SIGTERM and SIGKILL
+ * Runs a shell script if this process is killed and cannot clean up itself. A watcher shell waits for EOF on a pipe that
+ * the OS closes when this process dies. Returns a function that stops the shell.
  */
-function stopIfKilled(target: number, graceMs: number): () => void {
-  const shell = spawn('/bin/sh', ['-c', SCRIPT, 'sh', String(target), String(graceMs / 1_000)], {
+export function runIfKilled(script: string, values: readonly (string | number)[]): () => void {
+  const shell = spawn('/bin/sh', ['-c', `read -r _; ${script}`, 'sh', ...values.map(String)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     cwd: '/',
     // Signals from the terminal must not reach the shell.

@@ -80,7 +80,16 @@ test('`exec` alone passes a login on, only to its own cluster, and each caller g
   await until('the script', () => waiting.stdout() !== '');
   waiting.process.kill('SIGTERM');
   expect(await waiting.ended).toMatchObject({ status: 143 });
-  expect(readdirSync(runtime).filter((name) => name.startsWith('kvorum-exec'))).toEqual([]);
+  const logins = () => readdirSync(runtime).filter((name) => name.startsWith('kvorum-exec'));
+  expect(logins()).toEqual([]);
+  for (const signal of ['SIGQUIT', 'SIGUSR2', 'SIGALRM', 'SIGKILL'] as const) {
+    const killed = start(['exec', '--', 'sh', '-c', 'echo started; sleep 60'], { cwd, env: home });
+    await until('the script', () => killed.stdout() !== '');
+    expect(logins()).toHaveLength(1);
+    killed.process.kill(signal);
+    await killed.ended;
+    await until(`the removal of the login after ${signal}`, () => logins().length === 0);
+  }
 
   const token = await until('the operator token', () => readText(join(cwd, 'data/operator-token')));
   const refused = { status: 5, stdout: '', stderr: expect.stringContaining('operator token') };

@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { exitStatusOfSignal, UserProgram } from '../../../cluster/programs/user-program.ts';
 import type { ParentProcess } from '../../../cluster/supervisor/parent-process.ts';
+import { createTemporaryFolder } from '../../../cluster/temporary-folder.ts';
 import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { splitList } from '../../../src/lib/text/split-list.ts';
 import { OPERATOR_TOKEN } from '../../../src/node/auth/login-tokens.ts';
@@ -49,22 +49,14 @@ async function execute(words: readonly string[], flags: DataFlags): Promise<void
   const { stdout, stderr } = context();
   const { token } = accessOf(flags);
   if (token === undefined) return runToEnd(words, flags, { env: environmentOf(flags), stdout, stderr });
-  const folder = mkdtempSync(resolve(tmpdir(), 'kvorum-exec-'));
-  const remove = (): void => rmSync(folder, { recursive: true, force: true });
-  // A second Ctrl-C exits at once.
-  process.on('exit', remove);
-  try {
-    const tokenFile = join(folder, 'token');
-    writeFileSync(tokenFile, token, { mode: 0o600 });
-    // An address that the login does not list may belong to another cluster.
-    const isOwn = (endpoint: string): boolean =>
-      addressesIn(endpoint).some((address) => flags.login?.endpoints.includes(address));
-    const endpoints = splitList(flags.endpoints).filter(isOwn).join(',');
-    await runToEnd(words, flags, { env: environmentOf({ ...flags, endpoints, tokenFile }), stdout, stderr });
-  } finally {
-    remove();
-    process.off('exit', remove);
-  }
+  using folder = createTemporaryFolder('kvorum-exec-');
+  const tokenFile = join(folder.path, 'token');
+  writeFileSync(tokenFile, token, { mode: 0o600 });
+  // An address that the login does not list may belong to another cluster.
+  const isOwn = (endpoint: string): boolean =>
+    addressesIn(endpoint).some((address) => flags.login?.endpoints.includes(address));
+  const endpoints = splitList(flags.endpoints).filter(isOwn).join(',');
+  await runToEnd(words, flags, { env: environmentOf({ ...flags, endpoints, tokenFile }), stdout, stderr });
 }
 
 /** Returns this command's environment with exactly its connection. The flags already contain what it has inherited. */
