@@ -8,13 +8,15 @@
  * A nonce exists only in its host's memory and is valid once, so a request that a restore brings back does nothing.
  */
 
+import { LOG_RECIPIENT_PREFIX } from '../../src/core/machine/store/keys/kv-limits.ts';
+
 export const RESTART_PREFIX = 'kvorum/restart/';
 
 export const restartPrefix = (service: string): string => `${RESTART_PREFIX}${service}/`;
 export const requestKey = (service: string): string => `${restartPrefix(service)}request`;
 export const responsePrefix = (service: string): string => `${restartPrefix(service)}hosts/`;
-/** Holds the public key for which a host encrypts log lines. It lies outside the service's prefix, as it needs more trust. */
-export const logRecipientKey = (service: string): string => `kvorum/restart-logs/${service}`;
+/** Holds the public key for which a host encrypts log lines. Nodes let only an administrator write it. */
+export const logRecipientKey = (service: string): string => `${LOG_RECIPIENT_PREFIX}${service}`;
 
 /** When a new instance counts as healthy. */
 export interface HealthCriteria {

@@ -139,11 +139,11 @@ export class RestartResponder {
 }
 
 /** Returns the service's last output, encrypted; undefined unless an administrator has asked for it. */
-async function readLog({ client, service, instances }: Exchange): Promise<string | undefined> {
+async function readLog({ client, service, instances, lease }: Exchange): Promise<string | undefined> {
   await sleep(OUTPUT_DRAIN_MS);
   const { lastLines } = instances;
   const recipient = await ifAllowed(client.kv.get(logRecipientKey(service)));
-  return recipient && encryptLog(lastLines, recipient.text());
+  return recipient?.lease === lease ? encryptLog(lastLines, recipient.text()) : undefined;
 }
 
 function isDuration(value: unknown): value is number {

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { logRecipientKey, requestKey } from '../../cluster/restart/restart-messages.ts';
 import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
+import { op } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
 import { formatPermission } from '../../src/core/machine/store/auth/permission-names.ts';
 import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
@@ -102,4 +104,33 @@ test('a client with a password logs in again when its login is no longer valid',
   await until('another login', () => events.filter((kind) => kind === 'connected').length > 1);
   await joerg.kv.put('a', 'x');
   expect(await next).toMatchObject({ value: { key: 'a' } });
+});
+
+test('only an administrator can name the recipient of the log lines of a restart', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const endpoints = [cluster.address(1)];
+  const { auth } = clientOf(endpoints);
+  await auth.addRole('keys', { own: ['kv'] });
+  const withRole = async (role: string) => {
+    await auth.addUser(role, { roles: [role] });
+    const made = await auth.createToken(role);
+    if (made.kind === 'refused') throw new Error(made.message);
+    return clientOf(endpoints, { token: made.token });
+  };
+  const [admin, ...others] = await Promise.all([withRole('admin'), withRole('gateway'), withRole('keys')]);
+  await auth.setMode('on');
+  const key = logRecipientKey('search');
+  await admin.kv.put(key, 'admin');
+  for (const client of others) {
+    await client.kv.put(requestKey('search'), '');
+    const outcomes = await Promise.allSettled([
+      // These two form a batch.
+      client.kv.put(key, 'other'),
+      client.kv.put(key, 'other'),
+      client.kv.compareAndSet(key, { version: 1 }, 'other'),
+      client.txn().do(op.put(key, 'other')).commit(),
+    ]);
+    expect(outcomes).toMatchObject(outcomes.map(() => ({ reason: { code: 'DENIED' } })));
+    expect((await client.kv.get(key))?.text()).toBe('admin');
+  }
 });

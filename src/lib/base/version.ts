@@ -138,6 +138,7 @@ export const SINCE = {
   lineages: 15,
   memberComparisons: 15,
   queuePrefixes: 15,
+  restartLogs: 15,
   sleepDates: 15,
   valuesOnDisk: 15,
   snapshotSizes: 15,

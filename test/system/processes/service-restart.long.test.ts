@@ -114,6 +114,7 @@ test('a good release fails no request and causes no election, and a crashing one
   const survivors = await ids();
   expect(survivors).toHaveLength(2);
   expect(second).toEqual(expect.arrayContaining(survivors));
+  expect((await restart('site')).stderr).toContain('Only an administrator gets');
   // Another attempt begins with the instance that is already down.
   expect(await restart('ann')).toMatchObject({ status: 1, stderr: expect.stringContaining('a bad release') });
   expect(await ids()).toEqual(survivors);

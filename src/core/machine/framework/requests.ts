@@ -129,6 +129,7 @@ export interface Requests<
 /** Checks RBAC permissions: each method requires a permission of the request's user. */
 export interface PermissionCheck {
   readonly user: string;
+  readonly clusterVersion: number;
   key(machine: string, may: Verb, key: string): void;
   /** @param to - undefined if the range is unbounded */
   range(machine: string, may: Verb, from: string, to: string | undefined): void;

@@ -1,7 +1,7 @@
 import { present } from '../../../../lib/base/assert.ts';
 import type { KeySelection } from '../../../../lib/base/key-selection.ts';
+import type { RecordTree } from '../../../records/record-tree.ts';
 import { prefixEnd } from '../../../records/records.ts';
-import type { ReadSpaces } from '../../../records/spaces.ts';
 import type {
   Permission,
   PermissionCheck,
@@ -9,6 +9,7 @@ import type {
   Verb,
   WithKind,
 } from '../../framework/requests.ts';
+import { readVersion } from '../../framework/root-records.ts';
 import { type AuthState, getUser, permissionsOfRoles } from '../../store/auth/auth-records.ts';
 import { AUTH } from '../../store/auth/auth-requests.ts';
 import { CLUSTER, EVERYTHING } from '../../store/auth/auth-types.ts';
@@ -22,15 +23,19 @@ import { BUILT_IN_REQUESTS, COMPARING, isBuiltIn } from '../built-in-requests.ts
 /** Checks each permission that a request requires, and records the first one that its user lacks. */
 export class UserPermissionCheck implements PermissionCheck {
   readonly user: string;
-  readonly #spaces: ReadSpaces;
+  readonly #spaces: RecordTree;
   readonly #permissions: PermissionSet;
   missing: Permission | undefined;
 
   /** @param spaces - records of all state machines, for requests whose required permissions depend on them */
-  constructor(user: string, spaces: ReadSpaces, auth: AuthState) {
+  constructor(user: string, spaces: RecordTree, auth: AuthState) {
     this.user = user;
     this.#spaces = spaces;
     this.#permissions = auth.permissionsOfUser(user);
+  }
+
+  get clusterVersion(): number {
+    return readVersion(this.#spaces);
   }
 
   key(machine: string, may: Verb, key: string): void {

@@ -22,5 +22,7 @@ export const TTL_MIN_MS = 1;
 export const TTL_MAX_MS = 9_000_000_000_000;
 /** Prefix of Kvorum's internal keys, such as those of gateways. All other keys are user keys. */
 export const INTERNAL_KEY_PREFIX = 'kvorum/';
+/** Keys that name who receives a service's log lines. From cluster version 15, only an administrator may write one. */
+export const LOG_RECIPIENT_PREFIX = 'kvorum/restart-logs/';
 /** Approximate stored size in bytes of a key with a TTL, apart from the key and its value. */
 export const KEY_OVERHEAD_BYTES = 100;

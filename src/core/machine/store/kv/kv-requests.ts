@@ -2,6 +2,8 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import { BATCH_FIELD_BYTES_MAX } from '../../framework/limits.ts';
 import type { PermissionCheck, Requests } from '../../framework/requests.ts';
 import type { Steps } from '../../framework/steps.ts';
+import { AUTH } from '../auth/auth-requests.ts';
+import { LOG_RECIPIENT_PREFIX } from '../keys/kv-limits.ts';
 import {
   KV,
   type KvCommand,
@@ -14,8 +16,11 @@ import {
 } from '../keys/kv-types.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
 
-const write = ({ key }: { readonly key: string }, asked: PermissionCheck): void =>
+const write = ({ key }: { readonly key: string }, asked: PermissionCheck): void => {
   asked.key(KV, 'write', key);
+  if (key.startsWith(LOG_RECIPIENT_PREFIX) && asked.clusterVersion >= SINCE.restartLogs)
+    asked.part('write', AUTH);
+};
 const read = ({ key }: { readonly key: string }, asked: PermissionCheck): void => asked.key(KV, 'read', key);
 
 /** The result of a fenced write reveals whether the lock is held, so the write requires permission for that lock. */
