@@ -202,10 +202,15 @@ export class Queue {
 
   /** Lists up to `limit` messages in the order in which they were sent, optionally only those in one state. */
   async *list(
-    options: ReadOptions & { readonly state?: MessageState; readonly limit?: number } = {},
+    options: ReadOptions & {
+      readonly state?: MessageState;
+      readonly limit?: number;
+      /** Leaves each `body` empty, to save its transfer. Nodes before 0.15 still send it. */
+      readonly omitBodies?: boolean;
+    } = {},
   ): AsyncGenerator<ListedMessage, void, undefined> {
-    const { state, limit = Infinity, ...read } = options;
-    const chosen = state === undefined ? {} : { state };
+    const { state, omitBodies, limit = Infinity, ...read } = options;
+    const chosen = withoutUndefined({ state, omitBodies });
     let left = limit;
     if (left > 0)
       yield* eachItem('messages', async (last?: ListedMessage) => {

@@ -136,6 +136,7 @@ export const SINCE = {
   exactTexts: 15,
   largeStores: 15,
   lineages: 15,
+  listsWithoutBodies: 15,
   memberComparisons: 15,
   queuePrefixes: 15,
   restartLogs: 15,

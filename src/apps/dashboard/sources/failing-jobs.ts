@@ -46,7 +46,7 @@ async function scanQueue(client: Client, { queue, counts }: QueueSummary): Promi
     if (counts[state] > 0)
       for await (const job of client
         .queue(queue)
-        .list({ state, limit: JOBS_READ_MAX, consistency: 'stale' })) {
+        .list({ state, limit: JOBS_READ_MAX, omitBodies: true, consistency: 'stale' })) {
         const reason = repeatedFailureOf(job);
         if (reason !== undefined) reasons.push(reason);
       }

@@ -16,17 +16,13 @@ import {
   queuesFrom,
   toListed,
 } from './queue-records.ts';
-import type {
-  ListedMessage,
-  MessageState,
-  QueueQueryResult,
-  QueueQuery,
-  QueueSummary,
-} from './queue-types.ts';
+import type { ListedMessage, QueueQueryResult, QueueQuery, QueueSummary } from './queue-types.ts';
 import { findRun, listHistory } from './run-history.ts';
 import { stepsOf } from './workflow/describe-run.ts';
 import { queryWorkflow } from './workflow/query-workflow.ts';
 import { StoredWorkflow } from './workflow/stored-workflow.ts';
+
+type MessagesQuery = Extract<QueueQuery, { kind: 'messages' }>;
 
 export function queryQueue(
   records: ReadRecords,
@@ -80,14 +76,12 @@ function summarize(records: ReadRecords, queue: string): QueueSummary {
   };
 }
 
-function* listMessages(
-  records: ReadRecords,
-  { queue, state, after, limit }: Extract<QueueQuery, { kind: 'messages' }>,
-): Steps<QueueQueryResult> {
+function* listMessages(records: ReadRecords, query: MessagesQuery): Steps<QueueQueryResult> {
+  const { queue, state, after, limit } = query;
   const list = state !== undefined && hasStateIndex(records, queue, state) ? state : 'any';
   const messages = messagesOf(records, list, queue, after);
   const { items, more } = yield* page(
-    withSteps(records, queue, filterByState(records, messages, state)),
+    withSteps(records, queue, filterByState(records, messages, query)),
     limit,
   );
   return { kind: 'messages', messages: items, more };
@@ -115,10 +109,10 @@ function* withSteps(
 function* filterByState(
   records: ReadRecords,
   messages: Iterable<MessageRecord>,
-  wantedState: MessageState | undefined,
+  { state, omitBodies = false }: MessagesQuery,
 ): Generator<ListedMessage | undefined> {
   for (const message of messages) {
-    const isWanted = wantedState === undefined || wantedState === message.state;
-    yield isWanted ? toListed(message, getBody(records, message)) : undefined;
+    const isWanted = state === undefined || state === message.state;
+    yield isWanted ? toListed(message, omitBodies ? new Uint8Array() : getBody(records, message)) : undefined;
   }
 }

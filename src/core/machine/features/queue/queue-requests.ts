@@ -320,7 +320,13 @@ export const QUEUE_REQUESTS: Requests<
         name === undefined ? asked.prefix(QUEUES, 'read', prefix) : asked.key(QUEUES, 'read', name),
     },
     messages: {
-      fields: { queue, state: field.optional(field.oneOf(...STATES)), after: withDefault(id, 0), limit },
+      fields: {
+        queue,
+        state: field.optional(field.oneOf(...STATES)),
+        after: withDefault(id, 0),
+        limit,
+        omitBodies: flag,
+      },
       needs: receive,
     },
   },
@@ -355,6 +361,7 @@ export const QUEUE_REQUESTS: Requests<
     retry: SINCE.definedWorkflows,
     force: SINCE.definedWorkflows,
     isDate: SINCE.sleepDates,
+    omitBodies: SINCE.listsWithoutBodies,
     prefix: SINCE.queuePrefixes,
     traceparent: SINCE.traceContext,
   },
@@ -374,6 +381,7 @@ export const QUEUE_REQUESTS: Requests<
     failure: 'any',
     force: false,
     isDate: 'any',
+    omitBodies: 'any',
   },
   mayRepeat: ({ kind }) => kind === 'send',
   about: (command) => {

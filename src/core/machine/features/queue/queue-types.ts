@@ -303,6 +303,7 @@ export type QueueQuery =
       readonly kind: 'messages';
       readonly queue: string;
       readonly state?: MessageState;
+      readonly omitBodies?: boolean;
       readonly after: number;
       readonly limit: number;
     };
