@@ -21,6 +21,7 @@ import type { NodeId } from '../../lib/base/flavor.ts';
 import { RisingMap } from '../../lib/base/rising-map.ts';
 import { SINCE } from '../../lib/base/version.ts';
 import type { CommandFrame, QueryFrame, RequestId } from '../../wire/client-frames.ts';
+import { downgradeFrame } from '../../wire/downgrade-frame.ts';
 import type { NodeLimits } from '../config.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { RequestCount } from '../metrics/request-counts.ts';
@@ -134,10 +135,8 @@ export class ClientRequests {
   #admit(connection: ClientConnection, frame: CommandFrame | QueryFrame, nowMs: number): Admitted {
     const { root } = this.#options;
     const { kind, machine } = frame;
-    // While the log drops byte order marks, so must requests, or a read would miss the key that a write has stored.
     const records = this.#options.records();
-    const isExact = records === undefined || readVersion(records) >= SINCE.exactTexts;
-    const body = isExact ? frame.body : dropByteOrderMarks(frame.body);
+    const body = records === undefined ? frame.body : bodyForVersion(frame, readVersion(records));
     const { user } = connection.client.principal;
     if (kind === 'command' && isBatch(machine, body)) return this.#admitBatch(user, machine, body, nowMs);
     const early = this.#quotas.take(user, frame, nowMs);
@@ -239,4 +238,12 @@ function countRefusals(result: BatchResult, count: RequestCount): number {
     refusals++;
   }
   return refusals;
+}
+
+/** Adapts a request to the cluster's version, since a client knows only the version that this node supports. */
+function bodyForVersion(frame: CommandFrame | QueryFrame, version: number): unknown {
+  const isTooNew = frame.kind === 'command' && version < SINCE.traceContext;
+  const { body } = isTooNew ? (downgradeFrame(frame, SINCE.traceContext - 1) as CommandFrame) : frame;
+  // While the log drops byte order marks, so must requests, or a read would miss the key that a write has stored.
+  return version >= SINCE.exactTexts ? body : dropByteOrderMarks(body);
 }

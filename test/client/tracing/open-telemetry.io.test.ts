@@ -178,7 +178,7 @@ test('a message gets a traceparent only with an SDK, and beside its body', async
   ]);
 });
 
-test('traced senders work before the cluster switches to version 15, and store no trace', async () => {
+test('traced senders are not refused before the cluster switches to version 15, and store no trace', async () => {
   await using cluster = await InProcessCluster.create(1);
   await cluster.startNode(1, { protocol: PROTOCOL_14 });
   await using client = connect(cluster.address(1));
@@ -186,4 +186,6 @@ test('traced senders work before the cluster switches to version 15, and store n
   for (const send of SENDERS) await send(client, { text: 'hi' });
   const messages = await client.queue('mail').receive({ max: 10 });
   expect(messages.map(({ traceparent }) => traceparent)).toEqual(SENDERS.map(() => undefined));
+  const metrics = await (await fetch(`http://${cluster.address(1)}/metrics`)).text();
+  expect(metrics.match(/.*VERSION_UNSUPPORTED.*/gi)).toBeNull();
 });
