@@ -101,7 +101,7 @@ export class SqlEngine implements SqlDatabase, Disposable {
       const result = await prepared.stream();
       try {
         const types = result.columnTypes();
-        const columns = result.deduplicatedColumnNames();
+        const columns = deduplicateNames(result.columnNames());
         const rows: unknown[][] = [];
         for await (const chunk of result.yieldRows())
           for (const row of chunk) {
@@ -166,6 +166,18 @@ export class SqlEngine implements SqlDatabase, Disposable {
         .trim(),
     );
   }
+}
+
+/** Numbers repeated names. The driver's own numbering can produce the name of another column. */
+function deduplicateNames(names: readonly string[]): readonly string[] {
+  const taken = new Set(names);
+  return names.map((name, at) => {
+    if (names.indexOf(name) === at) return name;
+    let number = 1;
+    while (taken.has(`${name}:${number}`)) number++;
+    taken.add(`${name}:${number}`);
+    return `${name}:${number}`;
+  });
 }
 
 function memoryError(memoryBytesMax: number): StoreError {

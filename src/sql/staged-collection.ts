@@ -113,8 +113,10 @@ export class StagedCollection {
         })),
       };
     // Only a map can have such names. None of them keeps its plain name, so that no statement gets the wrong one.
+    const taken = new Set(all.map(({ field }) => field.toLowerCase()));
+    const numbered = new Map(unusable.map((field) => [field, takeNumberedName(field, taken)]));
     const columns = all.map(({ field, ...conversion }) => ({
-      name: quoteName(unusable.includes(field) ? numbered(field, unusable) : field),
+      name: quoteName(numbered.get(field) ?? field),
       type: conversion.type,
       value: convertJson(`d[${field.split('\0').map(quoteText).join(' || chr(0) || ')}]`, conversion, 'f'),
     }));
@@ -131,9 +133,12 @@ function withoutLoneSurrogates(json: string): string {
   );
 }
 
-/** Returns a field's name with its number among those that SQL cannot tell from it. */
-function numbered(field: string, fields: readonly string[]): string {
-  const name = field.replaceAll('\0', '');
-  const alike = fields.filter((each) => each.replaceAll('\0', '').toLowerCase() === name.toLowerCase());
-  return `${name}#${alike.indexOf(field) + 1}`;
+/** Returns a field's name with the first free number, and adds it to `taken`, which holds names in lower case. */
+function takeNumberedName(field: string, taken: Set<string>): string {
+  for (let number = 1; ; number++) {
+    const name = `${field.replaceAll('\0', '')}#${number}`;
+    if (taken.has(name.toLowerCase())) continue;
+    taken.add(name.toLowerCase());
+    return name;
+  }
 }

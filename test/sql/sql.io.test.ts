@@ -124,6 +124,20 @@ test('fields that differ only in case are numbered, so that no statement reads t
   await expect(sql(client, 'SELECT email FROM t')).rejects.toThrow(/email#2/);
 });
 
+test('a generated column name never replaces another column', async () => {
+  const client = open();
+  const { rows } = await sql(client, 'SELECT 1 a, 2 a, 3 "a:1", 4 a, 5 "constructor", 6 "constructor"');
+  expect(rows.map((row) => JSON.stringify(row))).toEqual([
+    '{"a":1,"a:2":2,"a:1":3,"a:3":4,"constructor":5,"constructor:1":6}',
+  ]);
+});
+
+test('the number of a field skips the names of other fields', async () => {
+  const client = open();
+  await store(client, 't', [{ id: 1, A: 1, a: 2, 'a#1': 3 }]);
+  expect((await sql(client, 'FROM t')).rows).toEqual([{ id: 1, 'A#2': 1, 'a#3': 2, 'a#1': 3 }]);
+});
+
 test('the published shape adds the columns that no document has', async () => {
   const client = open();
   const schema = z.object({
