@@ -82,6 +82,8 @@ const OUTSIDE =
   '`run` was used in an action, in an undo, or after awaiting something that `run` did not return: ' +
   'move that into a step, and call `run` only from the handler';
 const TIMER = 'the handler sets a timer: use run.sleep, or the `timeoutMs` of a step';
+const UNUSED_RESTART =
+  'the handler called run.restart, but returned something else: write `return run.restart(input)`';
 /** Number of calls that a message lists. */
 const LISTED_MAX = 5;
 
@@ -101,6 +103,7 @@ export class Execution {
   readonly #names = new Set<string>();
   readonly #awaited = new Set<string>();
   readonly #open = { waits: 0, others: 0 };
+  #hasCalledRestart = false;
 
   constructor(code: WorkflowCode, run: ExecutedRun) {
     this.#code = code;
@@ -230,7 +233,9 @@ export class Execution {
     } catch (error) {
       end = { kind: 'threw', error };
     }
+    const completes = this.end === undefined && end.kind === 'returned' && !(end.result instanceof Restart);
     if (this.#turn === undefined) this.#refuse(FOREIGN);
+    else if (completes && this.#hasCalledRestart) this.#refuse(UNUSED_RESTART);
     else this.end ??= end;
   }
 
@@ -281,7 +286,11 @@ export class Execution {
         else if (this.end?.kind !== 'gave-up') this.end = { kind: 'gave-up', reason: text };
         return new Error(text);
       },
-      restart: (input: unknown): Restart => new Restart(workflow.job.input.write(input)),
+      restart: (input: unknown): Restart => {
+        const written = workflow.job.input.write(input);
+        this.#hasCalledRestart = true;
+        return new Restart(written);
+      },
     };
     return run as WorkflowRun;
   }

@@ -104,7 +104,7 @@ export interface WorkflowRun<Types extends WorkflowTypes = WorkflowTypes> {
   /** Stops the handler for good, cancels the children and undoes the completed steps. Returns an error to throw. */
   giveUp(reason: string): Error;
 
-  /** Returns a value for the handler to return. The run then begins again with this input, its ID and its unread signals. */
+  /** Returns a value that the handler must return. The run then begins again with this input, its ID and its unread signals. */
   restart(input: Types['sent']): Restart;
 }
 

@@ -143,6 +143,20 @@ export function testSignals(site: Site): void {
     expect(await t.is('completed', items)).toMatchObject({ result: '45', restarts: 4 });
     expect(await t.flow.signal(t.id, 'item', 0)).toBe(false);
   });
+
+  test('a restart that is not returned dead-letters the run, which continues once that is corrected', async () => {
+    let isCorrected = false;
+    const monthly: Handler = async (run, { did }, { month }) => {
+      await run.step('bill', did(month));
+      const next = month < 2 ? run.restart({ month: month + 1 }) : undefined;
+      return isCorrected ? next : undefined;
+    };
+    const t = await play(site, monthly, { input: { month: 1 } });
+    await t.refused(/return run\.restart/, [1]);
+    isCorrected = true;
+    await t.flow.retry(t.id);
+    await t.is('completed', [1, 2]);
+  });
 }
 
 export function testChildren(site: Site): void {
