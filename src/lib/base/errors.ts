@@ -173,7 +173,7 @@ export const ERROR_FACTS: Readonly<Record<ErrorCode, ErrorFacts>> = {
       '`npx kvorum cluster start` starts a cluster on this host.',
   ),
   TIMEOUT: unknown('Read whether it took effect, then decide whether to send it again.'),
-  ABORTED: unknown('The caller aborted the request; it may still take effect.'),
+  ABORTED: unknown('The caller aborted the request. A write that was already sent may still take effect.'),
   CLOSED: unknown('The client was closed; open a new one.'),
   PROTOCOL_VERSION: refused('Use a client and nodes of the same release.'),
   PROTOCOL_VIOLATION: refused('The other end does not speak Kvorum, or has a bug.'),
