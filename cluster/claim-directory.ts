@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, realpathSync, rmSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
 import { identifyDirectory, isCopyOf } from '../src/lib/files/directory-identity.ts';
@@ -19,15 +19,22 @@ export async function claimDirectory(directory: ClusterDirectory, file: ClusterF
   if (isDeepStrictEqual(origin, file.origin)) return file;
   const former = file.origin ?? origin;
   const isCopy = isCopyOf(directory.path, former);
+  const isMoved = !isCopy || resolveLinks(former.path) === origin.path;
   const nodeFlags = file.nodeFlags.map((flag) => {
     if (!flag.startsWith(MACHINE_FLAG) || former.path === origin.path) return flag;
     const saved = flag.slice(MACHINE_FLAG.length);
-    const own = resolve(origin.path, relative(former.path, existsSync(saved) ? realpathSync(saved) : saved));
+    // A link within the project has been copied or moved with it, unlike its target.
+    const isInProject = saved.startsWith(join(dirname(former.path), sep));
+    const own = resolve(origin.path, relative(former.path, isInProject ? saved : resolveLinks(saved)));
     // Data that has moved without its project still uses the project's module.
-    return isCopy || existsSync(own) ? `${MACHINE_FLAG}${own}` : flag;
+    return isMoved && !existsSync(own) ? flag : `${MACHINE_FLAG}${own}`;
   });
   const clusterId = isCopy ? await separateCopy(new ClusterDirectory(origin.path), file) : file.clusterId;
   return directory.write({ ...file, clusterId, nodeFlags, origin });
+}
+
+function resolveLinks(path: string): string {
+  return existsSync(path) ? realpathSync(path) : path;
 }
 
 /** Gives the nodes a new cluster ID, and returns it. */
