@@ -4,6 +4,7 @@ import { parsePermissionText } from '../../src/client/auth/permission-text.ts';
 import { op } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
 import { formatPermission } from '../../src/core/machine/store/auth/permission-names.ts';
+import { MVCC_REQUESTS } from '../../src/core/machine/store/history/mvcc-requests.ts';
 import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
@@ -110,7 +111,7 @@ test('only an administrator can name the recipient of the log lines of a restart
   await using cluster = await InProcessCluster.start(1);
   const endpoints = [cluster.address(1)];
   const { auth } = clientOf(endpoints);
-  await auth.addRole('keys', { own: ['kv'] });
+  await auth.addRole('keys', { own: ['kv'], write: ['cluster:past'] });
   const withRole = async (role: string) => {
     await auth.addUser(role, { roles: [role] });
     const made = await auth.createToken(role);
@@ -121,6 +122,7 @@ test('only an administrator can name the recipient of the log lines of a restart
   await auth.setMode('on');
   const key = logRecipientKey('search');
   await admin.kv.put(key, 'admin');
+  const keys = [{ key, value: Buffer.from('other'), createRevision: 1, modRevision: 1, version: 1 }];
   for (const client of others) {
     await client.kv.put(requestKey('search'), '');
     const outcomes = await Promise.allSettled([
@@ -129,6 +131,7 @@ test('only an administrator can name the recipient of the log lines of a restart
       client.kv.put(key, 'other'),
       client.kv.compareAndSet(key, { version: 1 }, 'other'),
       client.txn().do(op.put(key, 'other')).commit(),
+      client.machine(MVCC_REQUESTS).command({ kind: 'import', revision: 0, keys, deleted: [] }),
     ]);
     expect(outcomes).toMatchObject(outcomes.map(() => ({ reason: { code: 'DENIED' } })));
     expect((await client.kv.get(key))?.text()).toBe('admin');

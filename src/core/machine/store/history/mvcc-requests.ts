@@ -5,6 +5,7 @@ import { part, type PermissionCheck, type Requests } from '../../framework/reque
 import { KEY_BYTES_MAX } from '../keys/kv-limits.ts';
 import { KV, type KvRefusal, type KvRevisionRefused } from '../keys/kv-types.ts';
 import { leaseId } from '../keys/lease-requests.ts';
+import { requireWritePermission } from '../kv/kv-requests.ts';
 
 // Commands, queries and results of the state machine `kvorum-past`.
 
@@ -177,7 +178,10 @@ export const MVCC_REQUESTS: Requests<MvccCommand, MvccResult, MvccQuery, MvccQue
         keys: field.list(importedKey, { max: IMPORT_KEYS_MAX }),
         deleted: field.list(key, { max: IMPORT_KEYS_MAX }),
       },
-      needs: requireImportPermission,
+      needs: (command, asked) => {
+        requireImportPermission(command, asked);
+        for (const imported of command.keys) requireWritePermission(imported, asked);
+      },
     },
   },
   queries: {

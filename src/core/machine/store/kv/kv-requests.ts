@@ -16,11 +16,13 @@ import {
 } from '../keys/kv-types.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
 
-const write = ({ key }: { readonly key: string }, asked: PermissionCheck): void => {
+/** Requires the permissions to write one key. Every command that stores a key of the caller's choice must call it. */
+export function requireWritePermission({ key }: { readonly key: string }, asked: PermissionCheck): void {
   asked.key(KV, 'write', key);
   if (key.startsWith(LOG_RECIPIENT_PREFIX) && asked.clusterVersion >= SINCE.restartLogs)
     asked.part('write', AUTH);
-};
+}
+
 const read = ({ key }: { readonly key: string }, asked: PermissionCheck): void => asked.key(KV, 'read', key);
 
 /** The result of a fenced write reveals whether the lock is held, so the write requires permission for that lock. */
@@ -38,21 +40,21 @@ export const KV_REQUESTS: Requests<KvCommand, KvResult, KvQuery, KvQueryResult |
   commands: {
     put: {
       needs: (command, asked) => {
-        write(command, asked);
+        requireWritePermission(command, asked);
         if (command.expect !== undefined || command.previous === true) read(command, asked);
         requireFencePermission(command, asked);
       },
     },
     'compare-and-set': {
       needs: (command, asked) => {
-        write(command, asked);
+        requireWritePermission(command, asked);
         read(command, asked);
         requireFencePermission(command, asked);
       },
     },
     delete: {
       needs: (command, asked) => {
-        write(command, asked);
+        requireWritePermission(command, asked);
         if (command.expect !== undefined || command.previous === true) read(command, asked);
         requireFencePermission(command, asked);
       },
@@ -60,12 +62,13 @@ export const KV_REQUESTS: Requests<KvCommand, KvResult, KvQuery, KvQueryResult |
     'delete-range': { needs: ({ from, to }, asked) => asked.range(KV, 'write', from, to) },
     'delete-prefix': { needs: ({ prefix }, asked) => asked.prefix(KV, 'write', prefix) },
     touch: {
-      needs: (command, asked) => (command.ttlMs === undefined ? read : write)(command, asked),
+      needs: (command, asked) =>
+        (command.ttlMs === undefined ? read : requireWritePermission)(command, asked),
       since: SINCE.leases,
     },
     add: {
       needs: (command, asked) => {
-        write(command, asked);
+        requireWritePermission(command, asked);
         read(command, asked);
       },
       since: SINCE.counters,
