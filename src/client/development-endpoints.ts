@@ -35,14 +35,21 @@ function endpointsIn(directory: string): string | undefined {
 
 /** Throws StoreError CONFIG_INVALID for a copy of a local cluster that has not been started, and so still names the original. */
 export function refuseCopiedCluster(folder: string): void {
-  const path = join(folder, CLUSTER_FILE);
-  if (!existsSync(path)) return;
-  const { origin } = JSON.parse(readFileSync(path, 'utf8')) as { readonly origin?: DirectoryIdentity };
+  const origin = readOrigin(join(folder, CLUSTER_FILE));
   if (origin === undefined || !isCopyOf(folder, origin)) return;
   throw new StoreError('CONFIG_INVALID', `${folder} is a copy of ${origin.path}, and has no running node`, {
     advice:
       'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.',
   });
+}
+
+function readOrigin(path: string): DirectoryIdentity | undefined {
+  try {
+    return (JSON.parse(readFileSync(path, 'utf8')) as { readonly origin?: DirectoryIdentity }).origin;
+  } catch {
+    // A client does not need this file. The commands that do need it report its damage.
+    return undefined;
+  }
 }
 
 /** As for npm, the root is the nearest directory that has a `package.json`. */

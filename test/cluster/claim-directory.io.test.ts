@@ -2,6 +2,7 @@ import { cpSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { LocalCluster } from '../../cluster/local-cluster.ts';
+import { refuseCopiedCluster } from '../../src/client/development-endpoints.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** Creates `project` with a cluster that loads `project/machine.mjs`, and returns a function for paths beside it. */
@@ -37,4 +38,12 @@ test("data that is moved to another disk and linked back keeps the project's mod
   rmSync(at('project/.kvorum'), { recursive: true });
   symlinkSync(at('disk/data'), at('project/.kvorum'));
   expect(await flagsAfterClaim(at('project/.kvorum'))).toEqual([`--machine=${at('project/machine.mjs')}`]);
+});
+
+test('a client refuses an unclaimed copy, but not a damaged cluster file', async () => {
+  const at = await createProject();
+  cpSync(at('project'), at('copy'), { recursive: true });
+  expect(() => refuseCopiedCluster(at('copy/.kvorum'))).toThrow(/is a copy of/);
+  writeFileSync(at('project/.kvorum/cluster.json'), '{');
+  expect(() => refuseCopiedCluster(at('project/.kvorum'))).not.toThrow();
 });
