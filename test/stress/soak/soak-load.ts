@@ -8,6 +8,8 @@ import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
 import { awkwardText } from '../../../src/testing/simulation/workloads/awkward-text.ts';
 
 const ITEMS = 2_000;
+/** Value files are reused only once there are about 192 MiB. Writes of this size reach that during the warm-up, also on a slow host. */
+const LARGE_BYTES = 32 * 1024;
 const STATES = ['new', 'open', 'done'] as const;
 const TIMEOUT_MS = 60_000;
 
@@ -67,6 +69,7 @@ export class SoakLoad {
     await Promise.all([
       ...Array.from({ length: 16 }, () => kv.put(key(), awkwardText(this.#random, 'value').repeat(8))),
       kv.put(key(), 'expires', { ttlMs: 5_000 }),
+      kv.put(`large/${this.#random.integer(1, 100)}`, new Uint8Array(LARGE_BYTES)),
       kv.delete(key()),
       kv.get(key()),
     ]);
