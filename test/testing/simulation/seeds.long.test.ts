@@ -14,3 +14,10 @@ for (let from = FIRST; from < FIRST + 3 * SEEDS; from += SEEDS)
       expect(failure, `Replay: ${replayCommand(options)}`).toBeUndefined();
     }
   });
+
+test.each([
+  { seed: 105, seconds: 60, situation: 'a node gives back entries that waited behind an interrupted one' },
+  { seed: 584_098_518, seconds: 30, situation: "the sessions of a workflow's workers keep expiring" },
+])('every guarantee holds if $situation', ({ seed, seconds }) => {
+  expect(runSeed({ seed, seconds }).failure).toBeUndefined();
+});

@@ -144,7 +144,8 @@ export class Safety {
   turned(node: SimulatedNode, inputs: readonly Input[], output: Output): void {
     const raft = node.replica?.inspect();
     if (raft === undefined) return;
-    const turn = { id: node.id, raft, inputs, output, cluster: this.#cluster };
+    const stateIndex = raft.isStateLost ? undefined : node.replica?.applied.index;
+    const turn = { id: node.id, raft, stateIndex, inputs, output, cluster: this.#cluster };
     this.#spareReplacement.turned(turn);
     const loudness = this.#quiet.classify(raft, inputs, output);
     if (loudness === 'quiet') return;

@@ -28,7 +28,7 @@ export class NeverBackwards implements Property {
   /** For each node, the highest index as of which it has responded to a client. */
   readonly #served = new Map<NodeId, Index>();
 
-  afterTurn({ id, raft, inputs, output, cluster }: TurnView): void {
+  afterTurn({ id, raft, stateIndex, inputs, output, cluster }: TurnView): void {
     const applied = this.#appliedBefore.get(id) ?? 0;
     for (const reply of output.replies) {
       if (reply.kind !== 'result') continue;
@@ -44,7 +44,7 @@ export class NeverBackwards implements Property {
       );
     }
     this.#checkBindingMessages(id, output.send);
-    this.#compare(id, raft);
+    this.#compare(id, raft, stateIndex);
     this.#compareDurable(id, cluster);
   }
 
@@ -69,9 +69,9 @@ export class NeverBackwards implements Property {
     this.#compare(id, raft);
   }
 
-  #compare(id: NodeId, raft: RaftInspection): void {
+  #compare(id: NodeId, raft: RaftInspection, appliedIndex: Index = raft.appliedIndex): void {
     const before = this.#seen.get(id);
-    const { term, vote, commitIndex, appliedIndex } = raft;
+    const { term, vote, commitIndex } = raft;
     this.#seen.set(id, { term, vote, commitIndex, appliedIndex });
     if (before === undefined) return;
     const went = (what: string, from: number, to: number) => (): string =>

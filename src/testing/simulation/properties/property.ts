@@ -55,6 +55,8 @@ export interface ClusterView {
 export interface TurnView {
   readonly id: NodeId;
   readonly raft: RaftInspection;
+  /** The last entry in the node's state, if it has one. `raft.appliedIndex` also counts entries that it may still give back. */
+  readonly stateIndex?: Index | undefined;
   readonly inputs: readonly Input[];
   readonly output: Output;
   readonly cluster: ClusterView;

@@ -7,11 +7,12 @@ import { QUEUES } from '../../../../core/machine/features/queue/queue-requests.t
 import type {
   MessageState,
   QueueCommand,
+  QueueReceipt,
   QueueResult,
 } from '../../../../core/machine/features/queue/queue-types.ts';
 import type { Random } from '../../../../lib/base/random.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
-import type { SimulatedCall } from '../../calls.ts';
+import type { SimulatedAnswer, SimulatedCall } from '../../calls.ts';
 import { checkWorkflowHistory } from '../../checkers/workflow-history.ts';
 import { machineRecords } from '../../machine-records.ts';
 import type { Subject } from '../../subject.ts';
@@ -132,8 +133,12 @@ class DefinedWorkflowWorkload implements Workload {
     const version = world.calmed ? 2 : random.pick([0, 1, 1, 2, 2]);
     const finishMs = world.calmed ? CALM_FINISH_MS : FINISH_MS;
     const announced = { stepsVersion: SINCE.workflowRuns, ...(version > 0 && { workflow: { version } }) };
-    const send = (call: SimulatedCall, then: (result: unknown) => void): void =>
-      this.#send(world, random, call, then);
+    // Simulated clients let idle sessions expire. After the faults, that must not cost a visibility timeout each time.
+    const send = (call: SimulatedCall, then: (result: unknown) => void, held: QueueReceipt): void =>
+      this.#send(world, random, call, then, ({ kind }) => {
+        if (kind !== 'ok' && world.calmed && !this.#isBlocked)
+          send(command({ kind: 'give-back', ...held, unseen: true }), () => undefined, held);
+      });
     const onReceived = (result: unknown): void => {
       for (const { id, receipt, run } of (result as QueueResult & { kind: 'received' }).messages) {
         claim(version > 0 && run !== undefined, this.name, () => `a job worker got the run ${id}`);
@@ -154,7 +159,7 @@ class DefinedWorkflowWorkload implements Workload {
     random: Random,
     call: SimulatedCall,
     then: (result: unknown) => void,
-    done?: () => void,
+    done?: (answer: SimulatedAnswer) => void,
   ): void {
     if (this.#isOver) return;
     random.pick(world.clients).submit(call, (answer) => {
@@ -162,7 +167,7 @@ class DefinedWorkflowWorkload implements Workload {
       const code = answer.kind === 'refused' ? answer.code : undefined;
       claim(code !== 'BAD_REQUEST', this.name, () => `a call is invalid: ${JSON.stringify(call)}`);
       this.#isBlocked ||= code === 'NO_SPACE' || code === 'VERSION_UNSUPPORTED';
-      done?.();
+      done?.(answer);
     });
   }
 }

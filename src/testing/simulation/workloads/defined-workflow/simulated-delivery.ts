@@ -23,8 +23,8 @@ export interface SimulatedWorker {
   readonly random: Random;
   /** Version of its definitions. */
   readonly version: number;
-  /** Sends a call, and passes on its result if there is one. */
-  readonly send: (call: SimulatedCall, then: (result: unknown) => void) => void;
+  /** Sends a call about the held run, and passes on its result if there is one. */
+  readonly send: (call: SimulatedCall, then: (result: unknown) => void, held: QueueReceipt) => void;
 }
 
 /** Visibility timeout while faults occur. */
@@ -184,7 +184,7 @@ export class SimulatedDelivery {
     const { world, random, send } = this.#worker;
     if (this.#happens(0.02)) return;
     const tookMs = this.#happens(0.02) ? 2 * FINISH_MS : random.integer(0, 20);
-    world.events.after(tookMs * 1_000, () => send(call, then));
+    world.events.after(tookMs * 1_000, () => send(call, then, this.#receipt));
   }
 
   #happens(probability: number): boolean {
