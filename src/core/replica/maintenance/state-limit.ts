@@ -153,11 +153,11 @@ export class StateLimit {
     if (!this.#decides) return undefined;
     const memory = this.#memoryLimit(usedBytes) ?? this.#record;
     if (memory === undefined) return undefined;
-    const { diskBytes: _, ...rest } = memory;
     const diskBytes = this.#diskLimit;
     const isKnown = (known: StateLimitRecord | undefined): boolean =>
       isSame(memory, known) && isSame(memory.voters, known?.voters) && diskBytes === known?.diskBytes;
     if (isKnown(this.#record) || isKnown(proposed)) return undefined;
+    const { diskBytes: _, ...rest } = memory;
     return { stateLimit: diskBytes === undefined ? rest : { ...rest, diskBytes } };
   }
 
@@ -168,9 +168,11 @@ export class StateLimit {
     const all =
       memories && storeCapacity(memories, isCurrent ? CAPACITY_BYTES_MAX : EARLIER_CAPACITY_BYTES_MAX);
     if (memories === undefined || all === undefined) return undefined;
-    const voters = isCurrent
-      ? storeCapacity(memories, CAPACITY_BYTES_MAX, this.#raft.configuration.voters)
-      : undefined;
+    const { members, voters: ids } = this.#raft.configuration;
+    // This runs at every tick, and most clusters have only voters.
+    if (isCurrent && ids.length === members.size)
+      return { fits: all.fits, member: all.member, bytes: all.fits, voters: all };
+    const voters = isCurrent ? storeCapacity(memories, CAPACITY_BYTES_MAX, ids) : undefined;
     const withHeadroom = Math.ceil((HEADROOM.times * usedBytes() + HEADROOM.bytes) / MIB) * MIB;
     const bytes = Math.min(voters?.fits ?? Infinity, Math.max(all.fits, withHeadroom));
     return { ...all, bytes, ...(voters && { voters }) };
