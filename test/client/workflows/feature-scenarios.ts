@@ -303,6 +303,20 @@ export function testRetries(site: Site): void {
     expect(await t.is('completed')).toMatchObject({ result: '"ann"', unreadSignals: [] });
   });
 
+  test('a completed child stays named if a retry repeats it, and the repetition has no effect', async () => {
+    let isRepeated = false;
+    const child: Handler = (run, { did }) => (isRepeated ? run.giveUp('no') : run.step('pay', did('pay')));
+    const parent: Handler = async (run, trial) => {
+      await run.child('c', trial.child, {}).catch(() => run.giveUp('no child'));
+      await run.step('mail', () => fail(new Declined('no')));
+    };
+    const t = await play(site, parent, { child });
+    await t.is('failed', ['pay']);
+    isRepeated = true;
+    await t.flow.retry(t.id, { from: 'c', force: true });
+    expect((await t.is('gave-up', ['pay'])).inDoubt).toEqual(['c']);
+  });
+
   test('a retry from a step in doubt keeps its key', async () => {
     const keys: string[] = [];
     const t = await play(site, async (run, { did }) => {

@@ -115,7 +115,9 @@ function reportToParent(changes: RunChanges, child: StoredWorkflow, report: Chil
   if (parent === undefined || call?.task === undefined) return false;
   if (call.run?.id !== child.id || call.run.queue !== child.queue) return false;
   const run = { ...call.run, isActive };
-  const task = { ...call.task, doubts: Number(isInDoubt) };
+  // A repeated child knows nothing of what its predecessor has done under the same key.
+  const hasEarlierEffect = parent.keptKey(call.name)?.isInDoubt === true;
+  const task = { ...call.task, doubts: Number(isInDoubt || hasEarlierEffect) };
   if (outcome === undefined || call.order !== undefined) parent.putCall({ ...call, run, task });
   else {
     const ended =

@@ -5,15 +5,14 @@ import { textKey } from '../../../../../lib/base/binary-string.ts';
 import { type Leftover, leftoverOf } from './describe-run.ts';
 import { beginEnding, resumeRun } from './end-run.ts';
 import type { RunChanges } from './run-changes.ts';
-import { type StoredCall, type StoredTurn, type StoredWorkflow, turnKey } from './stored-workflow.ts';
+import {
+  type KeptKey,
+  type StoredCall,
+  type StoredTurn,
+  type StoredWorkflow,
+  turnKey,
+} from './stored-workflow.ts';
 import type { RunRetry } from './workflow-types.ts';
-
-/** What a call that is made again inherits from the deleted call of its name. */
-interface KeptKey {
-  readonly generation: number;
-  /** Whether the deleted call may have had an effect under this key. */
-  readonly isInDoubt: boolean;
-}
 
 /** Retries a dead-lettered run. Returns why it cannot be retried; undefined if it is. */
 export function retryRun(changes: RunChanges, run: StoredWorkflow, options: RunRetry): string | undefined {
@@ -124,7 +123,7 @@ function keepKey(run: StoredWorkflow, { kind, name, task, undo, generation = 0 }
 
 /** Returns the key of a call that begins. If it keeps that of a deleted call, it now answers for that call's effect. */
 export function inheritKey(run: StoredWorkflow, name: string): KeptKey {
-  const kept = run.head.epoch === 0 ? undefined : run.get<KeptKey>(`k${textKey(name)}`);
+  const kept = run.keptKey(name);
   if (kept?.isInDoubt === true)
     for (const list of ['inDoubt', 'notUndone'] as const) run.set(leftoverKey({ list, name }), undefined);
   return kept ?? { generation: 0, isInDoubt: false };

@@ -105,6 +105,13 @@ export interface StoredCall extends NewCall {
   readonly mayReopen?: boolean | undefined;
 }
 
+/** What a call that is made again inherits from the deleted call of its name. */
+export interface KeptKey {
+  readonly generation: number;
+  /** Whether the deleted call may have had an effect under this key. */
+  readonly isInDoubt: boolean;
+}
+
 export interface StoredTurn {
   readonly index: number;
   readonly first: number;
@@ -184,6 +191,10 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
 
   call(number: number): StoredCall | undefined {
     return this.get<StoredCall>(`c${orderedKey(number)}`);
+  }
+
+  keptKey(name: string): KeptKey | undefined {
+    return this.head.epoch === 0 ? undefined : this.get<KeptKey>(`k${textKey(name)}`);
   }
 
   /** Yields the calls of complete turns. The records may change in the meantime. */
