@@ -107,7 +107,7 @@ const BACKUP_DIRECTORIES = ['src/node/backup', 'src/operations/backup'];
 /** The entries of these directories, lowest first. Each may import only earlier ones. */
 export const ORDERED: Readonly<Record<string, readonly string[]>> = {
   [MACHINE]: ['framework', 'store', 'features', 'root'],
-  [`${MACHINE}/store`]: ['keys', 'history', 'auth', 'sessions', 'quota', 'lock', 'kv', 'lease', 'mvcc'],
+  [`${MACHINE}/store`]: ['keys', 'auth', 'history', 'sessions', 'quota', 'lock', 'kv', 'lease', 'mvcc'],
   [REPLICA]: [
     'shared',
     'snapshots',

@@ -2,10 +2,10 @@ import type { Index, Revision } from '../../../../lib/base/flavor.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { field } from '../../framework/field.ts';
 import { part, type PermissionCheck, type Requests } from '../../framework/requests.ts';
+import { requireWritePermission } from '../auth/key-requests.ts';
 import { KEY_BYTES_MAX } from '../keys/kv-limits.ts';
 import { KV, type KvRefusal, type KvRevisionRefused } from '../keys/kv-types.ts';
 import { leaseId } from '../keys/lease-requests.ts';
-import { requireWritePermission } from '../kv/kv-requests.ts';
 
 // Commands, queries and results of the state machine `kvorum-past`.
 

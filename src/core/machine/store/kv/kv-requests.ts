@@ -2,8 +2,7 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import { BATCH_FIELD_BYTES_MAX } from '../../framework/limits.ts';
 import type { PermissionCheck, Requests } from '../../framework/requests.ts';
 import type { Steps } from '../../framework/steps.ts';
-import { AUTH } from '../auth/auth-requests.ts';
-import { LOG_RECIPIENT_PREFIX } from '../keys/kv-limits.ts';
+import { requireWritePermission } from '../auth/key-requests.ts';
 import {
   KV,
   type KvCommand,
@@ -15,13 +14,6 @@ import {
   type KvResult,
 } from '../keys/kv-types.ts';
 import { LOCKS } from '../lock/lock-requests.ts';
-
-/** Requires the permissions to write one key. Every command that stores a key of the caller's choice must call it. */
-export function requireWritePermission({ key }: { readonly key: string }, asked: PermissionCheck): void {
-  asked.key(KV, 'write', key);
-  if (key.startsWith(LOG_RECIPIENT_PREFIX) && asked.clusterVersion >= SINCE.restartLogs)
-    asked.part('write', AUTH);
-}
 
 const read = ({ key }: { readonly key: string }, asked: PermissionCheck): void => asked.key(KV, 'read', key);
 

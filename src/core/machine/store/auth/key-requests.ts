@@ -1,0 +1,12 @@
+import { SINCE } from '../../../../lib/base/version.ts';
+import type { PermissionCheck } from '../../framework/requests.ts';
+import { LOG_RECIPIENT_PREFIX } from '../keys/kv-limits.ts';
+import { KV } from '../keys/kv-types.ts';
+import { AUTH } from './auth-requests.ts';
+
+/** Requires the permissions to write one key. Every command that stores a key of the caller's choice must call it. */
+export function requireWritePermission({ key }: { readonly key: string }, asked: PermissionCheck): void {
+  asked.key(KV, 'write', key);
+  if (key.startsWith(LOG_RECIPIENT_PREFIX) && asked.clusterVersion >= SINCE.restartLogs)
+    asked.part('write', AUTH);
+}
