@@ -4,6 +4,7 @@ import { dirname, join, relative, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
 import { identifyDirectory, isCopyOf } from '../src/lib/files/directory-identity.ts';
+import { acquireDirectoryLock, type DirectoryLock } from '../src/node/storage/directory-lock.ts';
 import { readIdentity, writeIdentity } from '../src/node/storage/identity.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterDirectory, type ClusterFile } from './cluster-file.ts';
@@ -37,15 +38,22 @@ function resolveLinks(path: string): string {
   return existsSync(path) ? realpathSync(path) : path;
 }
 
-/** Gives the nodes a new cluster ID, and returns it. */
+/** Gives the nodes a new cluster ID, and returns it. It changes none of them unless it can lock all. */
 async function separateCopy(directory: ClusterDirectory, { nodes }: ClusterFile): Promise<string> {
   const clusterId = randomUUID();
-  for (const path of nodes.map(({ id }) => directory.dataPath(id))) {
-    const identity = await readIdentity(path);
-    if (identity === undefined) continue;
-    if (realpathSync(path) !== path)
-      throw new ClusterError('bad-request', `${path} is a copied link; replace it with a copy of its target`);
-    await writeIdentity(path, { ...identity, clusterId });
+  const paths = nodes.map(({ id }) => directory.dataPath(id)).filter((path) => existsSync(path));
+  const link = paths.find((path) => realpathSync(path) !== path);
+  if (link !== undefined)
+    throw new ClusterError('bad-request', `${link} is a copied link; replace it with a copy of its target`);
+  const locks: DirectoryLock[] = [];
+  try {
+    for (const path of paths) locks.push(await acquireDirectoryLock(path));
+    for (const path of paths) {
+      const identity = await readIdentity(path);
+      if (identity !== undefined) await writeIdentity(path, { ...identity, clusterId });
+    }
+  } finally {
+    for (const lock of locks) await lock.release();
   }
   rmSync(join(directory.path, ENDPOINTS_FILE), { force: true });
   return clusterId;

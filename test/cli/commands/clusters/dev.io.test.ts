@@ -9,6 +9,8 @@ import { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
+import { acquireDirectoryLock } from '../../../../src/node/storage/directory-lock.ts';
+import { readIdentity } from '../../../../src/node/storage/identity.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { clusterPort } from '../../../support/worker-ports.ts';
@@ -172,6 +174,16 @@ test('a copy of a stopped cluster becomes a cluster of its own, with the same da
   const lookup = `import('${pathToFileURL(join(PROGRAM, '../../src/client/development-endpoints.js')).href}')
     .then((module) => module.developmentEndpoints())`;
   expect((await startNode(['--eval', lookup], { cwd: copied.cwd }).ended).stderr).toContain('is a copy of');
+  // As if `kvorum node` ran on one of the copied directories.
+  const { directory } = copied.cluster();
+  const lock = await acquireDirectoryLock(directory.dataPath(3));
+  const claimed = copied
+    .cluster()
+    .claim()
+    .finally(() => lock.release());
+  await expect(claimed).rejects.toMatchObject({ code: 'DIRECTORY_LOCKED' });
+  expect(await readIdentity(directory.dataPath(1))).toMatchObject({ clusterId });
+
   expect(await startIn(copied)).not.toMatchObject({ clusterId });
   for (const expected of [2, 3]) expect(await countIn(copied)).toBe(`count ${expected}\n`);
   expect(await countIn(original)).toBe('count 2\n');
