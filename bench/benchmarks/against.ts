@@ -28,6 +28,8 @@ const QUICK_DIVISOR = 20;
 /** Number of documents with which the loads of collections begin, and number in one operation of `bulk-load`. */
 const TICKETS = { first: 100_000, bulk: 250 } as const;
 const MICROS_PER_SECOND = 1e6;
+/** Both builds are called by their bundled clients, since a client's speed changes the size of the nodes' batches. */
+const OWN_LIBRARY = resolve('dist/package/index.js');
 
 /** Another build of Kvorum. */
 export interface OtherBuild extends BuiltCommit {
@@ -35,10 +37,10 @@ export interface OtherBuild extends BuiltCommit {
   readonly name: string;
 }
 
-/** The servers, the client and the library's path of a build. All are undefined for this build. */
+/** The servers, the client and the library's path of a build. */
 type Build = Pick<KvorumOptions, 'program' | 'connect'> & {
-  readonly library?: string;
-  readonly define?: typeof defineCollection;
+  readonly library: string;
+  readonly define: typeof defineCollection;
 };
 
 interface Load {
@@ -177,20 +179,9 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
     bars: [{ figure: 'cpuMicros', over: other.name, wants: 'at most', bar: limit, moonshot: 1 }],
     turns: TURNS,
     begin: async (bench) => {
-      const library = (await import(pathToFileURL(other.library).href)) as {
-        connect: typeof connect;
-        defineCollection: typeof defineCollection;
-      };
       const builds = [
-        { name: 'kvorum', ...(await load.start(bench, {})) },
-        {
-          name: other.name,
-          ...(await load.start(bench, {
-            ...other,
-            connect: library.connect,
-            define: library.defineCollection,
-          })),
-        },
+        { name: 'kvorum', ...(await load.start(bench, await loadBuild({ library: OWN_LIBRARY }))) },
+        { name: other.name, ...(await load.start(bench, await loadBuild(other))) },
       ];
       const turn = bench.isQuick ? { ...load, count: load.count / QUICK_DIVISOR } : load;
       for (let left = bench.isQuick ? 0 : load.warmUpTurns; left > 0; left--)
@@ -200,6 +191,14 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
       );
     },
   }));
+}
+
+async function loadBuild({ program, library }: Pick<Build, 'program' | 'library'>): Promise<Build> {
+  const exported = (await import(pathToFileURL(library).href)) as {
+    connect: typeof connect;
+    defineCollection: typeof defineCollection;
+  };
+  return { program, library, connect: exported.connect, define: exported.defineCollection };
 }
 
 /**
@@ -250,7 +249,7 @@ async function startCounter(bench: Bench, build: Build): Promise<Loaded> {
   const module = join(directory, 'counter.mjs');
   writeFileSync(
     module,
-    `import { command, defineMachine, field } from '${pathToFileURL(build.library ?? resolve('dist/package/index.js')).href}';
+    `import { command, defineMachine, field } from '${pathToFileURL(build.library).href}';
     const add = command({
       fields: { name: field.key({ max: 100 }) },
       apply: (records, { name }) => {
