@@ -118,7 +118,7 @@ export function truncateLog(run: StoredWorkflow, from: number, { isRestart }: { 
 function keepKey(run: StoredWorkflow, { kind, name, task, undo, generation = 0 }: StoredCall): void {
   if (task === undefined) return;
   const isInDoubt = undo?.state !== 'done' && (task.state === 'done' || (kind === 'step' && task.doubts > 0));
-  run.set<KeptKey>(`k${textKey(name)}`, { generation: generation + Number(!isInDoubt), isInDoubt });
+  run.keepKey(name, { generation: generation + Number(!isInDoubt), isInDoubt });
 }
 
 /** Returns the key of a call that begins. If it keeps that of a deleted call, it now answers for that call's effect. */

@@ -197,6 +197,10 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     return this.head.epoch === 0 ? undefined : this.get<KeptKey>(`k${textKey(name)}`);
   }
 
+  keepKey(name: string, kept: KeptKey): void {
+    this.set(`k${textKey(name)}`, kept);
+  }
+
   /** Yields the calls of complete turns. The records may change in the meantime. */
   *calls(from: number = 0): Generator<StoredCall> {
     for (let number = from; number < this.head.calls; number++)
