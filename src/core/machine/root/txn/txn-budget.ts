@@ -5,6 +5,7 @@ import type { BuiltInMachines } from '../../framework/built-in-machine.ts';
 import type { Command } from '../../framework/command.ts';
 import { KEY_OVERHEAD_BYTES } from '../../store/keys/kv-limits.ts';
 import { KV } from '../../store/keys/kv-types.ts';
+import { isBatch } from '../built-in-requests.ts';
 import { TXN, type Txn, type TxnOperation } from './txn-requests.ts';
 import { commandsIn } from './txn.ts';
 
@@ -39,6 +40,8 @@ export function freesSpace(
   tree: RecordTree,
   only?: string,
 ): boolean {
+  // A state machine knows only the writes within a batch, which are then checked one by one.
+  if (isBatch(machine, body)) return false;
   if (machine !== TXN) return (builtIn.get(machine)?.growth?.(tree.space(machine), body) ?? Infinity) <= 0;
   return (body as Txn).puts === undefined && growthOf(body as Txn, builtIn, tree, only) <= 0;
 }
