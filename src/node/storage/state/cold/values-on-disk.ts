@@ -52,6 +52,11 @@ export class ValuesOnDisk {
     this.#scrubbing ??= scrub(this.#cold, this.#limits.scrubBytesPerSecond, this.#closing.signal);
   }
 
+  /** Reports damage to the observer. Returns the error that makes the node reload its state. */
+  unreadable(reason: string): Error {
+    return this.#cold.unreadable(reason);
+  }
+
   async close(): Promise<void> {
     this.#closing.abort();
     this.#cold.close();
