@@ -11,6 +11,8 @@ export class EntryPrefetcher {
   readonly #state: AppliedState;
   /** The last entry that was planned. */
   #planned: Index = 0;
+  /** Twice the entries of the last plan, since those after a plan that ends early are decoded again. */
+  #entriesMax: number = PLANNED_ENTRIES_MAX;
   #isWaiting = false;
   #blockingReads = 0;
 
@@ -34,7 +36,7 @@ export class EntryPrefetcher {
   #plan(): void {
     const { config, raft, root, codec, proposals } = this.#parts;
     const { tree, applied } = this.#state;
-    const entries = raft.peekCommitted(PLANNED_ENTRIES_MAX);
+    const entries = raft.peekCommitted(this.#entriesMax);
     const plan = tree.planReads();
     let isBulk = false;
     this.#planned = applied.index;
@@ -47,6 +49,8 @@ export class EntryPrefetcher {
       this.#planned++;
       if (plan.hasNextStep || plan.isFull) break;
     }
+    if (entries.length > 0)
+      this.#entriesMax = Math.min(PLANNED_ENTRIES_MAX, 2 * (this.#planned - applied.index));
     this.#blockingReads += plan.size;
     if (isBulk || this.#blockingReads > config.blockingReadsMax)
       this.#isWaiting = plan.prefetch(() => (this.#isWaiting = false));
