@@ -8,8 +8,8 @@ import { z } from 'zod';
 import { DrillCluster } from '../../cluster/drill-cluster.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
-import { sizeOf } from '../../src/core/records/size-of.ts';
 import { AdmissionPrefetcher } from '../../src/core/replica/writes/admission-prefetcher.ts';
+import { msgpackCodec } from '../../src/lib/codec/msgpack-codec.ts';
 import { readBackup } from '../../src/node/backup/backup-file.ts';
 import { decodeLogChunks } from '../../src/node/backup/log-chunk.ts';
 import { LogReplay } from '../../src/node/backup/log-replay.ts';
@@ -96,7 +96,8 @@ class Cluster {
   async offloaded(): Promise<void> {
     const { revision } = await this.client.kv.put('mark', '');
     const { documents = 0, bytes = 0 } = (await this.client.collections.describe('posts')) ?? {};
-    const coldBytes = bytes + documents * (sizeOf([1, 'a']) - 1);
+    const coldBytes =
+      bytes + documents * (msgpackCodec.encode([1, post(0).text]).length - post(0).text.length);
     for (const node of this.nodes.values())
       await until('the values are offloaded', () => {
         const status = node.status();
@@ -324,6 +325,71 @@ test('values on disk have their own limit, while all voters have the option', as
   });
 });
 
+test.each(['stateBytesMax', 'diskValueBytesMax'])(
+  'past %s, no way of writing adds a document',
+  async (limit) => {
+    const { client, nodes } = await Cluster.start([limit === 'diskValueBytesMax'], { [limit]: 200_000 });
+    const collection = client.collection(posts);
+    await collection.insert(post(0, 250_000));
+    await until('the store is full', () =>
+      nodes
+        .get(1)
+        ?.status()
+        .alarms.some(({ message }) => message.includes(limit)),
+    );
+    const writes = {
+      insert: (document) => collection.insert(document),
+      upsert: (document) => collection.upsert(document),
+      insertMany: (document) => collection.insertMany([document]),
+      transaction: (document) => client.txn().do(collection.op.insert(document)).commit(),
+    };
+    const write = fc.tuple(fc.constantFrom(...Object.keys(writes)), fc.constantFrom(10, 2_000, 20_000));
+    await fc.assert(
+      // The client sends concurrent small inserts as one batch.
+      fc.asyncProperty(fc.array(write, { minLength: 20, maxLength: 40 }), async (concurrent) => {
+        const sent = concurrent.map(([kind, length], at) => writes[kind](post(at + 1, length)));
+        const codes = await Promise.all(
+          sent.map((each) =>
+            each.then(
+              () => 'stored',
+              ({ code }) => code,
+            ),
+          ),
+        );
+        expect(new Set(codes)).toEqual(new Set(['NO_SPACE']));
+      }),
+      { numRuns: 10, endOnFailure: true, examples: [[range(20).map(() => ['insert', 10])]] },
+    );
+  },
+);
+
+test('the limit for values on disk counts bytes, not characters', async () => {
+  const cluster = await Cluster.start([true], { diskValueBytesMax: 200_000 });
+  const collection = cluster.client.collection(posts);
+  await collection.insert(post(0, 70_000, '語'));
+  const bytes = await until(
+    'the offload',
+    () => cluster.nodes.get(1)?.status().counts['diskValueBytes'] || undefined,
+  );
+  expect(bytes).toBeGreaterThan(210_000);
+  await expect(collection.insert(post(1))).rejects.toMatchObject({ code: 'NO_SPACE' });
+});
+
+test('a member with values on disk counts the memory that a voter without them needs', async () => {
+  const cluster = await Cluster.start([true, true, false]);
+  const collection = cluster.client.collection(posts);
+  await collection.insertMany(range(300).map((key) => post(key, 4_000, '語')));
+  const state = join(cluster.directory, '1', 'state');
+  await until('a value is stored', () => filesHolding(state, ['"id":299,']).length > 0);
+  await cluster.restart(1, true);
+  const { revision } = await cluster.client.kv.put('mark', '');
+  await until('the catch-up', () =>
+    [...cluster.nodes.values()].every((node) => node.status().revision >= revision),
+  );
+  const usedBytes = (id: number): number => cluster.nodes.get(id)?.status().counts['stateBytesUsed'] ?? 0;
+  expect(usedBytes(1) / usedBytes(3)).toBeGreaterThan(0.8);
+});
+
 test('an erasure leaves a deleted document in no file', async () => {
   const cluster = await Cluster.start([true]);
   const collection = cluster.client.collection(posts);
@@ -344,12 +410,13 @@ test('a replay and a drill of a backup keep its values on disk too', async () =>
   const collection = cluster.client.collection(posts);
   await collection.increment(7, 'views');
   await collection.insert(post(2_000, 100_000));
+  await collection.insertMany(range(500).map((at) => post(3_000 + at, 300, '語')));
   const replay = await LogReplay.load(backup, [], { revision: Infinity, wallMs: Infinity });
   const log = await fetch(`http://${cluster.endpoints[0]}/backup/log?after=${backup.header.position.index}`, {
     method: 'POST',
   });
   for (const chunk of decodeLogChunks(new Uint8Array(await log.arrayBuffer()))) replay.apply(chunk);
-  expect(Reflect.get(replay.records, 'coldBytes')).toBeGreaterThan(2_100_000);
+  expect(Reflect.get(replay.records, 'coldBytes')).toBeGreaterThan(2_300_000);
   await using drill = await DrillCluster.start(replay.encode());
   await using restored = connect(drill.address, { timeoutMs: 60_000 });
   expect(await restored.collection(posts).getMany([7, 2_000])).toEqual([

@@ -39,6 +39,8 @@ export interface Journal {
   heldBytes: number;
   /** Approximate size of the cold values when stored. */
   coldBytes: number;
+  /** Length of the cold values' encodings. */
+  coldEncodedBytes: number;
   /** Number of records in all spaces. */
   records: number;
   /** Whether changes are tracked for `RecordTree.takeChanges`. */

@@ -1,7 +1,7 @@
 import { allOf, type ByteRange, copyOf, lengthOf } from '../../lib/base/byte-range.ts';
 import { firstItems } from '../../lib/base/first-items.ts';
 import { dropByteOrderMarks } from './drop-byte-order-marks.ts';
-import { PACKED_BYTES_MAX } from './record-arena.ts';
+import { type Handle, PACKED_BYTES_MAX } from './record-arena.ts';
 import type { RecordChunks } from './record-chunks.ts';
 import type { HeldValue } from './record-journal.ts';
 import type { Journal } from './record-journal.ts';
@@ -169,23 +169,27 @@ export class RecordValues {
     this.#table.letGo(row);
   }
 
-  /** Replaces the content of a row. The previous chunk is not released. */
+  /** Replaces the content of a row. The caller releases the previous chunk afterwards. */
   set(row: Row, { piece: chunk, value, bytes }: HeldValue): void {
     if (row === this.#lastRow) this.#forgetLast();
     const before = this.#table.has(row, OPEN) ? undefined : this.#table.valueOf(row);
     this.#journal.heldBytes += memoryOf(value, bytes) - memoryOf(before, this.#table.bytesOf(row));
-    if (this.#chunks.source !== undefined) this.#countCold(row, this.#chunks.isCold(chunk) ? bytes : 0);
+    if (this.#chunks.source !== undefined) this.#countCold(row, chunk, bytes);
     this.#table.unmark(row, OPEN);
     this.#table.letGo(row);
     this.#table.place(row, chunk, bytes);
     if (value !== undefined) this.#table.hold(row, value);
   }
 
-  /** @param coldBytes - size of the row's next value if that is cold, and otherwise 0 */
-  #countCold(row: Row, coldBytes: number): void {
+  /** Updates the sizes of the cold values for a row that is about to get this chunk. */
+  #countCold(row: Row, chunk: Handle, bytes: number): void {
     const table = this.#table;
-    this.#journal.coldBytes += coldBytes - (table.has(row, COLD) ? table.bytesOf(row) : 0);
-    if (coldBytes > 0) table.mark(row, COLD);
+    const before = table.has(row, COLD) ? this.#chunks.coldPlaceOf(table.pieceOf(row)) : undefined;
+    const after = this.#chunks.coldPlaceOf(chunk);
+    this.#journal.coldBytes +=
+      (after === undefined ? 0 : bytes) - (before === undefined ? 0 : table.bytesOf(row));
+    this.#journal.coldEncodedBytes += (after?.length ?? 0) - (before?.length ?? 0);
+    if (after !== undefined) table.mark(row, COLD);
     else table.unmark(row, COLD);
   }
 

@@ -78,8 +78,9 @@ export class SpacePersistence {
       return 0;
     }
     const stampBefore = this.#table.stampOf(row);
-    this.#journal.deferred.release(this.#table.pieceOf(row));
+    const chunkBefore = this.#table.pieceOf(row);
     this.#loaded(row, held, stamp);
+    this.#journal.deferred.release(chunkBefore);
     return stampBefore;
   }
 

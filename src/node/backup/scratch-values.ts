@@ -48,7 +48,8 @@ export class ScratchValues implements ValueSource {
   offload(changes: RecordChanges): void {
     const placements = new Placements();
     for (const change of changes) {
-      if (change.bytes < diskValueBytesMin) continue;
+      // Sizes count characters, of which each may take three bytes.
+      if (3 * change.bytes < diskValueBytesMin) continue;
       const record = { space: change.space, key: change.keyBytes, value: change.encoded(msgpackCodec) };
       if (isOffloaded(record, diskValueBytesMin)) change.placed?.(placements, this.#append(record.value));
     }

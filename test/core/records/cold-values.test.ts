@@ -118,6 +118,8 @@ test('reads, views and audits give the same results, whenever values are offload
       for (const [name, ...values] of steps) Reflect.apply(node[name], node, values);
       node.completeAll();
       node.check();
+      for (const key of node.model.keys()) node.tree.delete(key);
+      expect([node.tree.coldBytes, node.tree.coldEncodedBytes]).toEqual([0, 0]);
     }),
     { numRuns: 150 },
   );

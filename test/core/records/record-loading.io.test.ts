@@ -224,6 +224,7 @@ test('deleting loaded records releases all their memory', () => {
         largeBytes: 0,
         heldBytes: 0,
         coldBytes: 0,
+        coldEncodedBytes: 0,
         records: 0,
         age: 0,
         expected: 0,

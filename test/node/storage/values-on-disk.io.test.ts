@@ -104,6 +104,9 @@ class Node {
     const sizes = Array.from(space.keys('', undefined), (key) => space.bytesOf(key));
     const bytes = sizes.reduce((sum, size) => sum + (size > 512 ? size : 0), 0);
     expect(this.tree.coldBytes).toBe(isOffloaded ? bytes : 0);
+    const lengths = Array.from(this.model.values(), (value) => msgpackCodec.encode(value).length);
+    const encodedBytes = lengths.reduce((sum, length) => sum + (length > 512 ? length : 0), 0);
+    expect(this.tree.coldEncodedBytes).toBe(isOffloaded ? encodedBytes : 0);
   }
 }
 
@@ -266,6 +269,16 @@ test('the scrubber finds damage in values that are never read', async () => {
   node.state.observe({ prefetched: () => {}, unreadable: (error) => errors.push(error) });
   damage(node);
   expect((await until('the report', () => errors[0])).message).toMatch(/large-1.values are corrupt/);
+});
+
+test('damage that garbage collection finds first is reported like any other', async () => {
+  const node = await started({ valuesOnDisk: { ...COLD_VALUE_LIMITS, scrubBytesPerSecond: 1 } });
+  for (const number of [0, 1]) node.put(number, 70_000);
+  await node.write();
+  node.delete(1);
+  await node.restart(true);
+  damage(node);
+  await expect(node.collect()).rejects.toThrow(UnreadableValueError);
 });
 
 test('a pass of the scrubber ends although extents are added', () => {

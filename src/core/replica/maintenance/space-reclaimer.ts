@@ -104,7 +104,7 @@ export class SpaceReclaimer {
 
   /** Whether the values on disk exceed their limit. */
   isFullOfValues(tree: RecordTree): boolean {
-    return tree.coldBytes > (this.#limit.diskBytes ?? Infinity);
+    return tree.coldEncodedBytes > (this.#limit.diskBytes ?? Infinity);
   }
 
   /** Records a member's request to compact the history to this size. */

@@ -100,7 +100,7 @@ export class StateLimit {
     return this.#record?.diskBytes;
   }
 
-  diskValues({ coldBytes: bytes }: RecordTree): ReplicaStatus['diskValues'] {
+  diskValues({ coldEncodedBytes: bytes }: RecordTree): ReplicaStatus['diskValues'] {
     return this.diskBytes === undefined ? undefined : { bytes, bytesMax: this.diskBytes };
   }
 
@@ -113,7 +113,9 @@ export class StateLimit {
     const hotBytes = tree.settledBytes - (this.diskBytes === undefined ? 0 : tree.coldBytes);
     const bytes = Math.max(hotBytes, Math.floor((tree.settledSize / RECORDS_MAX) * this.bytes));
     if (this.#config.fitsMemory !== true) return bytes;
-    return Math.max(bytes, Math.floor(tree.neededMemoryBytes / COUNTED_OVERHEAD_FACTOR));
+    // Without a limit for cold values, some voter holds them in memory.
+    const memoryBytes = tree.neededMemoryBytes + (this.diskBytes === undefined ? tree.coldEncodedBytes : 0);
+    return Math.max(bytes, Math.floor(memoryBytes / COUNTED_OVERHEAD_FACTOR));
   }
 
   /** Reloads the store size limit from its record, after a clock command was applied or a snapshot was installed. */
@@ -151,7 +153,12 @@ export class StateLimit {
    */
   due(usedBytes: () => number, proposed: StateLimitRecord | undefined): SetStateLimit | undefined {
     if (!this.#decides) return undefined;
-    const memory = this.#memoryLimit(usedBytes) ?? this.#record;
+    const memories = this.#memories;
+    const allowed = this.#memoryLimit(memories, usedBytes);
+    // A member that has not responded may have less memory, so the others can only lower the limit.
+    const isLower = (allowed?.voters?.fits ?? Infinity) < (this.#record?.bytes ?? 0);
+    const isComplete = memories.every(({ bytes }) => bytes !== Infinity);
+    const memory = (isComplete || isLower ? allowed : undefined) ?? this.#record;
     if (memory === undefined) return undefined;
     const diskBytes = this.#diskLimit;
     const isKnown = (known: StateLimitRecord | undefined): boolean =>
@@ -161,13 +168,11 @@ export class StateLimit {
     return { stateLimit: diskBytes === undefined ? rest : { ...rest, diskBytes } };
   }
 
-  /** Returns the limit that the members' memory allows; undefined if a member has not responded yet. */
-  #memoryLimit(usedBytes: () => number): StateLimitRecord | undefined {
-    const memories = this.#memories;
+  /** Returns the limit that the members' memory allows; undefined without members. */
+  #memoryLimit(memories: readonly MemberMemory[], usedBytes: () => number): StateLimitRecord | undefined {
     const isCurrent = this.#versions.cluster >= SINCE.largeStores;
-    const all =
-      memories && storeCapacity(memories, isCurrent ? CAPACITY_BYTES_MAX : EARLIER_CAPACITY_BYTES_MAX);
-    if (memories === undefined || all === undefined) return undefined;
+    const all = storeCapacity(memories, isCurrent ? CAPACITY_BYTES_MAX : EARLIER_CAPACITY_BYTES_MAX);
+    if (all === undefined) return undefined;
     const { members, voters: ids } = this.#raft.configuration;
     // This runs at every tick, and most clusters have only voters.
     if (isCurrent && ids.length === members.size)
@@ -197,13 +202,12 @@ export class StateLimit {
     return memoryBytes > 0 && this.#raft.role === 'leader' && this.#versions.cluster >= SINCE.stateLimit;
   }
 
-  /** Memory of all members; undefined if a member has not responded yet. */
-  get #memories(): readonly MemberMemory[] | undefined {
+  /** Memory of all members; `Infinity` for one that has not responded yet. */
+  get #memories(): readonly MemberMemory[] {
     const { raft, memoryBytes } = this.#config;
     const memories: MemberMemory[] = [];
     for (const { id, address } of this.#raft.configuration.members.values()) {
-      const bytes = id === raft.id ? memoryBytes : this.#peers.get(id)?.bytes;
-      if (bytes === undefined) return undefined;
+      const bytes = (id === raft.id ? memoryBytes : this.#peers.get(id)?.bytes) ?? Infinity;
       // A member that does not know its memory limit is ignored.
       if (bytes > 0) memories.push({ id, address, bytes });
     }

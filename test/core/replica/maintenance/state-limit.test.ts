@@ -47,6 +47,19 @@ test('the limit stays unchanged while a member does not respond, or runs an earl
   expect(limits(cluster)[0]).toEqual({ bytes: 1_000_000, cause: 'default', member: undefined });
 });
 
+test('while a member is down, the memory of the other voters lowers the limit, but does not raise it', () => {
+  const cluster = startWith([8, 8, 5]);
+  cluster.cut.add(3);
+  const limitWith = (gib: number): number | undefined => {
+    for (const id of [1, 2]) restartWith(cluster, id, gib * GIB);
+    cluster.tick(100);
+    return limits(cluster)[0]?.bytes;
+  };
+  expect([16, 3.5, 16].map(limitWith)).toEqual([3 * GIB, 2 * GIB, 2 * GIB]);
+  cluster.cut.clear();
+  expect(limitWith(16)).toBe(3 * GIB);
+});
+
 test('the maximum is 8 GiB, and 16 GiB from cluster version 15', () => {
   const cluster = startWith([64, 64, 64], [15, 14, 15]);
   expect(limits(cluster)[0]).toEqual({ bytes: 8 * GIB, cause: 'maximum', member: undefined });
