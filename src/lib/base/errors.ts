@@ -188,7 +188,9 @@ export const ERROR_FACTS: Readonly<Record<ErrorCode, ErrorFacts>> = {
   CERTIFICATE_REFUSED: refused('`npx kvorum cert show FILE --ca FILE` explains a certificate.'),
   UNPROTECTED: refused('Use TLS and authentication, or listen only on 127.0.0.1.'),
   AMNESIA: refused('Never start it from a copy: replace the node by a new one with an empty directory.'),
-  DIRECTORY_MISMATCH: refused('Point --dir at the directory of this node.'),
+  DIRECTORY_MISMATCH: refused(
+    'Point --dir at the directory of this node. After a restore, use the new --cluster-id.',
+  ),
   DIRECTORY_LOCKED: refused('Another process uses this directory: stop it first.'),
   LOG_CORRUPT: refused(
     'Keep the file for inspection; replace this node. If no other is left, restore a backup.',

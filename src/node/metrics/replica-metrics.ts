@@ -30,13 +30,17 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
     gauge('kvorum_queue_messages', 'Messages in all queues.', counts['messages'] ?? 0),
     gauge('kvorum_queue_messages_failed', 'Messages in dead-letter queues.', counts['failedMessages'] ?? 0),
     gauge('kvorum_watches', 'Watches that are open at the node.', watches),
-    gauge('kvorum_state_bytes', 'Size of all records.', stateBytes),
+    gauge('kvorum_state_bytes', 'Size of all records, with the history and the values on disk.', stateBytes),
     gauge(
       'kvorum_state_used_ratio',
       'Fraction of stateBytesMax that is used. At 1 the store is full.',
       stateShare,
     ),
-    gauge('kvorum_state_bytes_max', 'Size limit of all records, stateBytesMax.', status.stateLimit.bytes),
+    gauge(
+      'kvorum_state_bytes_max',
+      'The limit stateBytesMax. See kvorum_state_used_ratio for its use.',
+      status.stateLimit.bytes,
+    ),
     ...(status.diskValues === undefined
       ? []
       : [
@@ -47,7 +51,7 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
           ),
           gauge(
             'kvorum_disk_value_bytes_max',
-            'Their size limit, diskValueBytesMax.',
+            'Size limit of the values on disk, diskValueBytesMax.',
             status.diskValues.bytesMax,
           ),
         ]),
