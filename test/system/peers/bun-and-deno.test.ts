@@ -30,7 +30,7 @@ await client.close();
 `;
 
 const WORKFLOW = `
-import { connect, defineWorkflow } from 'kvorum/client';
+import { connect, defineWorkflow } from 'kvorum';
 const [name, ...endpoints] = process.argv.slice(2);
 const client = connect(endpoints);
 const flow = client.workflow(defineWorkflow(name, { signals: { go: true } }));
