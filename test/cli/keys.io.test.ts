@@ -7,7 +7,7 @@ import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
-import { PROGRAM, run, start } from './run-cli.ts';
+import { PROGRAM, run, runInTest, start } from './run-cli.ts';
 
 test('put prints the revision, and get prints the exact bytes', async () => {
   const { cluster } = await setUp();
@@ -139,7 +139,7 @@ test('without a leader a stale read works, and other reads report NO_LEADER', as
     if (kind === 'hello' && ++hellos > endpoints.length) clock.advance(300);
     return undefined;
   };
-  const refused = await run(['get', 'a', '--timeout', '300ms'], { endpoints });
+  const refused = await runInTest(['get', 'a', '--timeout', '300ms'], { endpoints });
   expect(refused).toMatchObject({ status: 3, stdout: '' });
   expect(refused.stderr).toContain('(NO_LEADER)');
 });
@@ -156,7 +156,7 @@ test('an unreachable cluster gives status 3, and a put without a reply gives sta
     clock.advance(2_000);
     return 'mute';
   };
-  const unknown = await run(['put', 'a', '1', '--timeout', '2s', '--json'], {
+  const unknown = await runInTest(['put', 'a', '1', '--timeout', '2s', '--json'], {
     endpoints: cluster.endpoints,
   });
   expect(unknown.status).toBe(4);

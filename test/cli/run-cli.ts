@@ -58,8 +58,13 @@ export function startNode(args: readonly string[], options: RunOptions = {}): Ru
 
 /** Runs the CLI to completion: in the test's process, unless the command or its options need a separate one. */
 export function run(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
-  const { input, cwd, user } = options;
-  if (user !== undefined || needsProcess(args, options.env)) return runAsProcess(args, options);
+  const isSeparate = options.user !== undefined || needsProcess(args, options.env);
+  return isSeparate ? runAsProcess(args, options) : runInTest(args, options);
+}
+
+/** Runs the CLI in the test's process even with `CLI=process`, since a `StoppedClock` reaches no other. */
+export function runInTest(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
+  const { input, cwd } = options;
   return runInProcess(args, { env: environmentOf(options), input, cwd });
 }
 
