@@ -337,7 +337,7 @@ test.each(['stateBytesMax', 'diskValueBytesMax'])(
         ?.status()
         .alarms.some(({ message }) => message.includes(limit)),
     );
-    const writes = {
+    const writes: Record<string, (document: ReturnType<typeof post>) => Promise<unknown>> = {
       insert: (document) => collection.insert(document),
       upsert: (document) => collection.upsert(document),
       insertMany: (document) => collection.insertMany([document]),
@@ -347,7 +347,7 @@ test.each(['stateBytesMax', 'diskValueBytesMax'])(
     await fc.assert(
       // The client sends concurrent small inserts as one batch.
       fc.asyncProperty(fc.array(write, { minLength: 20, maxLength: 40 }), async (concurrent) => {
-        const sent = concurrent.map(([kind, length], at) => writes[kind](post(at + 1, length)));
+        const sent = concurrent.map(([kind, length], at) => writes[kind]!(post(at + 1, length)));
         const codes = await Promise.all(
           sent.map((each) =>
             each.then(

@@ -41,20 +41,7 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
       'The limit stateBytesMax. See kvorum_state_used_ratio for its use.',
       status.stateLimit.bytes,
     ),
-    ...(status.diskValues === undefined
-      ? []
-      : [
-          gauge(
-            'kvorum_disk_value_bytes',
-            'Size of the values that are only on disk.',
-            status.diskValues.bytes,
-          ),
-          gauge(
-            'kvorum_disk_value_bytes_max',
-            'Size limit of the values on disk, diskValueBytesMax.',
-            status.diskValues.bytesMax,
-          ),
-        ]),
+    ...diskValueMetrics(status),
     ...quotaMetrics(status.quotas),
     {
       kind: 'gauge',
@@ -79,4 +66,13 @@ export function replicaMetrics(status: ReplicaStatus): readonly Metric[] {
 
 function gauge(name: string, help: string, value: number): Metric {
   return single('gauge', name, help, value);
+}
+
+function diskValueMetrics({ diskValues }: ReplicaStatus): readonly Metric[] {
+  if (diskValues === undefined) return [];
+  const { bytes, bytesMax } = diskValues;
+  return [
+    gauge('kvorum_disk_value_bytes', 'Size of the values that are only on disk.', bytes),
+    gauge('kvorum_disk_value_bytes_max', 'Size limit of the values on disk, diskValueBytesMax.', bytesMax),
+  ];
 }

@@ -177,11 +177,8 @@ test('a copy of a stopped cluster becomes a cluster of its own, with the same da
   // As if `kvorum node` ran on one of the copied directories.
   const { directory } = copied.cluster();
   const lock = await acquireDirectoryLock(directory.dataPath(3));
-  const claimed = copied
-    .cluster()
-    .claim()
-    .finally(() => lock.release());
-  await expect(claimed).rejects.toMatchObject({ code: 'DIRECTORY_LOCKED' });
+  await expect(copied.cluster().claim()).rejects.toMatchObject({ code: 'DIRECTORY_LOCKED' });
+  await lock.release();
   expect(await readIdentity(directory.dataPath(1))).toMatchObject({ clusterId });
 
   expect(await startIn(copied)).not.toMatchObject({ clusterId });

@@ -197,7 +197,7 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     return this.head.epoch === 0 ? undefined : this.get<KeptKey>(`k${textKey(name)}`);
   }
 
-  keepKey(name: string, kept: KeptKey): void {
+  keepKey(this: StoredWorkflow, name: string, kept: KeptKey): void {
     this.set(`k${textKey(name)}`, kept);
   }
 
