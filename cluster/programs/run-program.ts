@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Client } from '../../src/client/client.ts';
 import type { InstanceDescription } from '../../src/client/registry-client.ts';
-import { hasTerminal } from '../../src/lib/process/stop-signals.ts';
 import { formatHostPort } from '../../src/lib/text/format-host-port.ts';
 import { AdvertisedAddress } from '../../src/service/registry/advertised-address.ts';
 import { Service, type ServiceDependencies } from '../../src/service/service.ts';
@@ -47,8 +46,8 @@ export interface ProgramRun {
 }
 
 /**
- * How a program exited. `isFinal` is true if the program cannot be started, or if the store was replaced, which
- * requires a new client.
+ * How a program exited. `isFinal` is true if the program cannot be started outside `kvorum up`, or if the store was
+ * replaced, which requires a new client.
  */
 export interface RunEnd extends ProgramEnd {
   /** Exit status for the `kvorum run` process. */
@@ -85,19 +84,18 @@ export async function runProgram(client: Client, run: ProgramRun): Promise<RunEn
     parent,
     environment: run.environment,
     fields: { service: serviceName, instance: description.id },
-    // Without a terminal, as under `nohup`, the program gets its own process group: a closing terminal kills its whole
-    // session, and Node.js cannot pass on the protection of `nohup`. Under `kvorum up` the program stays in this
-    // process's group, so that it can be found if this process is killed.
-    isOwnGroup: !hasTerminal() && !hasSupervisor(),
   });
   const fault = await program.checkSpawn(run.onFailure);
   if (fault !== undefined) {
     run.onState?.({ state: 'failed', reason: `could not be started (status ${fault})` });
-    return { status: fault, isFinal: true };
+    // Under `kvorum up`, the instance stays unhealthy, so that the next rolling restart replaces it first.
+    return { status: fault, isFinal: !hasSupervisor() };
   }
-  if (!hasSupervisor()) program.stopIfParentKilled();
   run.onStarted?.(program.pid);
-  return serve(client, run, { program, description, address, health });
+  const ended = serve(client, run, { program, description, address, health });
+  // `kvorum up` restarts a killed `run` at once, so the port must be free without a grace period.
+  program.stopIfParentKilled(hasSupervisor() ? 0 : undefined, ended);
+  return ended;
 }
 
 interface ServedProgram extends Pick<ServiceDependencies, 'description' | 'address'> {
@@ -157,7 +155,7 @@ async function serve(client: Client, run: ProgramRun, served: ServedProgram): Pr
   await service.close();
   // Stop the rest of the process group, except after a normal exit without a restart: in that case, a script's
   // background processes may keep running.
-  if (stop.aborted || isReplaced || run.isRestarted === true)
+  if (stop.aborted || isReplaced || run.isRestarted === true || hasSupervisor())
     if (program.kill('SIGTERM')) await program.waitForGroupExit();
   if (refusal !== undefined) throw refusal;
   if (isReplaced) return { status: RESTART_EXIT_CODE, isFinal: true, isReplaced };

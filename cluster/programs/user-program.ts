@@ -30,7 +30,10 @@ export interface UserProgramOptions {
   readonly input?: Uint8Array;
   /** Captures the last line of standard error, which is still passed through to this process's standard error. */
   readonly errors?: LastLine;
-  /** Whether the program leads its own process group. By default it does only if there is no terminal. */
+  /**
+   * Whether the program leads its own process group. By default it does only if there is no terminal, as under `nohup`:
+   * a closing terminal kills its whole session, and Node.js cannot pass on the protection of `nohup`.
+   */
   readonly isOwnGroup?: boolean;
 }
 
@@ -118,11 +121,12 @@ export class UserProgram implements Workload {
    * Ensures that the program also stops if this process is killed. It would keep its port, or work without its lock.
    *
    * @param graceMs - time allowed for a graceful shutdown
+   * @param until - settles once no process is left to stop
    */
-  stopIfParentKilled(graceMs: number = GROUP_EXIT_GRACE_MS): void {
+  stopIfParentKilled(graceMs: number = GROUP_EXIT_GRACE_MS, until: Promise<unknown> = this.ended): void {
     if (this.isOver) return;
     const end = runIfKilled(STOP_SCRIPT, [this.#isOwnGroup ? -this.pid : this.pid, graceMs / 1_000]);
-    void this.ended.then(end);
+    void until.then(end, end);
   }
 
   /** Sends SIGTERM to the program only, not to its process group. */

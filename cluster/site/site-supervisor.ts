@@ -55,7 +55,8 @@ export class SiteSupervisor {
     for (;;) {
       const programs = [...this.#programs.values()];
       const statuses = await Promise.all(programs.map((program) => program.ended));
-      // More processes may have been started in the meantime.
+      // A reload may stop every process before it starts the new ones.
+      await this.#changed;
       const now = [...this.#programs.values()];
       if (programs.length === now.length && now.every((each) => programs.includes(each)))
         return Math.max(0, ...statuses);

@@ -209,7 +209,7 @@ export class SupervisedProgram {
         resolve(1);
       });
       child.on('exit', (code, by) => {
-        // A killed process may leave children behind, such as the service of `kvorum run`, which would keep the port open.
+        // A killed process may leave children behind, which would keep its output and ports open.
         killGroup(child);
         resolve(code ?? (by === 'SIGKILL' ? 137 : 1));
       });

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { findFreeBlock } from '../../../../../cluster/ports.ts';
@@ -11,15 +11,17 @@ import { clusterPort } from '../../../../support/worker-ports.ts';
 import { run, start } from '../../../run-cli.ts';
 
 const SERVER = `require('node:http').createServer((_, response) => response.end()).listen(process.env.PORT, '127.0.0.1');`;
+const COMMAND = `"${process.execPath}" server.cjs`;
 
-/** Starts a host with one node and the service `search`, which has these fields too. */
-async function startHost(fields: string, count: number) {
+/** Starts a host with one node and the service `search`, which has these fields too, and runs a shell script. */
+async function startHost(fields: string, count: number, script = `exec ${COMMAND}`) {
   const cwd = temporaryDirectory();
   const endpoints = (await freePorts(1)).map((port) => `127.0.0.1:${port}`);
   const port = await findFreeBlock(clusterPort(), 3);
   const release = (code: string): void => writeFileSync(join(cwd, 'server.cjs'), code);
   release(SERVER);
-  const service = `{ command: ${process.execPath} ${cwd}/server.cjs, port: ${port}, notice: 0s, ${fields} }`;
+  writeFileSync(join(cwd, 'start'), `#!/bin/sh\ncd "${cwd}"\n${script}\n`, { mode: 0o755 });
+  const service = `{ command: ${cwd}/start, port: ${port}, notice: 0s, ${fields} }`;
   const file = `cluster-id: test\nhosts: [${endpoints[0]}]\nnode: { election-ms: 300 }\nservices: { search: ${service} }`;
   writeFileSync(join(cwd, 'kvorum.yaml'), file);
   const host = start(['up', '--host', '127.0.0.1'], { cwd });
@@ -33,7 +35,7 @@ async function startHost(fields: string, count: number) {
   await until('the instances', async () => (await ids()).length === count);
   const restart = (...words: string[]) =>
     run(['service', 'restart', '--min-healthy', '0s', ...words], { endpoints });
-  return { client, host, ids, release, restart };
+  return { client, cwd, host, ids, release, restart };
 }
 
 test('the instances of one host are replaced one at a time, until one fails', async () => {
@@ -94,4 +96,44 @@ test('a host that does not respond prevents the restart, unless it is skipped', 
   expect(refused).toMatchObject({ status: 3, stderr: expect.stringContaining('no response from 127.0.0.2') });
   const skipped = await restart('search', '--timeout', '3s', '--skip-unreachable', '--json');
   expect(JSON.parse(skipped.stdout)).toMatchObject({ restarted: [{ instances: 1 }], skipped: ['127.0.0.2'] });
+});
+
+test('a restart works after a reload that has replaced every process', async () => {
+  const { cwd, host, ids, restart } = await startHost('address: 127.0.0.1', 1);
+  const [before] = await ids();
+  appendFileSync(join(cwd, 'kvorum.yaml'), '\nenvironment: { SECRET: rotated }\n');
+  host.process.kill('SIGHUP');
+  await until('the reload', async () => (await ids()).some((id) => id !== before));
+  expect(await restart('search', '--timeout', '20s')).toMatchObject({ status: 0 });
+});
+
+test.each(['address: 127.0.0.1', 'instances: 1'])(
+  'with `%s`, a restart sends SIGTERM to the server that a script has started',
+  async (fields) => {
+    const onSignal = `process.on('SIGTERM', () => { fs.writeFileSync('signal', 'SIGTERM'); process.exit(); });`;
+    const script = `"${process.execPath}" --eval "${onSignal} require('./server.cjs')"; echo ended`;
+    const { cwd, restart } = await startHost(fields, 1, script);
+    expect(await restart('search')).toMatchObject({ status: 0 });
+    expect(readFileSync(join(cwd, 'signal'), 'utf8')).toBe('SIGTERM');
+  },
+);
+
+test('the server of a script stops if the script or its `run` is killed', async () => {
+  const script = `echo $$ $PPID >pids; ${COMMAND}; echo ended`;
+  const { cwd, host, ids } = await startHost('address: 127.0.0.1', 1, script);
+  for (const at of [0, 1]) {
+    const before = await ids();
+    process.kill(Number(readFileSync(join(cwd, 'pids'), 'utf8').split(' ')[at]), 'SIGKILL');
+    await until('a new instance', async () => (await ids()).some((id) => !before.includes(id)));
+  }
+  expect(host.stderr()).not.toContain('already using port');
+});
+
+test('a second restart with a command that cannot be run stops no healthy instance', async () => {
+  const { cwd, ids, restart } = await startHost('instances: 2', 2);
+  chmodSync(join(cwd, 'start'), 0o644);
+  for (const attempt of [1, 2]) {
+    expect(await restart('search')).toMatchObject({ status: 1 });
+    expect(await ids(), `attempt ${attempt}`).toHaveLength(1);
+  }
 });
