@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
 import { ClusterRun } from '../../../../cluster/cluster-run.ts';
@@ -55,12 +55,7 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   const cluster = await openOrCreate(flags, 1);
   const supervisor = new SupervisorProcess(cluster);
   // Nodes without a supervisor are left over from a command that was killed, and this one takes them over.
-  if (cluster.living.length > 0 && !supervisor.isMissing) {
-    note(`the cluster in ${flags.dir} is already running, and stays up after this command`);
-    const stopping = new AbortController();
-    context().onStopSignal(() => stopping.abort());
-    return serve(cluster, await loadDashboard(cluster, flags), { command, flags, stop: stopping.signal });
-  }
+  if (cluster.living.length > 0 && !supervisor.isMissing) return attach(cluster, command, flags);
   const run = ClusterRun.begin(flags.dir);
   const interrupted = abortOnSignal(cluster, run);
   const over = new AbortController();
@@ -68,7 +63,7 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   let supervising: Promise<void> | undefined;
   try {
     supervisor.claim();
-    writeFileSync(endpointsPath, `${cluster.endpoints.join(',')}\n`);
+    writeEndpoints(endpointsPath, cluster);
     shortenElection(cluster);
     await cluster.startUnderLock(cluster.ids);
     // Loaded while the node starts.
@@ -85,6 +80,26 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
     if (run.end() !== 'replaced') rmSync(endpointsPath, { force: true });
     await stopAll(cluster, run, flags);
   }
+}
+
+/** Runs the dashboard and a command on a cluster that another command supervises. */
+async function attach(cluster: LocalCluster, command: readonly string[], flags: DevFlags): Promise<void> {
+  note(`the cluster in ${flags.dir} is already running, and stays up after this command`);
+  const stopping = new AbortController();
+  context().onStopSignal(() => stopping.abort());
+  const endpointsPath = join(flags.dir, ENDPOINTS_FILE);
+  // Another `dev` has written the file, and removes it. `cluster start` writes none.
+  const ownsFile = !existsSync(endpointsPath);
+  if (ownsFile) writeEndpoints(endpointsPath, cluster);
+  try {
+    await serve(cluster, await loadDashboard(cluster, flags), { command, flags, stop: stopping.signal });
+  } finally {
+    if (ownsFile) rmSync(endpointsPath, { force: true });
+  }
+}
+
+function writeEndpoints(path: string, { endpoints }: LocalCluster): void {
+  writeFileSync(path, `${endpoints.join(',')}\n`);
 }
 
 /** The flag is saved with the others, because nodes that are added later must have the same timing. */

@@ -119,6 +119,14 @@ test('`cluster start --nodes 1` starts a single node, and keeps the next two por
 const copy = (from: string, to: string): void =>
   cpSync(from, to, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
 
+test('while `dev` runs, the project finds a cluster that `cluster start` has started', async () => {
+  const { cwd, port, dev } = await createProject();
+  await run(['cluster', 'start', '--nodes', '1', '--port', String(port), '--no-consul', '--detach'], { cwd });
+  const file = join(cwd, '.kvorum', 'endpoints');
+  expect((await dev('--', 'cat', file).ended).stdout).toBe(`127.0.0.1:${port}\n`);
+  expect(existsSync(file)).toBe(false);
+});
+
 test('a copy of a running project has its own node, and a subdirectory uses that of its project', async () => {
   const [original, copied] = [await createProject(), await createProject()];
   writeFileSync(join(original.cwd, 'package.json'), '{}');
