@@ -135,8 +135,17 @@ test("socket.io: a room's messages reach another instance in order, and acknowle
   const messages = [Buffer.of(0, 255), ...Array.from({ length: 100 }, (_, n) => ({ n }))];
   sender.to('other room').emit('message', 'not for it');
   for (const message of messages) sender.to('room').emit('message', message);
+  class User {
+    name = 'Ann';
+    passwordHash = 'secret';
+    toJSON() {
+      return { name: this.name };
+    }
+  }
+  const objects = [{ users: [new User()] }, { at: new Date(0), n: null, method: () => 1 }];
+  for (const message of objects) sender.emit('message', message);
   expect(await sender.timeout(60_000).emitWithAck('ask')).toEqual(['here']);
-  expect(received).toEqual(messages);
+  expect(received).toEqual([...messages, ...JSON.parse(JSON.stringify(objects))]);
 });
 
 test('better-auth: a user signs up at one instance, and signs in at another', async () => {
