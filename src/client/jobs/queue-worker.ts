@@ -13,7 +13,7 @@ import { type DeadLetter, runDeadLetterHook } from '../queue/dead-letter-hook.ts
 import type { QueueMessage } from '../queue/queue-message.ts';
 import { receiveMessages } from '../queue/receive-messages.ts';
 import { processSpan } from '../tracing/client-spans.ts';
-import { inSpan } from '../tracing/open-telemetry.ts';
+import { inRootContext, inSpan } from '../tracing/open-telemetry.ts';
 import type { DefinedJob } from './define-job.ts';
 import { JOB_VISIBILITY_TIMEOUT_MS } from './job-run.ts';
 import { PREFETCH_DEFAULT, PrefetchBuffer } from './prefetch-buffer.ts';
@@ -119,7 +119,7 @@ export class QueueWorker implements AsyncDisposable {
   start(): Promise<void> {
     const { signals = true } = this.#options;
     if (signals) prepareSignals();
-    return (this.#done = this.#work(signals, this.#workers));
+    return (this.#done = inRootContext(() => this.#work(signals, this.#workers)));
   }
 
   async close(): Promise<void> {

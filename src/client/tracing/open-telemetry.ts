@@ -75,6 +75,11 @@ export function inSpan<Result>(
   return registry()?.context?.with(parentOf(options).setValue(SPAN, span), run) ?? run();
 }
 
+/** Starts long-running work outside the caller's trace, which it would otherwise extend for ever. */
+export function inRootContext<Result>(action: () => Promise<Result>): Promise<Result> {
+  return registry()?.context?.with(ROOT, action) ?? action();
+}
+
 /** Marks a span as failed; by default the active one. It records no message, since that may contain keys or values. */
 export function noteFailure(error: unknown, span: Span | undefined = activeSpan()): void {
   const name = error instanceof Error ? error.name : '_OTHER';

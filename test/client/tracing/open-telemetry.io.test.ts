@@ -189,3 +189,17 @@ test('traced senders are not refused before the cluster switches to version 15, 
   const metrics = await (await fetch(`http://${cluster.address(1)}/metrics`)).text();
   expect(metrics.match(/.*VERSION_UNSUPPORTED.*/gi)).toBeNull();
 });
+
+test('each scheduled run has its own trace, even if the worker starts within a span', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  collectSpans();
+  const traceIds: unknown[] = [];
+  const record = (): void => void traceIds.push(trace.getActiveSpan()?.spanContext().traceId);
+  await inOwnSpan('startup', async () => {
+    record();
+    client.job(defineJob('tick', { everyMs: 200 })).work(record, { signals: false });
+  });
+  await expect.poll(() => traceIds.length).toBeGreaterThan(2);
+  expect(new Set(traceIds).size).toBe(traceIds.length);
+});
