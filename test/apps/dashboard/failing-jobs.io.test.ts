@@ -9,23 +9,26 @@ import { until } from '../../support/until.ts';
 
 const BODY_BYTES = 200_000;
 
-test('the scan for jobs that keep failing transfers no bodies', async () => {
-  await using cluster = await InProcessCluster.start(1);
-  const sockets: Socket[] = [];
-  const onSocket = (event: unknown): void => void sockets.push((event as { socket: Socket }).socket);
-  subscribe('net.server.socket', onSocket);
-  onTestFinished(() => void unsubscribe('net.server.socket', onSocket));
-  const sentBytes = (): number => sockets.reduce((sum, socket) => sum + socket.bytesWritten, 0);
-  const client = clientOf([cluster.address(1)]);
-  const queue = client.queue('mail');
-  await queue.send('x'.repeat(BODY_BYTES));
-  for (const delayMs of [0, 3_600_000])
-    for (const message of await queue.receive()) await message.giveBack({ delayMs, reason: 'no route' });
-  const queues = await readableQueues(client, {});
-  const before = sentBytes();
-  expect(before).toBeGreaterThan(BODY_BYTES);
-  scanForFailingJobs(client, queues);
-  const failing = await until('the scan', () => withFailingJobs(client, queues)[0]?.failing);
-  expect(failing).toEqual({ count: 1, reason: 'no route', unread: 0 });
-  expect(sentBytes() - before).toBeLessThan(BODY_BYTES / 10);
-});
+test.each([0, 3_600_000])(
+  'the scan finds a job that is retried in %i ms, without its body',
+  async (retryMs) => {
+    await using cluster = await InProcessCluster.start(1);
+    const sockets: Socket[] = [];
+    const onSocket = (event: unknown): void => void sockets.push((event as { socket: Socket }).socket);
+    subscribe('net.server.socket', onSocket);
+    onTestFinished(() => void unsubscribe('net.server.socket', onSocket));
+    const sentBytes = (): number => sockets.reduce((sum, socket) => sum + socket.bytesWritten, 0);
+    const client = clientOf([cluster.address(1)]);
+    const queue = client.queue('mail');
+    await queue.send('x'.repeat(BODY_BYTES));
+    for (const delayMs of [0, retryMs])
+      for (const message of await queue.receive()) await message.giveBack({ delayMs, reason: 'no route' });
+    const queues = await readableQueues(client, {});
+    const before = sentBytes();
+    expect(before).toBeGreaterThan(BODY_BYTES);
+    scanForFailingJobs(client, queues);
+    const failing = await until('the scan', () => withFailingJobs(client, queues)[0]?.failing);
+    expect(failing).toEqual({ count: 1, reason: 'no route', unread: 0 });
+    expect(sentBytes() - before).toBeLessThan(BODY_BYTES / 10);
+  },
+);

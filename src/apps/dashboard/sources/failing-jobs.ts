@@ -9,7 +9,9 @@ import type { FailingJobs } from './jobs-data.ts';
 
 /** Number of failed attempts from which a job or step keeps failing. */
 const FAILURES_MIN = 2;
-/** Maximum number of delayed jobs, and of running ones, that are read of each queue. */
+/** A job whose retry is due is `ready` until a worker has a free slot. */
+const STATES = ['delayed', 'ready', 'received'] as const;
+/** Maximum number of jobs that are read of each queue, in each state. */
 const JOBS_READ_MAX = 1_000;
 const SCAN_INTERVAL_MS = 5_000;
 
@@ -41,17 +43,19 @@ export function scanForFailingJobs(client: Client, queues: readonly QueueSummary
 }
 
 async function scanQueue(client: Client, { queue, counts }: QueueSummary): Promise<FailingJobs> {
-  const reasons: string[] = [];
-  for (const state of ['delayed', 'received'] as const)
+  // By ID, since a job may change its state during the scan.
+  const reasons = new Map<number, string>();
+  for (const state of STATES)
     if (counts[state] > 0)
       for await (const job of client
         .queue(queue)
         .list({ state, limit: JOBS_READ_MAX, omitBodies: true, consistency: 'stale' })) {
         const reason = repeatedFailureOf(job);
-        if (reason !== undefined) reasons.push(reason);
+        if (reason !== undefined) reasons.set(job.id, reason);
       }
-  const unread = Math.max(0, counts.delayed - JOBS_READ_MAX) + Math.max(0, counts.received - JOBS_READ_MAX);
-  return { count: reasons.length, reason: truncateNote(rewordStored(reasons[0] ?? '')), unread };
+  const unread = STATES.reduce((sum, state) => sum + Math.max(0, counts[state] - JOBS_READ_MAX), 0);
+  const [reason = ''] = reasons.values();
+  return { count: reasons.size, reason: truncateNote(rewordStored(reason)), unread };
 }
 
 function repeatedFailureOf(job: ListedMessage): string | undefined {
