@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
-import { updateJsonBestEffort, readJson, writeJson } from './json-file.ts';
+import { updateJsonBestEffort, readJson, readText, writeJson } from './json-file.ts';
 
 /**
  * One run of a local cluster, from `cluster start` to `cluster stop`. The latest run is recorded in `run.json`. A
@@ -51,6 +53,19 @@ export function endRun(directory: string): void {
   const path = pathIn(directory);
   const last = readJson(path);
   if (isObject(last)) updateJsonBestEffort(path, { ...last, stopped: true });
+  unpublishEndpoints(directory);
+}
+
+/** Directs the project's clients to these endpoints, until the run ends. */
+export function publishEndpoints(directory: string, endpoints: readonly string[]): void {
+  const [path, text] = [join(directory, ENDPOINTS_FILE), `${endpoints.join(',')}\n`];
+  // Writing truncates the file, and a client that finds it empty uses the default ports.
+  if (readText(path) !== text) writeFileSync(path, text);
+}
+
+/** Reverses {@link publishEndpoints}. */
+export function unpublishEndpoints(directory: string): void {
+  rmSync(join(directory, ENDPOINTS_FILE), { force: true });
 }
 
 function pathIn(directory: string): string {

@@ -4,7 +4,7 @@ import { StoreError } from '../lib/base/errors.ts';
 import { type DirectoryIdentity, isCopyOf } from '../lib/files/directory-identity.ts';
 import { DEFAULT_DIRECTORY } from './default-endpoints.ts';
 
-/** File in a local cluster's directory that holds its endpoints while `kvorum dev` runs. */
+/** File in a local cluster's directory that holds its endpoints, from the start of `kvorum dev` until the cluster stops. */
 export const ENDPOINTS_FILE = 'endpoints';
 /** File beside it that describes the cluster. */
 export const CLUSTER_FILE = 'cluster.json';

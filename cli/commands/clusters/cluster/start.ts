@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { ClusterError } from '../../../../cluster/cluster-error.ts';
 import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
-import { ClusterRun } from '../../../../cluster/cluster-run.ts';
+import { ClusterRun, unpublishEndpoints } from '../../../../cluster/cluster-run.ts';
 import { connectLocal } from '../../../../cluster/connect-local.ts';
 import { dirFlag } from '../../../../cluster/dir-flag.ts';
 import { LocalCluster } from '../../../../cluster/local-cluster.ts';
@@ -230,6 +230,7 @@ export function abortOnSignal(cluster: LocalCluster, run: ClusterRun): AbortSign
 export async function stopAll(cluster: LocalCluster, run: ClusterRun, flags: OpenFlags): Promise<void> {
   if (run.end() === 'replaced')
     return note('\nanother command has restarted the cluster, so it keeps running');
+  unpublishEndpoints(flags.dir);
   note(`\nstopping ${cluster.shop.sidecars.living.length === 0 ? 'the nodes' : 'the shop and the nodes'}...`);
   await forgetReplaced(cluster).catch(() => undefined);
   // Repeat until nothing is running, because other commands may have added nodes and may still add more.

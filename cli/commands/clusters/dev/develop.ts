@@ -1,8 +1,7 @@
 import { once } from 'node:events';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
-import { ClusterRun } from '../../../../cluster/cluster-run.ts';
+import { ClusterRun, publishEndpoints } from '../../../../cluster/cluster-run.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
@@ -10,7 +9,7 @@ import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import type { DashboardServer } from '../../../../src/apps/dashboard/serve-dashboard.ts';
 import { onAbort } from '../../../../src/client/calls/on-abort.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
-import { ENDPOINTS_FILE, projectRootOf } from '../../../../src/client/development-endpoints.ts';
+import { projectRootOf } from '../../../../src/client/development-endpoints.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { connectedParent, namesOtherCluster } from '../../../connection/connected-parent.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';
@@ -55,15 +54,20 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   const cluster = await openOrCreate(flags, 1);
   const supervisor = new SupervisorProcess(cluster);
   // Nodes without a supervisor are left over from a command that was killed, and this one takes them over.
-  if (cluster.living.length > 0 && !supervisor.isMissing) return attach(cluster, command, flags);
+  if (cluster.living.length > 0 && !supervisor.isMissing) {
+    note(`the cluster in ${flags.dir} is already running, and stays up after this command`);
+    publishEndpoints(flags.dir, cluster.endpoints);
+    const stopping = new AbortController();
+    context().onStopSignal(() => stopping.abort());
+    return serve(cluster, await loadDashboard(cluster, flags), { command, flags, stop: stopping.signal });
+  }
   const run = ClusterRun.begin(flags.dir);
   const interrupted = abortOnSignal(cluster, run);
   const over = new AbortController();
-  const endpointsPath = join(flags.dir, ENDPOINTS_FILE);
   let supervising: Promise<void> | undefined;
   try {
     supervisor.claim();
-    writeEndpoints(endpointsPath, cluster);
+    publishEndpoints(flags.dir, cluster.endpoints);
     shortenElection(cluster);
     await cluster.startUnderLock(cluster.ids);
     // Loaded while the node starts.
@@ -77,29 +81,8 @@ export async function develop(command: readonly string[], flags: DevFlags): Prom
   } finally {
     over.abort();
     await supervising;
-    if (run.end() !== 'replaced') rmSync(endpointsPath, { force: true });
     await stopAll(cluster, run, flags);
   }
-}
-
-/** Runs the dashboard and a command on a cluster that another command supervises. */
-async function attach(cluster: LocalCluster, command: readonly string[], flags: DevFlags): Promise<void> {
-  note(`the cluster in ${flags.dir} is already running, and stays up after this command`);
-  const stopping = new AbortController();
-  context().onStopSignal(() => stopping.abort());
-  const endpointsPath = join(flags.dir, ENDPOINTS_FILE);
-  // Another `dev` has written the file, and removes it. `cluster start` writes none.
-  const ownsFile = !existsSync(endpointsPath);
-  if (ownsFile) writeEndpoints(endpointsPath, cluster);
-  try {
-    await serve(cluster, await loadDashboard(cluster, flags), { command, flags, stop: stopping.signal });
-  } finally {
-    if (ownsFile) rmSync(endpointsPath, { force: true });
-  }
-}
-
-function writeEndpoints(path: string, { endpoints }: LocalCluster): void {
-  writeFileSync(path, `${endpoints.join(',')}\n`);
 }
 
 /** The flag is saved with the others, because nodes that are added later must have the same timing. */

@@ -119,11 +119,13 @@ test('`cluster start --nodes 1` starts a single node, and keeps the next two por
 const copy = (from: string, to: string): void =>
   cpSync(from, to, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
 
-test('while `dev` runs, the project finds a cluster that `cluster start` has started', async () => {
+test('the project finds a cluster from `cluster start` once `dev` has used it, until it stops', async () => {
   const { cwd, port, dev } = await createProject();
   await run(['cluster', 'start', '--nodes', '1', '--port', String(port), '--no-consul', '--detach'], { cwd });
   const file = join(cwd, '.kvorum', 'endpoints');
   expect((await dev('--', 'cat', file).ended).stdout).toBe(`127.0.0.1:${port}\n`);
+  expect(existsSync(file)).toBe(true);
+  await run(['cluster', 'stop'], { cwd });
   expect(existsSync(file)).toBe(false);
 });
 
