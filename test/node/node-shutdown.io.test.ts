@@ -11,7 +11,8 @@ async function withStuckWrite(limits = {}): Promise<InProcessCluster> {
   const client = await cluster.client(1);
   const session = await TestSession.open(client);
   cluster.directories.get(1)!.log.block();
-  void session.put('k', 'v');
+  // The node closes the connection without a response, so this wait times out after the test.
+  session.put('k', 'v').catch(() => undefined);
   await RawClient.open(cluster.address(1)).then((later) => later.close());
   return cluster;
 }

@@ -56,6 +56,9 @@ test('a command replaces a dead node, and the new node survives a restart of all
   expect(JSON.parse(replaced.stdout)).toEqual({ replaced: dead, by: 4 });
   cluster.reopen();
   expect(voters(await list(cluster))).toEqual([1, 2, 3, 4].filter((id) => id !== dead));
+  await listWhere(cluster, 'all entries are applied', ({ members }) =>
+    members.every(({ progress }) => progress?.entriesBehind === 0),
+  );
   const tables = await kvorum('member', 'list', ...at(cluster));
   expect(tables.stdout).toMatch(/^MEMBER {2}ROLE {4}STATE {2}MATCH {2}BEHIND {2}ADDRESS\nn/);
 
