@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
 import { identifyDirectory, isCopyOf } from '../src/lib/files/directory-identity.ts';
 import { acquireDirectoryLock, type DirectoryLock } from '../src/node/storage/directory-lock.ts';
 import { readIdentity, writeIdentity } from '../src/node/storage/identity.ts';
 import { ClusterError } from './cluster-error.ts';
 import { ClusterDirectory, type ClusterFile } from './cluster-file.ts';
+import { unpublishEndpoints } from './cluster-run.ts';
 
 const MACHINE_FLAG = '--machine=';
 
@@ -55,6 +55,6 @@ async function separateCopy(directory: ClusterDirectory, { nodes }: ClusterFile)
   } finally {
     for (const lock of locks) await lock.release();
   }
-  rmSync(join(directory.path, ENDPOINTS_FILE), { force: true });
+  unpublishEndpoints(directory.path);
   return clusterId;
 }

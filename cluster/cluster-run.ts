@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
-import { updateJsonBestEffort, readJson, readText, writeJson } from './json-file.ts';
+import { updateJsonBestEffort, readJson, writeJson, writeText } from './json-file.ts';
 
 /**
  * One run of a local cluster, from `cluster start` to `cluster stop`. The latest run is recorded in `run.json`. A
@@ -58,9 +58,7 @@ export function endRun(directory: string): void {
 
 /** Directs the project's clients to these endpoints, until the run ends. */
 export function publishEndpoints(directory: string, endpoints: readonly string[]): void {
-  const [path, text] = [join(directory, ENDPOINTS_FILE), `${endpoints.join(',')}\n`];
-  // Writing truncates the file, and a client that finds it empty uses the default ports.
-  if (readText(path) !== text) writeFileSync(path, text);
+  writeText(join(directory, ENDPOINTS_FILE), `${endpoints.join(',')}\n`);
 }
 
 /** Reverses {@link publishEndpoints}. */
