@@ -72,10 +72,13 @@ test.each(['prefix', 'collection'] as const)(
     const { client, windowOf, undo } = await open();
     const items = itemsOf(client, kind);
     const model: (number | undefined)[] = Array.from({ length: 5 });
+    // The first document creates its collection. Until then, the name is refused like a misspelt one.
+    let exists = kind === 'prefix';
     const apply = async (list: readonly Write[]): Promise<void> => {
       for (const [key, value] of list) {
         await items.write([key, value]);
         model[key] = value;
+        exists ||= value !== undefined;
       }
     };
     const property = fc.asyncProperty(
@@ -94,12 +97,15 @@ test.each(['prefix', 'collection'] as const)(
         for (const between of [later, last, []]) {
           await apply(between);
           for (const key of model.keys()) if (isFromWindow(key)) model[key] = earlier[key];
-          expect(await undo(...items.flags, ...window, '--yes')).toMatchObject({ status: 0 });
+          expect(await undo(...items.flags, ...window, '--yes')).toMatchObject(
+            exists ? { status: 0 } : { status: 1, stderr: expect.stringContaining('COLLECTION_UNKNOWN') },
+          );
           expect(await Promise.all([...model.keys()].map(items.read))).toEqual(model);
         }
       },
     );
-    await fc.assert(property, { numRuns: cases(24) });
+    const onlyDeletion: Write[] = [[4, undefined]];
+    await fc.assert(property, { numRuns: 1 + cases(24), examples: [[[], onlyDeletion, [], []]] });
   },
 );
 
