@@ -5,7 +5,7 @@ import { formatHostPort } from '../../src/lib/text/format-host-port.ts';
 import { AdvertisedAddress } from '../../src/service/registry/advertised-address.ts';
 import { Service, type ServiceDependencies } from '../../src/service/service.ts';
 import { RESTART_EXIT_CODE } from '../../src/service/store-replaced.ts';
-import { hasSupervisor } from '../supervisor/exit-with-supervisor.ts';
+import { IS_SUPERVISED } from '../supervisor/exit-with-supervisor.ts';
 import type { InstanceState } from '../supervisor/instance-report.ts';
 import type { ParentProcess } from '../supervisor/parent-process.ts';
 import type { ProgramEnd } from '../supervisor/run-with-restarts.ts';
@@ -89,12 +89,12 @@ export async function runProgram(client: Client, run: ProgramRun): Promise<RunEn
   if (fault !== undefined) {
     run.onState?.({ state: 'failed', reason: `could not be started (status ${fault})` });
     // Under `kvorum up`, the instance stays unhealthy, so that the next rolling restart replaces it first.
-    return { status: fault, isFinal: !hasSupervisor() };
+    return { status: fault, isFinal: !IS_SUPERVISED };
   }
   run.onStarted?.(program.pid);
   const ended = serve(client, run, { program, description, address, health });
   // `kvorum up` restarts a killed `run` at once, so the port must be free without a grace period.
-  program.stopIfParentKilled(hasSupervisor() ? 0 : undefined, ended);
+  program.stopIfParentKilled(IS_SUPERVISED ? 0 : undefined, ended);
   return ended;
 }
 
@@ -155,7 +155,7 @@ async function serve(client: Client, run: ProgramRun, served: ServedProgram): Pr
   await service.close();
   // Stop the rest of the process group, except after a normal exit without a restart: in that case, a script's
   // background processes may keep running.
-  if (stop.aborted || isReplaced || run.isRestarted === true || hasSupervisor())
+  if (stop.aborted || isReplaced || run.isRestarted === true || IS_SUPERVISED)
     if (program.kill('SIGTERM')) await program.waitForGroupExit();
   if (refusal !== undefined) throw refusal;
   if (isReplaced) return { status: RESTART_EXIT_CODE, isFinal: true, isReplaced };

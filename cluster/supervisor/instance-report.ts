@@ -1,5 +1,7 @@
 /** Messages between `kvorum up` and the `kvorum run` process of a service, over their IPC channel. */
 
+import { IS_SUPERVISED } from './exit-with-supervisor.ts';
+
 /** The state of one instance. */
 export interface InstanceState {
   /** `replacing`: the previous instance has stopped on request, so later reports are about its replacement. */
@@ -21,5 +23,10 @@ export interface ReplaceMessage {
 /** Sends a report to the supervisor, if there is one. */
 export function reportToSupervisor(report: InstanceReport): void {
   // The callback takes the error of a channel that is just closing.
-  if (process.connected) process.send?.(report, () => undefined);
+  if (IS_SUPERVISED && process.connected) process.send?.(report, () => undefined);
+}
+
+/** Calls `replace` with the slot of each instance that the supervisor, if there is one, asks to replace. */
+export function onReplaceMessage(replace: (slot: number) => void): void {
+  if (IS_SUPERVISED) process.on('message', (message: ReplaceMessage) => replace(message.replace));
 }

@@ -5,7 +5,7 @@ import { RestartingProgram } from '../../../cluster/programs/restarting-program.
 import { runProgram } from '../../../cluster/programs/run-program.ts';
 import {
   type InstanceState,
-  type ReplaceMessage,
+  onReplaceMessage,
   reportToSupervisor,
 } from '../../../cluster/supervisor/instance-report.ts';
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
@@ -115,8 +115,7 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
       : restart
         ? new RestartingProgram({ next: () => program, stop, notify: note })
         : undefined;
-  if (supervised instanceof InstanceGroup)
-    process.on('message', ({ replace }: ReplaceMessage) => supervised.replace(replace));
+  if (supervised instanceof InstanceGroup) onReplaceMessage((slot) => supervised.replace(slot));
   let isReplaced = true;
   while (isReplaced && !stop.aborted) {
     isReplaced = false;
