@@ -11,7 +11,7 @@ async function withStuckWrite(limits = {}): Promise<InProcessCluster> {
   const client = await cluster.client(1);
   const session = await TestSession.open(client);
   cluster.directories.get(1)!.log.block();
-  // The node closes the connection without a response, so this wait times out after the test.
+  // The node closes the connection without a response.
   session.put('k', 'v').catch(() => undefined);
   await RawClient.open(cluster.address(1)).then((later) => later.close());
   return cluster;

@@ -72,7 +72,7 @@ export class RawClient {
     });
   }
 
-  /** Sends a command or query, and returns its response. */
+  /** Sends a command or query, and returns its response. Rejects if the connection closes first. */
   async ask(
     frame:
       | Omit<Extract<ClientFrame, { kind: 'command' }>, 'request'>
@@ -84,9 +84,9 @@ export class RawClient {
       const at = this.frames.findIndex(
         (answer) => (answer.kind === 'result' || answer.kind === 'error') && answer.request === request,
       );
-      return at < 0
-        ? undefined
-        : (this.frames.splice(at, 1)[0] as Extract<ServerFrame, { kind: 'result' | 'error' }>);
+      if (at >= 0) return this.frames.splice(at, 1)[0] as Extract<ServerFrame, { kind: 'result' | 'error' }>;
+      if (this.closed !== undefined) throw new Error(`the connection closed before response ${request}`);
+      return undefined;
     });
   }
 
