@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
@@ -59,6 +59,11 @@ export function endRun(directory: string): void {
 /** Directs the project's clients to these endpoints, until the run ends. */
 export function publishEndpoints(directory: string, endpoints: readonly string[]): void {
   writeText(join(directory, ENDPOINTS_FILE), `${endpoints.join(',')}\n`);
+}
+
+/** Replaces the published endpoints, if there are any. Another cluster may take the port of a deleted node. */
+export function republishEndpoints(directory: string, endpoints: readonly string[]): void {
+  if (existsSync(join(directory, ENDPOINTS_FILE))) publishEndpoints(directory, endpoints);
 }
 
 /** Reverses {@link publishEndpoints}. */

@@ -5,6 +5,7 @@ import { ClusterError } from './cluster-error.ts';
 import { ClusterDirectory, type ClusterFile, type LocalNodeAddress, type Partition } from './cluster-file.ts';
 import { withClusterLock } from './cluster-lock.ts';
 import { ClusterReadiness, type LocalNodes } from './cluster-readiness.ts';
+import { republishEndpoints } from './cluster-run.ts';
 import { createClusterFile, openClusterFile, allocateAddresses, RESERVED_PORTS } from './cluster-setup.ts';
 import type { LocalClusterOptions, NewClusterOptions } from './cluster-setup.ts';
 import { LocalAgent } from './local-agent.ts';
@@ -79,6 +80,7 @@ export class LocalCluster {
 
   #write(nodes: readonly LocalNodeAddress[]): void {
     this.#file = this.directory.write({ ...this.#read(), nodes });
+    republishEndpoints(this.directory.path, this.endpoints);
   }
 
   get clusterId(): string {

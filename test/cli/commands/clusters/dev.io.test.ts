@@ -1,5 +1,14 @@
 import { spawn } from 'node:child_process';
-import { cpSync, existsSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -127,6 +136,16 @@ test('the project finds a cluster from `cluster start` once `dev` has used it, u
   expect(existsSync(file)).toBe(true);
   await run(['cluster', 'stop'], { cwd });
   expect(existsSync(file)).toBe(false);
+});
+
+test('the project follows its cluster when nodes are added and deleted', async () => {
+  const { cwd, dev, cluster } = await createProject();
+  await pidOf(dev(...IDLE));
+  for (const words of [['add'], ['delete', '1', '--yes']]) {
+    expect(await run(['cluster', ...words], { cwd })).toMatchObject({ status: 0 });
+    expect(readFileSync(join(cwd, '.kvorum', 'endpoints'), 'utf8')).toBe(`${cluster().endpoints.join()}\n`);
+  }
+  expect(await run(['put', 'a', '1'], { cwd })).toMatchObject({ status: 0 });
 });
 
 test('a copy of a running project has its own node, and a subdirectory uses that of its project', async () => {
