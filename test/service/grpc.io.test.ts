@@ -20,6 +20,7 @@ import {
 import { REQUESTS_PATH } from '../../src/service/requests/handled-request.ts';
 import { REQUESTS_REPORT, selfReportUrl } from '../../src/service/self-reports.ts';
 import { startGateway } from '../apps/gateway/proxy/gateway-fixture.ts';
+import { startNode } from '../cli/run-cli.ts';
 import { CA } from '../lib/tls/certificate-files.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -77,6 +78,27 @@ test('no gRPC call fails during a rolling replacement of the instances', async (
   }
   await Promise.all(callers);
   expect([...answers].toSorted()).toEqual(['four', 'one', 'three', 'two']);
+});
+
+test('workers of node:cluster do not share the ports through which they call other services', async () => {
+  const bundle = (name: string): string => new URL(`../../dist/package/${name}.js`, import.meta.url).href;
+  const program = `${temporaryDirectory()}/workers.mjs`;
+  writeFileSync(
+    program,
+    `import cluster from 'node:cluster';
+    import { once } from 'node:events';
+    import { connect } from '${bundle('client')}';
+    import { RemoteService } from '${bundle('service')}';
+    if (cluster.isPrimary) {
+      for (const NAME of ['users', 'billing']) console.log((await once(cluster.fork({ NAME }), 'message'))[0]);
+      process.exit();
+    }
+    process.send((await new RemoteService(process.env.NAME, connect().registry).connection()).target);`,
+  );
+  const { stdout } = await startNode([program], { endpoints: cluster.endpoints }).ended;
+  const [users, billing] = stdout.split('\n');
+  expect(stdout).toMatch(/^(127\.0\.0\.1:\d+\n){2}$/);
+  expect(billing).not.toBe(users);
 });
 
 test('a gateway learns from the registry that a service speaks gRPC', async () => {

@@ -61,7 +61,8 @@ export class LocalCallProxy {
   }
 
   async #open(): Promise<ServiceConnection> {
-    this.#server.listen(0, HOST);
+    // Workers of `node:cluster` would otherwise share the port, even if their proxies are for different services.
+    this.#server.listen({ host: HOST, port: 0, exclusive: true });
     await once(this.#server, 'listening');
     this.#server.unref();
     const { port } = this.#server.address() as AddressInfo;
