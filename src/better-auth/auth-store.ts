@@ -75,12 +75,18 @@ export class AuthStore {
     const row: Row = { ...data, id: data.id ?? (await this.#newId(model)) };
     if (tx === undefined) return this.#client.collection(defined).insert(row).catch(rethrow);
     // The cluster finds a duplicate only at the commit, but better-auth catches it around the insert.
-    for (const on of [['id'], ...defined.indexes.filter(({ unique }) => unique).map((index) => index.on)]) {
+    const indexes = defined.indexes
+      .filter(({ unique }) => unique)
+      .map(({ name, on }) => ({ index: name, on }));
+    for (const constraint of [{ on: ['id'] }, ...indexes]) {
+      const { on } = constraint;
       const where = on.map((field) => equals(field, row[field] ?? undefined));
       if (isUser && on[0] !== 'id' && where.every(({ value }) => value !== undefined))
         await this.#claim(tx, where);
       if ((await this.find(tx, { model, where }, 1)).length > 0)
-        rethrow(collectionError({ kind: 'refused', collection: defined.name, reason: 'duplicate', on }));
+        rethrow(
+          collectionError({ kind: 'refused', collection: defined.name, reason: 'duplicate', ...constraint }),
+        );
     }
     return tx.collection(defined).insert(row);
   }

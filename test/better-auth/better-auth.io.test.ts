@@ -159,7 +159,7 @@ test('better-auth recognizes a duplicate, also within a transaction', async () =
     on.create({ model: 'user', data: ANN }).catch((error: unknown) => error);
   await create(adapter);
   for (const error of [await create(adapter), await adapter.transaction(create)]) {
-    expect(error).toMatchObject({ code: 'DUPLICATE' });
+    expect(error).toMatchObject({ code: 'DUPLICATE', message: expect.stringContaining('the unique index') });
     expect(isUniqueViolation(error)).toBe(true);
   }
 });
