@@ -6,6 +6,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { rateLimit } from 'express-rate-limit';
 import { Keyv } from 'keyv';
 import { Server } from 'socket.io';
@@ -73,6 +74,34 @@ test('express-session: instances share a session, which a request renews and a l
   expect((await kv.timeToLive(key))?.leftMs).toBeGreaterThan(300_000);
   await userAt(`${two}/logout`);
   expect([await userAt(one), await kv.get(key)]).toEqual([null, undefined]);
+});
+
+test('express-session: a request that saves its session after a logout does not restore it', async () => {
+  const { sessionStore } = load('./session-store.js');
+  const options = { secret: 'secret', resave: false, saveUninitialized: false };
+  const [one, two] = await serveBoth(
+    (client) => session({ ...options, store: sessionStore(client) }),
+    async (
+      request: { url: string; session: { visits?: number; destroy(done: () => void): void } },
+      response: { json(body: unknown): void },
+    ) => {
+      if (request.url === '/logout') return request.session.destroy(() => response.json(null));
+      if (request.url === '/slow') await visit(`${two}/logout`);
+      response.json((request.session.visits = (request.session.visits ?? 0) + 1));
+    },
+  );
+  const first = await fetch(one);
+  await first.text();
+  const headers = { cookie: first.headers.getSetCookie()[0]?.split(';')[0] ?? '' };
+  const visit = async (url: string) => (await fetch(url, { headers })).json();
+  expect([await visit(two), await visit(`${one}/slow`), await visit(one)]).toEqual([2, 3, 1]);
+});
+
+test('express-session: a session that a quota refuses is an error', async () => {
+  const set = promisify(load('./session-store.js').sessionStore(clients[0]).set);
+  await clients[0].quotas.set('session/limited', { keysMax: 1 });
+  await set('limited1', { cookie: {} });
+  await expect(set('limited2', { cookie: {} })).rejects.toThrow('quota');
 });
 
 test('express-rate-limit: instances share a limit, which expires with its window', async () => {
