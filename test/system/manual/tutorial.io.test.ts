@@ -1,7 +1,8 @@
 /** Runs the tutorial's application: its tests, under `kvorum dev`, and on three hosts with TLS and RBAC. */
 
+import { once } from 'node:events';
 import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
+import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
@@ -9,6 +10,7 @@ import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/client.ts';
 import { present } from '../../../src/lib/base/assert.ts';
 import { PROGRAM, type Running, startNode } from '../../cli/run-cli.ts';
+import { setUp } from '../../client/fixture.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { until } from '../../support/until.ts';
 import { runIn } from '../package/installed.ts';
@@ -67,6 +69,28 @@ test('under `kvorum dev`, a claim waits across a restart, and its approval reach
   expect((await fetch(`${url}/claims/${id}/approved`, { method: 'POST' })).status).toBe(202);
   await untilEvent(present(live.body ?? undefined, 'there is a body'), '"status":"approved"');
   expect((await fetch(`${url}/claims/${id}/rejected`, { method: 'POST' })).status).toBe(409);
+});
+
+test('at shutdown, the server closes live queries, and completes other requests', async () => {
+  const [{ cluster }, [port]] = [await setUp(1), await freePorts(1)];
+  // With a handler, the process has no deadline for its exit, which a slow host could miss.
+  const handler = "--import=data:text/javascript,process.on('SIGTERM',()=>{})";
+  const server = startNode([handler, 'server.js'], {
+    cwd: createTutorialProject(),
+    endpoints: cluster.endpoints,
+    env: { HOST: '127.0.0.1', PORT: String(port) },
+  });
+  await until('the server', () => server.stdout().includes('Expenses: '));
+  const url = `http://127.0.0.1:${port}/claims`;
+  const live = await fetch(`${url}/live`);
+  const slow = plainRequest(url, { method: 'POST', agent: false, headers: { expect: '100-continue' } });
+  const responded = once(slow, 'response');
+  await once(slow, 'continue');
+  server.process.kill('SIGTERM');
+  await expect(live.text()).rejects.toThrow('terminated');
+  slow.end(TAXI);
+  expect(await responded).toMatchObject([{ statusCode: 201 }]);
+  expect(await server.ended).toMatchObject({ status: 0 });
 });
 
 test('on three hosts with TLS and RBAC, the application has least privilege, and survives a lost host', async () => {
