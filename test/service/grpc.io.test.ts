@@ -81,21 +81,22 @@ test('no gRPC call fails during a rolling replacement of the instances', async (
 });
 
 test('workers of node:cluster do not share the ports through which they call other services', async () => {
-  const bundle = (name: string): string => new URL(`../../dist/package/${name}.js`, import.meta.url).href;
+  const bundles = new URL('../../dist/package', import.meta.url).href;
   const program = `${temporaryDirectory()}/workers.mjs`;
   writeFileSync(
     program,
     `import cluster from 'node:cluster';
     import { once } from 'node:events';
-    import { connect } from '${bundle('client')}';
-    import { RemoteService } from '${bundle('service')}';
+    import { connect } from '${bundles}/client.js';
+    import { RemoteService } from '${bundles}/service.js';
     if (cluster.isPrimary) {
       for (const NAME of ['users', 'billing']) console.log((await once(cluster.fork({ NAME }), 'message'))[0]);
       process.exit();
     }
-    process.send((await new RemoteService(process.env.NAME, connect().registry).connection()).target);`,
+    const { registry } = connect('${cluster.address(1)}');
+    process.send((await new RemoteService(process.env.NAME, registry).connection()).target);`,
   );
-  const { stdout } = await startNode([program], { endpoints: cluster.endpoints }).ended;
+  const { stdout } = await startNode([program]).ended;
   const [users, billing] = stdout.split('\n');
   expect(stdout).toMatch(/^(127\.0\.0\.1:\d+\n){2}$/);
   expect(billing).not.toBe(users);
