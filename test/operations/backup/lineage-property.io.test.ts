@@ -113,6 +113,8 @@ class World implements AsyncDisposable {
   readonly #sites: Site[] = [];
   /** The first cluster, until it is upgraded or lost. */
   #outdated: InProcessCluster | undefined;
+  /** The faults that requests have had, in their order. */
+  readonly #fired: S3Fault[] = [];
   #hasStranger = false;
   #hasOverlap = false;
 
@@ -189,7 +191,11 @@ class World implements AsyncDisposable {
   inject(pick: number): void {
     const [s3, before] = [this.#s3, this.#s3.faultOf];
     const due = s3.calls.length + 1 + (pick % 11);
-    s3.faultOf = (call) => (s3.calls.length === due ? FAULTS[pick % FAULTS.length] : before(call));
+    s3.faultOf = (call) => {
+      if (s3.calls.length !== due) return before(call);
+      this.#fired.push(FAULTS[pick % FAULTS.length]);
+      return this.#fired.at(-1);
+    };
   }
 
   heal(): void {
@@ -208,11 +214,16 @@ class World implements AsyncDisposable {
     const moments = this.#sites.flatMap((site) => site.moments);
     const { revision, wallMs, keys, cluster } = moments[pick % moments.length]!;
     for (const moment of [{ revision }, { wallMs }]) {
+      const firedBefore = this.#fired.length;
       const found = await this.restore(moment, isNamed ? cluster : undefined).then(
         keysOf,
         (error: { code: string }) => error.code,
       );
-      expect([keys, 'AMBIGUOUS_HISTORY', 'NOT_FOUND', 'BACKUP_CORRUPT', 'S3_DENIED']).toContainEqual(found);
+      const refusals = ['AMBIGUOUS_HISTORY', 'NOT_FOUND', 'BACKUP_CORRUPT', 'S3_DENIED'];
+      // The first failure starts the retry budget, and a retry that hangs uses all of it.
+      const transient = this.#fired.slice(firedBefore).filter((fault) => fault !== DENIED);
+      if (transient.includes('hang', 1)) refusals.push('S3_UNREACHABLE');
+      expect([keys, ...refusals]).toContainEqual(found);
     }
   }
 
@@ -271,6 +282,13 @@ const ACTIONS: Readonly<
   'restore the verified': [2, (world) => world.expectVerifiedToRestore()],
 };
 
+/** The next request of a restore gets status 500, and its retry hangs. */
+const HANGING_RETRY: [string, number][] = [
+  ['fault', 66],
+  ['fault', 34],
+  ['restore', 0],
+];
+
 const step = fc.oneof(
   ...Object.entries(ACTIONS).map(([kind, [weight]]) => ({
     weight,
@@ -290,6 +308,6 @@ test(
       for (const [kind, pick] of steps) await ACTIONS[kind]![1](world, pick, s3);
       await world.expectRecovery();
     });
-    await fc.assert(property, { numRuns: cases(18), endOnFailure: true });
+    await fc.assert(property, { numRuns: 1 + cases(18), examples: [[HANGING_RETRY]], endOnFailure: true });
   },
 );
