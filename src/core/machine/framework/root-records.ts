@@ -70,12 +70,28 @@ class RootDraft implements Draft {
   }
 }
 
+/** The records that are read for every request and entry. They are cached in `RecordSpace.derived`. */
+interface ActiveFeatures {
+  readonly version: number;
+  readonly machines: readonly string[];
+}
+
+/** Does not flush the buffered root state, which would clear the cache. */
+function readActiveFeatures(tree: RecordTree): ActiveFeatures {
+  const records = tree.space(SPACE);
+  records.derived ??= {
+    version: records.settled.get<number>(VERSION) ?? FIRST_VERSION,
+    machines: records.settled.get<readonly string[]>(MACHINES) ?? [],
+  } satisfies ActiveFeatures;
+  return records.derived as ActiveFeatures;
+}
+
 /**
  * Returns the active cluster version. The version is stored as a record, so it is persisted, compared between nodes
- * and included in snapshots. This runs for every entry, so it avoids flushing the buffered root state.
+ * and included in snapshots.
  */
 export function readVersion(tree: RecordTree): number {
-  return tree.space(SPACE).settled.get<number>(VERSION) ?? FIRST_VERSION;
+  return readActiveFeatures(tree).version;
 }
 
 export function writeVersion(tree: RecordTree, version: number): void {
@@ -110,7 +126,7 @@ export function writeIdOffset(tree: RecordTree, offset: number): void {
 
 /** Returns the sorted names of the enabled custom state machines. Once enabled, a machine stays enabled. */
 export function readEnabledMachines(tree: RecordTree): readonly string[] {
-  return tree.space(SPACE).settled.get<readonly string[]>(MACHINES) ?? [];
+  return readActiveFeatures(tree).machines;
 }
 
 /** Adds these state machines to the enabled set. */
