@@ -75,18 +75,16 @@ export class IndexScanner {
     table.prefetch(entries);
     table.prefetch(records);
     const unlinked: number[] = [];
-    const suffixes = entries.map((entry, at) => {
-      const suffix = this.#suffixOf(entry);
+    const suffixes: ByteRange[] = [];
+    for (let at = 0; at < entries.length; at++) {
+      const suffix = this.#suffixOf(entries[at] ?? 0);
       const record = records[at] ?? 0;
-      if (!table.isLive(record) || !isKey(table.keyBytesOf(record), prefix, suffix)) unlinked.push(at);
-      return suffix;
-    });
+      if (table.isLive(record) && table.hasKey(record, prefix, suffix)) continue;
+      unlinked.push(at);
+      suffixes.push(suffix);
+    }
     if (unlinked.length === 0) return records;
-    const found = find(
-      table,
-      prefix,
-      unlinked.map((at) => present(suffixes[at], 'an entry has a suffix')),
-    );
+    const found = find(table, prefix, suffixes);
     for (const [place, at] of unlinked.entries())
       records[at] = this.#links[entries[at] ?? 0] = found[place] ?? NO_ROW;
     return records;
@@ -100,15 +98,6 @@ export class IndexScanner {
     const { bytes, to } = this.#table.keyBytesOf(entry);
     return { bytes, from: to - length, to };
   }
-}
-
-function isKey({ bytes, from, to }: ByteRange, prefix: string, suffix: ByteRange): boolean {
-  const start = from + prefix.length;
-  if (to - start !== suffix.to - suffix.from) return false;
-  for (let at = 0; at < to - start; at++)
-    if (bytes[start + at] !== suffix.bytes[suffix.from + at]) return false;
-  for (let at = 0; at < prefix.length; at++) if (bytes[from + at] !== prefix.charCodeAt(at)) return false;
-  return true;
 }
 
 /** Looks up the rows of the keys that consist of the prefix and each suffix. */

@@ -151,6 +151,17 @@ export class RecordChunks {
     return true;
   }
 
+  /** Like `is`, for a key that consists of a prefix and a suffix. */
+  isJoined(handle: Handle, prefix: string, { bytes, from, to }: ByteRange): boolean {
+    const page = this.#seek(handle);
+    const keyFrom = this.#keyFrom;
+    const start = keyFrom + prefix.length;
+    if (this.#keyTo - start !== to - from) return false;
+    for (let at = 0; at < to - from; at++) if (page[start + at] !== bytes[from + at]) return false;
+    for (let at = 0; at < prefix.length; at++) if (page[keyFrom + at] !== prefix.charCodeAt(at)) return false;
+    return true;
+  }
+
   /** Compares the keys of two chunks: negative if the key of `handle` sorts first, positive if last, 0 if equal. */
   compare(handle: Handle, other: Handle): number {
     const page = this.#seek(handle);

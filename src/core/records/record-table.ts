@@ -214,6 +214,11 @@ export class RecordTable {
     return this.#chunks.keyOf(this.pieceOf(row));
   }
 
+  /** Whether the row's key consists of this prefix and suffix. */
+  hasKey(row: Row, prefix: string, suffix: ByteRange): boolean {
+    return this.#chunks.isJoined(this.pieceOf(row), prefix, suffix);
+  }
+
   /** Returns the chunk with the row's key, and with its value if that is packed. */
   pieceOf(row: Row): Handle {
     const chunk = this.#chunk(row);
@@ -286,7 +291,9 @@ export class RecordTable {
 
   /** Whether the row's value is packed: stored in encoded form after the key in the row's arena chunk. */
   isPacked(row: Row): boolean {
-    return this.isThere(row) && (this.#cell(row, VALUE) === 0 || this.has(row, OPEN));
+    const cells = this.#cellsOf(row);
+    const at = offsetOf(row);
+    return (cells[at + BYTES] ?? 0) !== 0 && (cells[at + VALUE] === 0 || this.has(row, OPEN));
   }
 
   has(row: Row, state: number): boolean {
