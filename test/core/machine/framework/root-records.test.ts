@@ -11,12 +11,14 @@ import { RecordTree } from '../../../../src/core/records/record-tree.ts';
 import { FIRST_VERSION } from '../../../../src/lib/base/version.ts';
 
 const change = fc.oneof(
-  fc.integer({ min: FIRST_VERSION, max: 15 }).map((version) => (tree) => writeVersion(tree, version)),
-  fc.constantFrom('bank', 'counter').map((name) => (tree) => enableMachines(tree, [name])),
-  fc.constant((tree) => tree.delete(VERSION_KEY)),
+  fc
+    .integer({ min: FIRST_VERSION, max: 15 })
+    .map((version) => (tree: RecordTree) => writeVersion(tree, version)),
+  fc.constantFrom('bank', 'counter').map((name) => (tree: RecordTree) => enableMachines(tree, [name])),
+  fc.constant((tree: RecordTree) => tree.delete(VERSION_KEY)),
 );
 
-function expectCurrent(tree) {
+function expectCurrent(tree: RecordTree) {
   const cached = [readVersion(tree), readEnabledMachines(tree)];
   expect(cached).toEqual([tree.get(VERSION_KEY) ?? FIRST_VERSION, tree.get('root/machines') ?? []]);
 }
