@@ -5,6 +5,7 @@ import { getAuthTables } from 'better-auth/db';
 import type { Client } from '../client/client.ts';
 import { collectionError } from '../client/collection/collection-errors.ts';
 import { TRANSACT_TIMEOUT_MS, type Transaction } from '../client/txn/transact.ts';
+import { indexEntries } from '../core/machine/features/collection/index-keys.ts';
 import { present } from '../lib/base/assert.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { retry } from '../lib/process/retry.ts';
@@ -74,7 +75,8 @@ export class AuthStore {
     const { defined, isUser } = await this.#table(model);
     const row: Row = { ...data, id: data.id ?? (await this.#newId(model)) };
     if (tx === undefined) return this.#client.collection(defined).insert(row).catch(rethrow);
-    // The cluster finds a duplicate only at the commit, but better-auth catches it around the insert.
+    // The cluster checks indexes only at the commit, but better-auth catches errors around the insert.
+    refuseLongValues(defined, row);
     const indexes = defined.indexes
       .filter(({ unique }) => unique)
       .map(({ name, on }) => ({ index: name, on }));
@@ -168,6 +170,14 @@ export class AuthStore {
     const create = { id: model, last: 0 };
     const last = await this.#client.collection(this.#serials).increment(model, 'last', 1, { create });
     return present(last, 'the increment creates its counter');
+  }
+}
+
+function refuseLongValues({ name, indexes }: AuthTable['defined'], row: Row): void {
+  for (const index of indexes) {
+    const entries = indexEntries(index, row);
+    if ('reason' in entries && entries.reason === 'index-values-too-large')
+      throw collectionError({ kind: 'refused', collection: name, index: index.name, ...entries });
   }
 }
 

@@ -11,8 +11,8 @@ import {
   PAGE_DOCUMENTS_MAX,
   QUERY_RANGES_MAX,
 } from '../core/machine/features/collection/collection-limits.ts';
+import { encodeValue } from '../core/machine/features/collection/index-keys.ts';
 import { unreachable } from '../lib/base/assert.ts';
-import { utf8Bytes } from '../lib/base/utf8-bytes.ts';
 import { warnOnce } from '../lib/process/warn-once.ts';
 import type { AuthTable, Row } from './auth-tables.ts';
 
@@ -89,7 +89,12 @@ function valuesOf({ operator, value }: CleanedWhere): IndexValue[] {
 }
 
 function isIndexValue(value: unknown): value is IndexValue {
-  if (typeof value === 'string') return value.isWellFormed() && utf8Bytes(value) <= INDEX_VALUES_BYTES_MAX;
+  if (typeof value === 'string')
+    return (
+      value.length <= INDEX_VALUES_BYTES_MAX &&
+      value.isWellFormed() &&
+      (encodeValue(value, 'binary')?.length ?? Infinity) <= INDEX_VALUES_BYTES_MAX
+    );
   return value === null || typeof value === 'boolean' || Number.isFinite(comparable(value));
 }
 

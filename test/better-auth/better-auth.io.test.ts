@@ -194,6 +194,17 @@ test('a deletion cascades, sets null or is refused as its references declare', a
   expect(await adapter.findMany({ model: 'post' })).toMatchObject([{ userId: null }]);
 });
 
+test.each([4_096, 5_000])(
+  'a sign-up with an address of %i bytes is refused, without a session',
+  async (bytes) => {
+    const auth = authOf(`long${bytes}`, { session: { cookieCache: { enabled: true } } });
+    const email = ANN.email.padStart(bytes, 'a');
+    const response = await auth.handler(post('sign-up/email', { ...ANN, email }));
+    expect([response.status, response.headers.getSetCookie()]).toEqual([422, []]);
+    expect(await count(`long${bytes}.user`)).toBe(0);
+  },
+);
+
 test('a condition that is missing or that no row can satisfy selects nothing', async () => {
   const adapter = adapterOf('none', {});
   await adapter.create({ model: 'user', data: ANN });
@@ -203,7 +214,9 @@ test('a condition that is missing or that no row can satisfy selects nothing', a
     for (const value of [
       undefined,
       '',
+      'x'.repeat(4_096),
       'x'.repeat(5_000),
+      '\0'.repeat(3_000),
       '\uD800',
       Number.NaN,
       { anyOf: [ANN.email] },
