@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { AccessOptions } from '../../src/client/access/access-options.ts';
 import { keyVariable } from '../../src/client/access/key-variable.ts';
-import { developmentEndpoints } from '../../src/client/development-endpoints.ts';
+import { findProjectCluster } from '../../src/client/development-endpoints.ts';
 import { context } from '../context.ts';
 import { CONNECTION_GROUP } from '../output/help-page.ts';
 import { findLogin, type SavedLogin } from './saved-logins.ts';
@@ -14,6 +14,8 @@ export interface AccessFlags {
   readonly tokenFile?: string;
   /** The login that `kvorum login` saved for this cluster. */
   readonly login?: SavedLogin;
+  /** Whether the project has a local cluster, and the endpoints are those that `connect()` uses there without arguments. */
+  readonly isInProject?: boolean;
 }
 
 /** Adds `--ca`, `--cert`, `--key` and `--token-file`. Without them, a command uses the login saved by `kvorum login`. */
@@ -47,10 +49,13 @@ export function addAccessFlags(command: Command): Command {
  * or else the latest login and its endpoints.
  */
 function useLogin(command: Command): void {
-  const local = command.getOptionValueSource('endpoints') === 'default' ? developmentEndpoints() : undefined;
+  const isDefault = command.getOptionValueSource('endpoints') === 'default';
+  const project = isDefault ? findProjectCluster() : undefined;
+  const local = project?.endpoints;
   if (local !== undefined) command.setOptionValueWithSource('endpoints', local, 'config');
-  const isNamed = command.getOptionValueSource('endpoints') !== 'default';
+  const isNamed = !isDefault || local !== undefined;
   const login = findLogin(isNamed ? String(command.getOptionValue('endpoints')) : undefined);
+  if (project !== undefined && (isNamed || login === undefined)) command.setOptionValue('isInProject', true);
   if (login === undefined) return;
   command.setOptionValue('login', login);
   if (!isNamed) command.setOptionValue('endpoints', login.endpoints.join(','));

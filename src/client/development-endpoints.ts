@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { StoreError } from '../lib/base/errors.ts';
 import { type DirectoryIdentity, isCopyOf } from '../lib/files/directory-identity.ts';
+import { warnOnce } from '../lib/process/warn-once.ts';
 import { DEFAULT_DIRECTORY } from './default-endpoints.ts';
 
 /** File in a local cluster's directory that holds its endpoints, from the start of `kvorum dev` until the cluster stops. */
@@ -9,46 +10,80 @@ export const ENDPOINTS_FILE = 'endpoints';
 /** File beside it that describes the cluster. */
 export const CLUSTER_FILE = 'cluster.json';
 
+const START_ADVICE =
+  'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.';
+
+/** The local cluster of the project in which this process runs. */
+export interface ProjectCluster {
+  readonly directory: string;
+  /** Undefined if its cluster file cannot be read. */
+  readonly clusterId: string | undefined;
+  /** Endpoints that `kvorum dev` has published. They remain if it is killed, and another cluster may then take them. */
+  readonly endpoints: string | undefined;
+}
+
+interface ClusterIdentity {
+  readonly clusterId?: string;
+  readonly origin?: DirectoryIdentity;
+}
+
 /**
- * Returns the endpoints of the `kvorum dev` that runs in the working directory, or in the project's root; undefined if
- * there is none. No other parent directory counts, since it may belong to another project or user.
+ * Returns the local cluster in the working directory or in the project's root, preferably one that `kvorum dev` runs;
+ * undefined if there is none. No other parent directory counts, since it may belong to another project or user.
  *
  * @throws StoreError CONFIG_INVALID in a copy of a project, where even the default endpoints may be the original's
  */
-export function developmentEndpoints(): string | undefined {
+export function findProjectCluster(): ProjectCluster | undefined {
   try {
     const directory = process.cwd();
-    return endpointsIn(directory) ?? endpointsIn(projectRootOf(directory) ?? directory);
+    const nearest = clusterIn(directory);
+    if (nearest?.endpoints !== undefined) return nearest;
+    const root = clusterIn(projectRootOf(directory) ?? directory);
+    return root?.endpoints === undefined ? (nearest ?? root) : root;
   } catch (error) {
     if (error instanceof StoreError) throw error;
     return undefined; // The runtime allows no file access.
   }
 }
 
-function endpointsIn(directory: string): string | undefined {
-  const folder = join(directory, DEFAULT_DIRECTORY);
-  refuseCopiedCluster(folder);
-  const path = join(folder, ENDPOINTS_FILE);
-  if (!existsSync(path)) return undefined;
-  return readFileSync(path, 'utf8').trim() || undefined;
+function clusterIn(parent: string): ProjectCluster | undefined {
+  const directory = join(parent, DEFAULT_DIRECTORY);
+  if (!existsSync(directory)) return undefined;
+  refuseCopiedCluster(directory);
+  const path = join(directory, ENDPOINTS_FILE);
+  const endpoints = existsSync(path) ? readFileSync(path, 'utf8').trim() || undefined : undefined;
+  const { clusterId } = readIdentity(directory);
+  return (clusterId ?? endpoints) === undefined ? undefined : { directory, clusterId, endpoints };
 }
 
 /** Throws StoreError CONFIG_INVALID for a copy of a local cluster that has not been started, and so still names the original. */
 export function refuseCopiedCluster(folder: string): void {
-  const origin = readOrigin(join(folder, CLUSTER_FILE));
+  const { origin } = readIdentity(folder);
   if (origin === undefined || !isCopyOf(folder, origin)) return;
   throw new StoreError('CONFIG_INVALID', `${folder} is a copy of ${origin.path}, and has no running node`, {
-    advice:
-      'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.',
+    advice: START_ADVICE,
   });
 }
 
-function readOrigin(path: string): DirectoryIdentity | undefined {
+/** Describes a node that a client without endpoints has reached instead of its project's cluster. */
+export function otherProjectError(endpoint: string, { directory }: ProjectCluster): StoreError {
+  const message = `the node at ${endpoint} does not belong to this project's cluster in ${directory}`;
+  return new StoreError('CLUSTER_MISMATCH', message, { advice: START_ADVICE });
+}
+
+/** Warns if the default endpoints have led to another cluster than the project's. The user may have meant that one. */
+export function warnOfOtherProject(endpoint: string, clusterId: string, project: ProjectCluster): void {
+  if (project.clusterId === undefined || project.clusterId === clusterId) return;
+  const { message, advice } = otherProjectError(endpoint, project);
+  warnOnce(`${message}, but is used. ${advice}`, { code: 'KVORUM_OTHER_CLUSTER', subject: clusterId });
+}
+
+function readIdentity(folder: string): ClusterIdentity {
   try {
-    return (JSON.parse(readFileSync(path, 'utf8')) as { readonly origin?: DirectoryIdentity }).origin;
+    return { ...(JSON.parse(readFileSync(join(folder, CLUSTER_FILE), 'utf8')) as ClusterIdentity) };
   } catch {
     // A client does not need this file. The commands that do need it report its damage.
-    return undefined;
+    return {};
   }
 }
 

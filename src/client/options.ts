@@ -10,7 +10,7 @@ import { type NodeAccess, OPEN_ACCESS, openAccess } from './access/node-access.t
 import { checkOptionNames } from './calls/option-names.ts';
 import { resolveBySystem, type ResolveHost } from './connections/endpoint-addresses.ts';
 import { DEFAULT_ENDPOINTS } from './default-endpoints.ts';
-import { developmentEndpoints } from './development-endpoints.ts';
+import { findProjectCluster, type ProjectCluster } from './development-endpoints.ts';
 
 /** A change in the client's connection state, for logging and display. */
 export type ConnectionEvent =
@@ -135,12 +135,13 @@ export interface ClientSettings extends Required<
   readonly endpoints: readonly string[];
   readonly access: NodeAccess;
   readonly clusterId: string | undefined;
+  /** The project's local cluster, unless the caller has named endpoints or a cluster ID. */
+  readonly project: ProjectCluster | undefined;
   readonly onConnection: ((event: ConnectionEvent) => void) | undefined;
 }
 
 const DEFAULTS = {
   resolve: resolveBySystem,
-  clusterId: undefined,
   name: 'kvorum-client',
   operator: false,
   timeoutMs: 5_000,
@@ -163,7 +164,9 @@ const DEFAULTS = {
  */
 export function socketSettings(options: ClientOptions): ClientSettings {
   const settings = clientSettings(options);
-  const isSecure = partsOf(endpointsOf(options)).some((endpoint) => /^(?:https|wss):/.test(endpoint));
+  const isSecure = partsOf(namedEndpoints(options) ?? []).some((endpoint) =>
+    /^(?:https|wss):/.test(endpoint),
+  );
   return { ...settings, access: openAccess(options, isSecure) };
 }
 
@@ -203,9 +206,8 @@ export function clientSettings(options: ClientOptions): ClientSettings {
   checkOptionNames(options, { call: 'connect()', known: KNOWN_OPTIONS });
   const { tls: _, token: _token, tokenFile: _file, user: _user, password: _password, ...settable } = options;
   const { anonymous: _anonymous, onBehalfOf: _onBehalfOf, currentToken: _currentToken, ...others } = settable;
-  const endpoints = parseEndpoints(endpointsOf(options));
   const given = Object.fromEntries(Object.entries(others).filter(([, value]) => value !== undefined));
-  const settings: ClientSettings = { ...DEFAULTS, ...given, endpoints, access: OPEN_ACCESS };
+  const settings: ClientSettings = { ...DEFAULTS, ...given, ...targetOf(options), access: OPEN_ACCESS };
   for (const [name, value] of Object.entries(settings)) {
     if (typeof value === 'number' && !(Number.isFinite(value) && value > 0)) {
       throw new StoreError('CONFIG_INVALID', `${name} must be a positive number, not ${value}`);
@@ -214,13 +216,17 @@ export function clientSettings(options: ClientOptions): ClientSettings {
   return capTimerDelays(settings);
 }
 
-function endpointsOf({ endpoints }: ClientOptions): string | readonly string[] {
-  return (
-    endpoints ??
-    cleanEnvironmentValue(variableOf(process.env, 'KVORUM_ENDPOINTS')) ??
-    developmentEndpoints() ??
-    DEFAULT_ENDPOINTS
-  );
+function namedEndpoints({ endpoints }: ClientOptions): string | readonly string[] | undefined {
+  return endpoints ?? cleanEnvironmentValue(variableOf(process.env, 'KVORUM_ENDPOINTS'));
+}
+
+/** The endpoints that `kvorum dev` has published are valid only for its cluster, and the default ones for any. */
+function targetOf(options: ClientOptions): Pick<ClientSettings, 'endpoints' | 'clusterId' | 'project'> {
+  const named = namedEndpoints(options);
+  const project = named === undefined ? findProjectCluster() : undefined;
+  const endpoints = parseEndpoints(named ?? project?.endpoints ?? DEFAULT_ENDPOINTS);
+  if (options.clusterId !== undefined) return { endpoints, clusterId: options.clusterId, project: undefined };
+  return { endpoints, clusterId: project?.endpoints === undefined ? undefined : project.clusterId, project };
 }
 
 function partsOf(endpoints: string | readonly string[]): readonly string[] {

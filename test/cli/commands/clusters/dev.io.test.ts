@@ -148,6 +148,42 @@ test('the project follows its cluster when nodes are added and deleted', async (
   expect(await run(['put', 'a', '1'], { cwd })).toMatchObject({ status: 0 });
 });
 
+test('the endpoints of a killed `dev` never lead to another project that has taken its port', async () => {
+  const [killed, other] = [await createProject(), await createProject()];
+  const { cwd, port } = killed;
+  const running = killed.dev(...IDLE);
+  await pidOf(running);
+  running.process.kill('SIGKILL');
+  await running.ended;
+  await killed.cluster().killAll();
+  await pidOf(start(['dev', '--port', String(port), '--dashboard-port', '0', ...IDLE], { cwd: other.cwd }));
+  expect(other.cluster().endpoints).toEqual(killed.cluster().endpoints);
+
+  const refusal = "does not belong to this project's cluster";
+  expect((await startNode(COUNT, { cwd }).ended).stderr).toContain(refusal);
+  const script = ['--', process.execPath, ...COUNT];
+  const commands = [
+    ['put', 'count', '7'],
+    ['status'],
+    ['shell'],
+    ['exec', ...script],
+    ['run', '--service', 'count', '--port', String(other.port), ...script],
+    ['dashboard', '--port', '0'],
+    ['etcd', 'start', '--listen', '127.0.0.1:0'],
+  ];
+  for (const words of commands) {
+    const { status, stdout, stderr } = await run(words, { cwd, input: 'put count 7\n' });
+    expect({ words, status, output: stdout + stderr }).toMatchObject({
+      words,
+      status: 3,
+      output: expect.stringContaining(refusal),
+    });
+  }
+  const env = { KVORUM_ENDPOINTS: `127.0.0.1:${port}` };
+  expect((await startNode(COUNT, { cwd, env }).ended).stdout).toBe('count 1\n');
+  expect(await countIn(killed)).toBe('count 1\n');
+});
+
 test('a copy of a running project has its own node, and a subdirectory uses that of its project', async () => {
   const [original, copied] = [await createProject(), await createProject()];
   writeFileSync(join(original.cwd, 'package.json'), '{}');
@@ -201,7 +237,7 @@ test('a copy of a stopped cluster becomes a cluster of its own, with the same da
   const refused = { status: 2, stderr: expect.stringContaining('is a copy of') };
   expect(await run(['cluster', 'restart', '3'], { cwd: copied.cwd })).toMatchObject(refused);
   const lookup = `import('${pathToFileURL(join(PROGRAM, '../../src/client/development-endpoints.js')).href}')
-    .then((module) => module.developmentEndpoints())`;
+    .then((module) => module.findProjectCluster())`;
   expect((await startNode(['--eval', lookup], { cwd: copied.cwd }).ended).stderr).toContain('is a copy of');
   // As if `kvorum node` ran on one of the copied directories.
   const { directory } = copied.cluster();

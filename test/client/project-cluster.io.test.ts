@@ -1,0 +1,90 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { SocketChannel } from '../../src/client/calls/socket-channel.ts';
+import { Client, connect } from '../../src/client/client.ts';
+import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
+import { socketSettings } from '../../src/client/options.ts';
+import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { captureWarnings } from '../support/capture-output.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+interface LocalFiles {
+  readonly clusterId: string;
+  readonly endpoints: string | undefined;
+}
+
+/** Creates a project with these local clusters, and calls `act` in its subdirectory. */
+function inProject<Result>(
+  root: LocalFiles | undefined,
+  inner: LocalFiles | undefined,
+  act: () => Result,
+): Result {
+  const [before, project] = [process.cwd(), temporaryDirectory()];
+  writeFileSync(join(project, 'package.json'), '{}');
+  for (const [folder, files] of [['.', root] as const, ['src', inner] as const]) {
+    const directory = join(project, folder, '.kvorum');
+    mkdirSync(directory, { recursive: true });
+    if (files !== undefined) writeFileSync(join(directory, 'cluster.json'), JSON.stringify(files));
+    if (files?.endpoints !== undefined) writeFileSync(join(directory, 'endpoints'), `${files.endpoints}\n`);
+  }
+  process.chdir(join(project, 'src'));
+  try {
+    return act();
+  } finally {
+    process.chdir(before);
+  }
+}
+
+const onConnection = (): void => undefined;
+const optional = <Value>(value: fc.Arbitrary<Value>) => fc.option(value, { nil: undefined, freq: 2 });
+const localFiles = (clusterId: string, endpoints: string) =>
+  optional(optional(fc.constant(endpoints)).map((published) => ({ clusterId, endpoints: published })));
+
+test('a client expects the cluster of the `dev` whose endpoints it uses, unless its caller names one', () => {
+  const options = fc.record(
+    { endpoints: fc.constant('c:3'), clusterId: fc.constant('named') },
+    { requiredKeys: [] },
+  );
+  fc.assert(
+    fc.property(localFiles('root', 'a:1'), localFiles('inner', 'b:2'), options, (root, inner, named) => {
+      const dev = named.endpoints === undefined ? [inner, root].find((each) => each?.endpoints) : undefined;
+      const { endpoints, clusterId } = inProject(root, inner, () => socketSettings({ ...named }));
+      expect(endpoints.join()).toBe(named.endpoints ?? dev?.endpoints ?? DEFAULT_ENDPOINTS);
+      expect(clusterId).toBe(named.clusterId ?? dev?.clusterId);
+    }),
+  );
+});
+
+test('a client refuses another cluster at the endpoints of `dev`, and warns of one at the default endpoints', async () => {
+  const cluster = await InProcessCluster.start(1);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const address = cluster.address(1);
+  const warnings = captureWarnings();
+  const connectIn = (files: LocalFiles): Client => {
+    const settings = inProject(files, undefined, () => socketSettings({ onConnection }));
+    // The test's node stands in for one at a default port.
+    return new Client({}, new SocketChannel({ ...settings, endpoints: [address] }));
+  };
+
+  await using refusing = inProject({ clusterId: 'own', endpoints: address }, undefined, () =>
+    connect(undefined, { onConnection }),
+  );
+  await expect(refusing.kv.put('a', '1')).rejects.toMatchObject({
+    code: 'CLUSTER_MISMATCH',
+    outcome: 'not-applied',
+    advice: expect.stringContaining('npx kvorum dev'),
+  });
+  await using named = inProject({ clusterId: 'own', endpoints: address }, undefined, () => connect(address));
+  const { clusterId } = await named.status(address);
+  await using own = connectIn({ clusterId, endpoints: undefined });
+  expect(await own.kv.get('a')).toBeUndefined();
+  expect(warnings).toEqual([]);
+
+  await using other = connectIn({ clusterId: 'own', endpoints: undefined });
+  await other.kv.put('a', '1');
+  expect(warnings).toMatchObject([
+    { code: 'KVORUM_OTHER_CLUSTER', message: expect.stringContaining(address) },
+  ]);
+});
