@@ -3,7 +3,7 @@ import type { ViewerAccess } from '../../src/apps/dashboard/viewers.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { note } from '../output/output.ts';
 import { accessOf } from './access-flags.ts';
-import { connectNamed, refuseOtherProject } from './connect-named.ts';
+import { connectNamed } from './connect-named.ts';
 import type { DataFlags } from './data-command.ts';
 
 /**
@@ -36,8 +36,7 @@ async function connectViewers(flags: DataFlags): Promise<(access: ViewerAccess) 
     // Print nothing on connection events: the dashboard page itself reports unavailable nodes.
     onConnection: () => undefined,
   };
-  const trial = await connectNamed(flags, { ...options, anonymous: true });
+  const trial = await connectNamed(flags.endpointsName, flags.endpoints, { ...options, anonymous: true });
   await trial.close();
-  await refuseOtherProject(flags);
   return (access) => connect(flags.endpoints, { ...options, ...access });
 }

@@ -13,8 +13,8 @@ import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { reportFailure } from '../output/failure.ts';
 import { addExamples, CONNECTION_GROUP } from '../output/help-page.ts';
 import { note } from '../output/output.ts';
-import { accessOf, addAccessFlags } from './access-flags.ts';
-import { connectNamed, type EndpointFlags, refuseOtherProject } from './connect-named.ts';
+import { type AccessFlags, accessOf, addAccessFlags } from './access-flags.ts';
+import { connectNamed } from './connect-named.ts';
 import { resolveFromFlag } from './read-flags.ts';
 
 /** Delay after which a command reports that it has not found the leader yet, in ms. */
@@ -24,7 +24,10 @@ const SERVER_CREDENTIALS_ADVICE =
   'This command does not use your login: give it --token-file, or --cert and --key.';
 
 /** Flags of every command that talks to a cluster. */
-export interface DataFlags extends EndpointFlags {
+export interface DataFlags extends AccessFlags {
+  readonly endpoints: string;
+  /** Name of the flag or environment variable that supplied the endpoints. */
+  readonly endpointsName: string;
   readonly json?: boolean;
   /** Timeout of a call, in ms. */
   readonly timeout: number;
@@ -89,7 +92,7 @@ export async function withClient(
   const interrupted = abortOnInterrupt();
   try {
     const waiting = new LeaderWaitNotice(flags);
-    const client = await connectNamed(flags, {
+    const client = await connectNamed(flags.endpointsName, flags.endpoints, {
       name: 'kvorum-cli',
       operator: true,
       timeoutMs: flags.timeout,
@@ -134,12 +137,11 @@ export async function serveWithClient(
   serve: (client: Client) => Promise<void>,
 ): Promise<void> {
   try {
-    await refuseOtherProject(flags);
     const timeoutMs = flags.timeout;
     // Ignore the saved login's token, because it would expire while the server runs. A server needs its own token.
     const { token: _, ...access } = accessOf(flags);
     const all = { ...options, ...access, timeoutMs };
-    const client = await connectNamed(flags, all);
+    const client = await connectNamed(flags.endpointsName, flags.endpoints, all);
     try {
       await serve(client);
     } finally {

@@ -92,7 +92,6 @@ function isIndexValue(value: unknown): value is IndexValue {
   if (typeof value === 'string')
     return (
       value.length <= INDEX_VALUES_BYTES_MAX &&
-      value.isWellFormed() &&
       (encodeValue(value, 'binary')?.length ?? Infinity) <= INDEX_VALUES_BYTES_MAX
     );
   return value === null || typeof value === 'boolean' || Number.isFinite(comparable(value));

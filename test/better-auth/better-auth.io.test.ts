@@ -226,6 +226,16 @@ test('a condition that is missing or that no row can satisfy selects nothing', a
   expect(await count('none.user')).toBe(1);
 });
 
+test('an index finds every text that it has accepted', async () => {
+  const adapter = adapterOf('text', { item: { fields: { slug: { type: 'string', unique: true } } } });
+  for (const slug of ['team-\uD83D', 'x'.repeat(4_094), '\0'.repeat(2_047), '\uFEFFé']) {
+    await adapter.create({ model: 'item', data: { slug } });
+    expect(await adapter.findOne({ model: 'item', where: [{ field: 'slug', value: slug }] })).toMatchObject({
+      slug,
+    });
+  }
+});
+
 test('JSON is stored as a value and replaced as a whole, and a date may be given as text', async () => {
   const adapter = adapterOf('json', {
     item: { fields: { data: { type: 'json', index: true }, at: { type: 'date' } } },

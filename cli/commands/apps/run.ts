@@ -9,7 +9,6 @@ import {
   reportToSupervisor,
 } from '../../../cluster/supervisor/instance-report.ts';
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
-import { refuseOtherProject } from '../../connection/connect-named.ts';
 import { connectedParent } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
@@ -108,7 +107,6 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
     printStderr(
       `warning: PORT=${PORT} from the environment overrides the port ${port}, at which ${service} is checked and registered; unset PORT, or make them equal`,
     );
-  await refuseOtherProject(flags);
   const parent = connectedParent(flags, { PORT });
   const program = { command, instance, parent, notify: note, onFailure, onState: reportOnlyInstance };
   const supervised =

@@ -49,7 +49,7 @@ async function logIn(user: string, flags: Flags): Promise<SavedLogin> {
   const password = await readPassword(flags.passwordFile, `password for ${user}: `);
   const { token, endsAt } = await http.logIn({ user, password, ttlMs: flags.ttl });
   const options = { ...access, token, name: 'kvorum-cli', operator: true, timeoutMs: flags.timeout };
-  await using client = await connectNamed(flags, options);
+  await using client = await connectNamed(flags.endpointsName, flags.endpoints, options);
   await client.ready();
   const { authorities } = http;
   return { endpoints: client.endpoints, user, token, endsAt, ...(authorities && { authorities }) };

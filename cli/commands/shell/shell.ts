@@ -10,7 +10,6 @@ import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
-import { refuseOtherProject } from '../../connection/connect-named.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
@@ -35,9 +34,7 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
     'npx kvorum shell --endpoints 10.0.0.1:7401',
   ])
     .addHelpText('after', HELP)
-    .action(async (flags: DataFlags) => {
-      await refuseOtherProject(flags);
-      const { endpoints, timeout, ca, cert, key, tokenFile } = flags;
+    .action(async ({ endpoints, timeout, ca, cert, key, tokenFile }: DataFlags) => {
       // Each command runs in its own process, so that Ctrl-C stops only that command.
       const environment = {
         ...context().env,

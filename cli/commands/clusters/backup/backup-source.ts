@@ -173,7 +173,8 @@ async function askCluster(
   given?: Client,
 ): Promise<Erasure | undefined> {
   const call = { timeoutMs: given === undefined ? CLUSTER_TIMEOUT_MS : flags.timeout };
-  const client = given ?? (await connectNamed(flags, { ...call, ...accessOf(flags) }));
+  const client =
+    given ?? (await connectNamed(flags.endpointsName, flags.endpoints, { ...call, ...accessOf(flags) }));
   try {
     return await findErasureInCluster(header, client, call);
   } finally {

@@ -4,6 +4,7 @@ import { pipeline, Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import { createGunzip } from 'node:zlib';
 import type { Command } from 'commander';
+import { connect } from '../../../../src/client/client.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { encodingOf } from '../../../../src/lib/text/decode-text.ts';
@@ -12,8 +13,8 @@ import { objectIn } from '../../../../src/operations/logs/log-line.ts';
 import { findRequest } from '../../../../src/service/requests/find-requests.ts';
 import type { HandledRequest } from '../../../../src/service/requests/handled-request.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
-import { connectNamed } from '../../../connection/connect-named.ts';
 import { dataCommand, type DataFlags } from '../../../connection/data-command.ts';
+import { withCommandEnvironment } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure, reported } from '../../../output/failure.ts';
 import { trustOf } from '../../../shared/trust-of.ts';
@@ -68,9 +69,10 @@ async function findRefused(id: string, flags: RefusedFlags): Promise<RequestLine
  * thrown, so that the caller can still search the logs.
  */
 async function queryGateways(id: string, flags: RefusedFlags): Promise<RequestLine | StoreError | undefined> {
+  const { endpoints, timeout: timeoutMs } = flags;
   try {
-    const options = { name: 'kvorum-cli', timeoutMs: flags.timeout, ...accessOf(flags) };
-    await using client = await connectNamed(flags, options);
+    const options = { name: 'kvorum-cli', timeoutMs, ...accessOf(flags) };
+    await using client = withCommandEnvironment(() => connect(endpoints, options));
     const { requests } = await findRequest(client.registry, id, trustOf(flags));
     const [first] = requests.filter(({ parent }) => parent === undefined);
     return first === undefined ? undefined : lineOf(first);

@@ -16,7 +16,10 @@ export const DOCUMENT_BYTES_MAX: number = 1024 * 1024;
 export const DOCUMENT_DEPTH_MAX = 60;
 /** Maximum size of a document's key in bytes. */
 export const DOCUMENT_KEY_BYTES_MAX = 1_024;
-/** Maximum size in bytes of the values that one index holds for a document. Text with upper case or accents counts twice. */
+/**
+ * Maximum size in bytes of the encoded values that one index holds for a document. With the collation `alphabetical`, text
+ * with upper case or accents counts twice.
+ */
 export const INDEX_VALUES_BYTES_MAX = 4_096;
 /** Maximum number of distinct items of a list that one index holds for a document. */
 export const INDEX_LIST_ENTRIES_MAX = 1_000;
