@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { AccessOptions } from '../../src/client/access/access-options.ts';
 import { keyVariable } from '../../src/client/access/key-variable.ts';
-import { findProjectCluster } from '../../src/client/development-endpoints.ts';
+import { findProjectCluster, type ProjectCluster } from '../../src/client/development-endpoints.ts';
 import { context } from '../context.ts';
 import { CONNECTION_GROUP } from '../output/help-page.ts';
 import { findLogin, type SavedLogin } from './saved-logins.ts';
@@ -14,8 +14,8 @@ export interface AccessFlags {
   readonly tokenFile?: string;
   /** The login that `kvorum login` saved for this cluster. */
   readonly login?: SavedLogin;
-  /** Whether the project has a local cluster, and the endpoints are those that `connect()` uses there without arguments. */
-  readonly isInProject?: boolean;
+  /** The project's local cluster, unless a flag, a variable or a login has selected the endpoints. */
+  readonly project?: ProjectCluster;
 }
 
 /** Adds `--ca`, `--cert`, `--key` and `--token-file`. Without them, a command uses the login saved by `kvorum login`. */
@@ -55,19 +55,20 @@ function useLogin(command: Command): void {
   if (local !== undefined) command.setOptionValueWithSource('endpoints', local, 'config');
   const isNamed = !isDefault || local !== undefined;
   const login = findLogin(isNamed ? String(command.getOptionValue('endpoints')) : undefined);
-  if (project !== undefined && (isNamed || login === undefined)) command.setOptionValue('isInProject', true);
+  if (isNamed || login === undefined) command.setOptionValue('project', project);
   if (login === undefined) return;
   command.setOptionValue('login', login);
   if (!isNamed) command.setOptionValue('endpoints', login.endpoints.join(','));
 }
 
 /** Converts the access flags to client options. */
-export function accessOf({ ca, cert, key, tokenFile, login }: AccessFlags): AccessOptions {
+export function accessOf({ ca, cert, key, tokenFile, login, project }: AccessFlags): AccessOptions {
   const isSecure = (ca ?? cert ?? key ?? login?.authorities) !== undefined;
   const known = login?.authorities?.join('') || undefined;
   const hasToken = (context().env['KVORUM_TOKEN'] ?? tokenFile) !== undefined;
   return {
     ...(isSecure && { tls: { ca: ca ?? known, cert, key } }),
+    ...(project !== undefined && { project }),
     ...(tokenFile !== undefined && { tokenFile }),
     ...(!hasToken &&
       cert === undefined &&

@@ -27,10 +27,11 @@ export async function dashboardOptions(flags: DataFlags): Promise<DashboardOptio
  * @throws StoreError CONFIG_INVALID if the flags are invalid, immediately rather than when the first viewer connects
  */
 async function connectViewers(flags: DataFlags): Promise<(access: ViewerAccess) => Client> {
-  const { tls } = accessOf(flags);
+  const { tls, project } = accessOf(flags);
   const options = {
     name: 'kvorum-dashboard',
     operator: true,
+    project,
     timeoutMs: flags.timeout,
     ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
     // Print nothing on connection events: the dashboard page itself reports unavailable nodes.

@@ -161,11 +161,15 @@ async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
 }
 
 /** Returns advice about the local cluster for an UNREACHABLE error; undefined if there is none. */
-async function adviceOn(error: unknown, { endpoints }: DataFlags): Promise<string | undefined> {
+async function adviceOn(error: unknown, { endpoints, project }: DataFlags): Promise<string | undefined> {
   if (!(error instanceof Error && 'code' in error && error.code === 'UNREACHABLE')) return undefined;
   try {
     const { localAdvice } = await import('./local-advice.ts');
-    return localAdvice(DEFAULT_DIRECTORY, endpoints);
+    return localAdvice(
+      DEFAULT_DIRECTORY,
+      endpoints,
+      project?.endpoints === undefined ? 'cluster start' : 'dev',
+    );
   } catch {
     return undefined; // No advice: the local cluster's directory or the files of this Kvorum release cannot be read.
   }

@@ -8,8 +8,14 @@ import { splitList } from '../../src/lib/text/split-list.ts';
 /**
  * Returns advice for a command that reached no node, if the directory holds a local cluster that is stopped or uses
  * other ports. Local nodes move to other ports if the default ports are in use. Otherwise returns undefined.
+ *
+ * @param start - the command that last started the cluster
  */
-export function localAdvice(dir: string, endpoints: string): string | undefined {
+export function localAdvice(
+  dir: string,
+  endpoints: string,
+  start: 'cluster start' | 'dev' = 'cluster start',
+): string | undefined {
   if (new ClusterDirectory(dir).read() === undefined) return undefined;
   const cluster = LocalCluster.open({ path: dir });
   const tried = splitList(endpoints);
@@ -17,7 +23,7 @@ export function localAdvice(dir: string, endpoints: string): string | undefined 
   // Give no advice about the local cluster if the user passed the endpoints of another cluster.
   if (!isTried && endpoints !== DEFAULT_ENDPOINTS) return undefined;
   if (cluster.living.length === 0) {
-    return `The cluster in ${dir} is not running; \`npx kvorum cluster start${dirFlag({ dir })}\` starts it.`;
+    return `The cluster in ${dir} is not running; \`npx kvorum ${start}${dirFlag({ dir })}\` starts it.`;
   }
   if (isTried) return undefined;
   return `The cluster in ${dir} uses other ports: \`export KVORUM_ENDPOINTS=${cluster.endpoints.join(',')}\``;

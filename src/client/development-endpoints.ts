@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { StoreError } from '../lib/base/errors.ts';
 import { type DirectoryIdentity, isCopyOf } from '../lib/files/directory-identity.ts';
 import { warnOnce } from '../lib/process/warn-once.ts';
+import { clusterName } from '../lib/text/cluster-name.ts';
 import { DEFAULT_DIRECTORY } from './default-endpoints.ts';
 
 /** File in a local cluster's directory that holds its endpoints, from the start of `kvorum dev` until the cluster stops. */
@@ -10,8 +11,9 @@ export const ENDPOINTS_FILE = 'endpoints';
 /** File beside it that describes the cluster. */
 export const CLUSTER_FILE = 'cluster.json';
 
-const START_ADVICE =
-  'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.';
+/** Advice of the error for a node that does not belong to the project's cluster. */
+export const OTHER_PROJECT_ADVICE =
+  "`npx kvorum dev` starts the project's cluster, on another port if necessary. If you mean this node, set KVORUM_ENDPOINTS.";
 
 /** The local cluster of the project in which this process runs. */
 export interface ProjectCluster {
@@ -61,21 +63,39 @@ export function refuseCopiedCluster(folder: string): void {
   const { origin } = readIdentity(folder);
   if (origin === undefined || !isCopyOf(folder, origin)) return;
   throw new StoreError('CONFIG_INVALID', `${folder} is a copy of ${origin.path}, and has no running node`, {
-    advice: START_ADVICE,
+    advice:
+      'Start it with `npx kvorum dev` or `npx kvorum cluster start`. For another cluster, set KVORUM_ENDPOINTS.',
   });
 }
 
-/** Describes a node that a client without endpoints has reached instead of its project's cluster. */
-export function otherProjectError(endpoint: string, { directory }: ProjectCluster): StoreError {
+/**
+ * Returns the error for a node of another cluster at the endpoints that `kvorum dev` has published. At the default
+ * endpoints it only warns, since the user may have meant that cluster.
+ */
+export function checkProjectNode(
+  project: ProjectCluster,
+  endpoint: string,
+  clusterId: string,
+): StoreError | undefined {
+  const { directory } = project;
+  // A recovered or restored cluster keeps its name.
+  const isSame = (own: string | undefined): boolean =>
+    own !== undefined && clusterName(own) === clusterName(clusterId);
+  // The user may have deleted the directory and started afresh.
+  if (
+    project.clusterId === undefined ||
+    isSame(project.clusterId) ||
+    isSame(readIdentity(directory).clusterId)
+  )
+    return undefined;
   const message = `the node at ${endpoint} does not belong to this project's cluster in ${directory}`;
-  return new StoreError('CLUSTER_MISMATCH', message, { advice: START_ADVICE });
-}
-
-/** Warns if the default endpoints have led to another cluster than the project's. The user may have meant that one. */
-export function warnOfOtherProject(endpoint: string, clusterId: string, project: ProjectCluster): void {
-  if (project.clusterId === undefined || project.clusterId === clusterId) return;
-  const { message, advice } = otherProjectError(endpoint, project);
-  warnOnce(`${message}, but is used. ${advice}`, { code: 'KVORUM_OTHER_CLUSTER', subject: clusterId });
+  if (project.endpoints !== undefined)
+    return new StoreError('CLUSTER_MISMATCH', message, { advice: OTHER_PROJECT_ADVICE });
+  warnOnce(`${message}, but is used. ${OTHER_PROJECT_ADVICE}`, {
+    code: 'KVORUM_OTHER_CLUSTER',
+    subject: clusterId,
+  });
+  return undefined;
 }
 
 function readIdentity(folder: string): ClusterIdentity {

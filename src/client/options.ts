@@ -142,6 +142,7 @@ export interface ClientSettings extends Required<
 
 const DEFAULTS = {
   resolve: resolveBySystem,
+  clusterId: undefined,
   name: 'kvorum-client',
   operator: false,
   timeoutMs: 5_000,
@@ -195,6 +196,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions, true>> = {
   anonymous: true,
   onBehalfOf: true,
   currentToken: true,
+  project: true,
 };
 
 /**
@@ -220,13 +222,11 @@ function namedEndpoints({ endpoints }: ClientOptions): string | readonly string[
   return endpoints ?? cleanEnvironmentValue(variableOf(process.env, 'KVORUM_ENDPOINTS'));
 }
 
-/** The endpoints that `kvorum dev` has published are valid only for its cluster, and the default ones for any. */
-function targetOf(options: ClientOptions): Pick<ClientSettings, 'endpoints' | 'clusterId' | 'project'> {
+function targetOf(options: ClientOptions): Pick<ClientSettings, 'endpoints' | 'project'> {
   const named = namedEndpoints(options);
-  const project = named === undefined ? findProjectCluster() : undefined;
+  const project = named === undefined ? findProjectCluster() : options.project;
   const endpoints = parseEndpoints(named ?? project?.endpoints ?? DEFAULT_ENDPOINTS);
-  if (options.clusterId !== undefined) return { endpoints, clusterId: options.clusterId, project: undefined };
-  return { endpoints, clusterId: project?.endpoints === undefined ? undefined : project.clusterId, project };
+  return { endpoints, project: options.clusterId === undefined ? project : undefined };
 }
 
 function partsOf(endpoints: string | readonly string[]): readonly string[] {

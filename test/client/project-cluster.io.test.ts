@@ -42,7 +42,7 @@ const optional = <Value>(value: fc.Arbitrary<Value>) => fc.option(value, { nil: 
 const localFiles = (clusterId: string, endpoints: string) =>
   optional(optional(fc.constant(endpoints)).map((published) => ({ clusterId, endpoints: published })));
 
-test('a client expects the cluster of the `dev` whose endpoints it uses, unless its caller names one', () => {
+test('a client expects the cluster of the nearest `dev`, or else the nearest cluster, unless its caller names one', () => {
   const options = fc.record(
     { endpoints: fc.constant('c:3'), clusterId: fc.constant('named') },
     { requiredKeys: [] },
@@ -50,9 +50,10 @@ test('a client expects the cluster of the `dev` whose endpoints it uses, unless 
   fc.assert(
     fc.property(localFiles('root', 'a:1'), localFiles('inner', 'b:2'), options, (root, inner, named) => {
       const dev = named.endpoints === undefined ? [inner, root].find((each) => each?.endpoints) : undefined;
-      const { endpoints, clusterId } = inProject(root, inner, () => socketSettings({ ...named }));
+      const { endpoints, project } = inProject(root, inner, () => socketSettings({ ...named }));
       expect(endpoints.join()).toBe(named.endpoints ?? dev?.endpoints ?? DEFAULT_ENDPOINTS);
-      expect(clusterId).toBe(named.clusterId ?? dev?.clusterId);
+      const isNamed = (named.endpoints ?? named.clusterId) !== undefined;
+      expect(project?.clusterId).toBe(isNamed ? undefined : (dev ?? inner ?? root)?.clusterId);
     }),
   );
 });
@@ -87,4 +88,22 @@ test('a client refuses another cluster at the endpoints of `dev`, and warns of o
   expect(warnings).toMatchObject([
     { code: 'KVORUM_OTHER_CLUSTER', message: expect.stringContaining(address) },
   ]);
+});
+
+test("a client accepts the project's cluster after a recovery, and one that has replaced it before the first call", async () => {
+  const cluster = await InProcessCluster.start(1);
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const endpoints = cluster.address(1);
+  await using named = connect(endpoints);
+  const { clusterId } = await named.status(endpoints);
+  await using recovered = inProject({ clusterId: `${clusterId}~0123abcd`, endpoints }, undefined, () =>
+    connect(),
+  );
+  await recovered.kv.put('a', '1');
+  await using waiting = inProject({ clusterId: 'deleted', endpoints }, undefined, () => {
+    const client = connect();
+    writeFileSync('../.kvorum/cluster.json', JSON.stringify({ clusterId }));
+    return client;
+  });
+  expect((await waiting.kv.get('a'))?.text()).toBe('1');
 });

@@ -11,6 +11,7 @@ import {
 import { parseHostPort } from '../../../src/service/registry/reachable-address.ts';
 import { connectedParent } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
+import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
 import { context } from '../../context.ts';
 import { wantsJson } from '../../input/argument-aliases.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
@@ -119,6 +120,7 @@ async function run(command: readonly string[], flags: RunFlags): Promise<void> {
   let isReplaced = true;
   while (isReplaced && !stop.aborted) {
     isReplaced = false;
+    await refuseOtherProject(flags);
     await withClient(flags, async ({ client }) => {
       const end = await (supervised?.run(client) ?? runProgram(client, { ...program, stop }));
       context().setExitStatus(end.status);

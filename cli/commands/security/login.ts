@@ -3,6 +3,7 @@ import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { accessOf } from '../../connection/access-flags.ts';
 import { connectNamed } from '../../connection/connect-named.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
 import { saveLogin, loginsFile, type SavedLogin } from '../../connection/saved-logins.ts';
 import { withCommandEnvironment } from '../../context.ts';
 import { parseTime, timeOption } from '../../input/parsers.ts';
@@ -42,6 +43,7 @@ export function addLoginCommand(program: Command): void {
 }
 
 async function logIn(user: string, flags: Flags): Promise<SavedLogin> {
+  await refuseOtherProject(flags);
   // Ignores the token of the previous login, which may have expired.
   const { token: _, tokenFile: _file, ...access } = accessOf(flags);
   const { NodeHttp } = await import('../../../src/client/access/node-http.ts');

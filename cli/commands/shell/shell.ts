@@ -11,8 +11,10 @@ import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
 import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
+import { reportFailure } from '../../output/failure.ts';
 import { note } from '../../output/output.ts';
 import { candidatesFor, type CreateProgram } from './completion/candidates.ts';
 
@@ -34,7 +36,8 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
     'npx kvorum shell --endpoints 10.0.0.1:7401',
   ])
     .addHelpText('after', HELP)
-    .action(async ({ endpoints, timeout, ca, cert, key, tokenFile }: DataFlags) => {
+    .action(async (flags: DataFlags) => {
+      const { endpoints, timeout, ca, cert, key, tokenFile } = flags;
       // Each command runs in its own process, so that Ctrl-C stops only that command.
       const environment = {
         ...context().env,
@@ -46,36 +49,45 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
         ...(tokenFile !== undefined && { KVORUM_TOKEN_FILE: tokenFile }),
       };
       context().env['KVORUM_ENDPOINTS'] = environment.KVORUM_ENDPOINTS;
-      if (context().stdin.isTTY) await runInteractive(environment, create);
+      if (context().stdin.isTTY) await runInteractive(flags, environment, create);
       else
         for await (const line of createInterface({ input: context().stdin })) {
-          const status = await runLine(line, environment);
+          const status = await runLine(line, flags, environment);
           if (status !== 0) context().setExitStatus(status);
         }
     });
 }
 
 /** Runs the interactive loop: reads a line, then runs its command. */
-async function runInteractive(environment: NodeJS.ProcessEnv, create: CreateProgram): Promise<void> {
+async function runInteractive(
+  flags: DataFlags,
+  environment: NodeJS.ProcessEnv,
+  create: CreateProgram,
+): Promise<void> {
   process.on('SIGINT', () => undefined);
   let history = readHistory();
   for (;;) {
     const asked = await ask(history, create);
     history = asked.history;
     if (asked.line === undefined || END.test(asked.line.trim())) break;
-    await runLine(asked.line, environment);
+    await runLine(asked.line, flags, environment);
   }
   writeHistory(history);
 }
 
 /** Runs the command of a line, and resolves to its exit status. A line that begins with # is a comment. */
-async function runLine(line: string, environment: NodeJS.ProcessEnv): Promise<number> {
+async function runLine(line: string, flags: DataFlags, environment: NodeJS.ProcessEnv): Promise<number> {
   const { words, isQuoted } = splitLine(line);
   if (isQuoted) {
     note('a closing quote is missing');
     return EXIT.badUsage;
   }
   if (words.length === 0 || line.startsWith('#')) return 0;
+  try {
+    await refuseOtherProject(flags);
+  } catch (error) {
+    return reportFailure(error, {});
+  }
   return run(words[0] === 'kvorum' ? words.slice(1) : words, environment);
 }
 

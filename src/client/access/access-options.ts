@@ -1,3 +1,5 @@
+import type { ProjectCluster } from '../development-endpoints.ts';
+
 /** Options with which a client and its nodes authenticate each other. */
 
 /** TLS certificates in PEM format, each given as a file path or as the content itself. */
@@ -36,4 +38,10 @@ export interface AccessOptions {
    * user must be able to grant all of that user's roles, as an administrator or as the owner of the keys.
    */
   readonly onBehalfOf?: string | undefined;
+  /**
+   * The project to whose cluster the nodes must belong, for a caller that has looked up the project's endpoints itself.
+   *
+   * @internal
+   */
+  readonly project?: ProjectCluster | undefined;
 }

@@ -112,8 +112,10 @@ function clustersOf(reports: readonly NodeReport[]): ReadonlyMap<string, readonl
 
 /** Explains why no node has reported its status. A refusal takes precedence, since that node is reachable. */
 export function noResponseError({ nodes }: Pick<ClusterState, 'nodes'>): StoreError {
-  const refusal = nodes.find(({ condition }) => condition === 'refusing')?.error;
-  return refusal ?? new StoreError('UNREACHABLE', `none of the ${nodes.length} nodes responds`);
+  const refusal = nodes.find(
+    ({ condition, error }) => condition === 'refusing' || error?.code === 'CLUSTER_MISMATCH',
+  );
+  return refusal?.error ?? new StoreError('UNREACHABLE', `none of the ${nodes.length} nodes responds`);
 }
 
 function mixedClustersError(clusters: ReadonlyMap<string, readonly string[]>): StoreError {

@@ -1,4 +1,5 @@
 import { StoreError } from '../../lib/base/errors.ts';
+import { OTHER_PROJECT_ADVICE } from '../development-endpoints.ts';
 import type { KnownEndpoints } from './known-endpoints.ts';
 import type { Link } from './link.ts';
 import { atEndpoint, isRefusal } from './refused-client.ts';
@@ -55,7 +56,10 @@ export class ConnectionFailures {
   #noteForeign(endpoint: string, error: StoreError): void {
     if (this.#places.belongsToCluster(endpoint)) {
       const message = `the store at ${endpoint} is now a different cluster, because it was recovered or restored: ${error.message}`;
-      this.replaced = new StoreError('CLUSTER_MISMATCH', message, { cause: error, advice: RESTART });
+      this.replaced =
+        error.advice === OTHER_PROJECT_ADVICE
+          ? error
+          : new StoreError('CLUSTER_MISMATCH', message, { cause: error, advice: RESTART });
     }
     this.#foreign = this.replaced ?? error;
   }

@@ -156,6 +156,9 @@ test('the endpoints of a killed `dev` never lead to another project that has tak
   running.process.kill('SIGKILL');
   await running.ended;
   await killed.cluster().killAll();
+  expect((await run(['get', 'count', '--timeout', '200ms'], { cwd })).stderr).toContain(
+    '`npx kvorum dev` starts it',
+  );
   await pidOf(start(['dev', '--port', String(port), '--dashboard-port', '0', ...IDLE], { cwd: other.cwd }));
   expect(other.cluster().endpoints).toEqual(killed.cluster().endpoints);
 
@@ -168,20 +171,45 @@ test('the endpoints of a killed `dev` never lead to another project that has tak
     ['shell'],
     ['exec', ...script],
     ['run', '--service', 'count', '--port', String(other.port), ...script],
-    ['dashboard', '--port', '0'],
-    ['etcd', 'start', '--listen', '127.0.0.1:0'],
+    ['login', 'ann', '--password-file', '-'],
   ];
   for (const words of commands) {
     const { status, stdout, stderr } = await run(words, { cwd, input: 'put count 7\n' });
     expect({ words, status, output: stdout + stderr }).toMatchObject({
       words,
       status: 3,
-      output: expect.stringContaining(refusal),
+      output: expect.stringMatching(/does not belong to this project's cluster.*CLUSTER_MISMATCH/),
     });
   }
   const env = { KVORUM_ENDPOINTS: `127.0.0.1:${port}` };
   expect((await startNode(COUNT, { cwd, env }).ended).stdout).toBe('count 1\n');
   expect(await countIn(killed)).toBe('count 1\n');
+});
+
+test('`run` and `watch` stop when another project takes the port of their `dev`', async () => {
+  const [first, other] = [await createProject(), await createProject()];
+  const { cwd, port } = first;
+  const dev = first.dev(...IDLE);
+  await pidOf(dev);
+  const flags = ['--restart', '--service', 'idle', '--port', String(port + 2), '--notice', '0s'];
+  const server = `console.log('pid', process.pid); net.createServer((socket) => socket.destroy()).listen(process.env.PORT, '127.0.0.1')`;
+  const running = start(
+    ['run', ...flags, '--address', '127.0.0.1', '--', process.execPath, '--eval', server],
+    { cwd },
+  );
+  const watch = start(['watch', 'count', '--from-rev', '1'], { cwd });
+  await pidOf(running);
+  await run(['put', 'count', '7'], { cwd });
+  await until('the event', () => watch.stdout().includes('7'));
+  await until('the instance', async () => (await run(['service', 'list'], { cwd })).stdout.includes('idle'));
+  dev.process.kill('SIGINT');
+  await dev.ended;
+  await pidOf(start(['dev', '--port', String(port), '--dashboard-port', '0', ...IDLE], { cwd: other.cwd }));
+  for (const { status, stderr } of [await running.ended, await watch.ended]) {
+    expect({ status, stderr }).toEqual({ status: 3, stderr: expect.stringContaining('does not belong') });
+    expect(stderr).not.toContain('recovered or restored');
+  }
+  expect(running.stdout().match(/^pid /gm)).toHaveLength(1);
 });
 
 test('a copy of a running project has its own node, and a subdirectory uses that of its project', async () => {
