@@ -5,6 +5,7 @@ import {
   PROTOCOL_12,
   PROTOCOL_13,
   PROTOCOL_14,
+  PROTOCOL_15,
 } from '../../../src/lib/base/version.ts';
 
 /** A released commit that users may be running. */
@@ -26,4 +27,5 @@ export const RELEASES: readonly Release[] = [
   { commit: '3517d66e', number: '0.12.0', protocol: PROTOCOL_12 },
   { commit: '159d9b45', number: '0.13.0', protocol: PROTOCOL_13 },
   { commit: '96b59f8d', number: '0.14.0', protocol: PROTOCOL_14 },
+  { commit: '2b928a96', number: '0.15.0', protocol: PROTOCOL_15 },
 ];

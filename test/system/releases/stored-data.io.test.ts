@@ -96,6 +96,7 @@ test.each([
   ['3517d66e', []],
   ['159d9b45', [{ queue: 'order', counts: { delayed: 1 } }]],
   ['96b59f8d', [{ queue: 'order', counts: { delayed: 1 } }]],
+  ['2b928a96', [{ queue: 'order', counts: { delayed: 1 } }]],
 ])('a node opens the data of every state machine that %s stored', async (commit, workflows) => {
   const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
   const members = [{ id: 1, address: '127.0.0.1:1' }];
@@ -171,7 +172,7 @@ async function expectRecordsOfProtocol13(client: Client): Promise<void> {
   expect(await until('the end of the workflow', () => results)).toEqual(['receipt 17', 995]);
 }
 
-test.each(['159d9b45', '96b59f8d'])(
+test.each(['159d9b45', '96b59f8d', '2b928a96'])(
   'a node continues with the batches, collections and workflows that %s stored',
   async (commit) => {
     const settings = { id: 1, clusterId: 'release', directory: unpack(commit) };
@@ -184,25 +185,28 @@ test.each(['159d9b45', '96b59f8d'])(
   },
 );
 
-test.each(['159d9b45', '96b59f8d'])('a restore replays the log segments that %s shipped', async (commit) => {
-  const directory = join(temporaryDirectory(), 'data');
-  const restored = await run([
-    'backup',
-    'restore',
-    unpack(`${commit}-backups`),
-    directory,
-    '--latest',
-    '--json',
-  ]);
-  expect(restored).toMatchObject({ status: 0 });
-  const { clusterId } = JSON.parse(restored.stdout) as { readonly clusterId: string };
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const node = await startNode(nodeConfig({ id: 1, clusterId, directory, address }));
-  onTestFinished(() => node.stop());
-  await using client = connect(address, { timeoutMs: 60_000 });
-  expect((await client.kv.get('early'))?.text()).toBe('in the full backup');
-  expect((await client.kv.get('late'))?.text()).toBe('after the restart');
-  expect(await client.kv.count({ prefix: 'key/' })).toBe(38);
-  expect(await client.shop.users.login('ann', 'correct horse')).toMatchObject({ name: 'ann' });
-  await expectRecordsOfProtocol13(client);
-});
+test.each(['159d9b45', '96b59f8d', '2b928a96'])(
+  'a restore replays the log segments that %s shipped',
+  async (commit) => {
+    const directory = join(temporaryDirectory(), 'data');
+    const restored = await run([
+      'backup',
+      'restore',
+      unpack(`${commit}-backups`),
+      directory,
+      '--latest',
+      '--json',
+    ]);
+    expect(restored).toMatchObject({ status: 0 });
+    const { clusterId } = JSON.parse(restored.stdout) as { readonly clusterId: string };
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const node = await startNode(nodeConfig({ id: 1, clusterId, directory, address }));
+    onTestFinished(() => node.stop());
+    await using client = connect(address, { timeoutMs: 60_000 });
+    expect((await client.kv.get('early'))?.text()).toBe('in the full backup');
+    expect((await client.kv.get('late'))?.text()).toBe('after the restart');
+    expect(await client.kv.count({ prefix: 'key/' })).toBe(38);
+    expect(await client.shop.users.login('ann', 'correct horse')).toMatchObject({ name: 'ann' });
+    await expectRecordsOfProtocol13(client);
+  },
+);

@@ -16,19 +16,18 @@ export type Surface = Readonly<Record<string, readonly string[]>>;
 /** Space-separated features, by release and owner. */
 type Recorded = Record<string, Record<string, string>>;
 
-/** Records the surface of every release, if `RECORD` is set. */
+/** Records the surface of each release that the file lacks, if `RECORD` is set. */
 export async function recordOnRequest(
   kind: Kind,
   read: (build: BuiltCommit) => Promise<Surface>,
 ): Promise<void> {
   if (process.env['RECORD'] === undefined) return;
-  const surfaces = await Promise.all(
-    RELEASES.map(async ({ commit }) => ({ commit, surface: await read(await builtCommit(commit)) })),
-  );
-  const recorded: Recorded = {};
-  for (const [at, { commit, surface }] of surfaces.entries()) {
+  const recorded = readRecorded(kind);
+  for (const { commit } of RELEASES) {
+    if (commit in recorded) continue;
+    const surface = await read(await builtCommit(commit));
     const added = Object.entries(surface).flatMap(([owner, features]) => {
-      const known = new Set(surfaces.slice(0, at).flatMap((earlier) => earlier.surface[owner] ?? []));
+      const known = new Set(Object.values(recorded).flatMap((earlier) => earlier[owner]?.split(' ') ?? []));
       const own = [...new Set(features)].filter((feature) => !known.has(feature));
       return own.length === 0 ? [] : [[owner, own.toSorted().join(' ')] as const];
     });
@@ -41,7 +40,7 @@ export async function recordOnRequest(
 export function releasedFeatures(
   kind: Kind,
 ): readonly { readonly commit: string; readonly owner: string; readonly feature: string }[] {
-  const recorded = JSON.parse(readFileSync(fileOf(kind), 'utf8')) as Recorded;
+  const recorded = readRecorded(kind);
   return RELEASES.flatMap(({ commit }) => {
     const added = recorded[commit];
     if (added === undefined) throw new Error(`${kind}.json lacks ${commit}: run this test with RECORD=1`);
@@ -61,6 +60,10 @@ export function lostFeatures(kind: Kind, current: Surface): readonly string[] {
 /** Returns the directory that holds the sources of a build. */
 export function rootOf({ program }: BuiltCommit): string {
   return program.slice(0, program.lastIndexOf('/dist/'));
+}
+
+function readRecorded(kind: Kind): Recorded {
+  return JSON.parse(readFileSync(fileOf(kind), 'utf8')) as Recorded;
 }
 
 function fileOf(kind: Kind): string {
