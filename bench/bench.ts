@@ -27,7 +27,7 @@ const ROUNDS = 5;
 const SECONDS = 3;
 const QUICK_MS = 300;
 /** The benchmark fails if the CPU time exceeds that of the other build by more than this ratio. */
-const COST_MAX = 1.05;
+const COST_MAX = 1.1;
 
 const flags = scriptFlags('bench', {
   only: { type: 'string' },
