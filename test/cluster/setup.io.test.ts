@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ const timer = setInterval(() => fs.existsSync('go-on') && clearInterval(timer), 
 const BUNDLE = `
 import { mkdirSync, writeFileSync } from 'node:fs';
 mkdirSync('dist/package', { recursive: true });
-writeFileSync('dist/package/kvorum.js', '');
+writeFileSync('dist/package/kvorum.cjs', '');
 `;
 
 const clone = temporaryDirectory();
@@ -69,4 +69,18 @@ test('while one command installs and builds a fresh clone, another reports that 
   expect(second.said).toContain(`waiting for another command (process ${first.process.pid})`);
   expect(second.said).toContain('dependencies  ok (up to date)');
   expect(existsSync(join(clone, 'dist/.kvorum-setup'))).toBe(false);
+});
+
+test('npx uses a finished bundle even after an edit, but not an interrupted one', () => {
+  const setup = (flags: string[], npm_command = 'run') =>
+    spawnSync(process.execPath, ['cluster/build/setup.mjs', ...flags], {
+      cwd: clone,
+      env: { ...process.env, npm_command, npm_execpath: join(clone, 'npm.cjs') },
+    }).status;
+  writeFileSync(join(clone, 'go-on'), '');
+  expect(setup([])).toBe(0);
+  writeFileSync(join(clone, 'cluster/build/bundle.mjs'), `${BUNDLE}process.exit(1);`);
+  expect(setup(['--prepare'], 'exec')).toBe(0);
+  expect(setup([])).toBe(1);
+  expect(setup(['--prepare'], 'exec')).toBe(1);
 });

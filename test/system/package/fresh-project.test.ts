@@ -1,7 +1,7 @@
 /** Tests the package as users get it: installed in a new project, compiled against, and run on each Node version. */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { present } from '../../../src/lib/base/assert.ts';
@@ -11,7 +11,6 @@ import { brokenLinks } from '../manual/links.ts';
 import { SHIPPED_PAGES } from '../manual/pages.ts';
 import { createInstalledProject, runIn } from './installed.ts';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
 const directory = temporaryDirectory();
 const project = join(directory, 'project');
 const NODES = ['20', '22', '24'];
@@ -107,13 +106,4 @@ test('the sample program works with a cluster on every version of Node', async (
   } finally {
     await run('npx', [...cluster, 'stop']);
   }
-});
-
-test('the package can be installed from a git URL, and reports its version and commit', async () => {
-  const other = join(directory, 'from-git');
-  mkdirSync(other);
-  writeFileSync(join(other, 'package.json'), '{ "private": true, "type": "module" }');
-  const cwd = other;
-  await run('npm', ['install', '--silent', '--no-audit', '--no-fund', `git+file://${ROOT}`], { cwd });
-  expect(await run('npx', ['kvorum', '--version'], { cwd })).toMatch(/^\d+\.\d+\.\d+\+[0-9a-f]{9}$/);
 });

@@ -1,6 +1,6 @@
-import { execFile } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import {
   type Copy,
@@ -88,15 +88,11 @@ function copy(instruction: Copy, { layer, folder }: Image): void {
   }
 }
 
-/** Returns the directories that `npm prune --omit=dev` leaves. */
+/** Returns the directories that `npm ci --workspaces=false --omit=dev` installs. */
 function productionPackages(): readonly string[] {
-  const lock = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
-    readonly packages: Readonly<Record<string, { readonly dev?: boolean; readonly devOptional?: boolean }>>;
-  };
-  return Object.entries(lock.packages)
-    .filter(([path, { dev, devOptional }]) => path !== '' && !(dev ?? devOptional ?? false))
-    .map(([path]) => path)
-    .filter((path) => existsSync(join(ROOT, path)));
+  const words = ['ls', '--all', '--parseable', '--workspaces=false', '--omit=dev', '--omit=peer'];
+  const paths = execFileSync('npm', words, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n');
+  return paths.map((path) => relative(ROOT, path)).filter((path) => path !== '');
 }
 
 function wordsOf(instruction: Instruction): string[] {
