@@ -1,15 +1,17 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { identify, signal, stateOf } from '../../cluster/process-identity.ts';
 import type { ProcessIdentity } from '../../cluster/process-identity.ts';
+import { imitatePlatform } from '../support/imitate-platform.ts';
 import { until } from '../support/until.ts';
 
 let child: ChildProcess | undefined;
 
 afterEach(() => {
   child?.kill('SIGKILL');
+  vi.unstubAllEnvs();
 });
 
 function startSleeper(): ProcessIdentity {
@@ -46,4 +48,14 @@ test('a process that reuses the pid of an earlier one is not killed', async () =
 
 test('an unused pid has no process identity', () => {
   expect(identify(2 ** 22 + 1)).toBeUndefined();
+});
+
+test('on macOS, an identity holds in every time zone, and one of release 0.15 in its own', () => {
+  imitatePlatform('darwin');
+  vi.stubEnv('TZ', 'JST-9');
+  const identity = startSleeper();
+  expect(stateOf({ pid: identity.pid, startedAt: identity.startedAt })).toBe('running');
+  vi.stubEnv('TZ', 'EST5');
+  expect(stateOf(identity)).toBe('running');
+  expect(stateOf({ ...identity, startedUtc: 'before' })).toBe('stopped');
 });

@@ -1,0 +1,53 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { connect } from '../../src/client/client.ts';
+import { InProcessCluster } from '../node/in-process-cluster.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PROGRAM, startNode } from './run-cli.ts';
+
+/** Imitates Windows, which cannot sync a directory. Native addons still see the real platform. */
+const WINDOWS = `const fs = require('node:fs');
+const real = process.platform;
+const isOwn = () => !/node_modules|node:/.test(String(new Error().stack).split('\\n')[3]);
+Object.defineProperty(process, 'platform', { get: () => (isOwn() ? 'win32' : real) });
+const { open } = fs.promises;
+fs.promises.open = async (...args) => {
+  const file = await open(...args);
+  if ((await file.stat()).isDirectory()) file.sync = () => Promise.reject(Object.assign(new Error('EPERM'), { code: 'EPERM' }));
+  return file;
+};`;
+
+function runOnWindows(line: string, cwd: string) {
+  const preload = join(temporaryDirectory(), 'windows.cjs');
+  writeFileSync(preload, WINDOWS);
+  return startNode(['--require', preload, PROGRAM, ...line.split(' ')], {
+    cwd,
+    env: { XDG_CONFIG_HOME: cwd },
+  }).ended;
+}
+
+test.each(['dev', 'cluster start', 'node --dir data --id 1 --cluster-id c --members 1=127.0.0.1:1'])(
+  '%s points to WSL 2, and writes no file',
+  async (line) => {
+    const cwd = temporaryDirectory();
+    const { status, stderr } = await runOnWindows(line, cwd);
+    expect(stderr).toContain('run it in WSL 2');
+    expect(status).not.toBe(0);
+    expect(readdirSync(cwd)).toEqual([]);
+  },
+);
+
+test('login, a write and logout work', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const { address } = cluster.members[0]!;
+  await using client = connect(address, { timeoutMs: 60_000 });
+  await client.auth.addUser('ann', { password: 'correct horse', roles: ['admin'] });
+  await client.auth.setMode('on');
+  const cwd = temporaryDirectory();
+  writeFileSync(join(cwd, 'password'), 'correct horse');
+  for (const line of ['login ann --password-file password', 'put a 1', 'logout'])
+    expect(await runOnWindows(`${line} --timeout 60s --endpoints ${address}`, cwd)).toMatchObject({
+      status: 0,
+    });
+});
