@@ -1,0 +1,41 @@
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { startNode } from '../../../cli/run-cli.ts';
+import { applyMutant } from '../../../stress/mutants/apply-mutant.ts';
+import { ROOT } from '../../../system/manual/pages.ts';
+import type { Report } from './check-property.ts';
+
+const FOLDER = 'dist/test/testing/simulation/partitions';
+const PROGRAM = `import { checkProperty, CHECKS } from './${FOLDER}/check-property.js';
+const check = CHECKS.find(({ name }) => name === process.argv[1]);
+console.log(JSON.stringify(checkProperty(check, process.env)));`;
+
+async function checkIn(cwd: string, name: string, env: Record<string, string>): Promise<Report> {
+  const { stdout, stderr } = await startNode(['--input-type=module', '--eval', PROGRAM, name], { cwd, env })
+    .ended;
+  expect(stderr).toBe('');
+  return JSON.parse(stdout) as Report;
+}
+
+test('a planted Raft bug is found, shrunk and replayed', async ({ annotate }) => {
+  const planted = await applyMutant(ROOT, 'no-truncation-on-conflict');
+  onTestFinished(() => rmSync(planted, { recursive: true }));
+  cpSync(join(ROOT, FOLDER), join(planted, FOLDER), { recursive: true });
+
+  const { failure = '' } = await checkIn(planted, '3 nodes: no acknowledged write is lost', {
+    SEED: '1',
+    CASES: '100',
+  });
+  const [summary = '', ...found] = failure.split('\n');
+  expect(summary).toMatch(/shrunk [1-9]\d* times/);
+  expect(failure.match(/(?<= ms {2})\w+/g)).toEqual(['partition', 'client', 'heal']);
+
+  const [, SEED = '', REPLAY = '', name = ''] =
+    /^Replay: SEED=(\S+) REPLAY=(\S+) .* -t '(.+)'$/m.exec(failure) ?? [];
+  const replayed = await checkIn(planted, name, { SEED, REPLAY });
+  expect(replayed.cases).toBe(1);
+  expect(replayed.failure?.split('\n').slice(1)).toEqual(found);
+  expect((await checkIn(ROOT, name, { SEED, REPLAY })).failure).toBeUndefined();
+  await annotate(summary);
+});
