@@ -5,16 +5,20 @@ import { defineConfig } from 'vitest/config';
 import type { UserWorkspaceConfig, ViteUserConfig } from 'vitest/config';
 import { parseCLI } from 'vitest/node';
 import { BUILT, builtModules } from './support/built-modules.ts';
+import { IS_THOROUGH } from './support/cases.ts';
+import { ListReporter } from './support/list-reporter.ts';
 import { LongestFirst } from './support/longest-first.ts';
 import { ProgressReporter } from './support/progress-reporter.ts';
 import {
   BROWSER,
   CLUSTERS,
+  DAILY,
   IO,
   KUBERNETES,
   LONG,
   NODES,
   PACKAGE,
+  PARTITIONS,
   PEERS,
   RELEASES,
   SAMPLES,
@@ -72,13 +76,16 @@ const FAST = {
 };
 const LONG_TIMEOUTS = { testTimeout: 600_000, hookTimeout: 600_000 };
 
+const COMMAND = parseCLI(['vitest', ...process.argv.slice(2)]);
 /** With a path, as in `npm test -- test/cli`, a project also runs those files of its kind that another one has taken. */
-const HAS_FILTER = parseCLI(['vitest', ...process.argv.slice(2)]).filter.length > 0;
+const HAS_FILTER = COMMAND.filter.length > 0;
+const DEFERRED = IS_THOROUGH || HAS_FILTER ? [] : [...DAILY];
+const LISTS_TESTS = [COMMAND.options.project].flat().includes('partitions');
 
 const config: ViteUserConfig = defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
   test: {
-    reporters: ['minimal', new ProgressReporter(), ...json],
+    reporters: ['minimal', LISTS_TESTS ? new ListReporter() : new ProgressReporter(), ...json],
     sequence: { sequencer: LongestFirst },
     projects: [
       project('smoke', 0, { include: [...(HAS_FILTER ? IO : SMOKE)], exclude: SLOW }),
@@ -87,9 +94,13 @@ const config: ViteUserConfig = defineConfig({
       project('check', 0, { ...FAST, exclude: [...FAST.exclude, ...(HAS_FILTER ? [] : CLUSTERS)] }),
       // The mutants choose among these. One project needs fewer workers than two.
       project('unit', 1, { include: ALL, exclude: ['test/system/processes/**', ...SLOW] }),
-      project('io', 2, { include: [...IO], exclude: [...SLOW, ...(HAS_FILTER ? [] : SMOKE)] }),
-      project('releases', 2, { include: [...RELEASES], ...LONG_TIMEOUTS }),
-      project('package', 2, { include: [...PACKAGE, ...SAMPLES], ...LONG_TIMEOUTS }),
+      project('io', 2, { include: [...IO], exclude: [...SLOW, ...DEFERRED, ...(HAS_FILTER ? [] : SMOKE)] }),
+      project('releases', 2, { include: [...RELEASES], exclude: DEFERRED, ...LONG_TIMEOUTS }),
+      project('package', 2, { include: [...PACKAGE, ...SAMPLES], exclude: DEFERRED, ...LONG_TIMEOUTS }),
+      project('partitions', 2, {
+        include: [...PARTITIONS],
+        env: { ...shared.env, CASES: process.env['CASES'] ?? '30' },
+      }),
       project('long', 2, { include: [...LONG], exclude: HAS_FILTER ? [] : [...RELEASES], ...LONG_TIMEOUTS }),
       project('peers', 3, {
         include: [...PEERS],
@@ -98,7 +109,7 @@ const config: ViteUserConfig = defineConfig({
         maxWorkers: availableParallelism(),
       }),
       project('nodes', 4, { include: [...NODES, ...(IS_NEWEST_NODE ? SAMPLES : [])] }),
-      project('browser', 5, { include: [...BROWSER], maxWorkers: 1 }),
+      project('browser', 5, { include: [...BROWSER], exclude: DEFERRED, maxWorkers: 1 }),
       project('site', 6, { include: [...SITE], maxWorkers: 1 }),
       project('kubernetes', 7, { include: [...KUBERNETES], maxWorkers: 1, testTimeout: 1_800_000 }),
     ],

@@ -11,27 +11,52 @@ permissions:
   contents: read
 
 jobs:
+  static:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      - run: .ci/run static
+
+  # Its result changes without a commit, so it is no stage of .ci/run.
+  audit:
+    runs-on: ubuntu-latest
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    steps:
+      - uses: actions/checkout@v4
+      - run: npm audit --omit=dev
+
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 90
+    needs: static
+    strategy:
+      fail-fast: false
+      matrix:
+        # The daily run names no stage, and so runs them all.
+        stages: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '["--all"]' || '["test", "io", "releases package", "browser nemesis"]') }}
     # The tests need Debian's packages, and root for loop devices and network namespaces.
     container:
       image: node:20-bookworm
       options: --init --privileged
-    env:
-      IS_DAILY: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     steps:
       - uses: actions/checkout@v4
         with:
           # The compatibility tests build earlier releases from the history.
           fetch-depth: 0
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - if: env.IS_DAILY != 'true'
-        run: .ci/run
-      - if: env.IS_DAILY == 'true'
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.npm
+            .kvorum/builds
+          key: ${{ matrix.stages }}-${{ hashFiles('package-lock.json', 'test/system/releases/releases.ts') }}
+      - if: matrix.stages == '--all'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
-      - if: env.IS_DAILY == 'true'
-        run: .ci/run --all
+      - run: .ci/run ${{ matrix.stages }}

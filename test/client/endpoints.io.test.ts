@@ -73,9 +73,7 @@ test('a client closed before all endpoints have responded leaves no connection o
   await until('the second endpoint to be asked', () => second?.connections === 1);
   await client.close();
   expect(await reading).toMatchObject({ code: 'CLOSED' });
-  await until({ what: 'the end of the connections', timeoutMs: 5_000 }, () =>
-    cluster.nodes.every((node) => node.connections === 0),
-  );
+  await until('the end of the connections', () => cluster.nodes.every((node) => node.connections === 0));
 });
 
 test('a client with a cluster id ignores the nodes of other clusters', async () => {

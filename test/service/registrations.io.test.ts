@@ -18,7 +18,7 @@ test('an instance registers again once the process that took over its id has exi
   await old.complete();
   expect(await ports()).toEqual([2]);
   await next.close();
-  await until({ what: 'the old instance', timeoutMs: 10_000 }, async () => {
+  await until('the old instance', async () => {
     await old.complete();
     return String(await ports()) === '1';
   });

@@ -152,7 +152,7 @@ test('traffic of nodes, services and gateways is reported, and a hanging server 
   onTestFinished(() => reader.close());
   await (await fetch(urlOf(secure))).text();
   for (let count = 0; count < 5; count++) await (await fetch(`${url}/web`)).text();
-  const report = await until({ what: 'figures of all', timeoutMs: 30_000 }, async () => {
+  const report = await until('figures of all', async () => {
     const found = await reader.read();
     const isComplete =
       found.gateways.total === 1 && found.instances.total === 2 && found.nodes.rows[0]?.perSecond;

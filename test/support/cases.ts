@@ -1,7 +1,10 @@
+/** Whether the tests run as in `.ci/run --all`. */
+export const IS_THOROUGH: boolean = process.env['THOROUGH'] === '1';
+
 /** Outside `.ci/run --all`, tests that take seconds run this fraction of their seeds or generated cases. */
 const QUICK_SHARE = 1 / 3;
 
 /** Returns how many of its `full` number of seeds or generated cases a test runs. With `THOROUGH=1`, it runs all. */
 export function cases(full: number): number {
-  return process.env['THOROUGH'] === '1' ? full : Math.ceil(full * QUICK_SHARE);
+  return IS_THOROUGH ? full : Math.ceil(full * QUICK_SHARE);
 }

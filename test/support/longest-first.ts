@@ -4,7 +4,8 @@ import { LONGEST } from './test-files.ts';
 /** Starts each project's longest files first, so that no CPU sits idle waiting for one of them at the end. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
+    // The default order depends on the durations of the previous run.
+    const sorted = files.toSorted((one, other) => (one.moduleId < other.moduleId ? -1 : 1));
     // The fast tests come last: they use the CPU while the last of the others wait.
     const projects = [...new Set(sorted.map(({ project }) => project))].toSorted(
       (one, other) => Number(one.name === 'fast') - Number(other.name === 'fast'),

@@ -1,11 +1,14 @@
 import fc from 'fast-check';
 import { afterAll, beforeEach, expect } from 'vitest';
+import { forgetFailures } from '../../src/client/jobs/job-failure.ts';
 import { forgetWarnings } from '../../src/lib/process/warn-once.ts';
 import { equalBytes } from './equal-bytes.ts';
 import { directoryCleanup } from './temporary-directory.ts';
+import { watchLeaks } from './watch-leaks.ts';
 
 fc.configureGlobal({ seed: Number(process.env['SEED']) });
 forgetWarnings();
+forgetFailures();
 
 // All files in a worker share `expect`, and each file runs this setup, so the tester is added only once.
 const worker = globalThis as { expectsEqualBytes?: true };
@@ -15,6 +18,7 @@ if (worker.expectsEqualBytes === undefined) {
 }
 
 // Cleanup hooks run in reverse order, so these run last. Concurrent tests keep their directories until the file is done.
+afterAll(watchLeaks());
 afterAll(directoryCleanup());
 beforeEach(({ task, onTestFinished }) => {
   if (task.concurrent !== true) onTestFinished(directoryCleanup());

@@ -19,6 +19,16 @@ export const SMOKE: readonly string[] = [
 /** Run by `npm run test:long`, unless they are in a group below: they take half a minute or more. */
 export const LONG: readonly string[] = ['test/**/*.long.test.ts'];
 
+/** The slowest files of the stages of a push. They run only under `--all`, or if a path selects them. */
+export const DAILY: readonly string[] = ['test/system/package/from-git.test.ts'];
+
+/** Run by `npm run test:partitions`: generated schedules, every shape of partition, and real processes. */
+export const PARTITIONS: readonly string[] = [
+  'test/testing/simulation/partitions/*.test.ts',
+  'test/testing/simulation/partitions.long.test.ts',
+  'test/system/processes/minority.long.test.ts',
+];
+
 /** Run by `npm run test:releases`: they build and run earlier releases. */
 export const RELEASES: readonly string[] = ['test/system/releases/**/*.long.test.ts'];
 

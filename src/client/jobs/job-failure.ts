@@ -124,6 +124,11 @@ const WARNED = new Map<string, number>();
 const WARNING_INTERVAL_MS = 60_000;
 const WARNED_MAX = 100;
 
+/** Lets every failure cause a warning again, for test files that share a process. */
+export function forgetFailures(): void {
+  WARNED.clear();
+}
+
 /** A failed attempt at a job. */
 export interface JobFailure {
   readonly job: string;

@@ -126,4 +126,4 @@ test('a good release fails no request and causes no election, and a crashing one
   expect(responses.filter((response) => !response.startsWith('200 '))).toEqual([]);
   expect(new Set(responses.map((response) => response.split(' ')[1]))).toEqual(new Set(['v1', 'v2', 'v3']));
   expect(await terms()).toEqual(termsBefore);
-}, 280_000);
+});

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { runShoppers } from '../../stress/shoppers/run-shoppers.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -13,7 +12,7 @@ test('competing shoppers buy each unit exactly once while leaders are killed', a
     carts: 10,
     pieces: 10,
     kills: 2,
-    seed: randomInt(2 ** 31),
+    seed: Number(process.env['SEED']),
     say: () => undefined,
   });
   expect(result).toMatchObject({ killed: 2, sold: 10, chargedTwice: 0, problems: [] });

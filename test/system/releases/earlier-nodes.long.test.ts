@@ -9,7 +9,7 @@ import { PROTOCOL_6, PROTOCOL_11, PROTOCOL_13 } from '../../../src/lib/base/vers
 import { ticket, tickets } from '../../client/collection/fixture.ts';
 import { registerSdk } from '../../client/tracing/fixture.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
-import { RELEASES } from './releases.ts';
+import { TESTED_RELEASES } from './releases.ts';
 
 const USER = { name: 'ada', email: 'ada@example.org', password: 'correct horse' };
 const API = { service: 'api', id: 'one', address: '10.0.0.1', port: 80 };
@@ -77,7 +77,7 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
   }
 }
 
-test.each(RELEASES)(
+test.each(TESTED_RELEASES)(
   'nodes of release $commit serve each call that they support',
   async ({ commit, protocol }) => {
     await using cluster = await ProcessCluster.create(3);

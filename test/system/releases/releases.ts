@@ -7,6 +7,7 @@ import {
   PROTOCOL_14,
   PROTOCOL_15,
 } from '../../../src/lib/base/version.ts';
+import { IS_THOROUGH } from '../../support/cases.ts';
 
 /** A released commit that users may be running. */
 export interface Release {
@@ -29,3 +30,6 @@ export const RELEASES: readonly Release[] = [
   { commit: '96b59f8d', number: '0.14.0', protocol: PROTOCOL_14 },
   { commit: '2b928a96', number: '0.15.0', protocol: PROTOCOL_15 },
 ];
+
+/** The releases that tests build and run: the last one, and under `--all` every one. */
+export const TESTED_RELEASES: readonly Release[] = IS_THOROUGH ? RELEASES : RELEASES.slice(-1);

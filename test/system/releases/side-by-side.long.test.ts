@@ -11,7 +11,6 @@ import { type BuiltCommit, builtCommit } from '../../../bench/targets/built-comm
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import type { NodeId } from '../../../src/lib/base/flavor.ts';
 import { PROTOCOL_11, PROTOCOL_12, PROTOCOL_13, PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
 import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
@@ -21,6 +20,7 @@ import { GatewayProcess } from '../processes/gateway/gateway-process.ts';
 import { ProcessCluster } from '../processes/process-cluster.ts';
 import { ReleasedProgram } from './released-program.ts';
 import { RELEASES } from './releases.ts';
+import { change, moreBatches, reach, transferTo } from './upgrade-steps.ts';
 
 /** Rolling upgrades are supported from the second release on. */
 const [BEFORE, MIDDLE, UNBATCHED, BATCHED] = RELEASES.slice(1).map(({ commit }) => commit);
@@ -67,32 +67,6 @@ class GatewayTraffic {
       await sleep(10);
     }
   }
-}
-
-/** Restarts a node with the given executable, and waits until it has caught up. */
-async function change(cluster: ProcessCluster, id: NodeId, program: string | undefined): Promise<void> {
-  cluster.local.program = program;
-  await cluster.local.restart(id);
-  const { commitIndex } = await cluster.statusWhere(await cluster.leader(), 'leads', () => true);
-  await cluster.statusWhere(id, 'is back', ({ appliedIndex }) => appliedIndex >= commitIndex);
-}
-
-/** Waits until every node has reached this cluster version. */
-async function reach(cluster: ProcessCluster, version: number): Promise<void> {
-  for (const id of cluster.local.ids)
-    await cluster.statusWhere(id, 'goes over', ({ clusterVersion }) => clusterVersion === version);
-}
-
-async function transferTo(cluster: ProcessCluster, client: Client, leader: NodeId): Promise<void> {
-  await until(`node ${leader} leads`, async () => {
-    await client.leader.transfer(leader).catch(() => undefined);
-    return (await cluster.leader()) === leader;
-  });
-}
-
-async function moreBatches(bursts: BurstLoad): Promise<void> {
-  const { batched } = bursts;
-  await until('batches', () => bursts.batched > batched + 10 || bursts.failures.length > 0);
 }
 
 /**
@@ -195,31 +169,4 @@ test('clients, gateways and services of earlier releases work while the nodes ar
   } finally {
     service.kill('SIGTERM');
   }
-});
-
-test('no call fails in a rolling upgrade from the last release, whichever release leads', async () => {
-  const { commit, protocol } = RELEASES.at(-1)!;
-  const last = await builtCommit(commit);
-  await using cluster = await ProcessCluster.create(3);
-  cluster.local.program = last.program;
-  await cluster.local.start();
-  await reach(cluster, protocol);
-  await using client = connect(cluster.endpoints);
-  using program = new ReleasedProgram(last.library, cluster.endpoints);
-  const bursts = new BurstLoad(client);
-  try {
-    for (const id of cluster.local.ids) {
-      await transferTo(cluster, client, id);
-      await moreBatches(bursts);
-      await change(cluster, id, undefined);
-      await transferTo(cluster, client, id);
-      await moreBatches(bursts);
-    }
-    await reach(cluster, PROTOCOL_VERSION);
-    await moreBatches(bursts);
-  } finally {
-    await bursts.stop();
-  }
-  expect(bursts.failures).toEqual([]);
-  expect((await program.stop()).failures).toEqual([]);
 });

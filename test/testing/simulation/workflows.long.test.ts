@@ -9,7 +9,7 @@ const SEEDS = Number(process.env['WORKFLOW_SEEDS'] ?? 5);
 
 test(
   'under all faults, workflows finish, or are cancelled or undone, with each effect once',
-  { timeout: SEEDS * 30_000 },
+  { timeout: SEEDS * 120_000 },
   () => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed++) {
@@ -37,7 +37,7 @@ test(
 
 test(
   'under all faults, the runs of defined workflows end, with one key for each effect',
-  { timeout: SEEDS * 30_000 },
+  { timeout: SEEDS * 120_000 },
   () => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed++) {

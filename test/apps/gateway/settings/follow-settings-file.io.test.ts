@@ -5,7 +5,7 @@ import { followSettingsFile } from '../../../../src/apps/gateway/settings/follow
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 
-const WAIT = { what: 'the new settings', timeoutMs: 30_000 };
+const WAIT = 'the new settings';
 
 let folder: string;
 

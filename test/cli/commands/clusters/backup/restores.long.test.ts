@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { runRestores } from '../../../../stress/restores/run-restores.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
@@ -11,7 +10,7 @@ test('restores to random revisions equal a model, after the leader and the backu
     kills: 1,
     restores: 3,
     breaksLocks: true,
-    seed: randomInt(2 ** 31),
+    seed: Number(process.env['SEED']),
     say: () => undefined,
   });
   expect(problems).toEqual([]);

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { builtCommit } from '../../../bench/targets/built-commit.ts';
+import { connect } from '../../../src/client/client.ts';
+import { PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { BurstLoad } from '../processes/burst-load.ts';
+import { ProcessCluster } from '../processes/process-cluster.ts';
+import { ReleasedProgram } from './released-program.ts';
+import { RELEASES } from './releases.ts';
+import { change, moreBatches, reach, transferTo } from './upgrade-steps.ts';
+
+test('no call fails in a rolling upgrade from the last release, whichever release leads', async () => {
+  const { commit, protocol } = RELEASES.at(-1)!;
+  const last = await builtCommit(commit);
+  await using cluster = await ProcessCluster.create(3);
+  cluster.local.program = last.program;
+  await cluster.local.start();
+  await reach(cluster, protocol);
+  await using client = connect(cluster.endpoints);
+  using program = new ReleasedProgram(last.library, cluster.endpoints);
+  const bursts = new BurstLoad(client);
+  try {
+    for (const id of cluster.local.ids) {
+      await transferTo(cluster, client, id);
+      await moreBatches(bursts);
+      await change(cluster, id, undefined);
+      await transferTo(cluster, client, id);
+      await moreBatches(bursts);
+    }
+    await reach(cluster, PROTOCOL_VERSION);
+    await moreBatches(bursts);
+  } finally {
+    await bursts.stop();
+  }
+  expect(bursts.failures).toEqual([]);
+  expect((await program.stop()).failures).toEqual([]);
+});
