@@ -60,11 +60,16 @@ test('the transcript works as printed, and npx builds nothing', async () => {
   const terminal = { ...env, NO_COLOR: '1', npm_config_node_options: `--import=${TERMINAL}` };
   for (const { words, output } of steps) {
     // A process group, which Ctrl-C reaches as a whole.
-    const child = spawn(words[0]!, words.slice(1), { cwd: clone, env: terminal, detached: true });
+    const child = spawn(`${words.join(' ')} 2>&1`, {
+      shell: true,
+      cwd: clone,
+      env: terminal,
+      detached: true,
+    });
     let [printed, isClosed] = ['', false];
     // On a busy host, a command also reports that it is waiting.
     const add = (line: string) => line.startsWith('still looking for the leader') || (printed += `${line}\n`);
-    for (const stream of [child.stdout, child.stderr]) createInterface(stream).on('line', add);
+    createInterface(child.stdout).on('line', add);
     child.on('close', () => (isClosed = true));
     onTestFinished(() => void (isClosed || process.kill(-child.pid!, 'SIGKILL')));
     const isWatch = words.includes('watch');

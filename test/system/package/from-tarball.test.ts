@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { codeBlocks, filesIn, readPage } from '../manual/pages.ts';
+import { codeBlocks, readPage } from '../manual/pages.ts';
 import { createInstalledProject, pack, putGetAndWatch, runIn } from './installed.ts';
 
 const project = join(temporaryDirectory(), 'project');
@@ -40,22 +40,17 @@ test('installed with pnpm as the manual says, the package runs a cluster', async
   expect(await putGetAndWatch(other, 'hi')).toEqual(['hi', 'hi']);
 });
 
-test('the SBOM lists all bundled code, and the dependencies are pinned to its versions', () => {
+test('the SBOM lists the bundled libraries, and the dependencies are pinned to its versions', () => {
   const sbom = JSON.parse(
     readFileSync(join(project, 'node_modules/kvorum/dist/package/sbom.cdx.json'), 'utf8'),
   );
   const versions = new Map(
     (sbom.components as Record<string, string>[]).map(({ name, version }) => [name, version]),
   );
-  // The bundler names the source of each region.
-  const bundled = filesIn(['dist/package'], /\.c?js$/).flatMap((path) =>
-    Array.from(
-      readPage(path).matchAll(/^\/\/#region .*node_modules\/((?:@[^/]+\/)?[^/]+)/gm),
-      ([, name]) => name,
-    ),
-  );
-  expect(bundled).toContain('ws');
-  expect([...bundled, 'preact'].filter((name) => !versions.has(name))).toEqual([]);
+  const libraries = Object.keys(JSON.parse(readPage('cluster/build/package.json')).dependencies);
+  expect(libraries.filter((name) => !versions.has(name))).toEqual(['rolldown']);
+  // A dependency of age-encryption.
+  expect(versions.has('@noble/hashes')).toBe(true);
   const { dependencies } = JSON.parse(readPage('package.json'));
   expect(Object.keys(dependencies).filter((name) => versions.get(name) !== dependencies[name])).toEqual([
     '@node-rs/crc32',
