@@ -6,7 +6,6 @@ import type { Client } from '../../src/client/client.ts';
 import { DEFAULT_DIRECTORY, DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
-import { APPLICATION_CREDENTIALS_ADVICE } from '../../src/lib/base/unauthenticated.ts';
 import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
@@ -148,7 +147,7 @@ export async function serveWithClient(
       await client.close();
     }
   } catch (error) {
-    const isAnonymous = error instanceof StoreError && error.advice === APPLICATION_CREDENTIALS_ADVICE;
+    const isAnonymous = error instanceof StoreError && error.reason === 'unauthenticated';
     const advice = isAnonymous ? SERVER_CREDENTIALS_ADVICE : undefined;
     context().setExitStatus(reportFailure(error, { json: flags.json === true, advice }));
   }

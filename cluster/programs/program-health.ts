@@ -71,20 +71,25 @@ export class ProgramHealth {
     } catch (error) {
       const silence = `${url} does not respond`;
       if (error instanceof Error && error.name === 'TimeoutError') return silence;
-      const fault = await http2Fault(host, port, absolute, 'grpc');
+      const fault = await http2Fault(host, port, absolute, 'grpc', silence);
       if (fault === undefined || (await http2Fault(host, port, absolute, 'h2')) === undefined)
         return undefined;
-      return fault.endsWith(NO_RESPONSE) ? silence : fault;
+      return fault;
     }
   }
 }
 
-/** Checks an HTTP/2 server. For gRPC, the path names a service of `grpc.health.v1`, and `/` the whole server. */
+/**
+ * Checks an HTTP/2 server. For gRPC, the path names a service of `grpc.health.v1`, and `/` the whole server.
+ *
+ * @param silence - the result if the server does not respond, for a caller that does not know its protocol
+ */
 async function http2Fault(
   address: string,
   port: number,
   path: string,
   protocol: 'grpc' | 'h2',
+  silence?: string,
 ): Promise<string | undefined> {
   const { checkHttp2Health } = await import('../../src/apps/gateway/instances/http2-health.ts');
   const { POOL_LIMITS } = await import('../../src/http/forwarding/instance-exchange.ts');
@@ -92,6 +97,7 @@ async function http2Fault(
   const request = { path: isGrpc && path === HEALTH_PATH ? '/' : path, isGrpc };
   const fault = await checkHttp2Health({ address, port }, request, POOL_LIMITS);
   if (fault === undefined) return undefined;
+  if (fault === NO_RESPONSE && silence !== undefined) return silence;
   return `the ${isGrpc ? 'gRPC' : 'HTTP/2'} health check of ${path} at ${formatHostPort(address, port)} fails: ${fault}`;
 }
 

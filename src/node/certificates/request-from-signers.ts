@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
+import { NO_SIGNER } from '../../lib/base/error-reason.ts';
 import { ERROR_FACTS, type ErrorCode, errorMessage, StoreError } from '../../lib/base/errors.ts';
 import type { SigningRequest } from '../../lib/tls/signing-request.ts';
 import type { MemberAddress } from '../../wire/client-frames.ts';
@@ -25,9 +26,6 @@ const FINAL_ERROR_CODES: readonly ErrorCode[] = [
   'MEMBER_UNKNOWN',
 ];
 
-/** Nodes of other releases recognize this error by its message, so the wording must not change. */
-const NO_SIGNER = 'no node has the key of the CA: start one with --ca-key';
-
 /**
  * Sends a certificate request to the nodes one by one, and returns the response of the first that has the CA's key.
  *
@@ -40,7 +38,7 @@ export async function requestFromSigners(question: SignersRequest): Promise<unkn
     const answer = await ask(node, question);
     if (!(answer instanceof StoreError)) return answer;
     if (FINAL_ERROR_CODES.includes(answer.code)) throw answer;
-    if (answer.message !== NO_SIGNER) faults.push(`node ${node.id}: ${answer.message}`);
+    if (answer.reason !== 'no-signer') faults.push(`node ${node.id}: ${answer.message}`);
   }
   if (faults.length === 0) throw noSigner();
   throw new StoreError('UNREACHABLE', `no node can sign certificates now; ${faults.join('; ')}`);

@@ -1,7 +1,6 @@
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
 import { readRootState } from '../../core/machine/framework/root-records.ts';
 import type { Root } from '../../core/machine/root/root.ts';
-import { SKIPPED_MESSAGE } from '../../core/machine/root/time-limit/entry-progress.ts';
 import {
   describeOverrun,
   StateInterruptedError,
@@ -18,6 +17,7 @@ import { Replica } from '../../core/replica/replica.ts';
 import { REPLICA_LIMITS, type ReplicaConfig } from '../../core/replica/shared/config.ts';
 import type { CallerId, Input } from '../../core/replica/shared/input.ts';
 import type { Output, ReplicaReply, WatchOutput } from '../../core/replica/shared/output.ts';
+import { decodeReason } from '../../lib/base/error-reason.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { SeededRandom } from '../../lib/base/seeded-random.ts';
 import { PROTOCOL_VERSION } from '../../lib/base/version.ts';
@@ -261,7 +261,7 @@ export class MemoryCluster {
     if (purge !== undefined) this.#inputs.push({ kind: 'purged', isDone: true, compactTo: 0 });
     for (const output of watches) this.#onWatch(output);
     for (const reply of replies) {
-      const skipped = reply.kind === 'error' && reply.message === SKIPPED_MESSAGE ? this.#skipped : undefined;
+      const skipped = reply.kind === 'error' && decodeReason(reply) === 'skipped' ? this.#skipped : undefined;
       const described = skipped && { message: describeOverrun(skipped.overrun) };
       this.#callers.get(reply.caller)?.({ ...reply, ...described });
       this.#callers.delete(reply.caller);

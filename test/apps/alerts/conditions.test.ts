@@ -5,7 +5,7 @@ import { ServiceConditions } from '../../../src/apps/alerts/conditions/service-c
 import type { ClusterState, NodeStatus } from '../../../src/client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts';
 import type { ServiceInstance } from '../../../src/core/machine/features/registry/registry-types.ts';
-import { CA_EXPIRY_PREFIX } from '../../../src/lib/tls/certificate-problem.ts';
+import { CA_EXPIRY_PREFIX } from '../../../src/lib/base/error-reason.ts';
 
 /** Returns the result of a poll in which some nodes do not respond. */
 function pollResult(

@@ -7,7 +7,7 @@ import {
   type NodeStatus,
   PROBLEMS,
 } from '../../../client/cluster/cluster-state.ts';
-import { CA_EXPIRY_PREFIX } from '../../../lib/tls/certificate-problem.ts';
+import { decodeReason } from '../../../lib/base/error-reason.ts';
 import { type ConditionName, conditionOf } from './condition-table.ts';
 import { CLOCKS_MIN, LastKnownConditions } from './last-known-conditions.ts';
 
@@ -160,7 +160,7 @@ function alarmConditions(statuses: readonly NodeStatus[]): readonly Condition[] 
       if (IGNORED_ALARMS.has(code)) continue;
       // Store, quota and disk alarms share one code, so their position in the list tells them apart.
       const full = at < storeAlarms ? STORE_FULL : at < storeAlarms + quotaAlarms ? QUOTA : undefined;
-      const isOfAll = code === 'CERTIFICATE_REFUSED' && message.startsWith(CA_EXPIRY_PREFIX);
+      const isOfAll = decodeReason({ code, message }) === 'ca-expiry';
       const { name, isOwn: isNodeLocal } = full ?? (isOfAll ? CA : KINDS[code]) ?? DEFAULT_KIND;
       const subject = isNodeLocal ? `n${nodeId}` : '';
       const key = `${name} ${subject}`;

@@ -1,9 +1,3 @@
-import {
-  ANONYMOUS,
-  MAY_NOT,
-  NO_DELEGATION,
-  NO_ROLE,
-} from '../../../core/machine/store/auth/auth-requests.ts';
 import { ERROR_FACTS, type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
 import { type EtcdCode, EtcdError, TooLargeError } from './etcd-error.ts';
 
@@ -59,18 +53,18 @@ const INVALID_REQUEST_CODES: readonly ErrorCode[] = [
 export function etcdErrorOf(error: unknown, hasToken: boolean): EtcdError | undefined {
   if (error instanceof EtcdError) return error;
   if (!(error instanceof StoreError)) return undefined;
-  const { code, message } = error;
+  const { code, message, reason } = error;
   // Report a timeout: an earlier attempt may have taken effect, and clients treat a rejection as a definite failure.
   if (error.outcome === 'unknown' && ERROR_FACTS[code].outcome === 'not-applied')
     return new EtcdError('unavailable', TIMED_OUT, { cause: error });
-  if (code === 'DENIED' && message.includes(NO_DELEGATION))
+  if (reason === 'no-delegation')
     return new EtcdError('permission-denied', `permission denied: ${message}`, { cause: error });
   // Anonymous callers may have some permissions, but clients log in only after this error.
-  if (code === 'DENIED' && !hasToken && message.includes(`${ANONYMOUS} ${MAY_NOT} `))
+  if (reason === 'anonymous-denied' && !hasToken)
     return new EtcdError('invalid-argument', 'user name is empty', { cause: error });
   // A node rejected the connection's credentials: return the errors that make etcd clients log in again.
   // A user without a role is excluded, because another login would not help.
-  if (code === 'DENIED' && error.cause instanceof StoreError && !message.endsWith(NO_ROLE))
+  if (code === 'DENIED' && error.cause instanceof StoreError && reason !== 'no-role')
     return hasToken
       ? new EtcdError('unauthenticated', 'invalid auth token', { cause: error })
       : new EtcdError('invalid-argument', 'user name is empty', { cause: error });

@@ -1,5 +1,4 @@
 import type { TxnRefused } from '../../../client/txn/txn.ts';
-import { CHANGED_TWICE } from '../../../core/machine/root/txn/txn-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { EtcdError, TooLargeError } from '../calls/etcd-error.ts';
 
@@ -12,8 +11,7 @@ const DUPLICATE_KEY_MESSAGE = 'duplicate key given in txn request';
 
 /** Translates the cluster's duplicate-key error to etcd's. All other validation happens earlier, in `checkTxn`. */
 export function translateDuplicateKeyError(error: unknown): unknown {
-  const isTwice =
-    error instanceof StoreError && error.code === 'BAD_REQUEST' && error.message.includes(CHANGED_TWICE);
+  const isTwice = error instanceof StoreError && error.reason === 'changed-twice';
   return isTwice ? new EtcdError('invalid-argument', DUPLICATE_KEY_MESSAGE, { cause: error }) : error;
 }
 

@@ -1,6 +1,7 @@
 /** Checks RBAC permissions: decides whether a user may perform a request. Every request to a node is checked here. */
 
 import { binaryBytes } from '../../../../lib/base/binary-string.ts';
+import { MAY_NOT } from '../../../../lib/base/error-reason.ts';
 import type { KeySelection } from '../../../../lib/base/key-selection.ts';
 import { rewordStored } from '../../../../lib/text/reword-stored.ts';
 import { shellQuote } from '../../../../lib/text/shell-quote.ts';
@@ -8,7 +9,7 @@ import type { RecordTree } from '../../../records/record-tree.ts';
 import { prefixEnd } from '../../../records/records.ts';
 import type { Permission } from '../../framework/requests.ts';
 import { getUser, readAuth } from '../../store/auth/auth-records.ts';
-import { AUTH, MAY_NOT } from '../../store/auth/auth-requests.ts';
+import { AUTH } from '../../store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode, CLUSTER } from '../../store/auth/auth-types.ts';
 import { formatPermission, permissionPrefixOf } from '../../store/auth/permission-names.ts';
 import { UserPermissionCheck } from './user-permission-check.ts';

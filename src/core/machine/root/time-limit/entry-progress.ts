@@ -13,9 +13,6 @@ import type { MachineCall } from './time-limit.ts';
 /** The last step of an entry. Each other step has the name of its state machine, so steps are ordered like strings. */
 export const COMMAND_STEP = '~command';
 
-/** Refusal of a command that an operator has skipped. It is part of the replicated state. */
-export const SKIPPED_MESSAGE = 'an operator skipped this command, because it exceeded the time limit';
-
 const SUSPENDED = 'suspended/';
 const NO_STEPS: readonly string[] = [];
 

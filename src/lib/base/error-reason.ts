@@ -1,0 +1,52 @@
+/**
+ * Reasons tell errors with the same code apart. A node sends only a code and a text, and nodes of every release must be
+ * understood, so these texts never change. `decodeReason` is the only code that looks for them.
+ */
+
+export type ErrorReason =
+  | 'unauthenticated' // the cluster requires credentials, and the client has none
+  | 'anonymous-denied' // the client has no credentials, and anonymous users lack this permission
+  | 'no-role' // the credentials are valid, but their user has no permission at all
+  | 'no-delegation' // a server may not act on behalf of this user
+  | 'changed-twice' // a transaction changes a key twice
+  | 'skipped' // an operator has skipped the command
+  | 'no-signer' // the node lacks the key of the CA
+  | 'ca-expiry' // the cluster's CA expires, which every node reports
+  | 'no-status' // no node has reported its status
+  | 'other-project'; // something other than the project's cluster has its port
+
+export const UNAUTHENTICATED = 'this cluster requires authentication';
+export const MAY_NOT = 'may not';
+export const NO_ROLE = 'has no role that allows anything';
+export const NO_DELEGATION = 'cannot act on behalf of';
+export const CHANGED_TWICE = 'a transaction changes a key only once';
+export const SKIPPED_MESSAGE = 'an operator skipped this command, because it exceeded the time limit';
+export const NO_SIGNER = 'no node has the key of the CA: start one with --ca-key';
+export const CA_EXPIRY_PREFIX = 'the CA of the cluster ends';
+
+/** Derives the reason of a node's error or alarm; undefined if its code says it all. */
+export function decodeReason({
+  code,
+  message,
+}: {
+  readonly code: string;
+  readonly message: string;
+}): ErrorReason | undefined {
+  switch (code) {
+    case 'DENIED':
+      if (message.startsWith(UNAUTHENTICATED)) return 'unauthenticated';
+      if (message.includes(NO_DELEGATION)) return 'no-delegation';
+      if (message.includes(`anonymous ${MAY_NOT} `)) return 'anonymous-denied';
+      return message.endsWith(NO_ROLE) ? 'no-role' : undefined;
+    case 'BAD_REQUEST':
+      return message.includes(CHANGED_TWICE) ? 'changed-twice' : undefined;
+    case 'MACHINE_FAILED':
+      return message === SKIPPED_MESSAGE ? 'skipped' : undefined;
+    case 'CONFIG_INVALID':
+      return message === NO_SIGNER ? 'no-signer' : undefined;
+    case 'CERTIFICATE_REFUSED':
+      return message.startsWith(CA_EXPIRY_PREFIX) ? 'ca-expiry' : undefined;
+    default:
+      return undefined;
+  }
+}
