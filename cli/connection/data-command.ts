@@ -9,7 +9,7 @@ import { StoreError } from '../../src/lib/base/errors.ts';
 import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
-import { reportFailure } from '../output/failure.ts';
+import { CommandFailure, describeFailure } from '../output/failure.ts';
 import { addExamples, CONNECTION_GROUP } from '../output/help-page.ts';
 import { note } from '../output/output.ts';
 import { type AccessFlags, accessOf, addAccessFlags } from './access-flags.ts';
@@ -82,37 +82,45 @@ function defaultTimeoutOption(): Option {
     .helpGroup(CONNECTION_GROUP);
 }
 
-/** Runs `act` with a client, then closes the client. A failure is printed on stderr and sets the exit status. */
-export async function withClient(
-  flags: DataFlags,
-  act: (work: CliContext) => Promise<void>,
+interface ClientFlags extends DataFlags {
+  /** Client options of a command that serves until a signal. It handles signals itself, and needs its own credentials. */
+  readonly server?: Pick<ClientOptions, 'name' | 'operator' | 'onConnection'>;
+}
+
+/** Connects, runs `act`, and closes the client. A failure gets the advice that fits this command. */
+export async function withClient<Result>(
+  flags: ClientFlags,
+  act: (work: CliContext) => Promise<Result>,
   onConnection: (event: ConnectionEvent) => void = () => undefined,
-): Promise<void> {
-  const interrupted = abortOnInterrupt();
+): Promise<Result> {
+  const { server, timeout: timeoutMs } = flags;
+  const signal = server === undefined ? abortOnInterrupt() : new AbortController().signal;
+  const waiting = new LeaderWaitNotice(flags);
+  const interactive: ClientOptions = {
+    name: 'kvorum-cli',
+    operator: true,
+    onConnection: (event) => {
+      waiting.onConnection(event);
+      onConnection(event);
+    },
+  };
+  // The token of a saved login would expire while a server runs.
+  const own = server === undefined ? interactive : { ...server, token: undefined };
+  let client: Client | undefined;
+  let http: Promise<NodeHttp> | undefined;
   try {
-    const waiting = new LeaderWaitNotice(flags);
-    const client = await connectNamed(flags.endpointsName, flags.endpoints, {
-      name: 'kvorum-cli',
-      operator: true,
-      timeoutMs: flags.timeout,
+    client = await connectNamed(flags.endpointsName, flags.endpoints, {
+      timeoutMs,
       ...accessOf(flags),
-      onConnection: (event) => {
-        waiting.onConnection(event);
-        onConnection(event);
-      },
+      ...own,
     });
-    let http: Promise<NodeHttp> | undefined;
-    try {
-      const call = { timeoutMs: flags.timeout, signal: interrupted };
-      await act({ client, signal: interrupted, call, http: () => (http ??= nodeHttp(flags)) });
-    } finally {
-      waiting.end();
-      await client.close();
-      (await http)?.close();
-    }
+    return await act({ client, signal, call: { timeoutMs, signal }, http: () => (http ??= nodeHttp(flags)) });
   } catch (error) {
-    const advice = await adviceOn(error, flags);
-    context().setExitStatus(reportFailure(error, { json: flags.json, advice }));
+    throw error instanceof StoreError ? await explain(error, flags) : error;
+  } finally {
+    waiting.end();
+    await client?.close();
+    (await http)?.close();
   }
 }
 
@@ -129,39 +137,24 @@ export function onCluster<Typed extends readonly unknown[]>(
   );
 }
 
-/** Runs `serve` with a client until the server closes. A failure is printed on stderr and sets the exit status. */
-export async function serveWithClient(
-  flags: DataFlags,
-  options: Omit<ClientOptions, 'endpoints'>,
-  serve: (client: Client) => Promise<void>,
-): Promise<void> {
-  try {
-    const timeoutMs = flags.timeout;
-    // Ignore the saved login's token, because it would expire while the server runs. A server needs its own token.
-    const { token: _, ...access } = accessOf(flags);
-    const all = { ...options, ...access, timeoutMs };
-    const client = await connectNamed(flags.endpointsName, flags.endpoints, all);
-    try {
-      await serve(client);
-    } finally {
-      await client.close();
-    }
-  } catch (error) {
-    const isAnonymous = error instanceof StoreError && error.reason === 'unauthenticated';
-    const advice = isAnonymous ? SERVER_CREDENTIALS_ADVICE : undefined;
-    context().setExitStatus(reportFailure(error, { json: flags.json === true, advice }));
-  }
-}
-
 /** Creates an HTTP client with the same endpoints and credentials as the command's client. */
 async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
   const { NodeHttp } = await import('../../src/client/access/node-http.ts');
   return withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...accessOf(flags) }));
 }
 
-/** Returns advice about the local cluster for an UNREACHABLE error; undefined if there is none. */
-async function adviceOn(error: unknown, { endpoints, project }: DataFlags): Promise<string | undefined> {
-  if (!(error instanceof Error && 'code' in error && error.code === 'UNREACHABLE')) return undefined;
+async function explain(error: StoreError, flags: ClientFlags): Promise<CommandFailure> {
+  const { code, status, message, advice, outcome } = describeFailure(error);
+  return new CommandFailure(code, status, message, (await adviceOn(error, flags)) ?? advice, outcome);
+}
+
+/** Returns advice that is more specific than the error's own; undefined if there is none. */
+async function adviceOn(
+  { code, reason }: StoreError,
+  { endpoints, project, server }: ClientFlags,
+): Promise<string | undefined> {
+  if (reason === 'unauthenticated' && server !== undefined) return SERVER_CREDENTIALS_ADVICE;
+  if (code !== 'UNREACHABLE') return undefined;
   try {
     const { localAdvice } = await import('./local-advice.ts');
     return localAdvice(

@@ -1,3 +1,4 @@
+import type { ClusterErrorKind } from '../../cluster/cluster-error.ts';
 import type { ErrorCode } from '../../src/lib/base/errors.ts';
 
 /** Exit statuses of the commands, for scripts. */
@@ -91,6 +92,19 @@ export const OPERATION_STATUS: Readonly<Record<string, ExitStatus>> = {
   S3_ARCHIVED: EXIT.denied,
   S3_DENIED: EXIT.denied,
   S3_UNREACHABLE: EXIT.notReachable,
+};
+
+/** Exit status for each failure of a command on a local cluster. */
+export const CLUSTER_STATUS: Readonly<Record<ClusterErrorKind, ExitStatus>> = {
+  'no-cluster': EXIT.notFoundOrFalse,
+  'not-running': EXIT.notFoundOrFalse,
+  'bad-request': EXIT.badUsage,
+  'directory-damaged': EXIT.badUsage,
+  'no-leader': EXIT.notReachable,
+  'node-failed': EXIT.notReachable,
+  denied: EXIT.denied,
+  timeout: EXIT.timedOutOrUnknown,
+  interrupted: EXIT.interrupted,
 };
 
 type Meanings = Readonly<Record<number, string>>;

@@ -5,7 +5,7 @@ import { ATTEMPTS_MAX } from '../../../src/core/machine/features/queue/queue-lim
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { context } from '../../context.ts';
 import { timeParser, wholeParser } from '../../input/parsers.ts';
-import { badUsage, reported } from '../../output/failure.ts';
+import { badUsage } from '../../output/failure.ts';
 import { printDone } from '../../output/output.ts';
 import { ANY_INPUT } from './queue/any-input.ts';
 import { workByCommand, workCommand, type WorkFlags } from './queue/command-worker.ts';
@@ -45,11 +45,9 @@ export function addScheduleCommand(program: Command): void {
       parseAttempts,
       JOB_ATTEMPTS_DEFAULT,
     )
-    .action(
-      reported(async (name: string, words: readonly string[], flags: ScheduleFlags) => {
-        await runAtTimes(name, words, flags);
-      }),
-    );
+    .action(async (name: string, words: readonly string[], flags: ScheduleFlags) => {
+      await runAtTimes(name, words, flags);
+    });
 }
 
 function runAtTimes(name: string, words: readonly string[], flags: ScheduleFlags): Promise<void> {

@@ -7,7 +7,6 @@ import type { LoadedSite } from '../../../cluster/site/resolve-site.ts';
 import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { SettingsError } from '../../../src/lib/config/settings-error.ts';
 import { isS3Address } from '../../../src/lib/text/s3-address.ts';
-import { reported } from '../../output/failure.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
 import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
 
@@ -22,16 +21,14 @@ export function addConfigCommand(program: Command): void {
   const add = (name: string, summary: string, show: (site: LoadedSite, json: boolean) => void): void => {
     addSiteFlags(config.command(name).description(summary))
       .option('--json', 'print JSON')
-      .action(
-        reported(async ({ config: file, host, json = false, allHosts }: ConfigFlags) => {
-          if (allHosts === true) return await checkAll(file, json);
-          const { loadSite } = await import('./up/load-site.ts');
-          const loaded = await loadSite(file, { host });
-          if (name === 'check') await checkBackupFiles(loaded, { isLocal: host === undefined });
-          show(loaded, json);
-          if (name === 'check' && !json) await reportOutdatedHosts(loaded);
-        }),
-      );
+      .action(async ({ config: file, host, json = false, allHosts }: ConfigFlags) => {
+        if (allHosts === true) return await checkAll(file, json);
+        const { loadSite } = await import('./up/load-site.ts');
+        const loaded = await loadSite(file, { host });
+        if (name === 'check') await checkBackupFiles(loaded, { isLocal: host === undefined });
+        show(loaded, json);
+        if (name === 'check' && !json) await reportOutdatedHosts(loaded);
+      });
   };
   add('check', 'List all errors with their line numbers', showCheck);
   config.commands[0]
@@ -46,7 +43,7 @@ export function addConfigCommand(program: Command): void {
     config.command('files').description('Check and list the files to install with the configuration'),
   )
     .option('--json', 'print JSON')
-    .action(reported(listFiles));
+    .action(listFiles);
 }
 
 /** Lists the files in the configuration's directory that it names. On a host that it does not list yet, those of all hosts. */

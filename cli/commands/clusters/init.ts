@@ -14,7 +14,7 @@ import { hostOf, parseHosts } from '../../../src/operations/node/hosts.ts';
 import { context } from '../../context.ts';
 import { promptUser } from '../../input/prompt-user.ts';
 import { EXIT } from '../../output/exit-status.ts';
-import { badUsage, CommandFailure, reported } from '../../output/failure.ts';
+import { badUsage, CommandFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note, print, printJson } from '../../output/output.ts';
 
@@ -69,15 +69,13 @@ export function addInitCommand(program: Command): void {
       'npx kvorum init --service tasks --no-shop',
     ],
     EXAMPLES,
-  ).action(
-    reported(async (flags: InitFlags) => {
-      const { json = false, out } = flags;
-      const answers = await readAnswers(flags);
-      const files = await writeSite(answers, out);
-      if (json) printJson({ files });
-      else printNextSteps(files, answers, out);
-    }),
-  );
+  ).action(async (flags: InitFlags) => {
+    const { json = false, out } = flags;
+    const answers = await readAnswers(flags);
+    const files = await writeSite(answers, out);
+    if (json) printJson({ files });
+    else printNextSteps(files, answers, out);
+  });
 }
 
 /** Parses the name of a service, which also names its user, its role and the prefix of its data. */

@@ -3,7 +3,7 @@ import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import type { Survivor } from '../../../src/node/disk/recover-directory.ts';
 import { addConfirmFlags, askYes, canAsk, type ConfirmFlags } from '../../input/confirm.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../output/exit-status.ts';
-import { CommandFailure, reported } from '../../output/failure.ts';
+import { CommandFailure } from '../../output/failure.ts';
 import { addExamples } from '../../output/help-page.ts';
 import { note, printJson } from '../../output/output.ts';
 
@@ -27,7 +27,7 @@ export function addRecoverCommand(program: Command): void {
       .option('--json', 'print JSON'),
     ['npx kvorum recover /var/lib/kvorum', 'npx kvorum recover /var/lib/kvorum --yes'],
     HELP,
-  ).action(reported(recover));
+  ).action(recover);
 }
 
 async function recover(directory: string, flags: ConfirmFlags): Promise<void> {

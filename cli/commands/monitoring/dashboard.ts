@@ -3,7 +3,6 @@ import { dashboardOptions } from '../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { parseListenPort } from '../../input/parsers.ts';
-import { reported } from '../../output/failure.ts';
 import { note, print, printJson } from '../../output/output.ts';
 
 interface DashboardFlags extends DataFlags {
@@ -31,7 +30,7 @@ export function addDashboardCommand(program: Command): void {
     .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
     .option('--tls-key <file>', 'its private key')
     .addHelpText('after', HELP)
-    .action(reported(serve));
+    .action(serve);
   bindEnvironmentVariables(command, 'KVORUM_DASHBOARD_');
 }
 

@@ -9,7 +9,7 @@ import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import { readHostPort } from '../../../../src/lib/text/read-host-port.ts';
 import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
-import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { collect, parsePause, timeOption } from '../../../input/parsers.ts';
 import { note, print, printJson } from '../../../output/output.ts';
@@ -78,7 +78,7 @@ async function start(flags: StartFlags): Promise<void> {
   const { acquireDirectoryLock } = await import('../../../../src/node/storage/directory-lock.ts');
   // Resolve the path now, because the agent's working directory may be replaced later.
   const directory = resolve(flags.dir);
-  await serveWithClient(flags, { name: 'kvorum-consul' }, async (client) => {
+  await withClient({ ...flags, server: { name: 'kvorum-consul' } }, async ({ client }) => {
     // Two agents that share a directory would take over each other's services.
     const lock = await acquireDirectoryLock(directory);
     try {

@@ -6,7 +6,7 @@ import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
-import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 import { parseHostPortFlag } from '../consul/start.ts';
@@ -60,7 +60,7 @@ export function addEtcdStartCommand(parent: Command): void {
 }
 
 async function start(flags: StartFlags): Promise<void> {
-  await serveWithClient(flags, { name: SERVER_CLIENT }, (client) => serve(client, flags));
+  await withClient({ ...flags, server: { name: SERVER_CLIENT } }, ({ client }) => serve(client, flags));
 }
 
 async function serve(client: Client, flags: StartFlags): Promise<void> {

@@ -7,7 +7,7 @@ import { errorStack } from '../../../../src/lib/base/errors.ts';
 import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';
-import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { parseListenPort, parsePause, parseTime, timeOption, wholeParser } from '../../../input/parsers.ts';
@@ -142,7 +142,7 @@ async function start(flags: StartFlags): Promise<void> {
   note(`gateway: release ${readRelease()}`);
   const reporter = new GatewayEventReporter();
   const onConnection = (event: ConnectionEvent): void => reporter.onConnection(event);
-  await serveWithClient(flags, { name: 'kvorum-gateway', onConnection }, async (client) => {
+  await withClient({ ...flags, server: { name: 'kvorum-gateway', onConnection } }, async ({ client }) => {
     const settings = await (file === undefined ? followSettings(client, { keep }) : followSettingsFile(file));
     const beside = (what: string): string => keep.replace(/(\.json)?$/, `-${what}.json`);
     const guard = createGuard({

@@ -7,7 +7,7 @@ import { retry, sleep } from '../../../../src/lib/process/retry.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
 import { drawTables } from '../../../output/draw-tables.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import { CommandFailure, reported, reportFailure } from '../../../output/failure.ts';
+import { CommandFailure, reportFailure } from '../../../output/failure.ts';
 import { printJson } from '../../../output/output.ts';
 import { ratesBetween } from './traffic-rates.ts';
 import { viewOf } from './traffic-tables.ts';
@@ -32,7 +32,7 @@ export function addGatewayTopCommand(parent: Command): void {
     .option('--once', 'show one second, and exit')
     .option('--json', 'print JSON: one object per second')
     .addHelpText('after', `\n${exitStatusHelp(EXIT_MEANINGS)}`)
-    .action(reported(top));
+    .action(top);
 }
 
 async function top(flags: TopFlags): Promise<void> {

@@ -11,13 +11,7 @@ import { durationWithin } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { abortOnStop } from '../../../connection/abort-on-stop.ts';
-import {
-  dataCommand,
-  type DataFlags,
-  onCluster,
-  serveWithClient,
-  withClient,
-} from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, onCluster, withClient } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { parseMoment, timeParser, wholeParser } from '../../../input/parsers.ts';
 import { EXIT } from '../../../output/exit-status.ts';
@@ -78,7 +72,9 @@ export function addArchiveCommand(parent: Command): void {
   addConfirmFlags(command).action((flags: Flags) => {
     const isScheduled = (flags.every ?? flags.cron) !== undefined && flags.dryRun !== true;
     if (isScheduled)
-      return serveWithClient(flags, { name: 'kvorum-archive' }, (client) => serve(client, flags));
+      return withClient({ ...flags, server: { name: 'kvorum-archive' } }, ({ client }) =>
+        serve(client, flags),
+      );
     return withClient(flags, async ({ client, call }) => {
       scheduleOf(flags);
       if (await confirm(client, call, flags)) await archiveOnce(client, call, flags);

@@ -3,7 +3,7 @@ import { SHOP_SERVICES, type ShopServiceName } from '../../../../src/apps/shop/s
 import type { Client } from '../../../../src/client/client.ts';
 import { errorStack, StoreError } from '../../../../src/lib/base/errors.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
-import { dataCommand, type DataFlags, serveWithClient } from '../../../connection/data-command.ts';
+import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { parseListenPort, parsePause, timeOption } from '../../../input/parsers.ts';
@@ -45,7 +45,7 @@ async function serve(names: readonly ShopServiceName[], flags: ServeFlags): Prom
   // Imported lazily, so that the other shop commands start faster.
   const { serveShop } = await import('../../../../src/apps/shop/serve-shop.ts');
   note(`shop: release ${readRelease()}`);
-  await serveWithClient(flags, { name: 'kvorum-shop' }, async (client) => {
+  await withClient({ ...flags, server: { name: 'kvorum-shop' } }, async ({ client }) => {
     await untilReady(client);
     const { url, services, closed } = await serveShop({
       client,

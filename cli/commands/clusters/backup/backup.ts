@@ -8,7 +8,7 @@ import {
   type ConfirmFlags,
   isConfirmed,
 } from '../../../input/confirm.ts';
-import { notFound, reported } from '../../../output/failure.ts';
+import { notFound } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { printDone } from '../../../output/output.ts';
 import { openBackupInput, printBackupSummary } from './backup-source.ts';
@@ -46,14 +46,12 @@ function addVerifyBackupCommand(parent: Command): void {
   ])
     .argument('<file>', 'the backup; - reads standard input')
     .option('--json', 'print JSON')
-    .action(
-      reported(async (file: string, flags: IdentityFlags & { readonly json?: boolean }) => {
-        const { json = false } = flags;
-        const { TrialNode } = await import('../../../../src/node/backup/trial-node.ts');
-        const input = await openBackupInput(file, flags, await identitiesOf(flags));
-        printBackupSummary('whole', await checkBackup(input, new TrialNode()), json);
-      }),
-    );
+    .action(async (file: string, flags: IdentityFlags & { readonly json?: boolean }) => {
+      const { json = false } = flags;
+      const { TrialNode } = await import('../../../../src/node/backup/trial-node.ts');
+      const input = await openBackupInput(file, flags, await identitiesOf(flags));
+      printBackupSummary('whole', await checkBackup(input, new TrialNode()), json);
+    });
 }
 
 /** Adds `kvorum backup unplan`, which deletes a backup plan that is no longer run, so that it raises no alarm. */

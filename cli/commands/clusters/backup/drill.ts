@@ -8,7 +8,7 @@ import type { ClusterLineage } from '../../../../src/operations/backup/lineage/l
 import { dataCommand, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { badUsage, reported } from '../../../output/failure.ts';
+import { badUsage } from '../../../output/failure.ts';
 import { formatTime, note, print, printJson, printTable } from '../../../output/output.ts';
 import {
   addPointFlags,
@@ -48,13 +48,11 @@ export function addDrillCommand(parent: Command): void {
     )
     .option('--check', 'exit after the check')
     .addHelpText('after', HELP)
-    .action(
-      reported(async (given: string | undefined, flags: DrillFlags) => {
-        const identities = await identitiesOf(flags);
-        const found = await findSource(given ?? flags.to, flags, identities);
-        if (found !== undefined) await drill(found, flags, identities);
-      }),
-    );
+    .action(async (given: string | undefined, flags: DrillFlags) => {
+      const identities = await identitiesOf(flags);
+      const found = await findSource(given ?? flags.to, flags, identities);
+      await drill(found, flags, identities);
+    });
 }
 
 interface DrillSource {
@@ -64,12 +62,12 @@ interface DrillSource {
   readonly lineage?: ClusterLineage | undefined;
 }
 
-/** Finds the named or else the newest backup, or its directory. If the cluster cannot name one, reports why and returns undefined. */
+/** Finds the named or else the newest backup, or its directory. */
 async function findSource(
   given: string | undefined,
   flags: DrillFlags,
   identities: Identities,
-): Promise<DrillSource | undefined> {
+): Promise<DrillSource> {
   const { findNewestInDirectory, findNewestKnownToCluster } =
     await import('../../../../src/operations/backup/find-backup.ts');
   const fromCluster = flags.fromCluster?.trim();
@@ -83,12 +81,10 @@ async function findSource(
     return { file: await findNewestInDirectory(given, reading, fromCluster) };
   if (fromCluster !== undefined && !hasPoint(flags)) throw badUsage(FROM_CLUSTER_USAGE);
   if (given !== undefined) return { file: given };
-  let found: DrillSource | undefined;
-  await withClient(flags, async (work) => {
+  return withClient(flags, async (work) => {
     const file = await findNewestKnownToCluster(work.client, work.call);
-    found = hasPoint(flags) ? { file: dirname(file), lineage: await readLineage(work) } : { file };
+    return hasPoint(flags) ? { file: dirname(file), lineage: await readLineage(work) } : { file };
   });
-  return found;
 }
 
 async function drill(

@@ -18,7 +18,6 @@ import {
 } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { addPeriodFlags, isWithin, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
-import { reported } from '../../../output/failure.ts';
 import { fitColumns } from '../../../output/fit-columns.ts';
 import { formatRecoverable } from '../../../output/format-recoverable.ts';
 import { formatTime, note, printJson, printTable } from '../../../output/output.ts';
@@ -51,14 +50,12 @@ export function addListBackupsCommand(parent: Command): void {
     .alias('ls')
     .option('--to <dir>', 'list the backups in this directory or at this S3 address, without a cluster')
     .option('--limit <count>', 'list at most this many, newest first', parseWhole);
-  addIdentityFlag(addPeriodFlags(command)).action(
-    reported((given: string | undefined, flags: ListFlags) => {
-      const destination = given ?? flags.to;
-      return destination === undefined
-        ? withClient(flags, (work) => listRuns(work, flags))
-        : listFiles(destination, flags);
-    }),
-  );
+  addIdentityFlag(addPeriodFlags(command)).action((given: string | undefined, flags: ListFlags) => {
+    const destination = given ?? flags.to;
+    return destination === undefined
+      ? withClient(flags, (work) => listRuns(work, flags))
+      : listFiles(destination, flags);
+  });
 }
 
 async function listRuns({ client, call }: CliContext, flags: ListFlags): Promise<void> {

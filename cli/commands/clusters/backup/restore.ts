@@ -8,7 +8,7 @@ import {
   isConfirmed,
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
-import { badUsage, reported } from '../../../output/failure.ts';
+import { badUsage } from '../../../output/failure.ts';
 import { note, printJson } from '../../../output/output.ts';
 import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
@@ -56,19 +56,17 @@ export function addRestoreBackupCommand(parent: Command): void {
     .option('--overwrite', 'with --prefix: also overwrite existing keys')
     .option('--exact', 'with --prefix: also overwrite keys, and remove those that the backup lacks')
     .addHelpText('after', HELP)
-    .action(
-      reported(async (file: string, directory: string | undefined, flags: RestoreFlags) => {
-        const { prefix } = flags;
-        if (directory !== undefined && prefix === undefined && flags.exact !== true)
-          return restoreAll(file, directory, flags);
-        return withClient(flags, async (work) => {
-          if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix');
-          if (directory !== undefined || prefix === undefined)
-            throw badUsage('give either a directory or --prefix');
-          await restorePrefix(file, prefix, flags, work);
-        });
-      }),
-    );
+    .action(async (file: string, directory: string | undefined, flags: RestoreFlags) => {
+      const { prefix } = flags;
+      if (directory !== undefined && prefix === undefined && flags.exact !== true)
+        return restoreAll(file, directory, flags);
+      return withClient(flags, async (work) => {
+        if (flags.exact === true && prefix === undefined) throw badUsage('--exact needs --prefix');
+        if (directory !== undefined || prefix === undefined)
+          throw badUsage('give either a directory or --prefix');
+        await restorePrefix(file, prefix, flags, work);
+      });
+    });
 }
 
 async function restoreAll(file: string, directory: string, flags: RestoreFlags): Promise<void> {

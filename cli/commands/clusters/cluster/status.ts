@@ -4,12 +4,13 @@ import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { MemberReports } from '../../../../cluster/member-reports.ts';
 import { reportedLeader } from '../../../../cluster/node-report.ts';
 import { describeGroups } from '../../../../cluster/partition.ts';
+import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 import { notRunningMessage } from './find-part.ts';
 import { formatProcesses, toRow } from './node-table.ts';
-import { clusterCommand, type ClusterFlags, withCluster } from './run.ts';
+import { clusterCommand, type ClusterFlags, openCluster } from './run.ts';
 import { printConsulHint, printEtcdHint } from './what-to-try.ts';
 
 /** Adds `kvorum cluster status`, which shows the role, term and progress of every node, and the shop. */
@@ -25,28 +26,28 @@ export function addStatusCommand(parent: Command): void {
       'after',
       '\nExit status: 0 if the cluster has a leader with quorum, 3 if not, 1 if the directory has no cluster.',
     )
-    .action((flags: ClusterFlags) =>
-      withCluster(flags, async (cluster) => {
-        const [reports, shop] = await Promise.all([new MemberReports(cluster).read(), cluster.shop.report()]);
-        const leader = reportedLeader(reports);
-        const { clusterId, endpoints } = cluster;
-        const partition = cluster.network.partitioned;
-        if (flags.json === true) {
-          printJson({ clusterId, endpoints, leader, partition, nodes: reports.map(toRow), shop });
-        } else {
-          for (const line of formatProcesses(reports, shop, context().stdout.columns)) print(line);
-          if (cluster.living.length === 0) note(notRunningMessage(cluster));
-          printConsulHint(cluster);
-          printEtcdHint(cluster);
-          for (const line of describeRestarts(cluster)) note(line);
-          if (partition !== undefined) {
-            const heal = `npx kvorum cluster heal${dirFlag(flags)}`;
-            note(`partitioned into ${describeGroups(partition)}; \`${heal}\` heals it`);
-          }
+    .action(async (flags: ClusterFlags) => {
+      const cluster = openCluster(flags);
+      const [reports, shop] = await Promise.all([new MemberReports(cluster).read(), cluster.shop.report()]);
+      const leader = reportedLeader(reports);
+      const { clusterId, endpoints } = cluster;
+      const partition = cluster.network.partitioned;
+      if (flags.json === true) {
+        printJson({ clusterId, endpoints, leader, partition, nodes: reports.map(toRow), shop });
+      } else {
+        for (const line of formatProcesses(reports, shop, context().stdout.columns)) print(line);
+        if (cluster.living.length === 0) note(notRunningMessage(cluster));
+        printConsulHint(cluster);
+        printEtcdHint(cluster);
+        for (const line of describeRestarts(cluster)) note(line);
+        if (partition !== undefined) {
+          const heal = `npx kvorum cluster heal${dirFlag(flags)}`;
+          note(`partitioned into ${describeGroups(partition)}; \`${heal}\` heals it`);
         }
-        if (leader === undefined) context().setExitStatus(EXIT.notReachable);
-      }),
-    );
+      }
+      if (leader === undefined) context().setExitStatus(EXIT.notReachable);
+      await new SupervisorProcess(cluster).ensure();
+    });
 }
 
 /** Describes the processes that have exited unexpectedly since a command started them, and why they exited. */

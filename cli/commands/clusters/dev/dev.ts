@@ -3,7 +3,6 @@ import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { collect, parseListenPort } from '../../../input/parsers.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { DASHBOARD_PORT } from '../../monitoring/dashboard.ts';
-import { reportingFailure } from '../cluster/run.ts';
 import { DEFAULT_PORT, parsePort } from '../cluster/start-options.ts';
 import type { DevFlags } from './develop.ts';
 
@@ -38,11 +37,9 @@ export function addDevCommand(program: Command): void {
     command,
     ['npx kvorum dev', 'npx kvorum dev -- node --watch server.js', 'npx kvorum dev -- npm test'],
     HELP,
-  ).action((words: readonly string[], flags: DevFlags) =>
-    reportingFailure(flags, async () => {
-      const { develop, projectDirectory } = await import('./develop.ts');
-      const isDefault = command.getOptionValueSource('dir') === 'default';
-      await develop(words, isDefault ? { ...flags, dir: projectDirectory() } : flags);
-    }),
-  );
+  ).action(async (words: readonly string[], flags: DevFlags) => {
+    const { develop, projectDirectory } = await import('./develop.ts');
+    const isDefault = command.getOptionValueSource('dir') === 'default';
+    await develop(words, isDefault ? { ...flags, dir: projectDirectory() } : flags);
+  });
 }

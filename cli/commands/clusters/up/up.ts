@@ -9,7 +9,7 @@ import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { hasTerminal } from '../../../../src/lib/process/stop-signals.ts';
 import { context } from '../../../context.ts';
-import { reported, reportFailure } from '../../../output/failure.ts';
+import { reportFailure } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { note } from '../../../output/output.ts';
 import { addSiteFlags, type SiteFlags } from './site-flags.ts';
@@ -26,7 +26,7 @@ export function addUpCommand(program: Command): void {
     addSiteFlags(command),
     ['npx kvorum up', 'npx kvorum up --config /etc/kvorum/kvorum.yaml'],
     HELP,
-  ).action(reported(runSite));
+  ).action(runSite);
 }
 
 async function runSite({ config, host }: SiteFlags): Promise<void> {

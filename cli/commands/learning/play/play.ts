@@ -6,7 +6,6 @@ import { MUTANT_NAMES, type MutantName } from '../../../../src/testing/simulatio
 import { NODES_MAX, readRun } from '../../../../src/testing/simulation/play/saved-run.ts';
 import { scenarioFrames, isScenario } from '../../../../src/testing/simulation/scenario/scenario-frames.ts';
 import { parseListenPort, wholeParser } from '../../../input/parsers.ts';
-import { reported } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { note, print, printJson } from '../../../output/output.ts';
 import { readText } from '../sim/replay.ts';
@@ -57,7 +56,7 @@ export function addPlayCommand(program: Command): void {
       .option('--json', 'print one object'),
     ['npx kvorum play', 'npx kvorum play --nodes 3 --bug ash'],
     HELP,
-  ).action(reported(play));
+  ).action(play);
 }
 
 async function play({

@@ -13,7 +13,6 @@ import { simulateSale } from '../../../../src/testing/simulation/workloads/sale.
 import { context } from '../../../context.ts';
 import { wholeParser } from '../../../input/parsers.ts';
 import { EXIT } from '../../../output/exit-status.ts';
-import { reportFailure } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { note, print, printJson, printTable } from '../../../output/output.ts';
 import { drawTimeline } from './draw-timeline.ts';
@@ -134,16 +133,10 @@ async function simulate(flags: SimFlags): Promise<void> {
     if (simulateShoppers(seed, shoppers, json === true)) context().setExitStatus(EXIT.notFoundOrFalse);
     return;
   }
-  const subjectOf = await loadSubject(test).catch((error: unknown) => {
-    context().setExitStatus(reportFailure(error, { json: json === true }));
-  });
-  if (subjectOf === undefined) return;
+  const subjectOf = await loadSubject(test);
   const chosen = faults === FAULT_KINDS ? {} : { faults };
   if (replay !== undefined) {
-    const isBroken = await replayFile(replay, subjectOf, { json: json === true }).catch((error: unknown) => {
-      context().setExitStatus(reportFailure(error, { json: json === true }));
-      return false;
-    });
+    const isBroken = await replayFile(replay, subjectOf, { json: json === true });
     if (isBroken) context().setExitStatus(EXIT.notFoundOrFalse);
     return;
   }

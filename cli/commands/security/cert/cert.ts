@@ -4,7 +4,6 @@ import { accepted } from '../../../connection/auth-refusal.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { collect, parseWhole } from '../../../input/parsers.ts';
-import { reported } from '../../../output/failure.ts';
 import { note, printDone } from '../../../output/output.ts';
 import { signs } from '../../../output/signs.ts';
 import { addShowCertCommand } from './show.ts';
@@ -56,22 +55,20 @@ function addCaCommand(parent: Command): void {
     usualDays: 3650,
   })
     .option('--name <name>', 'display name; must differ from earlier CAs (default: generated)')
-    .action(
-      reported(async (flags: CaFlags) => {
-        const files = await writeCertificate(flags, 'ca', async () => {
-          const { createAuthority } = await import('../../../../src/lib/tls/issue-certificate.ts');
-          const { name = `Kvorum CA ${randomBytes(4).toString('hex')}`, days } = flags;
-          return createAuthority({ name, days });
-        });
-        if (flags.json === true) return;
-        note(`Every node and client needs ${files.cert}.`);
-        note(`Keep ${files.key} secret: its holder can impersonate any node or user.`);
-        note(
-          `Next, for the first node: npx kvorum node ${signs().ellipsis} --tls-ca ${files.cert} --ca-key ${files.key}`,
-        );
-        note('Then `npx kvorum member invite` admits the others.');
-      }),
-    );
+    .action(async (flags: CaFlags) => {
+      const files = await writeCertificate(flags, 'ca', async () => {
+        const { createAuthority } = await import('../../../../src/lib/tls/issue-certificate.ts');
+        const { name = `Kvorum CA ${randomBytes(4).toString('hex')}`, days } = flags;
+        return createAuthority({ name, days });
+      });
+      if (flags.json === true) return;
+      note(`Every node and client needs ${files.cert}.`);
+      note(`Keep ${files.key} secret: its holder can impersonate any node or user.`);
+      note(
+        `Next, for the first node: npx kvorum node ${signs().ellipsis} --tls-ca ${files.cert} --ca-key ${files.key}`,
+      );
+      note('Then `npx kvorum member invite` admits the others.');
+    });
 }
 
 interface NodeCertFlags extends IssueFlags {
@@ -93,17 +90,15 @@ function addNodeCertCommand(parent: Command): void {
       'host name or IP address for clients that verify it, such as curl; may be given more than once',
       collect,
     )
-    .action(
-      reported(async (nodeId: number, flags: NodeCertFlags) => {
-        const { clusterId, host = [] } = flags;
-        const identity = { kind: 'member', clusterId, nodeId } as const;
-        const files = await issueFrom(flags, `node-${nodeId}`, { identity, hosts: host });
-        if (flags.json === true) return;
-        note(
-          `Next: npx kvorum node ${signs().ellipsis} --tls-ca ${flags.ca} --tls-cert ${files.cert} --tls-key ${files.key}`,
-        );
-      }),
-    );
+    .action(async (nodeId: number, flags: NodeCertFlags) => {
+      const { clusterId, host = [] } = flags;
+      const identity = { kind: 'member', clusterId, nodeId } as const;
+      const files = await issueFrom(flags, `node-${nodeId}`, { identity, hosts: host });
+      if (flags.json === true) return;
+      note(
+        `Next: npx kvorum node ${signs().ellipsis} --tls-ca ${flags.ca} --tls-cert ${files.cert} --tls-key ${files.key}`,
+      );
+    });
 }
 
 /** Adds `kvorum cert client`, which issues a client certificate for a user or an application. */
@@ -113,14 +108,12 @@ function addClientCertCommand(parent: Command): void {
     'npx kvorum cert client billing --days 90',
   ])
     .argument('<name>', 'name of the user')
-    .action(
-      reported(async (text: string, flags: IssueFlags) => {
-        const name = text.normalize('NFC');
-        const files = await issueFrom(flags, name, { identity: { kind: 'user', name } });
-        if (flags.json === true) return;
-        note(`Next: npx kvorum status --ca ${flags.ca} --cert ${files.cert} --key ${files.key}`);
-      }),
-    );
+    .action(async (text: string, flags: IssueFlags) => {
+      const name = text.normalize('NFC');
+      const files = await issueFrom(flags, name, { identity: { kind: 'user', name } });
+      if (flags.json === true) return;
+      note(`Next: npx kvorum status --ca ${flags.ca} --cert ${files.cert} --key ${files.key}`);
+    });
 }
 
 /** Adds `kvorum cert server`, which issues a server certificate for a gateway, a shop or a service. */
@@ -130,12 +123,10 @@ function addServerCertCommand(parent: Command): void {
     "npx kvorum cert server '*.example.org' example.org 10.0.0.9",
   ])
     .argument('<hosts...>', 'host names and IP addresses by which clients reach it')
-    .action(
-      reported(async (hosts: readonly string[], flags: IssueFlags) => {
-        const files = await issueFrom(flags, hosts[0] ?? '', { hosts });
-        if (flags.json === true) return;
-        note(`Next: npx kvorum gateway ${signs().ellipsis} --tls-cert ${files.cert} --tls-key ${files.key}`);
-        note(`Its clients must trust ${flags.ca}.`);
-      }),
-    );
+    .action(async (hosts: readonly string[], flags: IssueFlags) => {
+      const files = await issueFrom(flags, hosts[0] ?? '', { hosts });
+      if (flags.json === true) return;
+      note(`Next: npx kvorum gateway ${signs().ellipsis} --tls-cert ${files.cert} --tls-key ${files.key}`);
+      note(`Its clients must trust ${flags.ca}.`);
+    });
 }

@@ -5,7 +5,6 @@ import { readSecret } from '../../../../src/lib/files/read-secret.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { context } from '../../../context.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
-import { reported } from '../../../output/failure.ts';
 import { addExamples } from '../../../output/help-page.ts';
 import { print, printJson } from '../../../output/output.ts';
 
@@ -40,11 +39,9 @@ export function addShowCertCommand(parent: Command): void {
       'npx kvorum cert show shop.pem --ca ca.pem --key shop-key.pem --host shop.example.org',
     ],
     HELP,
-  ).action(
-    reported(async (file: string, flags: ShowFlags) => {
-      await show(file, flags);
-    }),
-  );
+  ).action(async (file: string, flags: ShowFlags) => {
+    await show(file, flags);
+  });
 }
 
 async function show(file: string, flags: ShowFlags): Promise<void> {
