@@ -1,13 +1,13 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { CLUSTER_FILE } from '../src/client/development-endpoints.ts';
+import { CLUSTER_FILE, PROCESS_FILE } from '../src/client/target/project-cluster.ts';
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
 import type { DirectoryIdentity } from '../src/lib/files/directory-identity.ts';
+import type { ProcessIdentity } from '../src/lib/process/process-identity.ts';
 import { OPERATOR_FILE } from '../src/node/auth/login-tokens.ts';
 import { damaged, readJson, writeJson } from './json-file.ts';
 import { readProcess } from './local-process.ts';
-import type { ProcessIdentity } from './process-identity.ts';
 
 const VERSION = 1;
 
@@ -91,7 +91,7 @@ export class ClusterDirectory {
   }
 
   processPath(id: NodeId): string {
-    return join(this.#nodePath(id), 'process.json');
+    return join(this.#nodePath(id), PROCESS_FILE);
   }
 
   dataPath(id: NodeId): string {

@@ -1,8 +1,8 @@
 import type { NodeId } from '../src/lib/base/flavor.ts';
+import type { ProcessState } from '../src/lib/process/process-identity.ts';
 import type { ClusterDirectory } from './cluster-file.ts';
 import { lastLines } from './last-lines.ts';
 import { fetchStatus } from './node-http.ts';
-import type { ProcessState } from './process-identity.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** Timeout in ms for a node's first response. On a busy host, five nodes that start together need more than 15 s. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { ENDPOINTS_FILE } from '../src/client/development-endpoints.ts';
+import { ENDPOINTS_FILE, RUN_FILE } from '../src/client/target/project-cluster.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
 import { updateJsonBestEffort, readJson, writeJson, writeText } from './json-file.ts';
 
@@ -72,5 +72,5 @@ export function unpublishEndpoints(directory: string): void {
 }
 
 function pathIn(directory: string): string {
-  return join(directory, 'run.json');
+  return join(directory, RUN_FILE);
 }

@@ -1,8 +1,8 @@
 import { dirname, join } from 'node:path';
+import type { ProcessState } from '../src/lib/process/process-identity.ts';
 import { withClusterLock } from './cluster-lock.ts';
 import { isReady } from './local-part.ts';
 import { isFree } from './ports.ts';
-import type { ProcessState } from './process-identity.ts';
 import { ShopDirectory, type ShopFile, type ShopProcessEntry } from './shop-file.ts';
 import { type Launch, type ServedCluster, Sidecars } from './sidecars.ts';
 import type { ProgramKind } from './supervisor/program-kinds.ts';

@@ -1,6 +1,6 @@
 import type { NodeId } from '../src/lib/base/flavor.ts';
+import type { ProcessIdentity } from '../src/lib/process/process-identity.ts';
 import type { LocalNodeAddress } from './cluster-file.ts';
-import type { ProcessIdentity } from './process-identity.ts';
 import { programPath, spawnProcess } from './spawn-process.ts';
 
 export interface NodeStart {

@@ -3,8 +3,8 @@ import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { present } from '../src/lib/base/assert.ts';
+import { identify, type ProcessIdentity } from '../src/lib/process/process-identity.ts';
 import { ClusterError } from './cluster-error.ts';
-import { identify, type ProcessIdentity } from './process-identity.ts';
 
 export interface ProcessStart {
   /** Name in messages, such as `node 2`. */

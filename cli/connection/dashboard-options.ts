@@ -3,7 +3,7 @@ import type { ViewerAccess } from '../../src/apps/dashboard/viewers.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import { note } from '../output/output.ts';
 import { accessOf } from './access-flags.ts';
-import { connectNamed } from './connect-named.ts';
+import { connectTo } from './connect-to.ts';
 import type { DataFlags } from './data-command.ts';
 
 /**
@@ -27,17 +27,17 @@ export async function dashboardOptions(flags: DataFlags): Promise<DashboardOptio
  * @throws StoreError CONFIG_INVALID if the flags are invalid, immediately rather than when the first viewer connects
  */
 async function connectViewers(flags: DataFlags): Promise<(access: ViewerAccess) => Client> {
-  const { tls, project } = accessOf(flags);
+  const { tls, target } = accessOf(flags);
   const options = {
     name: 'kvorum-dashboard',
     operator: true,
-    project,
+    target,
     timeoutMs: flags.timeout,
     ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
     // Print nothing on connection events: the dashboard page itself reports unavailable nodes.
     onConnection: () => undefined,
   };
-  const trial = await connectNamed(flags.endpointsName, flags.endpoints, { ...options, anonymous: true });
+  const trial = await connectTo(flags.target, { ...options, anonymous: true });
   await trial.close();
   return (access) => connect(flags.endpoints, { ...options, ...access });
 }

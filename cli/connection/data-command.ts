@@ -1,10 +1,12 @@
 /** Parts shared by all commands that talk to a cluster: flags, help page, client and exit status. */
 
+import { relative } from 'node:path';
 import { type Command, type CommandOptions, Option } from 'commander';
 import type { NodeHttp } from '../../src/client/access/node-http.ts';
 import type { Client } from '../../src/client/client.ts';
 import { DEFAULT_DIRECTORY, DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
+import { addressesIn, withSource } from '../../src/client/target/resolve-target.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { context, withCommandEnvironment } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
@@ -12,8 +14,8 @@ import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { CommandFailure, describeFailure } from '../output/failure.ts';
 import { addExamples, CONNECTION_GROUP } from '../output/help-page.ts';
 import { note } from '../output/output.ts';
-import { type AccessFlags, accessOf, addAccessFlags } from './access-flags.ts';
-import { connectNamed } from './connect-named.ts';
+import { type AccessFlags, accessOf, addAccessFlags, commandTarget } from './access-flags.ts';
+import { connectTo } from './connect-to.ts';
 import { resolveFromFlag } from './read-flags.ts';
 
 /** Delay after which a command reports that it has not found the leader yet, in ms. */
@@ -25,8 +27,6 @@ const SERVER_CREDENTIALS_ADVICE =
 /** Flags of every command that talks to a cluster. */
 export interface DataFlags extends AccessFlags {
   readonly endpoints: string;
-  /** Name of the flag or environment variable that supplied the endpoints. */
-  readonly endpointsName: string;
   readonly json?: boolean;
   /** Timeout of a call, in ms. */
   readonly timeout: number;
@@ -46,6 +46,8 @@ export interface CliContext {
 export interface DataCommandOptions extends CommandOptions {
   /** A custom `--timeout` option, for a command that waits for the cluster indefinitely. */
   readonly timeout?: Option;
+  /** See `TargetRequest.skipsStopped`. */
+  readonly skipsStopped?: boolean;
 }
 
 /** Adds a command with the common flags. Its help page ends with the examples and the exit statuses. */
@@ -54,7 +56,7 @@ export function dataCommand(
   usage: string,
   summary: string,
   examples: readonly string[],
-  { timeout = defaultTimeoutOption(), ...options }: DataCommandOptions = {},
+  { timeout = defaultTimeoutOption(), skipsStopped = false, ...options }: DataCommandOptions = {},
 ): Command {
   const command = parent
     .command(usage, options)
@@ -68,8 +70,10 @@ export function dataCommand(
     )
     .addOption(timeout)
     .hook('preAction', (command) => {
-      const isVariable = command.getOptionValueSource('endpoints') === 'env';
-      command.setOptionValue('endpointsName', isVariable ? 'KVORUM_ENDPOINTS' : '--endpoints');
+      const isFlag = command.getOptionValueSource('endpoints') === 'cli';
+      const endpoints = isFlag ? String(command.getOptionValue('endpoints')) : undefined;
+      const target = commandTarget({ endpoints, skipsStopped });
+      command.setOptionValue('target', target).setOptionValue('endpoints', target.endpoints);
     })
     .option('--json', 'print JSON: one object, or one per line for a stream of events');
   return addExamples(addAccessFlags(command), examples, exitStatusHelp(EXIT_MEANINGS));
@@ -109,11 +113,12 @@ export async function withClient<Result>(
   let client: Client | undefined;
   let http: Promise<NodeHttp> | undefined;
   try {
-    client = await connectNamed(flags.endpointsName, flags.endpoints, {
+    client = await connectTo(flags.target, {
       timeoutMs,
       ...accessOf(flags),
       ...own,
     });
+    if (flags.json !== true) noteSkipped(flags.endpoints, client);
     return await act({ client, signal, call: { timeoutMs, signal }, http: () => (http ??= nodeHttp(flags)) });
   } catch (error) {
     throw error instanceof StoreError ? await explain(error, flags) : error;
@@ -137,6 +142,11 @@ export function onCluster<Typed extends readonly unknown[]>(
   );
 }
 
+function noteSkipped(named: string, { endpoints }: Client): void {
+  const skipped = addressesIn(named).filter((address) => !endpoints.includes(address));
+  if (skipped.length > 0) note(`skipping ${skipped.join(', ')}, which your login does not list`);
+}
+
 /** Creates an HTTP client with the same endpoints and credentials as the command's client. */
 async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
   const { NodeHttp } = await import('../../src/client/access/node-http.ts');
@@ -144,23 +154,25 @@ async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
 }
 
 async function explain(error: StoreError, flags: ClientFlags): Promise<CommandFailure> {
-  const { code, status, message, advice, outcome } = describeFailure(error);
+  const { code, status, message, advice, outcome } = describeFailure(
+    error.reason === 'no-status' ? withSource(error, flags.target) : error,
+  );
   return new CommandFailure(code, status, message, (await adviceOn(error, flags)) ?? advice, outcome);
 }
 
 /** Returns advice that is more specific than the error's own; undefined if there is none. */
 async function adviceOn(
   { code, reason }: StoreError,
-  { endpoints, project, server }: ClientFlags,
+  { target: { endpoints, project, refusal }, server }: ClientFlags,
 ): Promise<string | undefined> {
   if (reason === 'unauthenticated' && server !== undefined) return SERVER_CREDENTIALS_ADVICE;
-  if (code !== 'UNREACHABLE') return undefined;
+  if (code !== 'UNREACHABLE' || refusal !== undefined) return undefined;
   try {
     const { localAdvice } = await import('./local-advice.ts');
     return localAdvice(
-      DEFAULT_DIRECTORY,
+      relative('.', project?.directory ?? DEFAULT_DIRECTORY),
       endpoints,
-      project?.endpoints === undefined ? 'cluster start' : 'dev',
+      project?.isPublished === true ? 'dev' : 'cluster start',
     );
   } catch {
     return undefined; // No advice: the local cluster's directory or the files of this Kvorum release cannot be read.

@@ -1,6 +1,6 @@
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { accessOf } from './access-flags.ts';
-import { connectNamed } from './connect-named.ts';
+import { connectTo } from './connect-to.ts';
 import type { DataFlags } from './data-command.ts';
 
 /** Timeout of the check in ms. A project's nodes are on this host. */
@@ -10,15 +10,15 @@ const TIMEOUT_MS = 1_000;
  * Checks whose cluster responds at a project's endpoints. Call it before passing them to another process or to an HTTP
  * client, which cannot check them.
  *
- * @throws StoreError CONFIG_INVALID; CLUSTER_MISMATCH if only another cluster responds at the endpoints of `kvorum dev`
+ * @throws StoreError CONFIG_INVALID; CLUSTER_MISMATCH or UNREACHABLE if something else has the project's ports
  */
 export async function refuseOtherProject(flags: DataFlags): Promise<void> {
-  if (flags.project === undefined) return;
+  if (flags.target.project === undefined) return;
   const options = { ...accessOf(flags), onConnection: () => undefined };
-  await using client = await connectNamed(flags.endpointsName, flags.endpoints, options);
+  await using client = await connectTo(flags.target, options);
   const reports = await client.statusAll({ timeoutMs: TIMEOUT_MS });
   if (reports.some((report) => 'status' in report)) return;
   for (const report of reports)
-    if ('error' in report && report.error instanceof StoreError && report.error.code === 'CLUSTER_MISMATCH')
+    if ('error' in report && report.error instanceof StoreError && report.error.reason === 'other-project')
       throw report.error;
 }

@@ -4,7 +4,6 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Client, connect } from '../../src/client/client.ts';
-import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
 import { hostOf } from '../../src/operations/node/hosts.ts';
@@ -36,7 +35,7 @@ export function connectToSite({ site, certificates, programs }: LoadedSite): Cli
   const local = programs
     .find(({ kind }) => kind === 'node')
     ?.settings.find(({ field }) => field === 'address');
-  const endpoints = nodes.length > 0 ? nodes : (setting('endpoints') ?? local?.texts[0] ?? DEFAULT_ENDPOINTS);
+  const endpoints = nodes.length > 0 ? nodes : (setting('endpoints') ?? local?.texts[0]);
   const path = (name: string): string | undefined => {
     const value = Object.entries(site.fields).find(([each]) => plainName(each) === name)?.[1];
     return typeof value === 'string' ? resolve(site.folder, value) : undefined;

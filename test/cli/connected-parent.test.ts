@@ -58,11 +58,13 @@ test('inherited variables stay, credentials are not mixed, and the operator toke
 test('a saved login passes on its CA, but not its token', () => {
   const login = { endpoints: ['a:1'], user: 'ann', token: 'kvl_secret', endsAt: '' };
   const pem = '-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n';
-  expect(environmentOf({}, { endpoints: 'a:1', login: { ...login, authorities: [pem] } })).toEqual({
+  expect(
+    environmentOf({}, { endpoints: 'a:1', target: { login: { ...login, authorities: [pem] } } }),
+  ).toEqual({
     KVORUM_ENDPOINTS: 'a:1',
     KVORUM_CA: pem,
   });
-  expect(environmentOf({}, { endpoints: 'a:1', login: { ...login, authorities: [] } })).toEqual({
+  expect(environmentOf({}, { endpoints: 'a:1', target: { login: { ...login, authorities: [] } } })).toEqual({
     KVORUM_ENDPOINTS: 'https://a:1',
   });
 });

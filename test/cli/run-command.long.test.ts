@@ -120,7 +120,7 @@ test('kvorum run reports that a program is not registered yet while the store is
   const [port, store] = await freePorts(2);
   const words = ['run', '--service', 'early', '--port', String(port), '--', process.execPath, '-e'];
   const program = start([...words, SERVER, String(port)], { endpoints: [`127.0.0.1:${store}`] });
-  const reason = `no node responds at 127.0.0.1:${store}: connection refused\n`;
+  const reason = `no node responds at 127.0.0.1:${store}: connection refused; endpoints from KVORUM_ENDPOINTS\n`;
   await until('the reason', () => program.stderr().includes(reason));
   expect(program.stderr()).toMatch(
     /^early is not registered yet, since the store is unavailable: register early/,

@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { isDefaultCluster } from '../../cli/commands/clusters/cluster/what-to-try.ts';
-import { findLogin, deleteLogin, saveLogin, loginsFile } from '../../cli/connection/saved-logins.ts';
+import { commandTarget } from '../../cli/connection/access-flags.ts';
+import { deleteLogin, saveLogin, loginsFile } from '../../cli/connection/saved-logins.ts';
 import { captureStderr } from '../support/capture-output.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -9,10 +10,16 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 function useFolder(): void {
   const directory = temporaryDirectory();
   vi.stubEnv('XDG_CONFIG_HOME', directory);
+  // The clone may have a cluster of its own.
+  const clone = process.cwd();
+  process.chdir(directory);
   onTestFinished(() => {
+    process.chdir(clone);
     vi.unstubAllEnvs();
   });
 }
+
+const findLogin = (endpoints?: string) => commandTarget({ endpoints }).login;
 
 const loginAt = (...endpoints: readonly string[]) =>
   ({ endpoints, user: 'ann', token: `kvl_${endpoints.join()}`, endsAt: '2030-01-01T00:00:00.000Z' }) as const;
@@ -34,7 +41,7 @@ test('the newest login is used, and each cluster has only one saved login', asyn
 
 test('a new local cluster prints its endpoints if a saved login would send commands elsewhere', async () => {
   useFolder();
-  const cluster = { endpoints: ['127.0.0.1:7401'], firstPort: 7401 };
+  const cluster = { endpoints: ['127.0.0.1:7401'] };
   expect(isDefaultCluster(cluster)).toBe(true);
   await saveLogin(loginAt('10.0.0.1:7401'));
   expect(isDefaultCluster(cluster)).toBe(false);

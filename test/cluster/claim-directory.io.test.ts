@@ -2,7 +2,7 @@ import { cpSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { LocalCluster } from '../../cluster/local-cluster.ts';
-import { refuseCopiedCluster } from '../../src/client/development-endpoints.ts';
+import { refuseCopiedCluster } from '../../src/client/target/project-cluster.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** Creates `project` with a cluster that loads `project/machine.mjs`, and returns a function for paths beside it. */

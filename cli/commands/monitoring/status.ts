@@ -59,11 +59,17 @@ export function addStatusCommand(parent: Command): void {
     withClient(flags, async ({ client, call }) => {
       const state = onlyNode(node, await inspectCluster({ client, call }));
       const alerts = await openAlerts({ client, call }, state);
+      const { source, reason } = flags.target;
       if (flags.json === true)
-        printJson({ ...statusJson(state), alerts: alerts instanceof StoreError ? undefined : alerts });
+        printJson({
+          ...statusJson(state),
+          target: { source, reason },
+          alerts: alerts instanceof StoreError ? undefined : alerts,
+        });
       else {
         const { headings, rows } = fitColumns(statusTable(state), OPTIONAL, context().stdout.columns);
         printTable(headings, rows);
+        note(`endpoints from ${reason}`);
         for (const line of statusNotes(state)) note(line);
         // Spares are listed only if there is a learner and a leader, since a spare is a learner that a leader promotes.
         const hasSpare = state.leader && state.members?.some(({ role }) => role === 'learner');

@@ -6,10 +6,13 @@ import { note, printJson } from '../../output/output.ts';
 
 /** Adds `kvorum logout`, which deletes the login that `kvorum login` saved. */
 export function addLogoutCommand(program: Command): void {
-  dataCommand(program, 'logout', 'Remove the newest login, or the one for --endpoints', [
-    'npx kvorum logout',
-    'npx kvorum logout --endpoints 10.0.0.1:7401',
-  ]).action(async ({ login, json = false }: DataFlags) => {
+  dataCommand(
+    program,
+    'logout',
+    'Remove the newest login, or the one for --endpoints',
+    ['npx kvorum logout', 'npx kvorum logout --endpoints 10.0.0.1:7401'],
+    { skipsStopped: true },
+  ).action(async ({ target: { login }, json = false }: DataFlags) => {
     if (login === undefined) throw notFound('no login is saved for this cluster');
     const { user, endpoints } = login;
     await deleteLogin(login);

@@ -20,7 +20,7 @@ export function addWhoamiCommand(parent: Command): void {
   onCluster(command, async (work, flags: DataFlags) => {
     const known = await fetchWhoami(work);
     const { user, by, roles, mode, clusterId } = known;
-    const endsAt = by === 'login' ? flags.login?.endsAt : undefined;
+    const endsAt = by === 'login' ? flags.target.login?.endsAt : undefined;
     if (flags.json === true) return printJson({ ...known, ...(endsAt !== undefined && { endsAt }) });
     print(user);
     note(`cluster  ${clusterId} at ${work.client.endpoints.join(', ')}`);

@@ -1,6 +1,7 @@
 import type { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { Link } from '../connections/link.ts';
+import type { Target } from '../target/resolve-target.ts';
 
 /** The links (connections to nodes) on which calls are sent. */
 export interface CallLinks {
@@ -9,6 +10,7 @@ export interface CallLinks {
   /** The link to the leader. */
   readonly leader: Link | undefined;
   readonly endpoints: readonly string[];
+  readonly target: Target;
   readonly failures: LinkFailures;
   /** Starts connecting, unless a connection attempt is already in progress. */
   open(): void;

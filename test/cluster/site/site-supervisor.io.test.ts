@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { context } from '../../../cli/context.ts';
 import { note } from '../../../cli/output/output.ts';
 import { writeJson } from '../../../cluster/json-file.ts';
-import { identify } from '../../../cluster/process-identity.ts';
 import { claimSite, SiteSupervisor } from '../../../cluster/site/site-supervisor.ts';
 import type { PlannedProgram } from '../../../cluster/site/supervised-program.ts';
+import { identify } from '../../../src/lib/process/process-identity.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('after a stop, a new configuration starts no process', async () => {

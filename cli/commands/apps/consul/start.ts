@@ -106,7 +106,7 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
   } = flags;
   const { serveConsul } = await import('../../../../src/apps/consul/serve-consul.ts');
   const { connect } = await import('../../../../src/client/client.ts');
-  const { tls, project } = accessOf(flags);
+  const { tls, target } = accessOf(flags);
   const {
     url,
     dns: named,
@@ -118,7 +118,7 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
       connect(flags.endpoints, {
         name: 'kvorum-consul',
         timeoutMs: flags.timeout,
-        project,
+        target,
         ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
         ...(token === undefined ? { anonymous: true } : { token }),
       }),

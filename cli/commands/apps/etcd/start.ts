@@ -77,7 +77,7 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
         timeoutMs,
         ...accessFor({ token, user }, flags),
         currentToken,
-        project: flags.project,
+        target: flags.target,
       }),
     logIn: (request) => withNodeHttp(endpoints, ownAccess(flags), (http) => http.logIn(request)),
     renewLogin: (renew) => withNodeHttp(endpoints, ownAccess(flags), (http) => http.logIn({ renew })),

@@ -3,7 +3,6 @@
 import { dirname } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Client } from '../../../../src/client/client.ts';
-import { DEFAULT_ENDPOINTS } from '../../../../src/client/default-endpoints.ts';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { BackupHeader } from '../../../../src/node/backup/backup-file.ts';
@@ -23,7 +22,7 @@ import type { ClusterLineage } from '../../../../src/operations/backup/lineage/l
 import type { Replayed } from '../../../../src/operations/backup/log/replay-to-point.ts';
 import { openStorage } from '../../../../src/operations/backup/storage/open-storage.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
-import { connectNamed } from '../../../connection/connect-named.ts';
+import { connectTo } from '../../../connection/connect-to.ts';
 import type { DataFlags } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { collect, parseStart, parseWhole } from '../../../input/parsers.ts';
@@ -112,7 +111,7 @@ export class RestoreSource {
     const { base = this.#source, erasure: logged } = (await this.#replayed) ?? {};
     let erasure = logged !== undefined && logged.revision > header.revision ? logged : undefined;
     erasure ??= await findNotedErasure(await openStorage(base), dirname(base), header, note);
-    if (client !== undefined || this.#flags.endpoints !== DEFAULT_ENDPOINTS)
+    if (client !== undefined || this.#flags.target.source !== 'default')
       erasure ??= await askCluster(header, this.#flags, client).catch(() => undefined);
     if (erasure !== undefined) warn(erasure);
   }
@@ -173,8 +172,7 @@ async function askCluster(
   given?: Client,
 ): Promise<Erasure | undefined> {
   const call = { timeoutMs: given === undefined ? CLUSTER_TIMEOUT_MS : flags.timeout };
-  const client =
-    given ?? (await connectNamed(flags.endpointsName, flags.endpoints, { ...call, ...accessOf(flags) }));
+  const client = given ?? (await connectTo(flags.target, { ...call, ...accessOf(flags) }));
   try {
     return await findErasureInCluster(header, client, call);
   } finally {

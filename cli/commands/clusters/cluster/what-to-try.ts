@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
 import { dirFlag, shellWord } from '../../../../cluster/dir-flag.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
-import { findLogin } from '../../../connection/saved-logins.ts';
+import { addressesIn, resolveTarget } from '../../../../src/client/target/resolve-target.ts';
+import { savedLogins } from '../../../connection/saved-logins.ts';
 import { note } from '../../../output/output.ts';
 import type { OpenShop } from './open-shop.ts';
-import { DEFAULT_PORT, type StartFlags } from './start-options.ts';
+import type { StartFlags } from './start-options.ts';
 
 interface CurlOptions {
   /** Address of the shop, such as `http://127.0.0.1:7404`. */
@@ -47,17 +48,16 @@ export function printConsulHint({ agent }: LocalCluster): void {
     note(`Consul tools can discover services at http://127.0.0.1:${http}, and via DNS at 127.0.0.1:${dns}.`);
 }
 
-/**
- * Whether commands without explicit endpoints connect to this cluster. Such commands use the endpoints of the latest
- * login or, without a login, the default port.
- */
-export function isDefaultCluster({
-  endpoints,
-  firstPort,
-}: Pick<LocalCluster, 'endpoints' | 'firstPort'>): boolean {
-  const login = findLogin();
-  if (login === undefined) return firstPort === DEFAULT_PORT;
-  return login.endpoints.some((endpoint) => endpoints.includes(endpoint));
+/** Whether both commands and `connect()` find this cluster without explicit endpoints. */
+export function isDefaultCluster({ endpoints }: Pick<LocalCluster, 'endpoints'>): boolean {
+  try {
+    const targets = [resolveTarget({ env: {} }), resolveTarget({ env: {}, logins: savedLogins() })];
+    return targets.every(
+      (target) => target.refusal === undefined && addressesIn(target.endpoints)[0] === endpoints[0],
+    );
+  } catch {
+    return false; // The working directory has a copy of another cluster.
+  }
 }
 
 /** Prints the shop's URL, example requests and the credentials of a new admin, then records that the password was shown. */

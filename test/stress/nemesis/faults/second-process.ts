@@ -1,10 +1,10 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { signal, stateOf } from '../../../../cluster/process-identity.ts';
-import type { ProcessIdentity } from '../../../../cluster/process-identity.ts';
 import { spawnNode } from '../../../../cluster/spawn-node.ts';
 import { waitUntil } from '../../../../cluster/wait-until.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
+import { signal, stateOf } from '../../../../src/lib/process/process-identity.ts';
+import type { ProcessIdentity } from '../../../../src/lib/process/process-identity.ts';
 import { release, reserveNode } from './fault-context.ts';
 import type { FaultKind, FaultContext } from './fault-context.ts';
 import { waitUntilReplicating } from './operator.ts';

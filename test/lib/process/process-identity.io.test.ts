@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
-import { identify, signal, stateOf } from '../../cluster/process-identity.ts';
-import type { ProcessIdentity } from '../../cluster/process-identity.ts';
-import { imitatePlatform } from '../support/imitate-platform.ts';
-import { until } from '../support/until.ts';
+import { identify, signal, stateOf } from '../../../src/lib/process/process-identity.ts';
+import type { ProcessIdentity } from '../../../src/lib/process/process-identity.ts';
+import { imitatePlatform } from '../../support/imitate-platform.ts';
+import { until } from '../../support/until.ts';
 
 let child: ChildProcess | undefined;
 
