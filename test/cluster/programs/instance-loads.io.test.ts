@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { portsWithWaiting, readCpuTimes } from '../../../cluster/programs/instance-loads.ts';
+import { portsWithWaiting, readCpuTimes, InstanceLoads } from '../../../cluster/programs/instance-loads.ts';
+import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 
 test('the CPU time of a busy process increases', async () => {
@@ -37,3 +38,20 @@ test.runIf(process.platform === 'linux')(
     socket[0].destroy();
   },
 );
+
+test('a slow scan holds for the seconds until the next one', async () => {
+  using clock = StoppedClock.ofServers();
+  let scans = 0;
+  const loads = new InstanceLoads(async () => {
+    clock.advance(300 + scans++);
+    return new Set([80]);
+  });
+  const idle = [{ pid: 2 ** 22 + 1, port: 80 }];
+  await loads.read(idle);
+  for (let second = 0; second < 3; second++) {
+    await loads.sampleWaiting(idle);
+    clock.advance(1_000);
+    expect(await loads.read(idle)).toEqual([1]);
+  }
+  expect(scans).toBe(1);
+});
