@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type {
   Http2SecureServer,
   Http2Server,
@@ -10,6 +10,7 @@ import { withContext } from '../request-context.ts';
 import type { Workload } from '../service.ts';
 import type { BuiltInPathServer } from './built-in-path-server.ts';
 import { drainAcceptBacklog } from './drain-accept-backlog.ts';
+import type { EventStreams } from './event-streams.ts';
 import type { StreamRecorder } from './stream-recorder.ts';
 
 /** Built-in reporting for a service that uses HTTP/2 without TLS. */
@@ -27,6 +28,7 @@ export class Http2Interceptor implements Workload {
   readonly #emit: Http2Server['emit'];
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #builtInPaths: BuiltInPathServer | undefined;
+  readonly #eventStreams: EventStreams;
   #isLeaving = false;
 
   /**
@@ -36,9 +38,11 @@ export class Http2Interceptor implements Workload {
   constructor(
     server: Http2Server | Http2SecureServer,
     onArrival: (request: IncomingMessage) => void,
+    eventStreams: EventStreams,
     own?: Http2Reporting,
   ) {
     this.#server = server;
+    this.#eventStreams = eventStreams;
     this.#emit = server.emit;
     this.#builtInPaths = own?.paths;
     own?.paths.guard(server);
@@ -46,8 +50,12 @@ export class Http2Interceptor implements Workload {
     server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
       const handle = (): boolean => emit(event, ...args);
       if (event === 'session') this.#opened(args[0] as ServerHttp2Session);
-      // The stream's connection may have been opened before this interceptor was installed.
-      if (event === 'stream') this.#opened((args[0] as ServerHttp2Stream).session as ServerHttp2Session);
+      if (event === 'stream') {
+        const [stream, headers] = args as [ServerHttp2Stream, IncomingHttpHeaders];
+        // The stream's connection may have been opened before this interceptor was installed.
+        this.#opened(stream.session as ServerHttp2Session);
+        eventStreams.track(headers[':method'], headers, stream);
+      }
       if (event !== 'request') return handle();
       // The cast is safe: Node's HTTP/2 compatibility objects have all the fields that the request context needs.
       const [request, response] = args as [IncomingMessage, ServerResponse];
@@ -67,6 +75,7 @@ export class Http2Interceptor implements Workload {
 
   /** Sends GOAWAY to all callers, so that they know which requests will still be handled and can send the rest elsewhere. */
   async finish(): Promise<void> {
+    this.#eventStreams.drain();
     await drainAcceptBacklog(this.#server);
     this.#isLeaving = true;
     this.#builtInPaths?.leave();
