@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { HEALTH_PATH, NO_RESPONSE } from '../../src/http/grpc-health.ts';
 import { formatHostPort } from '../../src/lib/text/format-host-port.ts';
 import { isOpen } from '../ports.ts';
+import type { HealthCheck } from '../supervisor/instance-report.ts';
 
 const LOCAL = '127.0.0.1';
 const RESPONSE_TIMEOUT_MS = 1_000;
@@ -11,8 +12,8 @@ const FAILURES_BEFORE_WARNING = 5;
 export interface HealthOptions {
   /** Returns the address at which callers reach the application. */
   readonly address: () => string;
-  /** Port on which the application listens on this host. */
-  readonly port: number;
+  /** Port on which the application listens on this host. A worker has none, and passes every check. */
+  readonly port: number | undefined;
   /** Health check path that responds with 2xx while the application is healthy. Without it, an open port is enough. */
   readonly path: string | undefined;
   /** Protocol that the instance declares in its metadata. Without one, HTTP/2 and gRPC are tried if HTTP/1 is refused. */
@@ -42,8 +43,14 @@ export class ProgramHealth {
   }
 
   /** Whether any process listens on the port. */
-  isOpen(): Promise<boolean> {
-    return isOpen(this.#options.port, this.#host);
+  async isOpen(): Promise<boolean> {
+    const { port } = this.#options;
+    return port !== undefined && isOpen(port, this.#host);
+  }
+
+  get kind(): HealthCheck {
+    const { port, path } = this.#options;
+    return port === undefined ? 'process' : path === undefined ? 'port' : 'path';
   }
 
   async check(): Promise<boolean> {
@@ -57,6 +64,7 @@ export class ProgramHealth {
 
   async #fault(): Promise<string | undefined> {
     const { port, path, protocol } = this.#options;
+    if (port === undefined) return undefined;
     if (!(await this.isOpen())) return `nothing is listening on ${formatHostPort(this.#host, port)}`;
     if (path === undefined) return undefined;
     // Prefer the loopback address: some frameworks reject unknown host names, but all accept loopback.

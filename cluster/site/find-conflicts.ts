@@ -54,7 +54,7 @@ function listenAddressesOf({ kind, settings }: PlannedProgram): readonly ListenA
   // Further instances of a service get the next ports.
   const more = Array.from({ length: instancesOf(textOf('instances')) - 1 }, (_, at) => ({
     host: first?.host ?? LOOPBACK,
-    port: String(Number(first?.port) + at + 1),
+    port: first?.port ? String(Number(first.port) + at + 1) : '',
   }));
   // A node listens on only one address, whatever address it advertises.
   const places = [...alone, ...more, ...(kind === 'node' ? whole.slice(0, 1) : whole)];

@@ -4,6 +4,7 @@ import { isRecord } from '../../src/lib/base/is-object.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { readYesNo } from '../../src/lib/text/read-yes-no.ts';
 import type { ProgramKind } from '../supervisor/program-kinds.ts';
+import { NEEDING_PORT } from '../supervisor/program-kinds.ts';
 import { findProgramConflicts } from './find-conflicts.ts';
 import { type HostCertificates, trustedFile } from './host-certificates.ts';
 import type { LocalPlacement } from './local-placement.ts';
@@ -205,7 +206,7 @@ async function planServices(planning: Planning): Promise<readonly PlannedProgram
   for (const [name, fields] of Object.entries(services.value)) {
     const path = [services.name, name];
     if (!SERVICE_NAME.test(name)) faults.push({ path, detail: SERVICE_NAME_RULE });
-    else if (!isRecord(fields)) faults.push({ path, detail: 'must have the fields `command` and `port`' });
+    else if (!isRecord(fields)) faults.push({ path, detail: 'must have the field `command`' });
     else if (isHere(planning, fields, path)) {
       const derived = userFields(planning.certificates, { fields, path }, planning);
       plans.push(planProgram(planning, 'service', { name, fields, path, derived }));
@@ -260,6 +261,8 @@ async function planProgram(
     faults.push({ path, detail: 'needs a `command`, such as `node server.js`' });
   const isSet = (field: string): boolean =>
     found.settings.some((setting) => setting.field === field && setting.texts.length > 0);
+  const unused = isService && !isSet('port') ? NEEDING_PORT.find(isSet) : undefined;
+  if (unused !== undefined) faults.push({ path, detail: `needs a \`port\` for its \`${unused}\`` });
   for (const { field, isRequired } of program.fields)
     if (isRequired && !isSet(field)) faults.push({ path, detail: `needs a \`${field}\`` });
   if (kind === 'backups' && !isSet('to') && !isSet('pipe'))

@@ -2,12 +2,16 @@
 
 import { IS_SUPERVISED } from './exit-with-supervisor.ts';
 
+/** What a healthy instance has passed: its health path responds, only its port is open, or only its process runs. */
+export type HealthCheck = 'path' | 'port' | 'process';
+
 /** The state of one instance. */
 export interface InstanceState {
   /** `replacing`: the previous instance has stopped on request, so later reports are about its replacement. */
   readonly state: 'replacing' | 'healthy' | 'unhealthy' | 'failed' | 'removed';
   /** Why it is unhealthy or has failed. */
   readonly reason?: string;
+  readonly check?: HealthCheck;
 }
 
 export interface InstanceReport extends InstanceState {
