@@ -4,11 +4,13 @@
  *
  * 1. The command creates the request key, which also excludes other restarts. Each host that runs the service responds.
  * 2. The command puts one host's nonce into the request. That host replaces its instances, and reports its progress.
+ * 3. Until the lease ends, the host keeps reporting on the instances that it has replaced: see check-replaced.ts.
  *
  * A nonce exists only in its host's memory and is valid once, so a request that a restore brings back does nothing.
  */
 
 import { LOG_RECIPIENT_PREFIX } from '../../src/core/machine/store/keys/kv-limits.ts';
+import type { HealthCheck } from '../supervisor/instance-report.ts';
 
 export const RESTART_PREFIX = 'kvorum/restart/';
 
@@ -46,6 +48,12 @@ export interface HostResponse {
   readonly replaced: number;
   /** Why the new instance is not healthy, as the end of a sentence that begins with "the new instance". */
   readonly failure?: string;
+  /** The host of that instance, if it is another one. */
+  readonly failedHost?: string;
+  /** Why a replaced instance is not healthy now; empty if all are. Hosts before 0.16 omit it, and stop reporting once done. */
+  readonly replacedFault?: string;
+  /** What the replaced instances have passed. Absent before 0.16. */
+  readonly check?: HealthCheck | undefined;
   /** The last output of the failed instance, encrypted. */
   readonly log?: string;
 }

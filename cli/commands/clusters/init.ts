@@ -25,6 +25,7 @@ interface InitFlags {
   readonly clusterId: string;
   readonly shop: boolean;
   readonly service?: string;
+  readonly health?: string;
   readonly out: string;
   readonly json?: boolean;
 }
@@ -59,6 +60,11 @@ export function addInitCommand(program: Command): void {
         'run your service on every host, with a route and a least-privilege role',
         parseService,
       )
+      .option(
+        '--health <path>',
+        'health check path of that service, which must respond with 2xx (default: /)',
+        parseHealth,
+      )
       .option('--no-shop', 'do not serve the built-in shop')
       .option('--cluster-id <name>', 'name of the cluster', 'site')
       .option('--out <folder>', 'new directory for the files', 'kvorum-site')
@@ -89,8 +95,16 @@ function parseService(name: string): string {
   return name;
 }
 
+/** Parses a path that YAML reads as plain text. */
+function parseHealth(path: string): string {
+  if (!/^[\w/.~%?&=+,;:@-]*$/.test(path) || /:(\/\/|$)/.test(path))
+    throw new InvalidArgumentError('It must be a percent-encoded path, such as /healthz.');
+  return path.startsWith('/') ? path : `/${path}`;
+}
+
 async function readAnswers(flags: InitFlags): Promise<SiteAnswers> {
-  const { hosts, names, backups, clusterId, shop, service } = flags;
+  const { hosts, names, backups, clusterId, shop, service, health } = flags;
+  if (health !== undefined && service === undefined) throw badUsage('--health needs --service');
   const terminal = context().stdin.isTTY
     ? createInterface({ input: context().stdin, output: context().stderr })
     : undefined;
@@ -126,6 +140,7 @@ async function readAnswers(flags: InitFlags): Promise<SiteAnswers> {
       clusterId,
       shop,
       service,
+      health: health ?? '/',
       hosts: parse(['', 'this'].includes(machines) ? ONE_HOST : machines),
       names: splitList(called),
       backups: folder === '' ? undefined : folder,
@@ -156,10 +171,18 @@ async function writeSite(answers: SiteAnswers, out: string): Promise<readonly st
   return files.map(({ name }) => join(out, name));
 }
 
-function printNextSteps(files: readonly string[], { hosts, service }: SiteAnswers, out: string): void {
+function printNextSteps(
+  files: readonly string[],
+  { hosts, service, health }: SiteAnswers,
+  out: string,
+): void {
   for (const file of files) print(file);
-  if (service !== undefined)
+  if (service !== undefined) {
     note(`\nEach host runs /srv/${service}/server.js; ${out}/kvorum.yaml has the command and its port.`);
+    note(
+      `An instance gets traffic only while ${health} responds with 2xx. Set \`health\` there for another path.`,
+    );
+  }
   const machines = [...new Set(hosts.map(hostOf))];
   if (machines.length > 1) {
     note(`\nCopy the directory to each host, for example: scp -r ${out} ${machines[1]}:`);

@@ -5,11 +5,14 @@ import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { readText } from '../../../cluster/json-file.ts';
 import { connect } from '../../../src/client/client.ts';
+import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
-import { run, start } from '../../cli/run-cli.ts';
+import { run, start, PROGRAM } from '../../cli/run-cli.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
@@ -21,21 +24,47 @@ const server = (version: string): string => `
   server.listen(Number(process.env.PORT), '127.0.0.1');
   process.on('SIGTERM', () => server.close());`;
 
-async function startSite() {
+const entry = (name: string): string => pathToFileURL(join(PROGRAM, `../${name}.js`)).href;
+
+/** Also serves live lists, which never finish. It notes each exit that is not a kill. */
+const LIVE = `
+  import { appendFileSync } from 'node:fs';
+  import { createServer } from 'node:http';
+  import { join } from '${entry('service')}';
+  const server = createServer(({ url }, response) => (url === '/live' ? response.write('data: 1\\n\\n') : response.end('live')));
+  process.on('exit', () => appendFileSync(new URL('exits', import.meta.url), '.'));
+  await join(server.listen(Number(process.env.PORT), '127.0.0.1'), { service: 'lists', noticeMs: 0, eventStreamDrainMs: 100 });`;
+const WORKER = `
+  import { connect, defineJob } from '${entry('index')}';
+  const client = connect();
+  client.job(defineJob('mails')).work(async ({ n }) => void (await client.kv.put('sent/' + n, String(process.pid))));`;
+
+/** A release whose first instance runs `fault` once the second has started, however slow the host is. */
+const failingLate = (name: string, fault: string): string => `
+  import { appendFileSync, readFileSync } from 'node:fs';
+  const starts = new URL('${name}', import.meta.url);
+  appendFileSync(starts, '.');
+  if (readFileSync(starts).length === 1) setInterval(() => readFileSync(starts).length > 1 && ${fault}, 10).unref();
+  ${server(name)}`;
+
+async function startSite({ first = server('v1'), hasWorker = false } = {}) {
   const cwd = temporaryDirectory();
   const ports = await freePorts(9);
   const endpoints = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
   const [gateways, services] = [ports.slice(3, 6), ports.slice(6)];
   const { cert: ca, key } = createAuthority({ name: 'test' });
   const release = (code: string): void => writeFileSync(join(cwd, 'server.mjs'), code);
-  release(server('v1'));
+  release(first);
+  writeFileSync(join(cwd, 'worker.mjs'), WORKER);
+  const worker = `mailer: { command: ${process.execPath} ${cwd}/worker.mjs, instances: 1, cluster-user: ann }`;
   writeFileSync(join(cwd, 'ca.pem'), ca);
   writeFileSync(join(cwd, 'ca-key.pem'), key, { mode: 0o600 });
   const hosts = endpoints.map((endpoint, at) => {
     const file = `cluster-id: site\nhosts: [${endpoints.join(', ')}]\nca: ../ca.pem\nca-key: ../ca-key.pem
 gateway: { port: ${gateways[at]}, log: errors, notice: 0 }
 services:
-  search: { command: ${process.execPath} ${cwd}/server.mjs, port: ${services[at]}, health: /, cluster-user: search }`;
+  search: { command: ${process.execPath} ${cwd}/server.mjs, port: ${services[at]}, health: /, cluster-user: search }
+  ${hasWorker ? worker : ''}`;
     mkdirSync(join(cwd, `host${at}`));
     writeFileSync(join(cwd, `host${at}/kvorum.yaml`), file);
     return start(['up', '--host', endpoint], { cwd: join(cwd, `host${at}`) });
@@ -74,7 +103,7 @@ services:
     await until('a route', async () => (await request(port).catch(String)).startsWith('200 '));
   const instances = () => admin.registry.lookup('search', { passingOnly: true });
   await until('three instances', async () => (await instances()).length === 3);
-  return { admin, as, release, gateways, request, instances };
+  return { cwd, ca, admin, as, release, gateways, request, instances };
 }
 
 test('a good release fails no request and causes no election, and a crashing one stops at the first instance', async () => {
@@ -126,4 +155,63 @@ test('a good release fails no request and causes no election, and a crashing one
   expect(responses.filter((response) => !response.startsWith('200 '))).toEqual([]);
   expect(new Set(responses.map((response) => response.split(' ')[1]))).toEqual(new Set(['v1', 'v2', 'v3']));
   expect(await terms()).toEqual(termsBefore);
+});
+
+/** Repeats `act` until the returned function is called, which resolves to all results. */
+function underLoad<T>(act: (count: number) => Promise<T>): () => Promise<T[]> {
+  const results: T[] = [];
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const running = (async () => {
+    while (!stop.signal.aborted) results.push(await sleep(50).then(() => act(results.length)));
+  })();
+  return () => {
+    stop.abort();
+    return running.then(() => results);
+  };
+}
+
+test('releases that respond with 500, crash late or hang late stop before the last old instance', async () => {
+  const { as, release, gateways, request, instances } = await startSite();
+  const before = await instances();
+  const finish = underLoad((count) => request(gateways[count % 3]!).catch(String));
+  for (const [code, failure] of [
+    [
+      `${server('bad')} server.prependListener('request', (_, response) => (response.statusCode = 500));`,
+      /responds with 500/,
+    ],
+    [failingLate('crash', 'process.exit(7)'), /exited with status 7 after it had passed/],
+    [failingLate('hang', "server.removeAllListeners('request')"), /no longer healthy.*does not respond/],
+  ] as const) {
+    release(code);
+    const bad = await as('ann', 'service', 'restart', 'search', '--min-healthy', '4s', '--wait', '25s');
+    expect(bad).toMatchObject({ status: 1, stderr: expect.stringMatching(failure) });
+    expect((await instances()).some(({ id }) => before.some((old) => old.id === id))).toBe(true);
+  }
+  expect((await finish()).filter((response) => response.startsWith('500'))).toEqual([]);
+});
+
+test('a good release of a worker, and of a service with open live lists, loses no request or job', async () => {
+  const { cwd, ca, admin, as, gateways, request, instances } = await startSite({
+    first: LIVE,
+    hasWorker: true,
+  });
+  const headers = { accept: 'text/event-stream' };
+  const lists = await Promise.all(
+    (await instances()).map(({ port }) => fetch(`http://127.0.0.1:${port}/live`, { headers })),
+  );
+  get({ host: '127.0.0.1', port: gateways[0], path: '/live', ca, headers }, (list) => list.resume());
+  const finishRequests = underLoad((count) => request(gateways[count % 3]!).catch(String));
+  const finishJobs = underLoad((n) => admin.job(defineJob('mails')).send({ n }));
+  for (const service of ['search', 'mailer'])
+    expect(await as('ann', 'service', 'restart', service, '--min-healthy', '1s')).toMatchObject({
+      status: 0,
+      stderr: expect.stringContaining(`3 instances of ${service}`),
+    });
+  expect(new Set(await finishRequests())).toEqual(new Set(['200 live']));
+  const { length } = await finishJobs();
+  await until('all jobs', async () => (await admin.kv.count({ prefix: 'sent/' })) === length);
+  for (const list of lists) await expect(list.text()).rejects.toThrow('terminated');
+  expect(readText(join(cwd, 'exits'))).toBe('...');
+  expect(await admin.registry.lookup('mailer')).toEqual([]);
 });

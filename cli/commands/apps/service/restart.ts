@@ -17,11 +17,18 @@ interface RestartFlags extends DataFlags {
 }
 
 const HELP = `
-The service is an entry of \`services\` in kvorum.yaml. The restart stops with status 1 at the first new instance that exits or
-does not become healthy. It needs read and write permission for kv:kvorum/restart/SERVICE/.`;
+The service is an entry of \`services\` in kvorum.yaml. The restart stops with status 1 as soon as a new instance exits or
+is not healthy in time. It needs read and write permission for kv:kvorum/restart/SERVICE/.`;
 
 const HOST_ADVICE =
   'Each host needs a running `kvorum up` of release 0.15 or later, whose log names a missing permission.';
+
+const PASSED = {
+  path: 'is healthy',
+  port: 'accepts connections',
+  process: 'is running',
+  unknown: 'has passed its checks',
+} as const;
 
 /** Adds `kvorum service restart`, a rolling restart of a service that `kvorum up` runs. */
 export function addRestartCommand(parent: Command): void {
@@ -73,27 +80,39 @@ async function restartService(
       );
     printStderr(`warning: ${message}, where ${service} is not restarted`);
   }
-  const restarted: { readonly host: string; readonly instances: number }[] = [];
+  const restarted: (Pick<HostResponse, 'host' | 'check'> & { readonly instances: number })[] = [];
   const total = (): number => restarted.reduce((sum, { instances }) => sum + instances, 0);
   for (const [at, host] of hosts.entries()) {
     const label = `[${at + 1}/${hosts.length}] ${printable(host.host)}`;
     note(`${label}: restarting ${service}`);
-    const response = await restart.restartHost(host, (count) =>
-      note(`${label}: instance ${count} is healthy`),
+    const { replaced, check } = await restart.restartHost(host, (progress) =>
+      note(`${label}: instance ${progress.replaced} ${PASSED[progress.check ?? 'unknown']}`),
     );
-    restarted.push({ host: host.host, instances: response.replaced });
-    if (response.state === 'failed') throw unhealthy(service, response, total());
+    restarted.push({ host: host.host, instances: replaced, check });
+    const failed = await restart.findFailure();
+    if (failed !== undefined) throw unhealthy(service, failed, total());
   }
+  if (restarted.some(({ check }) => check === 'port'))
+    note(
+      `only the port was checked; to check responses too, give ${service} a \`health\` path in kvorum.yaml`,
+    );
   const done = `restarted ${plural(total(), 'instance')} of ${service} on ${plural(hosts.length, 'host')}`;
   printDone(flags, { service, restarted, skipped: missing }, done);
 }
 
-function unhealthy(service: string, { host, failure, log }: HostResponse, replaced: number): CommandFailure {
+function unhealthy(service: string, response: HostResponse, replaced: number): CommandFailure {
+  const { state, failedHost, failure, log } = response;
+  const host = failedHost ?? response.host;
+  // Only the instance's own host can send its log.
+  const withoutLog =
+    state === 'failed' && failedHost === undefined
+      ? 'Only an administrator gets its last log lines. `npx kvorum logs` on that host shows them too.'
+      : '`npx kvorum logs` on that host shows its log.';
   const lines = log?.split('\n').map((line) => `  ${printable(line.replaceAll('\t', '  '))}`);
   const advice = [
-    `The restart has stopped, with ${plural(replaced, 'instance')} replaced before this one. Fix or roll back the release, and run this command again.`,
+    `The restart has stopped, with ${plural(replaced, 'instance')} replaced. Fix or roll back the release, and run this command again.`,
     lines === undefined
-      ? 'Only an administrator gets its last log lines. `npx kvorum logs` on that host shows them too.'
+      ? withoutLog
       : log === ''
         ? 'It has printed nothing.'
         : `Its last log lines:\n${lines.join('\n')}`,

@@ -46,7 +46,11 @@ test('the instances of one host are replaced one at a time, until one fails', as
     fromRevision: (await client.kv.put('a', '')).revision,
   });
   const good = await restart('search', '--json');
-  expect(JSON.parse(good.stdout)).toMatchObject({ restarted: [{ instances: 2 }], skipped: [] });
+  expect(JSON.parse(good.stdout)).toMatchObject({
+    restarted: [{ instances: 2, check: 'port' }],
+    skipped: [],
+  });
+  expect(good.stderr).toContain('only the port was checked');
   const kinds: string[] = [];
   for await (const { kind } of events) if (kind.endsWith('register') && kinds.push(kind) === 4) break;
   expect(kinds).toEqual(['deregister', 'register', 'deregister', 'register']);
@@ -136,4 +140,20 @@ test('a second restart with a command that cannot be run stops no healthy instan
     expect(await restart('search')).toMatchObject({ status: 1 });
     expect(await ids(), `attempt ${attempt}`).toHaveLength(1);
   }
+});
+
+test('a replaced instance that exits while the next one starts leaves the third alone', async () => {
+  const { ids, release, restart } = await startHost('instances: 3', 3);
+  const before = await ids();
+  // The second instance of this release kills the first.
+  release(`const fs = require('node:fs');
+    fs.appendFileSync('pids', process.pid + ' ');
+    const pids = fs.readFileSync('pids', 'utf8').trim().split(' ');
+    if (pids.length === 2) process.kill(Number(pids[0]), 'SIGKILL');
+    ${SERVER}`);
+  expect(await restart('search')).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('SIGKILL after it had passed'),
+  });
+  expect((await ids()).filter((id) => before.includes(id))).toHaveLength(1);
 });
