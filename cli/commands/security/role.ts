@@ -37,7 +37,8 @@ A permission names a resource:
   kv                  all keys
   registry:billing    a service
   collection:tickets  a collection; only an owner may drop it or an index
-  lock:... queue:...  locks and queues, by name
+  lock:... queue:...  locks and queues, by name; reading a queue consumes it
+  queue-inspect:...   the jobs and runs of a queue, only to look at
   lease               the list of all leases
   shop:orders         a part of the shop: users, passwords, sessions,
                       products, orders, archives, settings

@@ -106,3 +106,14 @@ test('a search finds text of an input that JSON escapes', async () => {
   await store.queue('order').send(JSON.stringify({ file: 'C:\\Temp\\a.csv' }));
   expect((await pageOf(store, `q=${encodeURIComponent('c:\\temp')}`)).runs).toHaveLength(1);
 });
+
+test('a run that awaits a retry is a warning, and one that awaits its time is not', async () => {
+  const store = open();
+  const job = store.job(defineJob('order', { attempts: 3 }));
+  job.work(() => Promise.reject(new Error('card declined')), { onFailure: () => undefined });
+  await job.send({}, { id: 'retried' });
+  await job.send({}, { id: 'later', delayMs: 86_400_000 });
+  await store.runDueJobs();
+  expect((await pageOf(store, '')).runs.map(({ health }) => health)).toEqual(['warning', 'fine']);
+  expect((await pageOf(store, 'only=wrong')).runs).toMatchObject([{ customId: 'retried' }]);
+});

@@ -6,9 +6,9 @@ import type { Client } from '../../../client/client.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
 import type { CollectionStatus } from '../../../core/machine/features/collection/collection-types.ts';
-import { QUEUES } from '../../../core/machine/features/queue/queue-requests.ts';
 import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import type { Permission } from '../../../core/machine/framework/requests.ts';
+import { QUEUE_INSPECTION, withInspection } from '../../../core/machine/store/auth/permission-names.ts';
 import { prefixEnd } from '../../../core/records/records.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 
@@ -40,7 +40,7 @@ export async function readableCollections(
 }
 
 export async function readableQueues(client: Client, read: ReadOptions): Promise<readonly QueueSummary[]> {
-  const lists = (await readableNames(client, QUEUES)).map(async ({ name, isPrefix }) => {
+  const lists = (await readableNames(client, QUEUE_INSPECTION)).map(async ({ name, isPrefix }) => {
     const found = isPrefix ? client.queues({ ...read, prefix: name }) : client.queue(name).summary(read);
     return (await found.catch(ignoreInvalidName)) ?? [];
   });
@@ -49,7 +49,7 @@ export async function readableQueues(client: Client, read: ReadOptions): Promise
 
 /** Without any permission it returns all names, so that the nodes' refusal says what to grant. */
 async function readableNames(client: Client, machine: string): Promise<readonly Names[]> {
-  const permissions = (await permissionsOf(client)).filter(({ may }) => may !== 'write');
+  const permissions = withInspection(await permissionsOf(client)).filter(({ may }) => may !== 'write');
   if (permissions.some((each) => each.machine === '*')) return ALL;
   const names = permissions
     .filter((each) => each.machine === machine && [`${each.from}\0`, prefixEnd(each.from)].includes(each.to))

@@ -11,7 +11,7 @@ import type { Permission } from '../../framework/requests.ts';
 import { getUser, readAuth } from '../../store/auth/auth-records.ts';
 import { AUTH } from '../../store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode, CLUSTER } from '../../store/auth/auth-types.ts';
-import { formatPermission, permissionPrefixOf } from '../../store/auth/permission-names.ts';
+import { formatPermission, permissionPrefixOf, QUEUE_INSPECTION } from '../../store/auth/permission-names.ts';
 import { UserPermissionCheck } from './user-permission-check.ts';
 
 /** A request to authorize. Commands and queries are already parsed. */
@@ -65,7 +65,10 @@ export function explainDenial(user: string, lack: Permission): string {
   if (user === ANONYMOUS) return rewordStored(describeDenial(user, lack));
   const { machine, may, from, to } = lack;
   const word = permissionPrefixOf(machine) ?? machine;
-  const keys = describeKeys(word, from, to).replace(/^all of (collection|queue|lock|lease)$/, 'all $1s');
+  const keys = describeKeys(machine === QUEUE_INSPECTION ? 'queue' : word, from, to).replace(
+    /^all of (collection|queue|lock|lease)$/,
+    'all $1s',
+  );
   const isWritable = from.length <= SHOWN_MAX && (to === `${from}\0` || to === prefixEnd(from));
   const grant = isWritable ? shellQuote(formatPermission(lack)) : `on a prefix of ${word} that covers it`;
   return `${user} ${MAY_NOT} ${may} ${keys}: ask an administrator for a role with --${may} ${grant}`;

@@ -4,12 +4,16 @@ import { displayText } from '../../../../lib/base/binary-string.ts';
 import { prefixEnd } from '../../../records/records.ts';
 import type { Permission } from '../../framework/requests.ts';
 
+/** The resource for looking at a queue without consuming it. A permission for the queue implies it. */
+export const QUEUE_INSPECTION = 'kvorum-queue-inspect';
+
 /** Permission prefixes, and the state machines that they refer to. `machine:NAME` refers to a custom state machine. */
 export const MACHINES: ReadonlyMap<string, string> = new Map([
   ['kv', 'kv'],
   ['registry', 'registry'],
   ['lock', 'kvorum-lock'],
   ['queue', 'kvorum-queue'],
+  ['queue-inspect', QUEUE_INSPECTION],
   ['collection', 'kvorum-collection'],
   ['lease', 'kvorum-lease'],
   ['shop', 'shop'],
@@ -20,6 +24,12 @@ export const CUSTOM_MACHINE = 'machine';
 export const EVERYTHING = 'everything';
 /** The permission to administer auth is written `cluster:auth` (`short`), but stored as `kvorum-auth` (`full`). */
 export const AUTH_PART = { short: 'auth', full: 'kvorum-auth' } as const;
+
+/** Adds the permission to inspect each queue that these permissions name. */
+export function withInspection(permissions: readonly Permission[]): readonly Permission[] {
+  const queues = permissions.filter(({ machine }) => machine === MACHINES.get('queue'));
+  return [...permissions, ...queues.map((permission) => ({ ...permission, machine: QUEUE_INSPECTION }))];
+}
 
 /** Returns the permission prefix of a state machine; undefined for a custom one. */
 export function permissionPrefixOf(machine: string): string | undefined {

@@ -2,6 +2,7 @@ import { byteOrder } from '../../../../lib/base/binary-string.ts';
 import type { Permission, Verb } from '../../framework/requests.ts';
 import { LEASES } from '../keys/lease-requests.ts';
 import { EVERYTHING } from './auth-types.ts';
+import { withInspection } from './permission-names.ts';
 
 type Table = Readonly<Record<Verb, ReadonlyMap<string, Spans>>>;
 
@@ -15,7 +16,8 @@ export interface Span {
 export class PermissionSet {
   readonly #table: Table;
 
-  constructor(permissions: readonly Permission[]) {
+  constructor(granted: readonly Permission[]) {
+    const permissions = withInspection(granted);
     this.#table = {
       read: spansOf(permissions.filter(({ may }) => may !== 'write')),
       write: spansOf(withLeases(permissions.filter(({ may }) => may !== 'read'))),

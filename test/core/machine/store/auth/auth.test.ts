@@ -1,5 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { parsePermissionText } from '../../../../../src/client/auth/permission-text.ts';
+import { QUEUE_REQUESTS, QUEUES } from '../../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { CommandOutcome } from '../../../../../src/core/machine/framework/command.ts';
 import {
   type Permission,
@@ -17,7 +19,7 @@ import type { AuthResult } from '../../../../../src/core/machine/store/auth/auth
 import { Spans } from '../../../../../src/core/machine/store/auth/permission-set.ts';
 import { QUOTA_REQUESTS } from '../../../../../src/core/machine/store/quota/quota-requests.ts';
 import { PUBLIC_KEYS_STORE_KEY, TRUST_STORE_KEYS } from '../../../../../src/lib/base/gateway-store-keys.ts';
-import { PROTOCOL_12, PROTOCOL_11 } from '../../../../../src/lib/base/version.ts';
+import { PROTOCOL_12, PROTOCOL_11, SINCE } from '../../../../../src/lib/base/version.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
 import { Store } from '../../store.ts';
 
@@ -242,4 +244,26 @@ test('enabling authorization replaces any earlier signing secret', () => {
   expect(setMode('observe', 1)).toBe(7);
   expect(setMode('on', 2)).toBe(2);
   expect(setMode('on', 3)).toBe(2);
+});
+
+test.each([
+  ['queue-inspect:app.*', false],
+  ['queue:app.*', true],
+])('reading %s allows every query of those queues; consuming: %s', (text, mayConsume) => {
+  const store = opened();
+  const role = { kind: 'put-role', name: 'writer', rights: [parsePermissionText('read', text)] };
+  expect(versionNeeded(AUTH_REQUESTS as Requests, role)).toBe(
+    mayConsume ? SINCE.auth : SINCE.queueInspection,
+  );
+  store.run('kvorum-auth', role);
+  const allowed = (kind: 'query' | 'command', kinds: object, queue: string) =>
+    Object.keys(kinds).filter(
+      (each) => !missingPermission(store.tree, 'ada', { kind, machine: QUEUES, body: { kind: each, queue } }),
+    );
+  const { queries, commands } = QUEUE_REQUESTS;
+  expect(allowed('query', queries, 'app.mails')).toEqual(Object.keys(queries));
+  expect(allowed('query', queries, 'other')).toEqual([]);
+  expect(allowed('command', commands, 'app.mails')).toEqual(
+    mayConsume ? expect.arrayContaining(['receive']) : [],
+  );
 });
