@@ -49,10 +49,13 @@ const json: readonly ['json', object][] = REPORT === undefined ? [] : [['json', 
 
 const NO_LOGINS = fileURLToPath(new URL('no-logins', import.meta.url));
 
+/** The product sets this for the AWS SDK, which must not count as a test's leak. */
+const S3_VARIABLE = { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' };
+
 /** One seed for the whole run, which is printed first. CommonJS packages are imported as Node itself does it. */
 const shared = {
   // Commands must not go to a cluster in which a developer is logged in.
-  env: { SEED, XDG_CONFIG_HOME: NO_LOGINS, XDG_CONFIG_DIRS: NO_LOGINS },
+  env: { SEED, XDG_CONFIG_HOME: NO_LOGINS, XDG_CONFIG_DIRS: NO_LOGINS, ...S3_VARIABLE },
   setupFiles: ['test/support/setup.ts'],
   deps: { interopDefault: false },
   // Loading every module again for each file would take as long as the tests themselves.

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { TERMINAL } from '../../cli/at-terminal.ts';
+import { IS_THOROUGH } from '../../support/cases.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
@@ -87,13 +88,15 @@ test('restart and kill take several nodes, and check every name first', async ()
   await kvorum('cluster', 'restart', '4', '5');
 });
 
-test('npm test adds the other packages, and leaves the files of the running cluster alone', async () => {
-  const used = ['dist/package/kvorum.js', 'node_modules/classic-level/package.json', 'package-lock.json'];
-  const changeTimes = () => used.map((path) => statSync(join(clone, path)).mtimeMs);
-  const before = changeTimes();
-  await runIn(clone, 'npm', ['test', '--', 'raft/quorum'], {
-    env: { ...process.env, TEST_REPORT: undefined },
+// It installs and compiles everything, which only `--all` has time for.
+if (IS_THOROUGH)
+  test('npm test adds the other packages, and leaves the files of the running cluster alone', async () => {
+    const used = ['dist/package/kvorum.js', 'node_modules/classic-level/package.json', 'package-lock.json'];
+    const changeTimes = () => used.map((path) => statSync(join(clone, path)).mtimeMs);
+    const before = changeTimes();
+    await runIn(clone, 'npm', ['test', '--', 'raft/quorum'], {
+      env: { ...process.env, TEST_REPORT: undefined },
+    });
+    expect(changeTimes()).toEqual(before);
+    expect(await kvorum('get', 'hello')).toBe('world');
   });
-  expect(changeTimes()).toEqual(before);
-  expect(await kvorum('get', 'hello')).toBe('world');
-});

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { SignJWT, UnsecuredJWT } from 'jose';
-import { expect, test } from 'vitest';
+import { expect, test, afterAll, vi } from 'vitest';
 import { issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';
 import { CA } from '../../../lib/tls/certificate-files.ts';
 import { StoppedClock } from '../../../support/stopped-clock.ts';
@@ -17,6 +17,8 @@ async function logIn({ client }: TestGate): Promise<{ readonly token: string; re
   const started = await users.startSession({ name: 'ada', password: 'p' });
   return { token: started?.token ?? '', userId: started?.user.userId ?? 0 };
 }
+
+afterAll(() => void vi.unstubAllEnvs());
 
 test('a shop session authenticates its user until it is revoked', async () => {
   const gate = await startGate({ auth: ['session'] });
@@ -49,10 +51,10 @@ test('a request with a session gets 503 while the store cannot confirm the sessi
 });
 
 test("a consumer's API key is configured by its hash or by an environment variable", async () => {
-  process.env['TEST_CONSUMER_KEY'] = KEY;
+  vi.stubEnv('TEST_CONSUMER_KEY', KEY);
   // Variables from files that were saved on Windows contain a byte order mark and a CR.
-  process.env['\ufeffTEST_MARKED_KEY'] = `\ufeff${KEY}4\r`;
-  process.env['TEST_LATIN_KEY'] = `${KEY}\ufffd`;
+  vi.stubEnv('\ufeffTEST_MARKED_KEY', `\ufeff${KEY}4\r`);
+  vi.stubEnv('TEST_LATIN_KEY', `${KEY}\ufffd`);
   const sha256 = createHash('sha256').update(`${KEY}2`).digest('hex');
   const consumers = {
     billing: { key: 'env:TEST_CONSUMER_KEY', roles: ['staff'] },

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { expect, test, vi } from 'vitest';
+import { expect, test, afterAll, vi } from 'vitest';
 import type { GatewaySettings } from '../../../../src/apps/gateway/gateway-settings.ts';
 import type { HostState } from '../../../../src/apps/gateway/https/acme/acme-store.ts';
 import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checking/check-settings.ts';
@@ -28,6 +28,8 @@ async function startAuthority() {
 
 const reach = (port: string, host: string): Promise<number> =>
   requestSecurely(port, host, { path: '/livez', ca: ACME_CA.cert }).then(({ status }) => status);
+
+afterAll(() => void vi.unstubAllEnvs());
 
 test('two gateways obtain one certificate per host, and use it even without the store', async () => {
   const { authority, document, ports } = await startAuthority();
@@ -145,7 +147,7 @@ test('after a rejection the gateway backs off from the CA, and reports the reaso
 test('a CA that was unavailable is retried immediately, and receives the external account binding', async () => {
   const { authority, document, ports } = await startAuthority();
   authority.externalKey = 'c2VjcmV0LW9mLWEtY3VzdG9tZXI_-w';
-  process.env['TEST_ACME_KEY'] = authority.externalKey;
+  vi.stubEnv('TEST_ACME_KEY', authority.externalKey);
   authority.isUnavailable = true;
   const acme = { ...document.https?.acme, hosts: HOSTS };
   const externalAccount = { id: 'customer-7', key: 'env:TEST_ACME_KEY' };
