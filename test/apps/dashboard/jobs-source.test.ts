@@ -110,7 +110,7 @@ test('a search finds text of an input that JSON escapes', async () => {
 test('a run that awaits a retry is a warning, and one that awaits its time is not', async () => {
   const store = open();
   const job = store.job(defineJob('order', { attempts: 3 }));
-  job.work(() => Promise.reject(new Error('card declined')), { onFailure: () => undefined });
+  job.work(() => Promise.reject(new Error('card declined')), { onFailure: async () => undefined });
   await job.send({}, { id: 'retried' });
   await job.send({}, { id: 'later', delayMs: 86_400_000 });
   await store.runDueJobs();

@@ -67,6 +67,11 @@ test('`kvorum init` generates a site with a service of its own user, and without
   const { programs, certificates } = await loadSite(join(cwd, 'kvorum-site/kvorum.yaml'), { host: 'kv1' });
   expect(programs.map(({ name }) => name)).toEqual(['node', 'gateway', 'alerts', 'tasks']);
   expect(programs.at(-1)?.words).toContain('--cert=/var/lib/kvorum/certificates/user-tasks.pem');
+  expect(programs.at(-1)?.words).toContain('--health=/');
+  expect(await run([...words, 'tasks', '--health', '/a: b'], { cwd })).toMatchObject({ status: 2 });
+  const other = await run([...words, 'tasks', '--health', 'healthz', '--out', 'other'], { cwd });
+  expect(other.stderr).toContain('only while /healthz responds with 2xx');
+  expect(readFileSync(join(cwd, 'other/roles.sh'), 'utf8')).toContain("--write 'collection:auth.*'");
   expect(certificates?.users).toEqual(['tasks']);
   expect(readFileSync(join(cwd, 'kvorum-site/secrets.env'), 'utf8')).toBe('');
 });
