@@ -3,7 +3,7 @@
 import type { CleanedWhere } from 'better-auth/adapters';
 import type { UntypedCollection } from '../client/collection/collections-client.ts';
 import type { IndexValue } from '../client/collection/define-collection.ts';
-import { anyOf } from '../client/collection/index-range.ts';
+import { anyOf } from '../client/collection/queries/index-range.ts';
 import type { TransactionCollection } from '../client/collection/transaction-collection.ts';
 import { isDocumentKey } from '../core/machine/features/collection/collection-fields.ts';
 import {

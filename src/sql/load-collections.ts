@@ -1,5 +1,5 @@
 import type { Client } from '../client/client.ts';
-import type { SnapshotPart } from '../client/collection/read-snapshot.ts';
+import type { SnapshotPart } from '../client/collection/live/read-snapshot.ts';
 import type { Shape } from '../core/machine/features/collection/collection-types.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { invalidSql } from './statement.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { DefinedMigration } from '../../../src/client/collection/define-migration.ts';
-import type { MigrationReport } from '../../../src/client/collection/migrate.ts';
+import type { DefinedMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import type { MigrationReport } from '../../../src/client/collection/migrations/migrate.ts';
 import { own } from '../../../src/client/collection/plain-objects.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { importModule } from '../../../src/lib/files/import-module.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import type { ChangeBatch } from '../../../src/client/collection/change-feed.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
+import type { ChangeBatch } from '../../../src/client/collection/live/change-feed.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
 import { fill, open, ticket, tickets } from './fixture.ts';

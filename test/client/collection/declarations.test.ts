@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { op } from '../../../src/client/client.ts';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
-import { anyOf } from '../../../src/client/collection/index-range.ts';
+import { anyOf } from '../../../src/client/collection/queries/index-range.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 import { fill, open, plainTickets, ticket, tickets } from './fixture.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import type { LiveQuery } from '../../../src/client/collection/live-query.ts';
+import type { LiveQuery } from '../../../src/client/collection/live/live-query.ts';
 import { fill, open, ticket, tickets } from './fixture.ts';
 
 const files = defineCollection('files', {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import { anyOf } from '../../../src/client/collection/index-range.ts';
+import { anyOf } from '../../../src/client/collection/queries/index-range.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { cases } from '../../support/cases.ts';
 import { open } from './fixture.ts';

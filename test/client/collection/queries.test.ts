@@ -3,7 +3,7 @@
 import { expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
-import { anyOf } from '../../../src/client/collection/index-range.ts';
+import { anyOf } from '../../../src/client/collection/queries/index-range.ts';
 import { INDEX_LIST_ENTRIES_MAX } from '../../../src/core/machine/features/collection/collection-limits.ts';
 import { open } from './fixture.ts';
 

@@ -7,7 +7,7 @@ import type { CollectionsData } from '../../../src/apps/dashboard/sources/collec
 import { followCollections } from '../../../src/apps/dashboard/sources/collections-source.ts';
 import { type Client, connect, op } from '../../../src/client/client.ts';
 import { defineCollection, each } from '../../../src/client/collection/define-collection.ts';
-import { anyOf } from '../../../src/client/collection/index-range.ts';
+import { anyOf } from '../../../src/client/collection/queries/index-range.ts';
 import { isAny } from '../../../src/client/collection/shape/check-shape.ts';
 import type * as Library from '../../../src/index.ts';
 import type { StoreError } from '../../../src/lib/base/errors.ts';

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { IndexValue } from '../../../../src/client/collection/define-collection.ts';
-import { summandAt } from '../../../../src/client/collection/increment.ts';
-import type { AnyOf } from '../../../../src/client/collection/index-range.ts';
 import { nested, patched } from '../../../../src/client/collection/plain-objects.ts';
+import type { AnyOf } from '../../../../src/client/collection/queries/index-range.ts';
+import type { IndexField } from '../../../../src/client/collection/queries/value-readings.ts';
 import { isAny } from '../../../../src/client/collection/shape/check-shape.ts';
-import type { IndexField } from '../../../../src/client/collection/value-readings.ts';
+import { summandAt } from '../../../../src/client/collection/writes/increment.ts';
 import type { DocumentKey } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';

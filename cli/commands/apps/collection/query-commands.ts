@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { documentCells } from '../../../../src/client/collection/collection-text.ts';
-import { checkWrittenRange } from '../../../../src/client/collection/index-range.ts';
 import { type Fieldset, isPlain } from '../../../../src/client/collection/plain-objects.ts';
+import { checkWrittenRange } from '../../../../src/client/collection/queries/index-range.ts';
 import { PAGE_DOCUMENTS_MAX } from '../../../../src/core/machine/features/collection/collection-limits.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';

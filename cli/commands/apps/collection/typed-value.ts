@@ -7,7 +7,7 @@ import {
   occurs,
   readingsOf,
   storedReading,
-} from '../../../../src/client/collection/value-readings.ts';
+} from '../../../../src/client/collection/queries/value-readings.ts';
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { isRecord } from '../../../../src/lib/base/is-object.ts';
 import { refuseRoundedIntegers } from '../../../../src/lib/codec/exact-json.ts';

@@ -2,7 +2,7 @@ import { collectionError } from '../../../../src/client/collection/collection-er
 import type { Collection } from '../../../../src/client/collection/collection.ts';
 import type { UntypedCollection } from '../../../../src/client/collection/collections-client.ts';
 import type { DefinedCollection } from '../../../../src/client/collection/define-collection.ts';
-import { DocumentShape } from '../../../../src/client/collection/document-shape.ts';
+import { DocumentShape } from '../../../../src/client/collection/definition/document-shape.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { noCollection } from './on-collection.ts';
 

@@ -1,4 +1,4 @@
-import type { LiveChange } from '../../../client/collection/live-change.ts';
+import type { LiveChange } from '../../../client/collection/live/live-change.ts';
 import type { Fieldset } from '../../../client/collection/plain-objects.ts';
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';

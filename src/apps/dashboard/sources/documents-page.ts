@@ -3,14 +3,14 @@
 import type { Collection } from '../../../client/collection/collection.ts';
 import type { UntypedCollection } from '../../../client/collection/collections-client.ts';
 import type { IndexValue } from '../../../client/collection/define-collection.ts';
-import type { AnyIndexRange } from '../../../client/collection/index-range.ts';
 import { type Fieldset, own } from '../../../client/collection/plain-objects.ts';
+import type { AnyIndexRange } from '../../../client/collection/queries/index-range.ts';
 import {
   type IndexField,
   readingsOf,
   storedReading,
   typedUpToList,
-} from '../../../client/collection/value-readings.ts';
+} from '../../../client/collection/queries/value-readings.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import type {
   CollectionStatus,

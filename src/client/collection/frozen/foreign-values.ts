@@ -5,8 +5,8 @@
  * the document does not fit the schema.
  */
 
+import { pathOf, withUnknown } from '../definition/unknown-fields.ts';
 import { isPlain, own, type Place, textOf, valueIn, withoutUnset, withValues } from '../plain-objects.ts';
-import { pathOf, withUnknown } from '../unknown-fields.ts';
 import { type Origin, originOf, type RunSchema, tryValues } from './schema-probes.ts';
 
 /** A schema's view of a stored document. */

@@ -1,6 +1,6 @@
 import { expectOk } from '../../../../src/client/access/request-node.ts';
 import type { Client } from '../../../../src/client/client.ts';
-import { defineMigration } from '../../../../src/client/collection/define-migration.ts';
+import { defineMigration } from '../../../../src/client/collection/migrations/define-migration.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { createAuthority, issueCertificate } from '../../../../src/lib/tls/issue-certificate.ts';

@@ -12,7 +12,7 @@ import {
   defineCollection,
   each,
 } from '../../../../src/client/collection/define-collection.ts';
-import type { LiveBatch } from '../../../../src/client/collection/live-change.ts';
+import type { LiveBatch } from '../../../../src/client/collection/live/live-change.ts';
 import type { TransactionCollection } from '../../../../src/client/collection/transaction-collection.ts';
 import type { StoreError } from '../../../../src/lib/base/errors.ts';
 import { memoryStore } from '../../../../src/testing/memory/memory-store.ts';

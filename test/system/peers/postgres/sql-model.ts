@@ -1,7 +1,7 @@
 /** Random documents, indexes and queries of a collection, and the same in SQL, on a table `docs (id, doc jsonb)`. */
 
 import fc from 'fast-check';
-import { type AnyIndexRange, anyOf } from '../../../../src/client/collection/index-range.ts';
+import { type AnyIndexRange, anyOf } from '../../../../src/client/collection/queries/index-range.ts';
 import type { Collation } from '../../../../src/core/machine/features/collection/collection-types.ts';
 
 type Value = string | number | null;

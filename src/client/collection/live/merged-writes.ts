@@ -1,9 +1,12 @@
-import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
-import type { DocumentChange, DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
-import type { StoreEvent } from '../../core/machine/framework/command.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import type { ClusterChannel } from '../cluster-channel.ts';
-import type { Watch } from '../watch.ts';
+import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
+import type {
+  DocumentChange,
+  DocumentKey,
+} from '../../../core/machine/features/collection/collection-types.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import type { ClusterChannel } from '../../cluster-channel.ts';
+import type { Watch } from '../../watch.ts';
 
 /** A write of a document, or without `key` the drop of a collection. */
 export interface StoredWrite {

@@ -1,18 +1,18 @@
 /** Checks the arguments of `getMany`, `getBy` and `upsertBy`, inside and outside a transaction. */
 
-import { GET_MANY_KEYS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
+import { GET_MANY_KEYS_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import type {
   CollectionQuery,
   DocumentKey,
-} from '../../core/machine/features/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
-import { heldEntries, indexEntries } from '../../core/machine/features/collection/index-keys.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { isObject } from '../../lib/base/is-object.ts';
-import type { CollectionChannel, PreparedWrite } from './collection-channel.ts';
-import type { DefinedCollection, IndexValue } from './define-collection.ts';
+} from '../../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../../core/machine/features/collection/document-json.ts';
+import { heldEntries, indexEntries } from '../../../core/machine/features/collection/index-keys.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { isObject } from '../../../lib/base/is-object.ts';
+import type { CollectionChannel, PreparedWrite } from '../collection-channel.ts';
+import type { DefinedCollection, IndexValue } from '../define-collection.ts';
+import { valueIn } from '../plain-objects.ts';
 import { indexOf, isAnyOf, spanOf } from './index-range.ts';
-import { valueIn } from './plain-objects.ts';
 
 /** The values of all fields of a unique index. The one value of an index on one field needs no list. */
 export type UniqueValues<Values> = Values extends readonly [infer Only]

@@ -3,20 +3,20 @@
  * each migration, and a `RefusalEntry` under `name/number` for each document that the migration has yet to change.
  */
 
-import { COLLECTION_NAME_LENGTH_MAX } from '../../core/machine/features/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
-import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
-import { CALL_OPTIONS, pickOptions, WRITE_OPTIONS } from '../calls/option-names.ts';
-import { timeLeft } from '../calls/time-left.ts';
-import type { ClusterChannel } from '../cluster-channel.ts';
-import { ifAllowed } from '../if-allowed.ts';
-import type { WriteOptions } from '../options.ts';
-import { op } from '../txn/operations.ts';
-import { commitOperation, Txn } from '../txn/txn.ts';
-import { sendCommand, sendQuery } from './collection-channel.ts';
-import type { DefinedCollection } from './define-collection.ts';
-import { DocumentShape } from './document-shape.ts';
-import { own } from './plain-objects.ts';
+import { COLLECTION_NAME_LENGTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
+import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
+import { CALL_OPTIONS, pickOptions, WRITE_OPTIONS } from '../../calls/option-names.ts';
+import { timeLeft } from '../../calls/time-left.ts';
+import type { ClusterChannel } from '../../cluster-channel.ts';
+import { ifAllowed } from '../../if-allowed.ts';
+import type { WriteOptions } from '../../options.ts';
+import { op } from '../../txn/operations.ts';
+import { commitOperation, Txn } from '../../txn/txn.ts';
+import { sendCommand, sendQuery } from '../collection-channel.ts';
+import type { DefinedCollection } from '../define-collection.ts';
+import { DocumentShape } from '../definition/document-shape.ts';
+import { own } from '../plain-objects.ts';
 
 export interface LedgerEntry {
   readonly kvorumMigration: string;

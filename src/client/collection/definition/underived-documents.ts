@@ -1,11 +1,11 @@
-import { type JsonObject, valueAt } from '../../core/machine/features/collection/document-json.ts';
-import { heldEntries, indexEntries } from '../../core/machine/features/collection/index-keys.ts';
-import { warnOnce } from '../../lib/process/warn-once.ts';
-import type { CallOptions } from '../options.ts';
-import type { CollectionChannel } from './collection-channel.ts';
+import { type JsonObject, valueAt } from '../../../core/machine/features/collection/document-json.ts';
+import { heldEntries, indexEntries } from '../../../core/machine/features/collection/index-keys.ts';
+import { warnOnce } from '../../../lib/process/warn-once.ts';
+import type { CallOptions } from '../../options.ts';
+import type { CollectionChannel } from '../collection-channel.ts';
+import { copyOf, toJson } from '../plain-objects.ts';
+import { Pager } from '../queries/pager.ts';
 import { pathsOf } from './index-paths.ts';
-import { Pager } from './pager.ts';
-import { copyOf, toJson } from './plain-objects.ts';
 
 /** Warns of each index that misses one of the first 100 documents, because that was stored before `derive` had its field. */
 export async function warnOfUnderivedDocuments(

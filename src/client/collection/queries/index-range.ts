@@ -3,12 +3,12 @@
 import {
   INDEX_VALUES_BYTES_MAX,
   QUERY_RANGES_MAX,
-} from '../../core/machine/features/collection/collection-limits.ts';
+} from '../../../core/machine/features/collection/collection-limits.ts';
 import type {
   DocumentKey,
   IndexDefinition,
   IndexSpan,
-} from '../../core/machine/features/collection/collection-types.ts';
+} from '../../../core/machine/features/collection/collection-types.ts';
 import {
   encodeIndexed,
   encodeKey,
@@ -16,14 +16,14 @@ import {
   endOfIndex,
   INDEX_END,
   primaryIndex,
-} from '../../core/machine/features/collection/index-keys.ts';
-import { prefixEnd } from '../../core/records/records.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { isRecord } from '../../lib/base/is-object.ts';
-import { toTypedJson } from '../../lib/codec/typed-json.ts';
-import { INDEXABLE_ADVICE } from './collection-errors.ts';
-import type { DefinedCollection, IndexValue } from './define-collection.ts';
-import { copyOf, isPlain, own } from './plain-objects.ts';
+} from '../../../core/machine/features/collection/index-keys.ts';
+import { prefixEnd } from '../../../core/records/records.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { isRecord } from '../../../lib/base/is-object.ts';
+import { toTypedJson } from '../../../lib/codec/typed-json.ts';
+import { INDEXABLE_ADVICE } from '../collection-errors.ts';
+import type { DefinedCollection, IndexValue } from '../define-collection.ts';
+import { copyOf, isPlain, own } from '../plain-objects.ts';
 
 /** Bounds on the first field of an index that `equal` leaves open. They select only values of their own type. */
 export interface ValueBounds<Value> {

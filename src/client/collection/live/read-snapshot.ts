@@ -1,15 +1,15 @@
 /** Reads whole collections at one revision. The nodes keep no old documents, so it corrects the pages by the writes beside them. */
 
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
-import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
-import { endOfIndex, primaryIndex } from '../../core/machine/features/collection/index-keys.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { withTimeout } from '../calls/with-timeout.ts';
-import type { ClusterChannel } from '../cluster-channel.ts';
-import type { CallOptions } from '../options.ts';
-import { sendQuery } from './collection-channel.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
+import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
+import { endOfIndex, primaryIndex } from '../../../core/machine/features/collection/index-keys.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { withTimeout } from '../../calls/with-timeout.ts';
+import type { ClusterChannel } from '../../cluster-channel.ts';
+import type { CallOptions } from '../../options.ts';
+import { sendQuery } from '../collection-channel.ts';
+import { pageAfter, type PageSpan } from '../queries/pager.ts';
 import { MergedWrites } from './merged-writes.ts';
-import { pageAfter, type PageSpan } from './pager.ts';
 
 /** A part of one collection, in typed JSON. All pages come before all writes. */
 export type SnapshotPart = { readonly collection: string } & (

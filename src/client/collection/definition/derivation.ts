@@ -1,5 +1,5 @@
-import { StoreError } from '../../lib/base/errors.ts';
-import { warnOnce } from '../../lib/process/warn-once.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { warnOnce } from '../../../lib/process/warn-once.ts';
 import {
   type Fieldset,
   isPlain,
@@ -12,7 +12,7 @@ import {
   valueIn,
   withoutUnset,
   withValues,
-} from './plain-objects.ts';
+} from '../plain-objects.ts';
 
 /** The options `derive` and `derived` of a definition. */
 export interface Derivation {

@@ -1,4 +1,4 @@
-import type { DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
+import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
 
 /** One step of a live query. All changes of one transaction have the same revision. */
 export type LiveChange<Document, Key = DocumentKey> =

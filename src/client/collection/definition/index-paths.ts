@@ -1,8 +1,8 @@
 /** An index cannot reach into the items of a list, and would hold nothing without any error. */
 
-import type { IndexDefinition, Shape } from '../../core/machine/features/collection/collection-types.ts';
-import { warnOnce } from '../../lib/process/warn-once.ts';
-import { has, shapeAt } from './shape/check-shape.ts';
+import type { IndexDefinition, Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { warnOnce } from '../../../lib/process/warn-once.ts';
+import { has, shapeAt } from '../shape/check-shape.ts';
 
 /** Returns the paths that an index reads. */
 export function pathsOf({ on, where = [] }: IndexDefinition): readonly string[] {

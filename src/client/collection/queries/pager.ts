@@ -3,17 +3,17 @@
 import {
   PAGE_DOCUMENTS_MAX,
   QUERY_SCAN_DOCUMENTS,
-} from '../../core/machine/features/collection/collection-limits.ts';
-import type { DocumentKey, IndexSpan } from '../../core/machine/features/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
-import { positionsIn } from '../../core/machine/features/collection/index-keys.ts';
-import { byteOrder, orderedKey } from '../../lib/base/binary-string.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { hashOf } from '../../lib/base/hash.ts';
-import { PagedItems } from '../paged-items.ts';
-import type { DefinedCollection } from './define-collection.ts';
+} from '../../../core/machine/features/collection/collection-limits.ts';
+import type { DocumentKey, IndexSpan } from '../../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../../core/machine/features/collection/document-json.ts';
+import { positionsIn } from '../../../core/machine/features/collection/index-keys.ts';
+import { byteOrder, orderedKey } from '../../../lib/base/binary-string.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { hashOf } from '../../../lib/base/hash.ts';
+import { PagedItems } from '../../paged-items.ts';
+import type { DefinedCollection } from '../define-collection.ts';
+import type { Fieldset } from '../plain-objects.ts';
 import { type AnyIndexRange, spanOf } from './index-range.ts';
-import type { Fieldset } from './plain-objects.ts';
 
 /** Selects one page of a query. */
 export interface PageOptions {

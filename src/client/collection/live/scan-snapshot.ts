@@ -1,11 +1,11 @@
-import { eitherSignal } from '../../lib/process/either-signal.ts';
-import { CALL_OPTIONS, pickOptions, refuseUnknownOptions } from '../calls/option-names.ts';
-import type { CallOptions } from '../options.ts';
-import { PagedItems } from '../paged-items.ts';
-import type { CollectionChannel } from './collection-channel.ts';
-import { type AnyIndexRange, RANGE_OPTIONS, spanOf } from './index-range.ts';
+import { eitherSignal } from '../../../lib/process/either-signal.ts';
+import { CALL_OPTIONS, pickOptions, refuseUnknownOptions } from '../../calls/option-names.ts';
+import type { CallOptions } from '../../options.ts';
+import { PagedItems } from '../../paged-items.ts';
+import type { CollectionChannel } from '../collection-channel.ts';
+import { type AnyIndexRange, RANGE_OPTIONS, spanOf } from '../queries/index-range.ts';
+import type { FilterOptions, PageOptions } from '../queries/pager.ts';
 import { LiveSource } from './live-source.ts';
-import type { FilterOptions, PageOptions } from './pager.ts';
 
 /** Makes a scan consistent. */
 export interface SnapshotOptions {

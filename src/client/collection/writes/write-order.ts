@@ -1,10 +1,10 @@
-import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
-import { onAbort } from '../calls/on-abort.ts';
-import { checkCallOptions } from '../calls/option-names.ts';
-import type { ClusterChannel } from '../cluster-channel.ts';
-import type { CallOptions } from '../options.ts';
+import { TIMER_MS_MAX } from '../../../lib/base/cap-timer-delays.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { clearTimeout, setTimeout } from '../../../lib/process/node-globals.ts';
+import { onAbort } from '../../calls/on-abort.ts';
+import { checkCallOptions } from '../../calls/option-names.ts';
+import type { ClusterChannel } from '../../cluster-channel.ts';
+import type { CallOptions } from '../../options.ts';
 
 /** A write of one document. */
 export interface OrderedWrite<Result> {

@@ -3,9 +3,9 @@
  * there. If too few are left, it reads the start again; that one batch may then combine several transactions.
  */
 
+import { textOf } from '../plain-objects.ts';
 import type { LiveBatch, LiveChange } from './live-change.ts';
 import type { LiveRevision, LiveRow, LiveSnapshot, LiveSource } from './live-source.ts';
-import { textOf } from './plain-objects.ts';
 
 /** Number of documents that are read beyond twice the limit. */
 const SPARE_DOCUMENTS = 10;

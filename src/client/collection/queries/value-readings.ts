@@ -3,12 +3,12 @@
  * is a number where an index holds numbers, and text where it holds postal codes.
  */
 
-import { parseExactJson } from '../../lib/codec/exact-json.ts';
-import { parseDate } from '../../lib/text/timestamp.ts';
-import type { ReadOptions } from '../options.ts';
-import type { Collection } from './collection.ts';
-import type { UntypedCollection } from './collections-client.ts';
-import type { IndexValue } from './define-collection.ts';
+import { parseExactJson } from '../../../lib/codec/exact-json.ts';
+import { parseDate } from '../../../lib/text/timestamp.ts';
+import type { ReadOptions } from '../../options.ts';
+import type { Collection } from '../collection.ts';
+import type { UntypedCollection } from '../collections-client.ts';
+import type { IndexValue } from '../define-collection.ts';
 import { type AnyIndexRange, type AnyOf, anyOf } from './index-range.ts';
 
 /** The field of an index that follows the fields with the values `equal`. */

@@ -1,21 +1,24 @@
-import { PAGE_DOCUMENTS_MAX } from '../../core/machine/features/collection/collection-limits.ts';
-import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
-import type { DocumentChange, DocumentKey } from '../../core/machine/features/collection/collection-types.ts';
-import type { JsonObject } from '../../core/machine/features/collection/document-json.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
+import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
+import type {
+  DocumentChange,
+  DocumentKey,
+} from '../../../core/machine/features/collection/collection-types.ts';
+import type { JsonObject } from '../../../core/machine/features/collection/document-json.ts';
 import {
   type IndexKeyRange,
   positionsIn,
   rangesOf,
-} from '../../core/machine/features/collection/index-keys.ts';
-import type { StoreEvent } from '../../core/machine/framework/command.ts';
-import { byteOrder } from '../../lib/base/binary-string.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { withTimeout } from '../calls/with-timeout.ts';
-import type { CallOptions } from '../options.ts';
-import type { CollectionChannel } from './collection-channel.ts';
+} from '../../../core/machine/features/collection/index-keys.ts';
+import type { StoreEvent } from '../../../core/machine/framework/command.ts';
+import { byteOrder } from '../../../lib/base/binary-string.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { withTimeout } from '../../calls/with-timeout.ts';
+import type { CallOptions } from '../../options.ts';
+import type { CollectionChannel } from '../collection-channel.ts';
+import type { Fieldset } from '../plain-objects.ts';
+import { type FilterOptions, pageAfter, type PageSpan, selector } from '../queries/pager.ts';
 import { byRevision, sameEvent } from './merged-writes.ts';
-import { type FilterOptions, pageAfter, type PageSpan, selector } from './pager.ts';
-import type { Fieldset } from './plain-objects.ts';
 
 /** A document in the result of a live query. */
 export interface LiveRow {

@@ -1,20 +1,20 @@
-import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
+import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
 import type {
   CollectionResult,
   DocumentKey,
   IncrementField,
-} from '../../core/machine/features/collection/collection-types.ts';
-import type { TxnDone } from '../../core/machine/root/txn/txn-requests.ts';
-import { StoreError } from '../../lib/base/errors.ts';
-import { CALL_OPTIONS, pickOptions } from '../calls/option-names.ts';
-import type { WriteOptions } from '../options.ts';
-import type { Operation } from '../txn/operations.ts';
-import { commitOperation } from '../txn/txn.ts';
-import { type CollectionChannel, type PreparedWrite, sendCommand } from './collection-channel.ts';
-import { forKey, isCollectionRefusal, refusalWithKey } from './collection-errors.ts';
-import type { FieldAtPath, IndexPath } from './define-collection.ts';
-import { keySpan } from './index-range.ts';
-import { type Fieldset, isPlain, own, valueIn } from './plain-objects.ts';
+} from '../../../core/machine/features/collection/collection-types.ts';
+import type { TxnDone } from '../../../core/machine/root/txn/txn-requests.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { CALL_OPTIONS, pickOptions } from '../../calls/option-names.ts';
+import type { WriteOptions } from '../../options.ts';
+import type { Operation } from '../../txn/operations.ts';
+import { commitOperation } from '../../txn/txn.ts';
+import { type CollectionChannel, type PreparedWrite, sendCommand } from '../collection-channel.ts';
+import { forKey, isCollectionRefusal, refusalWithKey } from '../collection-errors.ts';
+import type { FieldAtPath, IndexPath } from '../define-collection.ts';
+import { type Fieldset, isPlain, own, valueIn } from '../plain-objects.ts';
+import { keySpan } from '../queries/index-range.ts';
 
 /** The paths of a document's numbers. */
 export type NumberPath<Document> = unknown extends Document
