@@ -1,0 +1,35 @@
+import { StoreError } from '../../../lib/base/errors.ts';
+import { isRecord } from '../../../lib/base/is-object.ts';
+import type { DefinedCollection } from '../define-collection.ts';
+import type { Upsert } from '../definition/document-shape.ts';
+import { copyOf, type Fieldset, nested, patched } from '../plain-objects.ts';
+
+/** What a write does to the document that it has read. */
+export type Change =
+  /** `update` is a patch, or a function of the document. */
+  | { readonly kind: 'update'; readonly update: unknown }
+  | { readonly kind: 'upsert'; readonly upsert: Upsert }
+  | { readonly kind: 'increment'; readonly field: string; readonly sum: number };
+
+/**
+ * Returns the validated document that replaces a stored one. Every merging write that reads calls it.
+ *
+ * @throws StoreError BAD_REQUEST
+ */
+export function nextDocument({ name, shape }: DefinedCollection, stored: Fieldset, change: Change): Fieldset {
+  if (change.kind === 'upsert') return change.upsert.over(stored);
+  if (change.kind === 'increment') {
+    const { field, sum } = change;
+    return shape.updated(stored, patched(copyOf(stored), nested(field.split('.'), sum)), undefined, field);
+  }
+  const { update } = change;
+  // The function may change its argument, and the dates and bytes in it.
+  const result: unknown = typeof update === 'function' ? update(copyOf(stored)) : update;
+  if (!isRecord(result) || result instanceof Promise) {
+    const problem = 'needs a patch, or a synchronous function that returns the document';
+    throw new StoreError('BAD_REQUEST', `an update of ${JSON.stringify(name)} ${problem}`);
+  }
+  return typeof update === 'function'
+    ? shape.updated(stored, result, undefined)
+    : shape.updated(stored, patched(stored, { ...result }), update);
+}
