@@ -12,7 +12,7 @@ import { fill, open, plainTickets, ticket, tickets } from './fixture.ts';
 const id = z.string();
 const warning = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
 
-test('a schema that changes or rejects its own output causes one warning, and one that normalises causes none', async () => {
+test('a schema that changes or rejects its own output causes one warning at a read, and one that normalises causes none', async () => {
   const [warnings, store] = [captureWarnings(), open()];
   const values = {
     trimmed: z.string().trim(),
@@ -24,12 +24,13 @@ test('a schema that changes or rejects its own output causes one warning, and on
       defineCollection(name, { schema: z.object({ id, login: z.object({ value }) }), key: 'id' }),
     );
     for (const key of 'ab') await t.insert({ id: key, login: { value: ' 1' } });
+    await t.getMany(['a', 'b']);
   }
   await expect
     .poll(() => warnings)
     .toMatchObject([
-      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"hashed" changes its own output at login.value'),
-      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"parsed" rejects its own output at login.value'),
+      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"hashed" changes the stored value at login.value'),
+      warning('KVORUM_SCHEMA_NOT_IDEMPOTENT', '"parsed" rejects the stored value at login.value'),
     ]);
 });
 
@@ -198,4 +199,46 @@ test('committing an empty transaction from which others were derived causes a wa
   expect(warnings).toEqual([]);
   await base.commit();
   await expect.poll(() => warnings).toMatchObject([{ code: 'KVORUM_EMPTY_TRANSACTION' }]);
+});
+
+test('a query accepts with a warning the kinds that the schema coerces or that derive may store', async () => {
+  const [warnings, store] = [captureWarnings(), open()];
+  const count = async (name: string, value: z.ZodType, more?: object) => {
+    const options = {
+      schema: z.object({ id, value }),
+      key: 'id',
+      indexes: { by: { on: ['value'] } },
+    } as const;
+    const t = store.collection(defineCollection(name, { ...options, ...more }));
+    await t.ready();
+    await (await store.collections.open(name)).insert({ id: 'a', value: '42' });
+    return t.count('by', { equal: ['42'] }).catch(({ code }) => code);
+  };
+  expect(await count('plain', z.number())).toBe('BAD_REQUEST');
+  expect(await count('listed', z.number(), { derive: () => ({}), derived: ['other'] })).toBe('BAD_REQUEST');
+  expect(await count('coerced', z.coerce.number())).toBe(1);
+  expect(await count('caught', z.number().catch(0))).toBe(1);
+  expect(await count('derived', z.number(), { derive: () => ({}) })).toBe(1);
+  await expect
+    .poll(() => warnings)
+    .toMatchObject(['coerced', 'caught', 'derived'].map((name) => warning('KVORUM_QUERY_TYPE', name)));
+});
+
+test('the errors for a changed index and for anyOf of 0.14 give the next step', async () => {
+  const store = open();
+  const indexed = (unique: boolean) =>
+    store.collection(
+      defineCollection('posts', {
+        schema: z.object({ id }),
+        key: 'id',
+        indexes: { by: { on: ['id'], unique } },
+      }),
+    );
+  await indexed(false).ready();
+  await expect(indexed(true).ready()).rejects.toMatchObject({
+    advice: expect.stringContaining('collection drop posts --index by'),
+  });
+  await expect(indexed(false).count('by', { equal: [{ anyOf: ['a'] }] })).rejects.toMatchObject({
+    advice: expect.stringContaining('older copy'),
+  });
 });

@@ -1,5 +1,6 @@
 import { onTestFinished } from 'vitest';
 import { z } from 'zod';
+import type { UntypedCollection } from '../../../src/client/collection/collections-client.ts';
 import {
   type DefinedCollection,
   defineCollection,
@@ -69,4 +70,9 @@ export async function fill(
     const length = Math.min(500, count - from);
     await Promise.all(Array.from({ length }, (_, at) => collection.insert(ticket(from + at))));
   }
+}
+
+/** Defines the collection `things` with the key `id`, for a test whose schemas or documents are generated. */
+export function defineThings(schema: unknown, options: object = {}): DefinedCollection<UntypedCollection> {
+  return defineCollection('things', { schema, key: 'id', ...options } as never) as never;
 }

@@ -55,6 +55,7 @@ test('patches beside increments still conflict with each other', async () => {
   const client = clientOf([cluster.address(1)]);
   const ordered = defineCollection('pages', {
     schema: schema.refine(({ from, to }) => from <= to),
+    independentCounters: true,
     key: 'id',
   });
   const t = client.collection(ordered);

@@ -182,7 +182,9 @@ test('patches succeed although every attempt meets an increment, and lose none',
       .collection(define({ ...options, schema: counted }))
       .insert({ id: 1, stats: { views: 0, note: 'old' } }, { ttlMs });
     const raw = await store.collections.open('tasks');
-    const t = store.collection(define({ ...options, schema: counted.refine(disturb) }));
+    const t = store.collection(
+      define({ ...options, schema: counted.refine(disturb), independentCounters: true }),
+    );
     let expected = { id: 1, title: '', tags: [] as string[], stats: { note: 'old' as string | undefined } };
     for (const [method, each] of program) {
       if (method === 'update') await t.update(1, each);

@@ -233,7 +233,7 @@ test('beside a node of 0.14, ready() publishes no shape, and a patch is retried 
   const disturb = (): boolean =>
     left-- <= 0 || increments.push(client.txn().do(t.op.increment('a', 'views')).commit()) > 0;
   const schema = z.object({ id: z.string(), title: z.string(), views: z.number() }).refine(() => disturb());
-  const t = client.collection(defineCollection('posts', { schema, key: 'id' }));
+  const t = client.collection(defineCollection('posts', { schema, key: 'id', independentCounters: true }));
   const check = async (hasShape: boolean): Promise<void> => {
     await t.ready();
     await t.upsert({ id: 'a', title: 'old', views: 0 }, { replace: true });

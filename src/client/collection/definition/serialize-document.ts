@@ -7,8 +7,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { toTypedJson } from '../../../lib/codec/typed-json.ts';
 import { warnIfChanged } from '../../stored-values.ts';
-import { type Fieldset, isPlain, nested } from '../plain-objects.ts';
-import { has } from '../shape/check-shape.ts';
+import { type Fieldset, isPlain } from '../plain-objects.ts';
 
 /** See `DocumentShape.serialize`. `what` names the document in messages. */
 export function serializeDocument(what: string, checked: Fieldset): string {

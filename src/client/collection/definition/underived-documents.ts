@@ -24,7 +24,7 @@ export async function warnOfUnderivedDocuments(
       const path = pathsOf(index).find(isNew);
       if (path === undefined || heldEntries(indexEntries(index, derived)).length === 0) continue;
       const subject = `the index ${index.name} of ${JSON.stringify(name)}`;
-      const message = `${subject} misses documents such as ${JSON.stringify(stored[key])}, which do not store ${path} yet: run a migration without \`change\``;
+      const message = `${subject} misses documents such as ${JSON.stringify(stored[key])}, which do not store ${path} yet: run a migration without a function`;
       warnOnce(message, { code: 'KVORUM_INDEX_INCOMPLETE', subject });
     }
   }

@@ -3,7 +3,6 @@
 import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { isPlain, own } from '../plain-objects.ts';
-import { has } from '../shape/check-shape.ts';
 
 /** Whether a schema looks for a field that a document lacks, or lists the fields of one of its objects. */
 export function asksForMore(run: (document: unknown) => unknown, document: unknown): boolean {

@@ -8,6 +8,7 @@ import { copyOf, type Fieldset, nested, patched } from '../plain-objects.ts';
 export type Change =
   /** `update` is a patch, or a function of the document. */
   | { readonly kind: 'update'; readonly update: unknown }
+  | { readonly kind: 'rewrite'; readonly result: Fieldset }
   | { readonly kind: 'upsert'; readonly upsert: Upsert }
   | { readonly kind: 'increment'; readonly field: string; readonly sum: number };
 
@@ -18,6 +19,7 @@ export type Change =
  */
 export function nextDocument({ name, shape }: DefinedCollection, stored: Fieldset, change: Change): Fieldset {
   if (change.kind === 'upsert') return change.upsert.over(stored);
+  if (change.kind === 'rewrite') return shape.rewritten(stored, change.result);
   if (change.kind === 'increment') {
     const { field, sum } = change;
     return shape.updated(stored, patched(copyOf(stored), nested(field.split('.'), sum)), undefined, field);
