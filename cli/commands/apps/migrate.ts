@@ -1,13 +1,15 @@
 import type { Command } from 'commander';
 import type { DefinedMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import type { MigrationReport } from '../../../src/client/collection/migrations/migrate.ts';
-import { own } from '../../../src/client/collection/plain-objects.ts';
+import { own, toJson } from '../../../src/client/collection/plain-objects.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
+import { toTypedJson } from '../../../src/lib/codec/typed-json.ts';
 import { importModule } from '../../../src/lib/files/import-module.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { type CliContext, dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { badUsage } from '../../output/failure.ts';
 import { note, print, printJson, printTable } from '../../output/output.ts';
+import { printable } from '../../output/printable.ts';
 import { onCollection } from './collection/on-collection.ts';
 import { startProgress } from './collection/progress.ts';
 
@@ -25,7 +27,7 @@ export function addMigrateCommand(parent: Command): void {
     'npx kvorum migrate migrations.js --dry-run',
     'npx kvorum migrate migrations.js',
   ])
-    .option('--dry-run', 'only validate and count the changes')
+    .option('--dry-run', 'only validate and count the changes, and show a few')
     .addHelpText('after', HELP);
   onCollection(command, migrateFile);
 }
@@ -57,7 +59,7 @@ async function migrateFile({ client, signal }: CliContext, file: string, flags: 
 }
 
 function printReports(migrations: readonly MigrationReport[], { json, dryRun = false }: MigrateFlags): void {
-  if (json === true) return printJson({ dryRun, migrations });
+  if (json === true) return printJson({ dryRun, migrations: toJson(migrations) });
   printTable(
     ['MIGRATION', 'COLLECTION', 'STATE', 'CHANGED', 'REFUSED'],
     migrations.map(({ name, collection, state, changed, refused }) => [
@@ -68,6 +70,12 @@ function printReports(migrations: readonly MigrationReport[], { json, dryRun = f
       `${refused}`,
     ]),
   );
+  for (const { collection, samples = [] } of migrations)
+    for (const { key, before, after } of samples) {
+      print(`\n${collection} ${shown(key)}`);
+      print(`  before  ${shown(before)}`);
+      print(`  after   ${shown(after)}`);
+    }
   const refusals = migrations.at(-1)?.refusals ?? [];
   if (refusals.length > 0) {
     print('');
@@ -77,4 +85,8 @@ function printReports(migrations: readonly MigrationReport[], { json, dryRun = f
     );
   }
   if (dryRun) note('This was a dry run: nothing was changed.');
+}
+
+function shown(value: unknown): string {
+  return printable(toTypedJson(value));
 }

@@ -12,6 +12,7 @@ import type { ClusterChannel } from '../../cluster-channel.ts';
 import { ifAllowed } from '../../if-allowed.ts';
 import type { WriteOptions } from '../../options.ts';
 import { op } from '../../txn/operations.ts';
+import type { Transaction } from '../../txn/transact.ts';
 import { commitOperation, Txn } from '../../txn/txn.ts';
 import { sendCommand, sendQuery } from '../collection-channel.ts';
 import type { DefinedCollection } from '../define-collection.ts';
@@ -42,6 +43,20 @@ export function ledgerOf(collection: string): DefinedCollection | undefined {
   const name = `${collection}.migrations`;
   if (name.length > COLLECTION_NAME_LENGTH_MAX) return undefined;
   return { name, key: LEDGER_KEY, indexes: [], ttlMs: undefined, shape: new DocumentShape(name, 'any') };
+}
+
+/** Reads the entry of a migration, which is empty before its first step. */
+export async function readEntry(
+  tx: Transaction,
+  ledger: DefinedCollection,
+  name: string,
+): Promise<LedgerEntry> {
+  const entry = (await tx.collection(ledger).get(name)) as LedgerEntry | undefined;
+  return entry ?? { [LEDGER_KEY]: name, isScanned: false, changed: 0, refused: 0 };
+}
+
+export function isComplete({ isScanned, refused }: LedgerEntry): boolean {
+  return isScanned && refused === 0;
 }
 
 /** Drops a collection, atomically with its ledger if the user may read that. Returns whether the collection existed. */

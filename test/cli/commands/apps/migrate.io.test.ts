@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { clientOf } from '../../../client/fixture.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
-import { run } from '../../run-cli.ts';
+import { run, runAsProcess } from '../../run-cli.ts';
 import { accounts, writeMigrationFile } from './migration-file.ts';
 
 test('migrate checks, names refused documents, and retries only those', async () => {
@@ -29,6 +29,9 @@ test('migrate checks, names refused documents, and retries only those', async ()
     stdout: expect.stringMatching(/001-cents +accounts +failed +2 +1\n\nREFUSED KEY +REASON\n1 +.*cents/),
   });
   await collection.update(1, { cents: 2 });
+  expect((await kvorum('migrate', file, '--dry-run')).stdout).toMatch(
+    /accounts 1\n +before .*"cents":2\b.*\n +after .*"cents":200/,
+  );
   expect(await kvorum('migrate', file)).toMatchObject({
     status: 0,
     stdout: expect.stringMatching(/applied +3 +0/),
@@ -37,6 +40,9 @@ test('migrate checks, names refused documents, and retries only those', async ()
   expect((await kvorum('collection', 'show', 'accounts')).stdout).toMatch(
     /ENTRIES +STATE\nbyCents .* 3 +ready/,
   );
+
+  writeFileSync(`${file}.mts`, 'export enum Unit { Cent }');
+  expect((await runAsProcess(['migrate', `${file}.mts`], { endpoints })).stderr).toContain('--import tsx');
 
   writeFileSync(file, 'export const migrations = [];');
   expect(await kvorum('migrate', file)).toMatchObject({

@@ -28,7 +28,7 @@ export function writeMigrationFile(): string {
     import { defineCollection, defineMigration } from '${new URL('../../../../dist/package/index.js', import.meta.url).href}';
     const schema = z.object({ id: z.number(), cents: z.number().min(0) });
     const collection = defineCollection('accounts', { schema, key: 'id', indexes: { byCents: { on: ['cents'] } } });
-    export default [defineMigration('001-cents', { collection, change: (old) => ({ ...old, cents: 100 * old.cents }) })];`,
+    export default [defineMigration('001-cents', { collection, rewrite: (old) => ({ ...old, cents: 100 * old.cents }) })];`,
   );
   return path;
 }

@@ -1,0 +1,109 @@
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { z as z3 } from 'zod/v3';
+import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import { defineThings, open } from './fixture.ts';
+
+const yes = (): boolean => true;
+const same = <Value>(value: Value): Value => value;
+const [zod, valibot, ark] = [z.object({ n: z.number() }), v.object({ n: v.number() }), type({ n: 'number' })];
+const tree: z.ZodType = z.object({
+  get next() {
+    return tree.optional();
+  },
+});
+
+test.each<readonly [boolean, unknown]>([
+  [
+    true,
+    z.object({
+      a: zod.nullish(),
+      b: z.array(zod.refine(yes)),
+      c: z.string().transform(same),
+      d: z.unknown(),
+    }),
+  ],
+  [
+    true,
+    z.strictObject({ a: z.record(z.string(), zod), b: zod.or(z.null()), c: z.number().refine(yes), tree }),
+  ],
+  [true, v.object({ a: v.optional(v.pipe(valibot, v.title('a'))), b: v.pipe(v.number(), v.minValue(0)) })],
+  [
+    true,
+    type({
+      'a?': ark.or('null'),
+      b: 'string.trim',
+      c: ark.narrow(yes).array(),
+      d: 'number = 1',
+      e: 'unknown',
+    }),
+  ],
+  [false, zod.refine(yes)],
+  [false, z.object({ a: zod.optional().refine(yes) })],
+  [false, z.object({ a: z.record(z.string(), zod.transform(same)) })],
+  [false, z.object({ a: zod.catch({ n: 0 }) })],
+  [false, z.object({ a: z.custom(yes) })],
+  [false, z.preprocess(same, zod)],
+  [false, zod.or(z.object({ m: z.number() }))],
+  [false, v.object({ a: v.pipe(valibot, v.check<{ n: number }>(yes)) })],
+  [false, v.fallback(valibot, { n: 0 })],
+  [false, type({ a: ark.narrow(yes) })],
+  [false, ark.pipe(same)],
+  [false, ark.or({ m: 'number' })],
+  [false, z3.object({ n: z3.number() })],
+])('schema %# judges each field alone: %s', (expected, schema) => {
+  expect(defineThings(schema).shape.judgesFieldsAlone).toBe(expected);
+});
+
+/** A concert that sells a seat whenever the schema runs, and so between each read and its commit. */
+async function selling(
+  refine: ((concert: { sold: number; seats: number }) => boolean) | undefined,
+  options?: object,
+) {
+  const store = open();
+  const raw = store.collection(defineThings(z.any()));
+  await raw.insert({ id: 1, sold: 0, seats: 100 });
+  const sales: Promise<unknown>[] = [];
+  const id = z.number().refine(() => sales.push(store.txn().do(raw.op.increment(1, 'sold')).commit()));
+  const schema = z.object({
+    id,
+    sold: z.number().default(0),
+    seats: z.number(),
+    hall: z.string().default('A'),
+  });
+  const collection = defineThings(refine ? schema.refine(refine) : schema, options);
+  const t = store.collection(collection);
+  const writes = {
+    update: (call = {}) => t.update(1, { seats: 12 }, call),
+    updateMany: (call = {}) => t.updateMany('id', {}, { seats: 12 }, call),
+    upsert: (call = {}) => t.upsert({ id: 1, seats: 12 }, call),
+    migrate: (call = {}) => store.migrate([defineMigration('hall', { collection })], call),
+  };
+  return { writes, sales, stored: () => Promise.all(sales).then(() => raw.get(1)) };
+}
+
+test.each(['update', 'updateMany', 'upsert', 'migrate'] as const)(
+  '%s ignores increments only if the counters are independent',
+  async (method) => {
+    for (const { writes, sales, stored } of [
+      await selling(undefined),
+      await selling(yes, { independentCounters: true }),
+    ]) {
+      await writes[method]();
+      expect(await stored()).toMatchObject({ hall: 'A', sold: sales.length });
+    }
+    const { writes, stored } = await selling(yes);
+    await expect(writes[method]({ timeoutMs: 200 })).rejects.toMatchObject({
+      advice: expect.stringContaining('independentCounters: true'),
+    });
+    expect(await stored()).not.toHaveProperty('hall');
+  },
+);
+
+test('a patch is refused once increments have made it invalid', async () => {
+  const { writes, stored } = await selling(({ sold, seats }) => sold <= seats);
+  await expect(writes.update()).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+  expect(await stored()).toMatchObject({ seats: 100 });
+});

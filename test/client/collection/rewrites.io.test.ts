@@ -1,0 +1,166 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import { type MemoryStore, memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
+import { cases } from '../../support/cases.ts';
+import { defineThings, open } from './fixture.ts';
+
+type Thing = Readonly<Record<string, unknown>>;
+type Rewrite = (old: Thing) => Thing;
+
+const id = z.number();
+const raw = (store: MemoryStore) => store.collection(defineThings(z.any()));
+const stored = async (store: MemoryStore) => (await raw(store).query('id', { limit: 1_000 })).documents;
+const listOf = (schema: unknown, rewrites: readonly (Rewrite | undefined)[], options?: object) =>
+  rewrites.map((rewrite, at) =>
+    defineMigration(`m${at}`, { collection: defineThings(schema, options), rewrite }),
+  );
+const rename =
+  (from: string, to: string): Rewrite =>
+  ({ [from]: value, ...rest }) => ({ ...rest, [to]: value });
+
+/** Runs the list until it crashes after a number of steps. */
+async function crash(store: MemoryStore, list: ReturnType<typeof listOf>, steps: number): Promise<void> {
+  const onProgress = (): void => {
+    if (steps-- === 0) throw new Error('crash');
+  };
+  await store.migrate(list, { onProgress }).catch((error: Error) => expect(error.message).toBe('crash'));
+}
+
+const name = fc.constantFrom('a', 'b', 'c', 'd');
+const edit = fc.record({
+  kind: fc.constantFrom('rename', 'add', 'fill', 'omit', 'none'),
+  from: name,
+  to: name,
+  where: fc.constantFrom('top', 'inner', 'items'),
+});
+
+function rewriteOf({
+  kind,
+  from,
+  to,
+  where,
+}: typeof edit extends fc.Arbitrary<infer Edit> ? Edit : never): Rewrite | undefined {
+  const apply = {
+    rename: rename(from, to),
+    add: (old: Thing) => ({ ...old, [to]: Number(old[from] ?? 0) + 1 }),
+    fill: (old: Thing) => ({ ...old, [to]: old[to] ?? old[from] }),
+    omit: ({ [from]: _, ...rest }: Thing) => rest,
+    none: undefined,
+  }[kind];
+  if (apply === undefined || where === 'top') return apply;
+  if (where === 'inner') return (old) => ({ ...old, inner: apply(old['inner'] as Thing) });
+  return (old) => ({ ...old, items: (old['items'] as Thing[]).map(apply).reverse() });
+}
+
+test('a chain of rewrites stores what its functions return in order, with defaults, whichever runners crash', async () => {
+  const fields = { a: z.number().default(100), b: z.number().optional() };
+  const schemaOf = (object: (shape: z.ZodRawShape) => z.ZodType) =>
+    object({ id, ...fields, inner: object(fields), items: z.array(object(fields)) });
+  const [schema, model] = [schemaOf(z.object), schemaOf(z.looseObject)];
+  const part = fc.dictionary(name, fc.nat(3), { noNullPrototype: true });
+  const programs = fc.record({
+    parts: fc.array(part, { minLength: 1, maxLength: 4 }),
+    length: fc.constantFrom(2, 4, 6, 110),
+    edits: fc.array(edit, { minLength: 1, maxLength: 4 }),
+    rounds: fc.array(fc.array(fc.nat(4), { minLength: 1, maxLength: 2 }), { maxLength: 3 }),
+  });
+  const property = fc.asyncProperty(programs, async ({ parts, length, edits, rounds }) => {
+    await using store = memoryStore({ time: 'virtual' });
+    const things = Array.from({ length }, (_, at) => ({
+      id: at,
+      ...parts[at % 4],
+      inner: parts[0],
+      items: parts,
+    }));
+    await raw(store).insertMany(things);
+    const rewrites = edits.map(rewriteOf);
+    const list = listOf(schema, rewrites);
+    const expected = things.map((thing) =>
+      model.parse(rewrites.reduce<Thing>((old, each) => each?.(old) ?? old, thing)),
+    );
+    for (const runners of rounds) await Promise.all(runners.map((steps) => crash(store, list, steps)));
+    for (const { samples = [] } of await store.migrate(list, { dryRun: true }))
+      for (const { key, after } of samples) expect(after).toEqual(expected[Number(key)]);
+    await store.migrate(list);
+    expect(await stored(store)).toEqual(expected);
+  });
+  await fc.assert(property, { numRuns: cases(90) });
+});
+
+test('the last result is normalised and derived, but a stored value is not transformed again', async () => {
+  const store = open();
+  await raw(store).insert({ id: 1, hash: '#pw', text: '12', bytes: Uint8Array.of(1) });
+  const schema = z.strictObject({
+    id,
+    hash: z.string().transform((text) => `#${text}`),
+    count: z.coerce.number(),
+    bytes: z.instanceof(Buffer),
+  });
+  await store.migrate(
+    listOf(schema, [undefined, rename('text', 'count')], { derive: ({ count }: Thing) => ({ copy: count }) }),
+  );
+  expect(await stored(store)).toEqual([{ id: 1, hash: '#pw', count: 12, copy: 12, bytes: Uint8Array.of(1) }]);
+});
+
+test.each<[string, Rewrite]>([
+  ['phones', rename('phone', 'phones')],
+  ['the key', () => ({ id: 2 })],
+  ['synchronous', (old) => Promise.resolve(old) as never],
+])('a document stays as it is if the end of its chain is refused: %s', async (reason, last) => {
+  const store = open();
+  await raw(store).insert({ id: 1, tel: '555' });
+  const list = listOf(z.object({ id, phones: z.array(z.string()).optional() }), [
+    rename('tel', 'phone'),
+    last,
+  ]);
+  for (const dryRun of [true, false])
+    await expect(store.migrate(list, { dryRun })).rejects.toThrow(
+      new RegExp(`later migration m1: .*${reason}`),
+    );
+  expect(await stored(store)).toEqual([{ id: 1, tel: '555' }]);
+});
+
+const chain = (c: z.ZodType) => listOf(z.object({ id, c }), [rename('a', 'b'), rename('b', 'c')]);
+
+test('a dry run after a crash also checks the documents that the first migration has passed', async () => {
+  const store = open();
+  await raw(store).insertMany(Array.from({ length: 110 }, (_, at) => ({ id: at, a: at })));
+  await crash(store, chain(z.number()), 0);
+  await expect(store.migrate(chain(z.number().min(1)), { dryRun: true })).rejects.toMatchObject({
+    cause: { name: 'm1', changed: 109, refusals: [{ key: 0 }] },
+  });
+});
+
+test('change and rewrite mix only once one of them is complete', async () => {
+  const store = open();
+  await raw(store).insert({ id: 1, a: 1 });
+  const options = { collection: defineThings(z.any()), change: rename('a', 'b') };
+  const list = [defineMigration('old', options), ...listOf(z.any(), [rename('b', 'c')])];
+  for (const each of [list, list.toReversed()])
+    await expect(store.migrate(each)).rejects.toThrow('mix `change` (old) and `rewrite` (m0)');
+  expect(await stored(store)).toEqual([{ id: 1, a: 1 }]);
+  await store.migrate(list.slice(0, 1));
+  await store.migrate(list);
+  expect(await stored(store)).toEqual([{ id: 1, c: 1 }]);
+  expect(() => defineMigration('both', { ...options, rewrite: options.change })).toThrow('no `change`');
+});
+
+test('change warns of a default and of a dropped field, also in a dry run', async () => {
+  const [warnings, store] = [captureWarnings(), open()];
+  await raw(store).insertMany([1, 2].map((at) => ({ id: at, euros: 1 })));
+  const collection = defineThings(z.object({ id, cents: z.number().default(0) }));
+  await store.migrate([defineMigration('harmless', { collection, change: (old) => old })], { dryRun: true });
+  await store.migrate(
+    [defineMigration('lossy', { collection, change: (old) => ({ ...old, euros: undefined, price: 1 }) })],
+    { dryRun: true },
+  );
+  await expect
+    .poll(() => warnings.map(({ message }) => message))
+    .toEqual([
+      expect.stringMatching(/lossy.* price is returned/),
+      expect.stringMatching(/lossy.* cents has a default.* euros/),
+    ]);
+});
