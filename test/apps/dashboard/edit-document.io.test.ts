@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import type { ActionResult, DashboardAction } from '../../../src/apps/dashboard/actions/action.ts';
-import type { DocumentField } from '../../../src/apps/dashboard/document-field.ts';
+import { checkField, type DocumentField } from '../../../src/apps/dashboard/document-field.ts';
 import type { CollectionsData, ShownDocument } from '../../../src/apps/dashboard/sources/collections-data.ts';
 import { followCollections } from '../../../src/apps/dashboard/sources/collections-source.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
@@ -139,5 +139,18 @@ test('an edit refuses a value that the published shape lacks, unless it is force
   ]);
   expect(await perform(url, act)).toEqual({ isDone: false, text: expect.stringContaining('status must be') });
   expect(await perform(url, { ...act, force: true } as DashboardAction)).toMatchObject({ isDone: true });
+  await client.collections.drop('things');
+});
+
+test('under derive without derived, the page and the edit accept a kind that is stored in the field', async () => {
+  const { url } = await serve(cluster);
+  const schema = z.object({ id: z.string(), day: z.date() });
+  await client.collection(defineCollection('things', { schema, key: 'id', derive: () => ({}) })).ready();
+  const document = await shown('derived', { day: 'monday' });
+  for (const type of ['number', 'text'] as const) {
+    const field = { name: 'day', type, text: '1' };
+    expect(checkField(document.shape, 'day', field, undefined)).toHaveLength(type === 'text' ? 0 : 1);
+    expect(await perform(url, edit(document, [field]))).toMatchObject({ isDone: type === 'text' });
+  }
   await client.collections.drop('things');
 });

@@ -155,11 +155,11 @@ function addIncrementCommand(parent: Command): void {
       flags: DataFlags & ForceFlag & { readonly by: number },
     ) => {
       const { collection, key } = await locate(work, name, text);
-      const shape = await work.client.collections.shapeOf(name, work.call);
-      const stored = isAny(shape) ? undefined : await collection.get(key, work.call);
+      const shapes = await work.client.collections.shapesOf(name, work.call);
+      const stored = isAny(shapes.united) ? undefined : await collection.get(key, work.call);
       const old = stored && (summandAt(name, stored, field) ?? 0);
       if (typeof old === 'number')
-        checkWrite(shape, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
+        await checkWrite(shapes, patched(stored, nested(field.split('.'), old + flags.by)), stored, flags);
       const value = await collection.increment(key, field, flags.by, work.call);
       if (value === undefined) throw noDocument(name, key);
       printResult(flags, { value }, String(value));

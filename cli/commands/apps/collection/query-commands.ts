@@ -161,7 +161,7 @@ async function writeMany(
   });
   const { collection, index, range, collation } = selected;
   if (patch !== undefined)
-    checkWrite(await work.client.collections.shapeOf(name, work.call), patch, emptied(patch), flags);
+    await checkWrite(await work.client.collections.shapesOf(name, work.call), patch, emptied(patch), flags);
   // A dry run and the question must not promise what the write refuses.
   checkWrittenRange({ name: index, collation }, range);
   const verb = patch === undefined ? 'Delete' : 'Update';

@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { toJson } from '../../../../src/client/collection/plain-objects.ts';
 import { checkShape } from '../../../../src/client/collection/shape/check-shape.ts';
-import type { Shape } from '../../../../src/core/machine/features/collection/collection-types.ts';
+import type { PublishedShapes } from '../../../../src/client/collection/shape/published-shapes.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
 import { printStderr } from '../../../output/output.ts';
@@ -26,13 +26,14 @@ export function printWarning(message: string): void {
  *
  * @throws CommandFailure BAD_USAGE for a wrong kind or enum value, unless it is forced
  */
-export function checkWrite(
-  shape: Shape,
+export async function checkWrite(
+  shapes: PublishedShapes,
   document: unknown,
   stored: unknown,
   { force = false }: ForceFlag,
-): void {
-  const issues = checkShape(shape, toJson(document), toJson(stored));
+): Promise<void> {
+  const [json, before] = [toJson(document), toJson(stored)];
+  const issues = checkShape(force ? shapes.united : await shapes.forWrite(json, before), json, before);
   const errors = force ? [] : issues.filter(({ isError }) => isError);
   if (errors.length > 0) {
     const message = printable(errors.map((issue) => issue.message).join('; '));

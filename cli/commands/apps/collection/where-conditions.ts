@@ -14,6 +14,7 @@ import {
   isAny,
   shapeAt,
 } from '../../../../src/client/collection/shape/check-shape.ts';
+import type { PublishedShapes } from '../../../../src/client/collection/shape/published-shapes.ts';
 import type { Shape } from '../../../../src/core/machine/features/collection/collection-types.ts';
 import { toTypedJson } from '../../../../src/lib/codec/typed-json.ts';
 import { badUsage } from '../../../output/failure.ts';
@@ -39,7 +40,7 @@ export interface Doubt {
 
 /** What a collection is known to have. */
 export interface KnownFields {
-  readonly shape: Shape;
+  readonly shapes: PublishedShapes;
   /** The key, and the paths of the indexes. */
   readonly indexed: readonly string[];
   readonly scan: () => AsyncIterable<Fieldset>;
@@ -85,19 +86,25 @@ export function parseCondition(text: string): Condition {
  */
 export async function doubtAbout(condition: Condition, known: KnownFields): Promise<Doubt | undefined> {
   const { text, path, operator, values } = condition;
-  const [isDeclared, shape] = [declares(known.shape, path), shapeAt(known.shape, path)];
+  const used = await known.shapes.inUse(path);
+  const [isDeclared, shape] = [declares(used, path), shapeAt(used, path)];
   const isOrdered = ORDERS.has(operator);
   const candidates = isOrdered ? values.filter((value) => !Number.isNaN(compare(value, values[0]))) : values;
   if (isDeclared && !isAny(shape)) {
-    const kinds = shape.map(({ kind }) => ({ kind: kind === 'integer' ? ('number' as const) : kind }));
-    if (values[0] === null || candidates.some((value) => accepts(isOrdered ? kinds : shape, toJson(value))))
-      return undefined;
+    const allows = (field: Shape): boolean => {
+      const kinds = field.map(({ kind }) => ({ kind: kind === 'integer' ? ('number' as const) : kind }));
+      return candidates.some((value) => accepts(isOrdered ? kinds : field, toJson(value)));
+    };
+    if (values[0] === null || allows(shape)) return undefined;
+    if (allows(shapeAt(await known.shapes.withDerivedKinds(used, Infinity), path))) return undefined;
     return {
       message: `--where ${text}: the schema has ${describeShape(shape)} in ${path}`,
       isWide: operator === '!=',
     };
   }
-  const isNamed = isDeclared || known.indexed.includes(path);
+  // The index of a renamed field stays until someone drops it.
+  const wasDeclared = declares(known.shapes.united, path);
+  const isNamed = isDeclared || (!wasDeclared && known.indexed.includes(path));
   const needsType = operator !== '=' && values[0] !== null;
   if (isNamed && !needsType && !path.includes('.')) return undefined;
   let [isStored, problem]: [boolean, string | undefined] = [false, undefined];
@@ -112,7 +119,7 @@ export async function doubtAbout(condition: Condition, known: KnownFields): Prom
   if (isNamed || isStored) return undefined;
   if (/[*^$|&%+?:/-]$/.test(path)) throw unknownOperator(text);
   return {
-    message: `--where ${text}: no schema, index or document has the field ${path}`,
+    message: `--where ${text}: ${wasDeclared ? 'no document, and only an older schema,' : 'no schema, index or document'} has the field ${path}`,
     isWide: condition.holds({}),
   };
 }

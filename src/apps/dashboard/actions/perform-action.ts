@@ -147,7 +147,8 @@ async function changeDocument(act: DocumentAction, { client }: ActionContext): P
   if (act.kind === 'delete-document')
     return (await collection.deleteMany(key, range)) === 0 ? conflict : done('The document was deleted.');
   const set = act.set.map((field) => [field.name, valueOf(field)] as const);
-  const shape = act.force === true ? ANY : await client.collections.shapeOf(act.collection);
+  const shapes = act.force === true ? undefined : await client.collections.shapesOf(act.collection);
+  const shape = (await shapes?.forWrite(toJson(Object.fromEntries(set)), undefined)) ?? ANY;
   const edit = (stored: Fieldset): Fieldset => {
     const edited = Object.fromEntries([
       ...Object.entries(stored).filter(([name]) => !act.unset.includes(name)),

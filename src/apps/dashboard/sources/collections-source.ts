@@ -46,7 +46,8 @@ export const followCollections: ViewSource = async function* follow(context) {
     const key = parseExactJson(keyJson) as DocumentKey;
     const stored = await open.collection.get(key, read);
     history ??= new DocumentHistory(open, key, ended.signal);
-    const shape = await client.collections.shapeOf(name, read);
+    const shapes = await client.collections.shapesOf(name, read);
+    const shape = await shapes.withDerivedKinds(shapes.united);
     const document = {
       key,
       version: stored ? versionOf(stored) : '',

@@ -135,7 +135,8 @@ export function kindOf(json: unknown): ShapeKind {
   return (fieldsOf(json) === undefined ? TAGGED_KINDS[Object.keys(json)[0] ?? ''] : undefined) ?? 'object';
 }
 
-function itemsOf(json: unknown): readonly unknown[] {
+/** Returns the items of a list or a set. */
+export function itemsOf(json: unknown): readonly unknown[] {
   const items = isRecord(json) ? json['$set'] : json;
   return Array.isArray(items) ? items : [];
 }

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { parseCondition } from '../../../../../cli/commands/apps/collection/where-conditions.ts';
 import { toType } from '../../../../../src/apps/importer/field-types.ts';
 import { defineCollection, each } from '../../../../../src/client/collection/define-collection.ts';
+import { defineThings } from '../../../../client/collection/fixture.ts';
 import { clientOf } from '../../../../client/fixture.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
@@ -239,4 +240,49 @@ test.each([
   ].map((text) => [text, undefined]),
 ])('the date %s is %s', (text = '', expected) => {
   expect(toType(text, 'date')).toEqual(expected && new Date(expected));
+});
+
+test('an older shape permits writes, but counts for imports and filters only while a stored value needs it', async () => {
+  const { client, kvorum, file, all } = await shell();
+  const shaped = (price: z.ZodType, name: string) =>
+    client.collection(
+      defineThings(z.object({ id: z.number(), price, pay: z.object({ [name]: z.number() }).optional() }), {
+        indexes: { [name]: { on: [`pay.${name}`] } },
+      }),
+    );
+  await shaped(z.string(), 'paidAt').ready();
+  await shaped(z.number(), 'settledAt').ready();
+  await kvorum(`import things ${file('a.csv', 'id,price\n1,12\n')} --yes`);
+  const cleanup = 'delete-many things id --where pay.paidAt=null --yes';
+  expect(await kvorum(cleanup)).toMatchObject(ended(2, 'has the field pay.paidAt'));
+  expect(await kvorum('count things id --where price=low')).toMatchObject(ended(0, 'the schema has number'));
+  expect(await all('things')).toEqual([{ id: 1, price: 12 }]);
+  expect(await kvorum('put things {"id":2,"price":"low","pay":{"paidAt":1}}')).toMatchObject({ status: 0 });
+  expect(await kvorum('count things id --where price=low')).toMatchObject({ stdout: '1\n', stderr: '' });
+  expect(await kvorum(cleanup)).toMatchObject({ status: 0 });
+  await kvorum(`import things ${file('b.csv', 'id,price\n3,high\n')} --yes`);
+  expect(await all('things')).toMatchObject([{ price: 'low' }, { price: 'high' }]);
+});
+
+const derive = ({ id }: { id: number }) => (id === 200 ? { day: 'never' } : {});
+
+test('under derive without derived, the commands accept a kind once it is stored in that field', async () => {
+  const { client, kvorum, file } = await shell();
+  const things = client.collection(defineThings(z.object({ id: z.number(), day: z.date() }), { derive }));
+  await things.ready();
+  const fill = (length: number) =>
+    things.insertMany(Array.from({ length }, (_, id) => ({ id, day: new Date(0) })));
+  const lines = [
+    'put things {"id":150,"day":"a"}',
+    'update things 151 {"day":"b"}',
+    'update-many things id --equal 152 --set {"day":"c"} --yes',
+    `import things ${file('a.jsonl', '{"id":153,"day":"d"}')} --yes`,
+    'delete-many things id --where day!=never --yes',
+    `import things ${file('a.csv', 'id,day\n154,e\n')} --yes`,
+  ];
+  await fill(200);
+  for (const line of lines) expect(await kvorum(line)).toMatchObject(ended(2, 'day'));
+  await fill(201);
+  for (const line of lines) expect(await kvorum(line)).toMatchObject({ status: 0 });
+  expect(await kvorum('put things {"id":1,"day":true}')).toMatchObject(ended(2, 'day must be date or text'));
 });

@@ -1,0 +1,126 @@
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { fieldsOf } from '../../../core/machine/features/collection/document-json.ts';
+import { toJson } from '../plain-objects.ts';
+import {
+  accepts,
+  ANY,
+  checkShape,
+  fieldShape,
+  has,
+  isAny,
+  itemShape,
+  itemsOf,
+  kindOf,
+  shapeAt,
+} from './check-shape.ts';
+
+/** Returns the alternatives to add for a stored value that a shape lacks. `older` is what older shapes allow there. */
+type Addition = (json: unknown, shape: Shape, older: Shape) => Shape;
+
+/** Number of documents that show which kinds `derive` stores. All are read only before a value is refused. */
+const SAMPLE_DOCUMENTS = 100;
+
+/** What tools may assume about a collection, from its published shapes and, where those leave a doubt, its documents. */
+export class PublishedShapes {
+  /** What any of the shapes allows, which permits a write; `any` if there is none. */
+  readonly united: Shape;
+  readonly #newest: Shape;
+  readonly #scan: () => AsyncIterable<unknown>;
+  readonly #completed = new Map<Shape, Promise<Shape>>();
+
+  /** @param shapes - the newest first */
+  constructor(shapes: readonly Shape[], scan: () => AsyncIterable<unknown>) {
+    this.united = shapes.length === 0 ? ANY : shapes.flat();
+    this.#newest = shapes[0] ?? ANY;
+    this.#scan = scan;
+  }
+
+  /** Returns the newest shape, with what stored values need of the older ones; with a path, only that field is exact. */
+  async inUse(path?: string): Promise<Shape> {
+    const part = (shape: Shape): Shape => (path === undefined ? shape : shapeAt(shape, path));
+    const isSettled = (shape: Shape): boolean => covers(part(shape), part(this.united));
+    let used = this.#newest;
+    for await (const document of isSettled(used) ? [] : this.#scan()) {
+      const before = used;
+      used = widened(used, toJson(document), this.united, olderVariants);
+      if (used !== before && isSettled(used)) break;
+    }
+    return this.withDerivedKinds(used);
+  }
+
+  /** Under a `derive` without `derived`, adds the kinds that the first documents have. */
+  async withDerivedKinds(shape: Shape, documentsMax: number = SAMPLE_DOCUMENTS): Promise<Shape> {
+    let [result, count] = [shape, 0];
+    for await (const document of shape.some(({ derivesAnyField }) => derivesAnyField) ? this.#scan() : []) {
+      result = widened(result, toJson(document), [], storedKind);
+      if (++count >= documentsMax) break;
+    }
+    return result;
+  }
+
+  /** Returns the shape by which to check a write. It reads documents only if `base` would refuse the write. */
+  async forWrite(json: unknown, stored: unknown, base: Shape = this.united): Promise<Shape> {
+    const permits = (shape: Shape): boolean =>
+      !checkShape(shape, json, stored).some(({ isError }) => isError);
+    // The result of `inUse` already has the sample.
+    const sampled = base !== this.united || permits(base) ? base : await this.withDerivedKinds(base);
+    if (permits(sampled)) return sampled;
+    const completed = this.#completed.get(base) ?? this.withDerivedKinds(base, Infinity);
+    this.#completed.set(base, completed);
+    return completed;
+  }
+}
+
+function olderVariants(json: unknown, _: Shape, older: Shape): Shape {
+  return older.filter((variant) => accepts([variant], json));
+}
+
+function storedKind(json: unknown, shape: Shape): Shape {
+  return shape.length === 0 || has(shape, kindOf(json)) ? [] : [{ kind: kindOf(json), items: ANY }];
+}
+
+/** Returns the shape with the additions for a stored value and its parts; the same object if there are none. */
+function widened(shape: Shape, json: unknown, older: Shape, addition: Addition): Shape {
+  if (isAny(shape)) return shape;
+  if (!accepts(shape, json)) {
+    const added = addition(json, shape, older);
+    return added.length === 0
+      ? shape
+      : [...(shape.length === 0 ? [{ kind: 'absent' } as const] : shape), ...added];
+  }
+  const kind = kindOf(json);
+  if (kind === 'list' || kind === 'set') {
+    const before = itemShape(shape);
+    const items = itemsOf(json).reduce<Shape>(
+      (each, item) => widened(each, item, itemShape(older), addition),
+      before,
+    );
+    return items === before
+      ? shape
+      : shape.map((variant) => (variant.kind === kind ? { kind, items } : variant));
+  }
+  return Object.entries(fieldsOf(json) ?? {}).reduce((result, [name, value]) => {
+    const before = fieldShape(result, name);
+    const field = widened(before, value, fieldShape(older, name), addition);
+    if (field === before) return result;
+    // `fieldShape` unites the objects, so one of them is enough.
+    const at = result.findIndex((variant) => variant.kind === kind);
+    return result.with(at, { ...result[at], kind, fields: { ...result[at]?.fields, [name]: field } });
+  }, shape);
+}
+
+/** Whether a shape allows every stored value that another allows. */
+function covers(shape: Shape, other: Shape): boolean {
+  if (isAny(shape)) return true;
+  return other.every(({ kind, values, fields = {}, items = [] }) => {
+    if (kind === 'absent') return true;
+    if (values !== undefined) return values.every((text) => accepts(shape, JSON.parse(text)));
+    const same = shape.filter((variant) => variant.kind === kind && variant.values === undefined);
+    const sameItems = same.flatMap((variant) => variant.items ?? []);
+    return (
+      same.length > 0 &&
+      covers(sameItems, items) &&
+      Object.entries(fields).every(([name, field]) => covers(fieldShape(same, name), field))
+    );
+  });
+}
