@@ -185,3 +185,12 @@ test('better-auth: a user signs up at one instance, and signs in at another', as
   const { user } = await createAuth(clients[0]).api.signUpEmail({ body });
   expect((await createAuth(clients[1]).api.signInEmail({ body })).user.id).toBe(user.id);
 });
+
+test('express-session: a save keeps the whole lifetime, although the stored cookie has counted down', async () => {
+  const store = load('./session-store.js').sessionStore(clients[0]);
+  for (const originalMaxAge of [3_600_000, null, false]) {
+    await promisify(store.set)('rolling', { cookie: { maxAge: -1, originalMaxAge } });
+    expect((await kv.timeToLive('session/rolling'))?.leftMs).toBeGreaterThan(3_000_000);
+  }
+  await kv.delete('session/rolling');
+});
