@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { bindListener } from '../client/bind-context.ts';
 import type { Client } from '../client/client.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import type { DurationSample } from '../lib/metrics/metrics-text.ts';
@@ -138,7 +139,7 @@ export class Service implements AsyncDisposable {
 
   /** Runs `action` when the service starts draining, for example to close WebSockets gracefully. */
   onDrain(action: () => unknown): void {
-    this.#drainActions.push(action);
+    this.#drainActions.push(bindListener(action));
   }
 
   /**

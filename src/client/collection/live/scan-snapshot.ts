@@ -1,4 +1,5 @@
 import { eitherSignal } from '../../../lib/process/either-signal.ts';
+import { bindContext } from '../../bind-context.ts';
 import { CALL_OPTIONS, pickOptions, refuseUnknownOptions } from '../../calls/option-names.ts';
 import type { CallOptions } from '../../options.ts';
 import { PagedItems } from '../../paged-items.ts';
@@ -21,6 +22,7 @@ export function scanSnapshot(
   index: string | undefined,
   options: AnyIndexRange & FilterOptions<never> & Pick<PageOptions, 'reverse'> & CallOptions,
 ): AsyncGenerator<unknown, void, undefined> {
+  const filter = bindContext(options.filter);
   let isRead = false;
   return new PagedItems(async () => {
     if (isRead) return undefined;
@@ -29,7 +31,7 @@ export function scanSnapshot(
     const span = { ...spanOf(channel.defined, index, options), reverse: options.reverse ?? false };
     const stop = new AbortController();
     const signal = options.signal === undefined ? stop.signal : eitherSignal([stop.signal, options.signal]);
-    const source = new LiveSource(channel, span, options.filter, {
+    const source = new LiveSource(channel, span, filter, {
       ...pickOptions(options, CALL_OPTIONS),
       signal,
     });

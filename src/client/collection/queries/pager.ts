@@ -10,6 +10,7 @@ import { positionsIn } from '../../../core/machine/features/collection/index-key
 import { byteOrder, orderedKey } from '../../../lib/base/binary-string.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { hashOf } from '../../../lib/base/hash.ts';
+import { bindContext } from '../../bind-context.ts';
 import { PagedItems } from '../../paged-items.ts';
 import type { DefinedCollection } from '../define-collection.ts';
 import type { Fieldset } from '../plain-objects.ts';
@@ -280,7 +281,11 @@ export function scanPages<Options extends QueryOptions, Document>(
   options: Options,
   query: (page: Options) => Promise<DocumentPage<Document>>,
 ): AsyncGenerator<Document, void, undefined> {
-  let next: Options | undefined = { ...options, limit: options.limit ?? PAGE_DOCUMENTS_MAX };
+  let next: Options | undefined = {
+    ...options,
+    filter: bindContext(options.filter),
+    limit: options.limit ?? PAGE_DOCUMENTS_MAX,
+  };
   return new PagedItems(async () => {
     if (next === undefined) return undefined;
     const { documents, cursor } = await query(next);

@@ -1,6 +1,7 @@
 import { TIMER_MS_MAX } from '../../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { clearTimeout, setTimeout } from '../../../lib/process/node-globals.ts';
+import { bindContext } from '../../bind-context.ts';
 import { onAbort } from '../../calls/on-abort.ts';
 import { checkCallOptions } from '../../calls/option-names.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
@@ -74,7 +75,7 @@ export class WriteOrder {
         reject(error);
         this.#advance(document, queue);
       };
-      const waiter = { reads: write.reads, increment: write.increment, start };
+      const waiter = { reads: write.reads, increment: write.increment, start: bindContext(start) };
       const timer =
         timeoutMs > TIMER_MS_MAX ? undefined : setTimeout(() => fail(interrupted('TIMEOUT')), timeoutMs);
       const unlisten = signal && onAbort(signal, () => fail(interrupted('ABORTED', signal.reason)));
