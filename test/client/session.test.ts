@@ -5,6 +5,7 @@ import { SessionSupervisor } from '../../src/client/calls/session-supervisor.ts'
 import { Session } from '../../src/client/calls/session.ts';
 import type { SessionsCommand } from '../../src/core/machine/store/sessions/sessions.ts';
 import { Queue } from '../../src/lib/base/queue.ts';
+import { StoppedClock } from '../support/stopped-clock.ts';
 import { until } from '../support/until.ts';
 
 test('a session acknowledges a command only once all earlier commands are also settled', () => {
@@ -93,3 +94,27 @@ test('a session is kept alive while a command is pending, and replaced after it 
   });
   await supervisor.close(0);
 });
+
+test.each([
+  { sleptMs: 299_000, isPending: false, session: 1 },
+  { sleptMs: 300_000, isPending: false, session: 2 },
+  { sleptMs: 300_000, isPending: true, session: 1 },
+  { sleptMs: 600_000, isPending: true, session: 2 },
+])(
+  'after a freeze, a new command gets its session before any timer has run: %j',
+  async ({ sleptMs, isPending, session }) => {
+    using clock = StoppedClock.ofClients();
+    let id = 0;
+    const submit = (): Promise<Reply> => Promise.resolve({ result: { id: ++id }, revision: 0, index: 0 });
+    const supervisor = new SessionSupervisor(
+      { submit, onOpened: () => undefined, onFailed: () => undefined },
+      8,
+      600_000,
+    );
+    const first = await until('a session', () => supervisor.current());
+    if (isPending) first.take();
+    clock.advance(sleptMs);
+    expect((await until('a session', () => supervisor.current())).id).toBe(session);
+    await supervisor.close(0);
+  },
+);
