@@ -5,6 +5,8 @@ export const ROOT: string = resolve(import.meta.dirname, '../../..');
 
 export const INDEX = 'src/docs/README.md';
 export const TUTORIAL = 'src/docs/start/tutorial.md';
+/** Its samples run in real projects: see test/system/peers/frameworks.test.ts. */
+export const FRAMEWORKS = 'src/docs/guides/frameworks.md';
 /** Pages whose samples need other libraries, and have a test of their own. */
 export const INTEGRATIONS: readonly string[] = [
   'src/docs/guides/integrations.md',
@@ -45,7 +47,7 @@ export function codeBlocks(page: string): readonly CodeBlock[] {
       line: text.slice(0, index).split('\n').length,
       language,
       text: code,
-      file: /^\/\/ (\S+\.m?[jt]s)$/m.exec(code.split('\n', 1)[0] ?? '')?.[1],
+      file: /^\/\/ (\S+\.m?[jt]sx?)$/m.exec(code.split('\n', 1)[0] ?? '')?.[1],
     }),
   );
 }

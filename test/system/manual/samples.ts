@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeBlocks, type CodeBlock, INTEGRATIONS, PAGES, TUTORIAL } from './pages.ts';
+import { type CodeBlock, codeBlocks, FRAMEWORKS, INTEGRATIONS, PAGES, TUTORIAL } from './pages.ts';
 import { writeBlock } from './project.ts';
 
 /** A sample program from the manual. */
@@ -20,7 +20,8 @@ export interface Sample extends CodeBlock {
 export const SAMPLES: readonly Sample[] = PAGES.flatMap(codeBlocks)
   .filter(({ language }) => language === 'ts' || language === 'js')
   .filter(
-    ({ page, text }) => page !== TUTORIAL && !INTEGRATIONS.includes(page) && !text.includes("from 'pg'"),
+    ({ page, text }) =>
+      ![TUTORIAL, FRAMEWORKS, ...INTEGRATIONS].includes(page) && !text.includes("from 'pg'"),
   )
   .map((block) => {
     const { page, line, text, file } = block;
