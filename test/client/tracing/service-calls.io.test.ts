@@ -35,11 +35,13 @@ test.each([false, true])(
       response.writeHead(url === '/' ? 200 : 404).end();
     });
     const call = async (path: string) => void (await (await stock.call('stock').fetch(path)).text());
-    await using orders = await startService({ service: 'orders', store }, (_, response) => {
-      void call('/')
-        .then(() => job.send({}))
-        .then(() => response.end());
-    });
+    await using orders = await inOwnSpan('startup', () =>
+      startService({ service: 'orders', store }, (_, response) => {
+        void call('/')
+          .then(() => job.send({}))
+          .then(() => response.end());
+      }),
+    );
     await using _worker = job.work(() => call('/missing'), { signals: false });
     const { url } = await startGateway({ services: { orders: [urlOf(orders)] } });
     const headers = { traceparent: `00-${TRACE}-${'cd'.repeat(8)}-01`, tracestate: 'a=1' };
