@@ -8,6 +8,9 @@ export async function runAdapterKit(client: Client): Promise<void> {
   // The kit logs each of its steps.
   beforeAll(() => void vi.spyOn(console, 'log').mockImplementation(() => undefined));
   afterAll(() => void vi.restoreAllMocks());
+  // It also changes the time zone, and does not restore an unset one.
+  beforeAll(() => void vi.stubEnv('TZ', process.env['TZ']));
+  afterAll(() => void vi.unstubAllEnvs());
   const { execute } = await kit.testAdapter({
     adapter: () => kvorumAdapter(client),
     // The kit expects an empty database of the new schema.
