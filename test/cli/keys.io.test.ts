@@ -148,7 +148,9 @@ test('an unreachable cluster gives status 3, and a put without a reply gives sta
   const options = ['--timeout', '200ms', '--endpoints', await refusingEndpoint()];
   const unreachable = await run(['get', 'a', ...options]);
   expect(unreachable.status).toBe(3);
-  expect(unreachable.stderr).toMatch(/^error: .*connection refused \(UNREACHABLE\)\nCheck the endpoints/);
+  expect(unreachable.stderr).toMatch(
+    /^error: .*connection refused; endpoints from --endpoints \(UNREACHABLE\)\nCheck the endpoints/,
+  );
   const { cluster } = await setUp(1);
   using clock = StoppedClock.ofClients();
   cluster.fault = (frame) => {

@@ -126,7 +126,7 @@ node:
   learner: constructor
 gateway: { port: [1, 2], tls-key: key.pem }
 services:
-  search: { command: node a.js | tee log }
+  search: { command: node a.js | tee log, health: / }
 `);
   await expect(loadSite(file, { host: '10.0.0.1' })).rejects.toThrow(
     `${file}:
@@ -138,7 +138,7 @@ services:
   gateway.port, line 7: takes one value, not a list
   services.search.command, line 9: has a \`|\`, which only a shell understands: write ["sh","-c","node a.js | tee log"]
   services.search, line 9: needs a \`command\`, such as \`node server.js\`
-  services.search, line 9: needs a \`port\``,
+  services.search, line 9: needs a \`port\` for its \`health\``,
   );
 });
 
