@@ -3,7 +3,7 @@ import { accessOf } from './access-flags.ts';
 import { connectTo } from './connect-to.ts';
 import type { DataFlags } from './data-command.ts';
 
-/** Timeout of the check in ms. A project's nodes are on this host. */
+/** Timeout in ms of the check of a cluster that was running, whose nodes may be paused. They are on this host. */
 const TIMEOUT_MS = 1_000;
 
 /**
@@ -16,7 +16,9 @@ export async function refuseOtherProject(flags: DataFlags): Promise<void> {
   if (flags.target.project === undefined) return;
   const options = { ...accessOf(flags), onConnection: () => undefined };
   await using client = await connectTo(flags.target, options);
-  const reports = await client.statusAll({ timeoutMs: TIMEOUT_MS });
+  const reports = await client.statusAll({
+    timeoutMs: flags.target.project.isRunning ? TIMEOUT_MS : flags.timeout,
+  });
   if (reports.some((report) => 'status' in report)) return;
   for (const report of reports)
     if ('error' in report && report.error instanceof StoreError && report.error.reason === 'other-project')

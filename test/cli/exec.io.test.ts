@@ -76,7 +76,7 @@ test('`exec` alone passes a login on, only to its own cluster, and each caller g
   }
   expect(await cli('exec -- false')).toMatchObject({ status: 1 });
   expect(await cli('exec -- ./missing')).toMatchObject({ status: 127 });
-  const waiting = start(['exec', '--', 'sh', '-c', 'echo started; sleep 60'], { cwd, env: home });
+  const waiting = start(['exec', '--', 'sh', '-c', 'echo started; exec sleep 60'], { cwd, env: home });
   await until('the script', () => waiting.stdout() !== '');
   waiting.process.kill('SIGTERM');
   expect(await waiting.ended).toMatchObject({ status: 143 });

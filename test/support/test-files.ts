@@ -97,6 +97,7 @@ export const DAILY: readonly string[] = [
   'test/system/releases/backups.long.test.ts',
   'test/system/releases/byte-order-marks.long.test.ts',
   'test/system/releases/collections.long.test.ts',
+  'test/system/releases/document-programs.long.test.ts',
   'test/system/releases/gateway-configurations.long.test.ts',
   'test/system/releases/side-by-side.long.test.ts',
   'test/system/releases/workflows.long.test.ts',

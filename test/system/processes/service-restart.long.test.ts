@@ -37,7 +37,7 @@ const LIVE = `
 const WORKER = `
   import { connect, defineJob } from '${entry('index')}';
   const client = connect();
-  client.job(defineJob('mails')).work(async ({ n }) => void (await client.kv.put('sent/' + n, String(process.pid))));`;
+  client.job(defineJob('mails')).work(async (_, { id }) => void (await client.kv.put('sent/' + id, String(process.pid))));`;
 
 /** A release whose first instance runs `fault` once the second has started, however slow the host is. */
 const failingLate = (name: string, fault: string): string => `
@@ -202,7 +202,7 @@ test('a good release of a worker, and of a service with open live lists, loses n
   );
   get({ host: '127.0.0.1', port: gateways[0], path: '/live', ca, headers }, (list) => list.resume());
   const finishRequests = underLoad((count) => request(gateways[count % 3]!).catch(String));
-  const finishJobs = underLoad((n) => admin.job(defineJob('mails')).send({ n }));
+  const finishJobs = underLoad(() => admin.job(defineJob('mails')).send({}));
   for (const service of ['search', 'mailer'])
     expect(await as('ann', 'service', 'restart', service, '--min-healthy', '1s')).toMatchObject({
       status: 0,
