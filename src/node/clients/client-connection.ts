@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import type { WatchId } from '../../core/replica/shared/input.ts';
 import { unreachable } from '../../lib/base/assert.ts';
-import { allocateBuffer } from '../../lib/base/buffer-pool.ts';
+import { allocateBuffer, type BufferAllocator } from '../../lib/base/buffer-pool.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { StageClock } from '../../lib/metrics/stages.ts';
 import { decodeClientFrames } from '../../wire/client-codec.ts';
@@ -32,6 +32,8 @@ export interface ClientConnectionHandler {
   onRequest(connection: ClientConnection, frame: RequestFrame, bytes: number): void;
   /** Backpressure: called when the client of these watches starts reading too slowly, or has caught up. */
   onSlow(watches: Iterable<WatchId>, slow: boolean): void;
+  /** Fails the request or the watches of a frame that cannot be encoded. Returns the frames to send instead. */
+  onUnencodable(connection: ClientConnection, frame: ServerFrame, error: unknown): readonly ServerFrame[];
   /** Called when the client has closed its side, and again when the socket is closed. */
   onGone(): void;
   /** Called when the connection has closed. `error` is undefined if the client closed it. */
@@ -168,7 +170,7 @@ export class ClientConnection implements Receiver {
     this.#outbox = [];
     for (const batch of frameBatches(frames, this.#limits)) {
       if (!this.#checkBufferLimit()) return;
-      const message = encodeServerFrames(batch, allocateMessage);
+      const message = this.#encode(batch, allocateMessage);
       const onSent = (): void => {
         this.#handler.messages.sent(message);
         this.#onSent();
@@ -176,6 +178,27 @@ export class ClientConnection implements Receiver {
       if (this.#writer.write(message, onSent)) this.#messages++;
     }
     this.#applyBackpressure();
+  }
+
+  /** Encodes a message. A frame that cannot be encoded does not affect the others. */
+  #encode(frames: readonly ServerFrame[], allocate?: BufferAllocator): Uint8Array<ArrayBuffer> {
+    try {
+      return encodeServerFrames(frames, allocate);
+    } catch {
+      return encodeServerFrames(
+        frames.flatMap((frame) => this.#replaceIfUnencodable(frame)),
+        allocate,
+      );
+    }
+  }
+
+  #replaceIfUnencodable(frame: ServerFrame): readonly ServerFrame[] {
+    try {
+      encodeServerFrames([frame]);
+      return [frame];
+    } catch (error) {
+      return this.#handler.onUnencodable(this, frame, error);
+    }
   }
 
   /** Sends an events frame immediately, after everything pushed so far. Other connections share the encoded events. */
@@ -267,7 +290,7 @@ export class ClientConnection implements Receiver {
   close(code: ErrorCode, message: string): void {
     if (this.#closed) return;
     const goodbye: ServerFrame = { kind: 'goodbye', code, message };
-    this.#socket.send(encodeServerFrames([...this.#outbox, goodbye]));
+    this.#socket.send(this.#encode([...this.#outbox, goodbye]));
     this.#outbox = [];
     if (this.#slow) this.#socket.resume();
     this.#socket.close();

@@ -11,6 +11,12 @@ const LONE_SURROGATE_BYTES = '\xed\xa0\x80';
 const CHARACTERS: readonly string[] = [BYTE_ORDER_MARK, '\0', 'e\u0301', '\u00e9', '\ufffd', '\u{1f600}'];
 /** Lengths in bytes on both sides of those at which the codec changes its header or its method. */
 const LENGTHS: readonly number[] = [15, 16, 31, 32, 64, 65, 255, 256];
+/** Names by which encoders recognize a class or its serializer. */
+const HOOK_NAMES: readonly string[] = ['constructor', 'toJSON'];
+/** Records cannot hold a field named `__proto__`. */
+const INHERITED_NAMES: readonly string[] = Object.getOwnPropertyNames(Object.prototype)
+  .filter((name) => name !== '__proto__')
+  .toSorted();
 
 /**
  * Returns `text` or, half of the time, an awkward text that contains it and has at most `bytesMax` bytes. It has no lone
@@ -26,6 +32,24 @@ export function awkwardText(random: Random, text: string, bytesMax: number = Inf
 /** Like `awkwardText`, for a string in a JSON document, which can hold a lone surrogate as an escape sequence. */
 export function awkwardJsonText(random: Random, text: string): string {
   return random.chance(0.1) ? text + LONE_SURROGATE : awkwardText(random, text);
+}
+
+/** Returns an object whose field names mean something to JavaScript or to an encoder. */
+export function awkwardFields<Value>(random: Random, drawValue: () => Value): Record<string, Value> {
+  const names = [...HOOK_NAMES.filter(() => random.chance(0.5)), random.pick(INHERITED_NAMES)];
+  return Object.fromEntries(names.map((name) => [name, drawValue()]));
+}
+
+/** Returns a plain value of awkward fields and texts, which JSON can hold too. */
+export function awkwardValue(random: Random, depthMax: number): unknown {
+  if (depthMax === 0 || random.chance(0.2))
+    return random.chance(0.7)
+      ? awkwardText(random, 'v')
+      : random.pick([null, true, false, 0, -1, 0.5, 2 ** 32]);
+  const drawValue = (): unknown => awkwardValue(random, depthMax - 1);
+  return random.chance(0.8)
+    ? awkwardFields(random, drawValue)
+    : Array.from({ length: random.integer(0, 3) }, drawValue);
 }
 
 export function awkwardBytes(random: Random, text: string): Uint8Array {

@@ -6,7 +6,7 @@ import type {
 import type { Random } from '../../../lib/base/random.ts';
 import { checkEventsMatchChanges } from '../checkers/events-match-changes.ts';
 import { checkRegistryHistory } from '../checkers/registry-history.ts';
-import { awkwardText } from './awkward-text.ts';
+import { awkwardFields, awkwardText } from './awkward-text.ts';
 import { drawReadKind, type FinishedRun, type Submit, type Workload } from './workload.ts';
 
 /** Services that register, send heartbeats, stop responding and deregister, and clients that look them up. */
@@ -75,7 +75,7 @@ function registration(random: Random, service: string, id: string): RegistryComm
     address: '10.0.0.1',
     port: isUsual ? 80 : random.integer(1, 65_535),
     tags: !isUsual && random.chance(0.5) ? ['blue'] : [],
-    meta: isUsual ? {} : { note: awkwardText(random, 'note') },
+    meta: isUsual ? {} : awkwardFields(random, () => awkwardText(random, 'note')),
     ttlMs: isUsual ? 3000 : random.integer(1000, 8000),
     deregisterAfterMs: isUsual ? 3000 : random.integer(1000, 8000),
   };

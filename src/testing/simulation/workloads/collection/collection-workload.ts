@@ -21,7 +21,7 @@ import { checkCollectionReads, type ViewRead } from '../../checkers/collection/c
 import { checkRacingInserts } from '../../checkers/collection/racing-inserts.ts';
 import type { CommittedHistory } from '../../monitors/reference.ts';
 import { CoverageMarks } from '../../reports/coverage-marks.ts';
-import { awkwardJsonText } from '../awkward-text.ts';
+import { awkwardJsonText, awkwardValue } from '../awkward-text.ts';
 import { drawReadKind, type Submit, type Workload } from '../workload.ts';
 import {
   ACCOUNTS,
@@ -292,7 +292,7 @@ function drawTicket(random: Random, id: number): Ticket {
       owner: random.pick([
         { name: 'ann' },
         { name: awkwardJsonText(new SeededRandom(id), `anna ${1000 + id}`) },
-        { team: 1 },
+        { team: awkwardValue(new SeededRandom(id), 1) },
       ]),
     }),
     ...(random.chance(0.3) && { tags: random.pick([[], ['a'], ['b', 'a'], ['a', 'c', 'a']]) }),
