@@ -1,6 +1,7 @@
 /** Clusters that start from the records of another cluster: from a backup, or from a surviving node. */
 
 import { Readable } from 'node:stream';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isGone } from '../../src/apps/shop/order-steps.ts';
 import { type Client, connect } from '../../src/client/client.ts';
@@ -11,7 +12,10 @@ import { readBackup } from '../../src/node/backup/backup-file.ts';
 import { restoreBackup } from '../../src/node/backup/restore-backup.ts';
 import { TrialNode } from '../../src/node/backup/trial-node.ts';
 import { type NewClusterIdentity, recoverDirectory } from '../../src/node/disk/recover-directory.ts';
+import { startRestored } from '../operations/backup/restored-node.ts';
+import { cases } from '../support/cases.ts';
 import { Disks } from './disks.ts';
+import { InProcessCluster } from './in-process-cluster.ts';
 
 const INSTANCE = { service: 'api', id: 'api-1', address: '10.0.0.7', port: 80, ttlMs: 600_000 };
 
@@ -149,4 +153,29 @@ test.each([
     await trial.run(header);
   };
   await expect(refused()).rejects.toMatchObject({ code });
+});
+
+test('revisions and IDs never go back, whichever backups are restored', async () => {
+  const property = fc.asyncProperty(fc.array(fc.nat(), { minLength: 3, maxLength: 5 }), async (picks) => {
+    await using cluster = await InProcessCluster.start(1);
+    await cluster.leader();
+    const backups = [await backupFrom(cluster.address(1))];
+    let last = { revision: 0, id: 0 };
+    for (const pick of picks) {
+      await using restored = await startRestored(Readable.from([backups[pick % backups.length]]));
+      const {
+        revision,
+        product: { id },
+      } = await restored.client.shop.products.add({
+        name: 'Tea',
+        priceMinor: 1,
+        stock: 1,
+      });
+      expect(revision).toBeGreaterThan(last.revision);
+      expect(id).toBeGreaterThan(last.id);
+      last = { revision, id };
+      backups.push(await backupFrom(restored.node.address));
+    }
+  });
+  await fc.assert(property, { numRuns: 1 + cases(3), examples: [[[0, 1, 0]]] });
 });

@@ -103,6 +103,31 @@ test('a reader that resumes in a restored cluster gets a reset event', async () 
   }
 });
 
+test('a reader gets a reset event after a second restore, which skips few revisions', async () => {
+  const call = { timeoutMs: TIMEOUT_MS, signal: new AbortController().signal };
+  const restore = async (client: typeof shop.client) =>
+    DrillCluster.start(await requestBackup({ client, call, http: () => Promise.resolve(new NodeHttp({})) }));
+  await using first = await restore(shop.client);
+  await using parent = connect(first.address, { timeoutMs: TIMEOUT_MS });
+  await using second = await restore(parent);
+  await using client = connect(second.address, { timeoutMs: TIMEOUT_MS });
+  const product = { name: 'Tea', priceMinor: 1, stock: 1 };
+  const [lost, kept] = [await parent.shop.products.add(product), await client.shop.products.add(product)];
+  const server = await serveShop({ client, signals: false, noticeMs: 1, serviceKey: SERVICE_KEY });
+  try {
+    for (const [after, event] of [
+      [lost.revision, 'reset'],
+      [kept.revision - 1, 'product-added'],
+    ] as const) {
+      const reader = await EventReader.open({ server }, SERVICE_KEY, { lastId: String(after) });
+      expect((await until('an event', () => reader.events[0])).event).toBe(event);
+      reader.leave();
+    }
+  } finally {
+    await server.close();
+  }
+});
+
 test("an event stream closes when its user's session is revoked", async () => {
   const { token } = await shop.user('edsger');
   const reader = await EventReader.open(shop, token);

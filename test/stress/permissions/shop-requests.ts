@@ -73,6 +73,7 @@ export const SHOP_COMMANDS: RequestGenerators<ShopCommand['kind']> = {
 };
 
 export const SHOP_QUERIES: RequestGenerators<ShopQuery['kind']> = {
+  'read-restore': fixedRequest(needs('read', 'settings')),
   'read-settings': fixedRequest(needs('read', 'settings')),
   'read-user': fixedRequest(needs('read', 'users'), user),
   'find-user': fixedRequest(needs('read', 'users'), { name: 'ann' }),

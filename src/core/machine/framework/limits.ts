@@ -86,8 +86,8 @@ export const STATE_LIMIT_CAUSES = ['configuration', 'default', 'memory', 'maximu
 export type StateLimitCause = (typeof STATE_LIMIT_CAUSES)[number];
 
 /**
- * Minimum number of revisions and IDs that a recovered or restored cluster skips, since the old cluster may have issued
- * later ones than the records show.
+ * Minimum number of revisions and IDs that a recovered or restored cluster skips if its host's clock is behind the restored
+ * state. Releases before 0.16 always skipped as many.
  */
 export const REVISIONS_SKIPPED = 1_000_000_000;
 

@@ -2,6 +2,7 @@
 
 import type { RecordTree } from '../../../records/record-tree.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
+import type { ReadSpaces } from '../../../records/spaces.ts';
 import type { At } from '../../framework/machine.ts';
 import { readClusterNumber } from '../../framework/root-records.ts';
 import {
@@ -23,6 +24,11 @@ const KEY = 'l';
 
 export function lineageIn(records: ReadRecords): Lineage | undefined {
   return records.get<Lineage>(KEY);
+}
+
+/** Returns the revision at which the cluster resumed after its last restore or recovery; 0 if none is recorded. */
+export function readResumedRevision(spaces: ReadSpaces): number {
+  return lineageIn(spaces.space(BACKUPS))?.ancestors?.at(-1)?.resumed.revision ?? 0;
 }
 
 /** Records the parent. After a crash, the command may be applied again, and must then keep the fork that it recorded. */

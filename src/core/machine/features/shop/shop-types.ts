@@ -179,6 +179,7 @@ interface Page {
 
 export type ShopQuery =
   | { readonly kind: 'read-settings' }
+  | { readonly kind: 'read-restore' }
   | { readonly kind: 'read-user'; readonly userId: number }
   | { readonly kind: 'find-user'; readonly name: string }
   | ({ readonly kind: 'list-users' } & Page)
@@ -235,6 +236,8 @@ export interface ShopEvent {
 /** Result of a query. The user, product or order is absent if it does not exist. */
 export type ShopQueryResult =
   | { readonly kind: 'settings'; readonly settings: ShopSettings }
+  /** The revision at which the cluster resumed after its last restore or recovery; 0 if none is recorded. */
+  | { readonly kind: 'restore'; readonly resumedRevision: number }
   | { readonly kind: 'user'; readonly user?: User }
   | { readonly kind: 'users'; readonly users: readonly User[]; readonly more: boolean }
   | {

@@ -2,6 +2,7 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import type { Applied, At } from '../../framework/machine.ts';
+import { BACKUPS } from '../backup/backup-requests.ts';
 import { archiveOrders } from './archive/archive-orders.ts';
 import { appendToChangeLog } from './change-log.ts';
 import { earliestMs } from './deadlines.ts';
@@ -25,7 +26,11 @@ import { applyUserCommand } from './users.ts';
 export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_REQUESTS, {
   apply: applyShop,
   query: queryShop,
-  spacesFor: ({ kind }) => [SHOP_REQUESTS.name, ...(kind === 'read-order' ? ['root'] : [])],
+  spacesFor: ({ kind }) => [
+    SHOP_REQUESTS.name,
+    ...(kind === 'read-order' ? ['root'] : []),
+    ...(kind === 'read-restore' ? [BACKUPS] : []),
+  ],
   expire: expireShop,
   nextDeadlineMs: nextShopDeadlineMs,
   upgrade: upgradeShop,
