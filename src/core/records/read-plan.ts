@@ -37,9 +37,15 @@ export class ReadPlan {
 
   addRow(table: RecordTable, row: Row): number {
     const place = table.has(row, COLD) ? this.#chunks.coldPlaceOf(table.pieceOf(row)) : undefined;
-    if (place !== undefined) this.#places.push(place);
-    this.#bytes += place?.length ?? 0;
+    if (place !== undefined) this.addPlace(place);
     return table.bytesOf(row);
+  }
+
+  /** Returns the length of the value. */
+  addPlace(place: ValuePlace): number {
+    this.#places.push(place);
+    this.#bytes += place.length;
+    return place.length;
   }
 
   /** Starts the prefetch. Returns false, and never calls `onDone`, if no value is cold. */

@@ -34,6 +34,11 @@ export class RecordView implements ReadRecords, ReadSpaces {
     return sizeOfAll(this.#spaces);
   }
 
+  /** Whether the storage has given up values that the view needs, so that reading them throws. */
+  get isAborted(): boolean {
+    return [...this.#spaces.values()].some(({ abortReason }) => abortReason !== undefined);
+  }
+
   get<T>(key: string): T | undefined {
     const [name, rest] = split(key);
     return this.#spaces.get(name)?.get(rest);
@@ -46,7 +51,7 @@ export class RecordView implements ReadRecords, ReadSpaces {
   /**
    * Returns the records from the key `from` on, with values in the codec's encoding.
    *
-   * @throws StoreError TOO_BUSY once the tree is discarded
+   * @throws StoreError TOO_BUSY once the tree is discarded, or the view is aborted
    */
   *encoded(from: string, codec: Codec): Generator<SizedRecord, void, undefined> {
     this.#requireRecords();

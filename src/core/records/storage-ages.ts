@@ -196,8 +196,8 @@ export class StorageAges {
     return this.#bytes.reduce((sum, bytes) => sum + bytes, 0);
   }
 
-  /** Approximate size of all live records except the large values, which are stored separately. */
+  /** Encoded size of all live records except the large values, which are stored separately. */
   get #neededBytes(): number {
-    return this.#journal.bytes - this.#journal.largeBytes;
+    return this.#journal.bytes + this.#journal.extraBytes - this.#journal.largeBytes;
   }
 }

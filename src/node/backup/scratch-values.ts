@@ -10,7 +10,7 @@ import {
 } from '../../core/records/cold-values.ts';
 import type { RecordTree } from '../../core/records/record-tree.ts';
 import type { RecordChanges } from '../../core/records/records.ts';
-import type { ByteRange } from '../../lib/base/byte-range.ts';
+import { allOf, type ByteRange } from '../../lib/base/byte-range.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { diskError } from '../../lib/files/disk-error.ts';
@@ -70,6 +70,18 @@ export class ScratchValues implements ValueSource {
   /** A replay has no concurrent requests, so its reads may block. */
   prefetch(_: readonly ValuePlace[], onDone: () => void): void {
     setImmediate(onDone);
+  }
+
+  /** The file only grows, so every value stays where it is. */
+  pin(place: ValuePlace): ValuePlace {
+    return place;
+  }
+
+  unpin(): void {}
+
+  /** Stores bytes, and returns the function that reads them. @throws StoreError DISK_FULL, DISK_FAILED */
+  keep(bytes: Uint8Array): () => Uint8Array {
+    return this.read.bind(this, this.#append(allOf(bytes)));
   }
 
   #append(value: ByteRange): ValuePlace {

@@ -22,6 +22,8 @@ export interface ColdValueObserver {
   prefetched(): void;
   /** Called when a read or the scrubber has found a value that is damaged or cannot be read. */
   unreadable(error: UnreadableValueError): void;
+  /** Called when a backup, a snapshot or a query has lost the old values that it had pinned. */
+  aborted?(reason: string): void;
 }
 
 /**
@@ -57,6 +59,11 @@ export interface StateStorage {
    */
   collectGarbage(freeBytes: number): Promise<boolean>;
   /**
+   * Like `collectGarbage`, on a disk with enough space: frees only what further writes would, and only if there was none
+   * since the last call.
+   */
+  collectWhileIdle?(freeBytes: number): Promise<boolean>;
+  /**
    * Replaces all files, including quarantined ones, by new ones that hold only the live records, and then raises
    * `purgedIndex` durably. A crash leaves the same records. While a state is staged, or without enough disk space,
    * `purgedIndex` stays as it is.
@@ -64,6 +71,8 @@ export interface StateStorage {
    * @param records - all records as of the last write, with their stamps
    */
   purge(records: RecordChanges, index: Index): Promise<void>;
+  /** Set after a `purge` whose old files views still read. It resolves once they are removed and `purgedIndex` is raised. */
+  readonly deferredPurge?: Promise<void> | undefined;
   /** The log index of the last complete `purge`, also of one before a restart; 0 if there was none. */
   readonly purgedIndex: Index;
   /** Whether the disk is full. While it is, calls to this storage wait for free space. */

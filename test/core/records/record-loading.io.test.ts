@@ -221,6 +221,7 @@ test('deleting loaded records releases all their memory', () => {
         tracked: false,
         changes: 0,
         changedBytes: 0,
+        extraBytes: 0,
         largeBytes: 0,
         heldBytes: 0,
         coldBytes: 0,

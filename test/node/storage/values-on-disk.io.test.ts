@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { UnreadableValueError } from '../../../src/core/records/cold-values.ts';
 import type { RecordTree } from '../../../src/core/records/record-tree.ts';
+import { sizeOf } from '../../../src/core/records/size-of.ts';
 import { StagedState } from '../../../src/core/replica/snapshots/staged-state.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
 import { ExtentTable } from '../../../src/node/storage/state/cold/extent-table.ts';
@@ -99,6 +100,13 @@ class Node {
   /** @param isOffloaded - whether exactly the values above the threshold must be cold */
   check(isOffloaded?: boolean): void {
     expect(new Map(this.tree.range('', undefined))).toEqual(this.model);
+    const extras = Array.from(
+      this.model.values(),
+      (value) => msgpackCodec.encode(value).length - sizeOf(value),
+    );
+    expect(this.tree.encodedBytes).toBe(
+      extras.reduce((sum, extra) => sum + Math.max(0, extra), this.tree.bytes),
+    );
     if (isOffloaded === undefined) return;
     const space = this.tree.space('kvorum-collection');
     const sizes = Array.from(space.keys('', undefined), (key) => space.bytesOf(key));
@@ -307,4 +315,85 @@ test('a state that does not fit into memory refuses to switch the option off, an
   // Without the option before, too much data only raises the alarm.
   await node.state.close();
   await node.open({ memoryBytesMax: 2_000_000 });
+});
+
+test('a view keeps its values through any changes, garbage collection and a purge', async () => {
+  const changes = fc.array(
+    step.filter(([name]) => !['restart', 'receive', 'purge'].includes(name)),
+    { minLength: 10, maxLength: 25 },
+  );
+  const property = fc.asyncProperty(changes, changes, async (...rounds) => {
+    const node = await filled();
+    const views = [];
+    for (const steps of rounds) {
+      views.push({ view: node.tree.view(), model: new Map(node.model) });
+      for (const [name, ...values] of steps) await Reflect.apply(node[name], node, values);
+    }
+    await node.purge();
+    for (const { view, model } of views) {
+      expect(new Map(view.range('', undefined))).toEqual(model);
+      view.close();
+    }
+    await node.state.deferredPurge;
+    expect(node.state.purgedIndex).toBeGreaterThan(0);
+    node.check(true);
+  });
+  await fc.assert(property, { numRuns: 10 });
+});
+
+/** Returns a node that has stored the deletion of a marked value, and a view from before. */
+async function viewedBeforeDeletion(pinnedFilesWaitMs: number) {
+  const node = await filled({ valuesOnDisk: { ...COLD_VALUE_LIMITS, pinnedFilesWaitMs } });
+  node.put(9, 70_000, markOf('q'));
+  await node.write();
+  const view = node.tree.view();
+  node.delete(9);
+  await node.write();
+  return { node, view, isStored: () => filesHolding(node.directory, [markOf('q')]).length > 0 };
+}
+
+test('a purge ends only once the files of a view are gone, and writes continue meanwhile', async () => {
+  const { node, view, isStored } = await viewedBeforeDeletion(Infinity);
+  await node.purge();
+  node.put(1, 700);
+  await node.write();
+  expect([node.state.purgedIndex, isStored()]).toEqual([0, true]);
+  expect(view.get(keyOf(9))).toBeDefined();
+  view.close();
+  await node.state.deferredPurge;
+  expect([node.state.purgedIndex > 0, isStored()]).toEqual([true, false]);
+  expect(openFilesOf(node).filter((path) => path.endsWith('(deleted)'))).toEqual([]);
+});
+
+test.each(['purge', 'collect', 'receive'] as const)('%s aborts a view that holds it up', async (name) => {
+  const { node, view, isStored } = await viewedBeforeDeletion(0);
+  const later = node.tree.view();
+  await node[name]();
+  await node.state.deferredPurge;
+  expect([view.isAborted, later.isAborted, isStored()]).toEqual([true, false, false]);
+  expect(() => view.get(keyOf(9))).toThrow(expect.objectContaining({ code: 'TOO_BUSY' }));
+  node.check(true);
+});
+
+test('an idle state frees a file once its last view is closed', async () => {
+  const node = await started();
+  node.put(9, 70_000, markOf('q'));
+  await node.restart(true);
+  const reader = node.tree.view();
+  node.delete(9);
+  await node.write();
+  for (let poll = 0; poll < 3; poll++) expect(await node.state.collectWhileIdle(Infinity)).toBe(false);
+  expect(valueFiles(node)).toHaveLength(1);
+  reader.close();
+  expect(await node.state.collectWhileIdle(Infinity)).toBe(true);
+  expect(valueFiles(node)).toEqual([]);
+});
+
+test('a view retains no value that was put after it', async () => {
+  const node = await filled();
+  const view = node.tree.space('kvorum-collection').view();
+  node.put(9, 20_000);
+  node.check();
+  node.delete(9);
+  expect(view.heldBytes).toBe(0);
 });

@@ -1,4 +1,5 @@
 import type { Index } from '../../../lib/base/flavor.ts';
+import { HISTORY } from '../../machine/store/history/open-record.ts';
 import { tombstoneBytes } from '../../machine/store/history/tombstones.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
@@ -80,7 +81,7 @@ export class DiskReclaimer {
       this.#diskSpace === 'ample' ? 0 : Math.min(tombstoneBytes(tree), compactableBytes(tree));
     if (isDiskSpaceLow(this.#diskSpace) && deletedBytes > 2 * bytesMin) return bytesMin;
     if (deletedBytes > this.#historyBytesMax || !this.#fits(tree))
-      return Math.floor(this.#historyBytesMax / 2);
+      return Math.floor(this.#historyBytesMax / 2 / historyExpansion(tree));
     return tree.ages.isCollecting && tree.changes === 0 ? Number.MAX_SAFE_INTEGER : undefined;
   }
 
@@ -103,10 +104,16 @@ export class DiskReclaimer {
   /** Whether the disk has space for the part of the history that is not stored yet. */
   #fits(tree: RecordTree): boolean {
     const bytesMax = this.#historyBytesMax;
-    return tree.changedBytes <= bytesMax || compactableBytes(tree) <= bytesMax;
+    return tree.changedBytes <= bytesMax || historyExpansion(tree) * compactableBytes(tree) <= bytesMax;
   }
 
   get #historyBytesMax(): number {
     return Math.max(2 * historyBytesOnLowDisk(this.#config.stateBytesMax), HISTORY_SHARE * this.#freeBytes);
   }
+}
+
+/** Returns the bytes on disk for each byte at which the history is counted. It exceeds 1 for text that is not ASCII. */
+function historyExpansion(tree: RecordTree): number {
+  const { settledBytes, extraBytes } = tree.space(HISTORY);
+  return 1 + extraBytes / Math.max(1, settledBytes);
 }

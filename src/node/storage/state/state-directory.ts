@@ -33,8 +33,11 @@ export type CurrentState =
 export class StateDirectory {
   readonly #path: string;
   readonly #quarantinedMax: number;
+  readonly #isPinned: (path: string) => boolean;
 
-  constructor(path: string, quarantinedMax: number) {
+  /** @param isPinned - whether views still read a database, so that only `remove` may remove it */
+  constructor(path: string, quarantinedMax: number, isPinned: (path: string) => boolean = () => false) {
+    this.#isPinned = isPinned;
     this.#path = path;
     this.#quarantinedMax = quarantinedMax;
   }
@@ -76,7 +79,7 @@ export class StateDirectory {
 
   async removeOthers(generation: number): Promise<void> {
     for (const other of await this.#numbers(GENERATION)) {
-      if (other !== generation) await this.remove(other);
+      if (other !== generation && !this.#isPinned(this.generationPath(other))) await this.remove(other);
     }
   }
 

@@ -10,6 +10,7 @@ export type Work =
   | { readonly kind: 'collect'; readonly freeBytes: number }
   | { readonly kind: 'stage'; readonly changes: readonly StagedChange[] }
   | { readonly kind: 'discard' }
+  | { readonly kind: 'end-purge'; readonly generation: number; readonly index: Index }
   | { readonly kind: 'replace'; readonly applied: Position }
   | { readonly kind: 'purge'; readonly records: RecordChanges; readonly index: Index };
 

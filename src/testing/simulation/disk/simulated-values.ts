@@ -1,5 +1,6 @@
 import { isDocumentRecord } from '../../../core/machine/features/collection/collection-requests.ts';
 import {
+  type PinHolder,
   UnreadableValueError,
   type ValuePlace,
   type ValueSource,
@@ -23,6 +24,7 @@ export class SimulatedValues implements ValueSource {
   readonly #bytesMin: number;
   readonly #host: ValuesHost;
   readonly #extents = new Map<number, Uint8Array>();
+  readonly #pinned = new Map<PinHolder, number[]>();
   #last = 0;
   /** Why a read has failed. */
   fault: 'error' | 'damage' | undefined;
@@ -50,6 +52,19 @@ export class SimulatedValues implements ValueSource {
 
   delete(extents: Iterable<number>): void {
     for (const extent of extents) this.#extents.delete(extent);
+  }
+
+  pin(place: ValuePlace, holder: PinHolder): ValuePlace {
+    const extents = this.#pinned.get(holder) ?? [];
+    this.#pinned.set(holder, extents);
+    extents.push(++this.#last);
+    this.#extents.set(this.#last, this.#extents.get(place.extent) ?? new Uint8Array());
+    return { ...place, extent: this.#last };
+  }
+
+  unpin(holder: PinHolder): void {
+    this.delete(this.#pinned.get(holder) ?? []);
+    this.#pinned.delete(holder);
   }
 
   read({ extent, checksum }: ValuePlace): Uint8Array {

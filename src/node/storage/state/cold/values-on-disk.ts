@@ -1,6 +1,7 @@
 import type { ColdValueObserver } from '../../state-storage.ts';
 import { ColdFiles } from './cold-files.ts';
 import { Offloader } from './offloader.ts';
+import type { PinnedFile } from './pinned-extents.ts';
 import { scrub } from './scrub.ts';
 
 /** Limits of a node with values on disk. */
@@ -11,12 +12,15 @@ export interface ColdValueLimits {
   readonly prefetchReadsMax: number;
   /** Rate at which the scrubber verifies the values on disk. */
   readonly scrubBytesPerSecond: number;
+  /** Time for which an erasure or a nearly full disk waits for files that a backup or snapshot reads, before it aborts that. */
+  readonly pinnedFilesWaitMs: number;
 }
 
 export const COLD_VALUE_LIMITS: ColdValueLimits = {
   diskValueBytesMin: 512,
   prefetchReadsMax: 3,
   scrubBytesPerSecond: 1024 * 1024,
+  pinnedFilesWaitMs: 30_000,
 };
 
 /** The cold values of a state: their reader and scrubber, and an `Offloader` for each of its databases. */
@@ -44,6 +48,23 @@ export class ValuesOnDisk {
     this.#offloaders.delete(directory);
     this.#cold.extents.drop(directory);
     this.#cold.files.clear();
+  }
+
+  /** Whether views still read files of a database. */
+  isPinned(directory: string): boolean {
+    return this.#cold.pinned.filesIn(directory).size > 0;
+  }
+
+  /** Aborts the views that have held up the removal of these files for too long. Call it repeatedly while they are awaited. */
+  reclaim(
+    reason: string,
+    isAwaited: (file: PinnedFile) => boolean,
+    waitMs: number = this.#limits.pinnedFilesWaitMs,
+  ): void {
+    for (const holder of this.#cold.pinned.overdue(isAwaited, waitMs)) {
+      holder.abort(`the old values that this read needs were removed, because ${reason}`);
+      this.#cold.observer?.aborted?.(reason);
+    }
   }
 
   /** Starts the scrubber. */
