@@ -22,6 +22,8 @@ export interface BackupHeader extends Lineage {
   readonly revision: Revision;
   /** The last log entry that the records reflect. */
   readonly position: Position;
+  /** Identifies the history up to `position`: see `digestInLog`. */
+  readonly commandDigest?: string | undefined;
   /** When the backup was taken, in ms since the Unix epoch. */
   readonly takenMs: number;
   /** Set if the node had values on disk, so that the records may not fit into memory. */

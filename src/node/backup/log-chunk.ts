@@ -17,6 +17,8 @@ export interface LogChunkHeader {
   /** The chunk contains the entries after this index, up to and including `lastIndex`. */
   readonly afterIndex: Index;
   readonly lastIndex: Index;
+  /** Identifies the history up to `afterIndex`: see `digestInLog`. */
+  readonly commandDigest?: string | undefined;
   /** Revision after the last entry. Absent if the size limit ended the chunk before the node's last applied entry. */
   readonly revision?: Revision;
   /** Steps of these entries that the cluster skipped. The log records that decision later, possibly in another chunk. */

@@ -1,5 +1,6 @@
 import {
   BACKUPS,
+  isRolledBack,
   isVerifiable,
   type LogRange,
   recoverable,
@@ -68,13 +69,15 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
   return { counts, alarms };
 }
 
-function problemOf({ from, followsGap, check }: LogRange, ageMs: number): string | undefined {
+function problemOf(range: LogRange, ageMs: number): string | undefined {
+  const { from, followsGap, check } = range;
+  const fault = check?.fault?.replace(/\.$/, '');
+  if (isRolledBack(range)) return `has stopped: ${fault}`;
   if (ageMs > LOG_LATE_MS) {
     const minutes = Math.floor(ageMs / 60_000);
     return `has stored no segment for ${minutes} minutes: check \`npx kvorum backup run --continuous\` and its destination`;
   }
-  if (check !== undefined && check.failures >= CHECK_FAILURES_MAX)
-    return `cannot be verified: ${check.fault?.replace(/\.$/, '')}`;
+  if (check !== undefined && check.failures >= CHECK_FAILURES_MAX) return `cannot be verified: ${fault}`;
   return from === undefined && followsGap ? 'has a gap, and waits for a new full backup' : undefined;
 }
 

@@ -22,6 +22,7 @@ import { PROTOCOL_VERSION } from '../../lib/base/version.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { builtInMachines } from '../built-in-machines.ts';
 import { type Backup, type BackupHeader, encodeBackup } from './backup-file.ts';
+import { digestInChunk } from './command-digest.ts';
 import type { LogChunk } from './log-chunk.ts';
 import { ScratchValues } from './scratch-values.ts';
 
@@ -51,11 +52,12 @@ export class LogReplay {
   readonly #tree: RecordTree;
   readonly #root: Root;
   readonly #modules: LocalModules;
-  readonly #target: RecoveryTarget;
+  readonly target: RecoveryTarget;
   /** Set if the backup is from a node with values on disk. */
   #scratch: ScratchValues | undefined;
   #position: Position;
   #wallMs: number | undefined;
+  #commandDigest: string | undefined;
   #isPastTime = false;
   observer: ReplayObserver | undefined;
 
@@ -69,8 +71,9 @@ export class LogReplay {
     this.#tree = tree;
     this.#root = createRoot([...builtInMachines(), ...machines]);
     this.#modules = new LocalModules(this.#root.customMachines, tree);
-    this.#target = target;
+    this.target = target;
     this.#position = base.position;
+    this.#commandDigest = base.commandDigest;
   }
 
   /**
@@ -101,12 +104,17 @@ export class LogReplay {
   get header(): BackupHeader {
     const { revision } = readRootState(this.#tree);
     const takenMs = this.#wallMs ?? this.#base.takenMs;
-    return { ...this.#base, revision, position: this.#position, takenMs };
+    return { ...this.#base, revision, position: this.#position, commandDigest: this.#commandDigest, takenMs };
   }
 
   /** The current state. Never change it. */
   get records(): ReadSpaces {
     return this.#tree;
+  }
+
+  /** The temporary file for values, if they may not fit into memory. */
+  get scratch(): Pick<ScratchValues, 'keep'> | undefined {
+    return this.#scratch;
   }
 
   /** The log time of the current state, in ms. */
@@ -115,7 +123,7 @@ export class LogReplay {
   }
 
   get hasReachedTarget(): boolean {
-    return this.#isPastTime || readRootState(this.#tree).revision >= this.#target.revision;
+    return this.#isPastTime || readRootState(this.#tree).revision >= this.target.revision;
   }
 
   /**
@@ -138,6 +146,7 @@ export class LogReplay {
       if (this.hasReachedTarget) break;
       if (entry.index > this.#position.index) this.#applyEntry(entry, steps.get(entry.index));
     }
+    this.#commandDigest = digestInChunk(chunk, this.#position.index) ?? this.#commandDigest;
     // Nothing stores the changes, so release the memory that tracks them.
     const changes = this.#tree.takeChanges();
     this.#scratch?.offload(changes);
@@ -167,7 +176,7 @@ export class LogReplay {
     if (kind === 'configuration') writeMembers(this.#tree, data.slice());
     const logged = kind === 'command' ? decodeToApply(msgpackCodec, data, this.#tree) : undefined;
     if (logged !== undefined && !isSkipEntry(logged)) {
-      this.#isPastTime = logged.wallMs > this.#target.wallMs;
+      this.#isPastTime = logged.wallMs > this.target.wallMs;
       if (this.#isPastTime) return;
       this.#applyCommand(logged, { index, term }, skipped);
     }
@@ -178,7 +187,7 @@ export class LogReplay {
     if (!this.#modules.canApply(logged, position.index)) this.#requireCode();
     const progress = new EntryProgress();
     progress.skipped = skipped;
-    progress.revisionMax = this.#target.revision;
+    progress.revisionMax = this.target.revision;
     const before = readRootState(this.#tree).revision;
     this.#root.apply(this.#tree, logged, position, undefined, progress);
     this.#wallMs = logged.wallMs;

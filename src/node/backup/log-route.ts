@@ -10,6 +10,7 @@ import { present } from '../../lib/base/assert.ts';
 import type { Index } from '../../lib/base/flavor.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { type HttpRoute, type NodeHttpResponse, refusal } from '../http/http.ts';
+import { digestInLog } from './command-digest.ts';
 import { encodeLogChunk, type LogChunkHeader } from './log-chunk.ts';
 
 /** What the log route needs from the node. */
@@ -70,6 +71,7 @@ export function readLogChunk(
     clusterNumber: readClusterNumber(replica.records) ?? 0,
     afterIndex,
     lastIndex,
+    commandDigest: digestInLog(replica, afterIndex),
     ...(hasRevision && { revision: readRootState(replica.records).revision }),
     skipped: hasCustomMachines ? skippedAmong(replica, afterIndex, entries) : [],
     erasure: readErasures(replica.records.space(MVCC))[0],

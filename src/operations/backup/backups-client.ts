@@ -71,6 +71,11 @@ export class BackupsClient {
     return expectKind(result, 'logged').range !== undefined;
   }
 
+  /** Appends a log entry that changes nothing, and returns its index. Unlike a node's last index, it cannot be stale. */
+  async appendBarrier(options: CallOptions = {}): Promise<number> {
+    return (await this.#machine.command({ kind: 'extend-log', id: 0, lastIndex: 0 }, options)).index;
+  }
+
   async correctLog(correction: FieldsOf<'correct-log'>, options: CallOptions = {}): Promise<void> {
     await this.#machine.command({ kind: 'correct-log', ...correction }, options);
   }

@@ -16,14 +16,16 @@ export class Shipping {
   readonly #client: Client;
   readonly #target: BackupTarget;
   readonly #retention: Partial<RetentionPolicy>;
-  readonly #clock = new FastForwardClock('2026-01-01T12:00Z');
+  readonly #clock: FastForwardClock;
   stop: () => Promise<void> = () => Promise.resolve();
 
   constructor(
     client: Client,
     target: BackupTarget | string,
     retention: Partial<RetentionPolicy> = { last: 9 },
+    clock: FastForwardClock = new FastForwardClock('2026-01-01T12:00Z'),
   ) {
+    this.#clock = clock;
     this.#client = client;
     this.#target = typeof target === 'string' ? folderTarget(client, target) : target;
     this.#retention = retention;

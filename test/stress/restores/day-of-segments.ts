@@ -67,7 +67,7 @@ async function fill(): Promise<void> {
     for (let at = 0; at < 1_000 && written < count; at++)
       await client.kv.put(`key/${written++ % 1_000}`, 'x'.repeat(200));
     const chunk = await reader.read(afterIndex, signal);
-    const { revision: _, ...header } = chunk.header;
+    const { revision: _, commandDigest: __, ...header } = chunk.header;
     const stored = Array.from(chunk.entries(), (entry) => {
       const span = { afterIndex: entry.index - 1, lastIndex: entry.index };
       const name = segmentName({ files: names.prefix, ...span }, encoding.recipients);

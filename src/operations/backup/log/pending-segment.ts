@@ -1,5 +1,6 @@
 import type { RecoveryPoint } from '../../../core/machine/features/backup/backup-requests.ts';
 import type { Index, Revision } from '../../../lib/base/flavor.ts';
+import { digestInChunk, digestsDiffer } from '../../../node/backup/command-digest.ts';
 import { describeEntries } from '../../../node/backup/describe-entries.ts';
 import type { LogChunk } from '../../../node/backup/log-chunk.ts';
 
@@ -12,6 +13,7 @@ export class PendingSegment {
   #bytes = 0;
   #revision: Revision | undefined;
   #wallMs: number | undefined;
+  #commandDigest: string | undefined;
   /** The segment contains the entries after this index. */
   afterIndex: Index;
   lastIndex: Index;
@@ -38,6 +40,11 @@ export class PendingSegment {
     return { revision: this.#revision, wallMs: Math.max(0, Math.floor(this.#wallMs) - 1) };
   }
 
+  /** Whether the next chunk follows other entries than those that were read, because the cluster was rolled back meanwhile. */
+  divergesFrom({ header }: LogChunk): boolean {
+    return digestsDiffer(header.commandDigest, this.#commandDigest);
+  }
+
   add(chunk: LogChunk): void {
     const { lastIndex, revision } = chunk.header;
     if (lastIndex === this.lastIndex) return;
@@ -47,6 +54,7 @@ export class PendingSegment {
     this.#bytes += chunk.bytes.length;
     this.#revision = revision ?? this.#revision;
     this.#wallMs = wallMs ?? this.#wallMs;
+    this.#commandDigest = digestInChunk(chunk) ?? this.#commandDigest;
     this.lastIndex = lastIndex;
   }
 

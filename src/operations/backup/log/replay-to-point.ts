@@ -13,6 +13,7 @@ import { hasFileName, ownGeneration } from '../lineage/lineage.ts';
 import { Inventory } from '../plan/inventory.ts';
 import type { ListedBackup } from '../read-backup-header.ts';
 import { accessFailure, childPath, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
+import { requireMatchingBackups, requireMatchingSegments, requireSameHistory } from './one-history.ts';
 import { indexInName, listSegments, LOG_DIRECTORY, type SegmentFile } from './segment-names.ts';
 import { SegmentReader } from './segment-reader.ts';
 
@@ -76,7 +77,7 @@ export async function replayToPoint(
   const { target, isLatest } = point;
   const loaded = await loadBase(source, target, point, options);
   const { base, replay, segments } = loaded;
-  await replaySegments(replay, segments, options);
+  await replaySegments(loaded, options);
   const { header } = replay;
   if (isLatest && !replay.hasReachedTarget) await requireLatest(loaded, options);
   if (!replay.hasReachedTarget && !isLatest)
@@ -112,6 +113,11 @@ export async function loadBase(
     });
     const bases = basesOf(source, history, before);
     const loaded = await loadFirstIntact(bases, before, { ...point, target }, options);
+    // A backup that is later in time but earlier in the log is the sign of a rollback.
+    const later = history.backups.filter(
+      (each) => precedes(each, before) && each.takenMs > loaded.replay.header.takenMs,
+    );
+    await requireMatchingBackups(later, history.segments, new SegmentReader(options));
     return { ...loaded, segments: history.segments, skipped: [...unread, ...loaded.skipped] };
   }
   const loaded = await loadFirstIntact([source], start, point, options);
@@ -194,12 +200,22 @@ function precedes({ revision, takenMs }: BackupHeader, target: RecoveryTarget): 
   return revision <= target.revision && takenMs <= target.wallMs;
 }
 
-/** Applies segments until the target or their end. Segments may overlap, so another may replace one that is damaged or unreadable. */
-export async function replaySegments(
-  replay: LogReplay,
-  segments: readonly SegmentFile[],
-  options: BackupReading,
-): Promise<void> {
+/**
+ * Applies the segments until the target or their end.
+ *
+ * @throws OperationError AMBIGUOUS_HISTORY, which explains any other failure; StoreError BACKUP_CORRUPT
+ */
+export async function replaySegments(loaded: LoadedBase, options: BackupReading): Promise<void> {
+  const { replay, segments } = loaded;
+  const base = replay.header;
+  await applySegments(loaded, options).finally(() =>
+    requireMatchingSegments(replay, base, segments, new SegmentReader(options)),
+  );
+}
+
+/** Segments may overlap, so another may replace one that is damaged or unreadable. */
+async function applySegments({ replay, base, segments }: LoadedBase, options: BackupReading): Promise<void> {
+  let previous = base;
   const reader = new SegmentReader(options);
   const index = (): number => replay.header.position.index;
   let damage: { readonly lastIndex: number; readonly message: string; readonly cause?: Error } | undefined;
@@ -219,7 +235,11 @@ export async function replaySegments(
     }
     try {
       const chunks = await reader.read(segment, (count) => segments.slice(at + 1, at + 1 + count));
-      for (const chunk of chunks) replay.apply(chunk);
+      for (const chunk of chunks) {
+        if (!replay.hasReachedTarget) requireSameHistory(replay.header, chunk, [previous, path]);
+        replay.apply(chunk);
+      }
+      previous = path;
       if (index() < lastIndex && !replay.hasReachedTarget)
         throw new StoreError('BACKUP_CORRUPT', 'it is truncated');
     } catch (error) {

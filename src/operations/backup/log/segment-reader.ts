@@ -1,9 +1,9 @@
 import { StoreError } from '../../../lib/base/errors.ts';
 import { decodeLogChunks, type LogChunk } from '../../../node/backup/log-chunk.ts';
-import { fileDecrypter } from '../age-stream.ts';
+import { fileDecrypter, lacksIdentity } from '../age-stream.ts';
 import { decompress } from '../backup-encoding.ts';
 import type { BackupReading } from '../backup-input.ts';
-import type { BackupStorage } from '../storage/backup-storage.ts';
+import { type BackupStorage, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
 import type { SegmentFile } from './segment-names.ts';
 
 /** Number of segments that are read and decrypted ahead, which hides the latency of S3 and uses further cores. */
@@ -42,6 +42,16 @@ export class SegmentReader {
       this.#ahead.set(next, loading);
     }
     return decodeLogChunks(bytes);
+  }
+
+  /** Like `read`, but resolves to undefined if the segment is damaged, or cannot be read or decrypted. */
+  async tryRead(segment: SegmentFile): Promise<readonly LogChunk[] | undefined> {
+    try {
+      return [...(await this.read(segment))];
+    } catch (error) {
+      if (isDamage(error) || isAccessFailure(error) || lacksIdentity(error)) return undefined;
+      throw error;
+    }
   }
 
   async #load({ path }: SegmentFile): Promise<Uint8Array> {

@@ -29,6 +29,7 @@ import {
   readDocumentVersion,
 } from '../../../node/backup/replayed-items.ts';
 import type { Reversal, ReversalOutcome, UndoSubject } from './undo-subject.ts';
+import { summarizeVersion, type VersionSummary } from './version-summary.ts';
 
 /** The documents of a collection, as they are stored: no schema runs. An id is the primary key as JSON. */
 export class DocumentSubject implements UndoSubject {
@@ -63,8 +64,8 @@ export class DocumentSubject implements UndoSubject {
   }
 
   /** Writers store the same fields in different orders. */
-  contentOf({ value }: ItemVersion): Uint8Array {
-    return Buffer.from(textOf(JSON.parse(Buffer.from(value).toString())));
+  summarize(version: ItemVersion): VersionSummary {
+    return summarizeVersion(version, Buffer.from(textOf(JSON.parse(Buffer.from(version.value).toString()))));
   }
 
   async isPresent(state: ReadSpaces, { isChanged }: { readonly isChanged: boolean }): Promise<boolean> {
@@ -75,7 +76,7 @@ export class DocumentSubject implements UndoSubject {
     return this.#current !== undefined;
   }
 
-  async readCurrent(id: string, known: ItemVersion | undefined): Promise<ItemVersion | undefined> {
+  async readCurrent(id: string, known: VersionSummary | undefined): Promise<VersionSummary | undefined> {
     if (this.#current === undefined) return undefined;
     const keyField = (this.#definition ?? this.#current).key;
     const query = { kind: 'get', collection: this.#name, keyField, key: keyOf(id) } as const;
@@ -92,7 +93,7 @@ export class DocumentSubject implements UndoSubject {
       const { result: compared } = await this.#client.machine(TXN_REQUESTS).command(txn, this.#call);
       if (compared.kind === 'txn' && compared.succeeded) return known;
     }
-    return { value: Buffer.from(document), revision };
+    return this.summarize({ value: Buffer.from(document), revision });
   }
 
   begin(state: ReadSpaces, { hasLostAll }: { readonly hasLostAll: boolean }): Iterable<string> {
@@ -117,7 +118,7 @@ export class DocumentSubject implements UndoSubject {
             kind: 'write',
             collection,
             mode: 'replace',
-            document: Buffer.from(earlier.value).toString(),
+            document: Buffer.from(earlier.read()).toString(),
             ttlMs,
           };
     const success = [{ kind: 'command', machine: COLLECTIONS, body }] as const;
@@ -130,7 +131,7 @@ export class DocumentSubject implements UndoSubject {
     return { kind: 'refused', reason };
   }
 
-  #isUnchanged(id: string, keyField: string, version: ItemVersion | undefined): DocumentsComparison {
+  #isUnchanged(id: string, keyField: string, version: VersionSummary | undefined): DocumentsComparison {
     const from = encodeKey(keyOf(id));
     return {
       target: 'documents',

@@ -5,6 +5,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import { readKeyVersion } from '../../../node/backup/replayed-items.ts';
 import { reservedWithin } from '../exact-restore.ts';
 import type { UndoSubject } from './undo-subject.ts';
+import { summarizeVersion } from './version-summary.ts';
 
 /** The keys with a prefix. An id is the key as a binary string. */
 export function keySubject(kv: KvClient, call: CallOptions, prefix: string): UndoSubject {
@@ -14,12 +15,14 @@ export function keySubject(kv: KvClient, call: CallOptions, prefix: string): Und
       machine === 'kv' && key.startsWith(wanted) && !skipped.some((each) => key.startsWith(each)),
     changedBy: ({ key }) => ({ id: key }),
     read: readKeyVersion,
-    contentOf: ({ value }) => value,
+    summarize: summarizeVersion,
     async readCurrent(id, known) {
       const found = await kv.get(Buffer.from(id, 'latin1'), call);
       if (found === undefined) return undefined;
       const { value, modRevision: revision, lease } = found;
-      return revision === known?.revision ? known : { value, revision, isLeased: lease !== undefined };
+      return revision === known?.revision
+        ? known
+        : summarizeVersion({ value, revision, isLeased: lease !== undefined });
     },
     isPresent: () => Promise.resolve(true),
     begin: () => [],
@@ -29,7 +32,7 @@ export function keySubject(kv: KvClient, call: CallOptions, prefix: string): Und
       try {
         const { kind } = await (earlier === undefined
           ? kv.compareAndDelete(key, expected, call)
-          : kv.compareAndSet(key, expected, earlier.value, {
+          : kv.compareAndSet(key, expected, earlier.read(), {
               ...call,
               ...(ttlMs !== undefined && { ttlMs }),
             }));

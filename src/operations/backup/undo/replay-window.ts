@@ -50,12 +50,12 @@ export async function replayWindow(options: WindowSource, changes: WindowChanges
       ? load(window.after).catch(explainTooEarly)
       : loadFirst(load, resumed, options.subject));
     replay = loaded.replay;
-    replay.observer = changes.observerOf(replay.records);
+    replay.observer = changes.observerOf(replay);
     const reached = (): RecoveryPoint => ({
       revision: loaded.replay.header.revision,
       wallMs: loaded.replay.header.takenMs,
     });
-    await replaySegments(replay, loaded.segments, reading).catch((error: unknown) => {
+    await replaySegments(loaded, reading).catch((error: unknown) => {
       throw isDamage(error) ? gapError(error.message, reached()) : error;
     });
     if (replay.hasReachedTarget) continue;

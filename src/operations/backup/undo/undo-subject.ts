@@ -1,12 +1,13 @@
 import type { StoreEvent } from '../../../core/machine/framework/command.ts';
 import type { ReadSpaces } from '../../../core/records/spaces.ts';
 import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
+import type { StoredVersion, VersionSummary } from './version-summary.ts';
 
 /** A compare-and-swap that puts an earlier version in the place of the current one. Undefined means that there is none. */
 export interface Reversal {
   readonly id: string;
-  readonly current: ItemVersion | undefined;
-  readonly earlier: ItemVersion | undefined;
+  readonly current: VersionSummary | undefined;
+  readonly earlier: StoredVersion | undefined;
 }
 
 /** `changed`: the item is no longer the current version. `refused`: the earlier version breaks a rule, such as uniqueness. */
@@ -21,14 +22,13 @@ export interface UndoSubject {
   /** Returns the id of the item that an event changes; `all` if it removes all items, and undefined if it changes none. */
   changedBy(event: StoreEvent): { readonly id: string } | 'all' | undefined;
   read(state: ReadSpaces, id: string): ItemVersion | undefined;
-  /** Returns bytes that two versions share exactly if they have equal values. */
-  contentOf(version: ItemVersion): Uint8Array;
+  summarize(version: ItemVersion): VersionSummary;
   /**
    * Reads an item from the running cluster. Its `expiresMs` is unknown there, and its `revision` may be a later one.
    *
    * @param known - is returned instead if the item has not been written since that version
    */
-  readCurrent(id: string, known: ItemVersion | undefined): Promise<ItemVersion | undefined>;
+  readCurrent(id: string, known: VersionSummary | undefined): Promise<VersionSummary | undefined>;
   /**
    * Resolves to whether the running cluster can take items.
    *

@@ -1,13 +1,11 @@
-import { createHash } from 'node:crypto';
 import type { StoreEvent } from '../../../core/machine/framework/command.ts';
-import type { ReadSpaces } from '../../../core/records/spaces.ts';
 import type { Revision } from '../../../lib/base/flavor.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { ChangeBursts } from '../../../lib/text/change-bursts.ts';
-import type { RecoveryTarget, ReplayObserver } from '../../../node/backup/log-replay.ts';
-import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
+import type { LogReplay, RecoveryTarget, ReplayObserver } from '../../../node/backup/log-replay.ts';
 import { isPast } from '../lineage/lineage.ts';
 import type { UndoSubject } from './undo-subject.ts';
+import type { StoredVersion, VersionSummary } from './version-summary.ts';
 
 /** The changes after one moment, up to and including another. */
 export interface UndoWindow {
@@ -32,7 +30,7 @@ export class WindowChanges {
   /** Revision of the first change of an item in the window. */
   firstRevision: Revision | undefined;
   /** With `keepsVersions`: the last version that the window wrote of each item, even if it deleted the item afterwards. */
-  readonly written: Map<string, ItemVersion> = new Map();
+  readonly written: Map<string, StoredVersion> = new Map();
 
   constructor(
     subject: UndoSubject,
@@ -44,45 +42,45 @@ export class WindowChanges {
     this.#keepsVersions = keepsVersions;
   }
 
-  /** Returns the observer for the replay of this state. */
-  observerOf(state: ReadSpaces): ReplayObserver {
+  /** Returns the observer for this replay. */
+  observerOf(replay: LogReplay): ReplayObserver {
     return {
       wants: (machine, key) => this.#subject.wants(machine, key),
       applied: (events, revision, wallMs) => {
         for (const event of events ?? [])
           if ((this.#hasBegun ||= isPast({ revision: event.revision, wallMs }, this.#after)))
-            this.#note(event, wallMs, state);
+            this.#note(event, wallMs, replay);
         this.#hasBegun ||= isPast({ revision, wallMs }, this.#after);
         if (events === undefined && this.#hasBegun) throw unknownChanges(revision);
       },
     };
   }
 
-  hasWritten(id: string, version: ItemVersion): boolean {
-    return this.#values.has(valueKey(id, this.#subject.contentOf(version)));
+  hasWritten(id: string, { hash }: VersionSummary): boolean {
+    return this.#values.has(hash + id);
   }
 
-  #note(event: StoreEvent, wallMs: number, state: ReadSpaces): void {
+  #note(event: StoreEvent, wallMs: number, replay: LogReplay): void {
     const changed = this.#subject.changedBy(event);
     if (changed === undefined) {
       this.hasOtherChanges = true;
       return;
     }
     if (changed === 'all') this.hasLostAll = true;
-    else {
-      const { id } = changed;
-      const version = this.#subject.read(state, id);
-      this.ids.add(id);
-      if (version !== undefined) this.#values.add(valueKey(id, this.#subject.contentOf(version)));
-      if (version !== undefined && this.#keepsVersions) this.written.set(id, version);
-    }
+    else this.#noteItem(changed.id, replay);
     this.firstRevision ??= event.revision;
     this.bursts.add([event.kind], event.revision, wallMs);
   }
-}
 
-function valueKey(id: string, value: Uint8Array): string {
-  return createHash('sha256').update(value).digest('base64') + id;
+  #noteItem(id: string, { records, scratch }: LogReplay): void {
+    this.ids.add(id);
+    const version = this.#subject.read(records, id);
+    if (version === undefined) return;
+    const summary = this.#subject.summarize(version);
+    this.#values.add(summary.hash + id);
+    if (this.#keepsVersions)
+      this.written.set(id, { ...summary, read: scratch?.keep(version.value) ?? (() => version.value) });
+  }
 }
 
 function unknownChanges(revision: Revision): Error {

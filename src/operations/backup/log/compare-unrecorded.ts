@@ -1,0 +1,82 @@
+/**
+ * Finds out why a destination has more of the log than the cluster has recorded. Either a shipper has crashed before its
+ * report, or all nodes were rolled back to an earlier copy, so that those entries are of an abandoned history.
+ */
+
+import { equalBytes } from '../../../lib/base/equal-bytes.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import type { Index } from '../../../lib/base/flavor.ts';
+import type { LogChunk } from '../../../node/backup/log-chunk.ts';
+import { AGE_SUFFIX } from '../age-stream.ts';
+import type { BackupsClient } from '../backups-client.ts';
+import type { BackupNames } from '../plan/backup-names.ts';
+import type { Inventory } from '../plan/inventory.ts';
+import { childPath } from '../storage/backup-storage.ts';
+import type { LogReader } from './log-reader.ts';
+import { SegmentReader } from './segment-reader.ts';
+
+/** A file whose entries the cluster lacks, or that cannot be compared with the cluster's log. */
+export interface Discrepancy {
+  readonly kind: 'different' | 'unknown';
+  readonly path: string;
+}
+
+export interface Comparison {
+  readonly inventory: Inventory;
+  readonly names: BackupNames;
+  readonly backups: BackupsClient;
+  readonly reader: Pick<LogReader, 'read'>;
+  readonly signal: AbortSignal;
+}
+
+/** Resolves to undefined if all segments beyond the recorded index hold the cluster's own entries. */
+export async function compareUnrecorded(
+  recordedIndex: Index,
+  comparison: Comparison,
+): Promise<Discrepancy | undefined> {
+  const { names, backups, signal } = comparison;
+  const [inventory, call] = [comparison.inventory.withSignal(signal), { timeoutMs: Infinity, signal }];
+  await inventory.check(() => backups.list(call));
+  const segments = (await inventory.segments(names)).filter(
+    ({ files, lastIndex }) => files === names.prefix && lastIndex > recordedIndex,
+  );
+  const { bases } = await inventory.bases(
+    (await inventory.backups(names)).filter(({ file }) => file.startsWith(names.prefix)),
+  );
+  // No file has this entry, so it also keeps a restore from continuing unknown segments with those of a new range.
+  const endIndex = await backups.appendBarrier(call);
+  const full = bases.map(({ file, index }) => ({ path: childPath(inventory.place, file), lastIndex: index }));
+  const beyond = [...segments, ...full].find(({ lastIndex }) => lastIndex >= endIndex);
+  const stored = new SegmentReader({ storage: inventory.storage, identities: [] });
+  let unknown: Discrepancy | undefined;
+  for (const segment of segments.filter(({ lastIndex }) => lastIndex < endIndex)) {
+    const { path } = segment;
+    const chunks = path.endsWith(AGE_SUFFIX) ? undefined : await stored.tryRead(segment);
+    const kind = chunks === undefined ? 'unknown' : await compareWithLog(chunks, recordedIndex, comparison);
+    if (kind === 'different') return { kind, path };
+    if (kind === 'unknown') unknown ??= { kind, path };
+  }
+  return beyond === undefined ? unknown : { kind: 'different', path: beyond.path };
+}
+
+async function compareWithLog(
+  chunks: readonly LogChunk[],
+  afterIndex: Index,
+  { reader, signal }: Comparison,
+): Promise<Discrepancy['kind'] | 'same'> {
+  const entries = chunks.flatMap((chunk) => [...chunk.entries()]).filter(({ index }) => index > afterIndex);
+  try {
+    for (let at = 0, next = entries[0]; next !== undefined; next = entries[at]) {
+      const own = [...(await reader.read(next.index - 1, signal)).entries()].slice(0, entries.length - at);
+      if (own.length === 0) throw new StoreError('TOO_BUSY', `no node has applied entry ${next.index} yet`);
+      for (const { term, data } of own) {
+        const entry = entries[at++];
+        if (entry?.term !== term || !equalBytes(entry.data, data)) return 'different';
+      }
+    }
+    return 'same';
+  } catch (error) {
+    if (error instanceof StoreError && error.code === 'REVISION_COMPACTED') return 'unknown';
+    throw error;
+  }
+}

@@ -1,0 +1,24 @@
+import { createHash } from 'node:crypto';
+import type { ItemVersion } from '../../../node/backup/replayed-items.ts';
+
+/** A version without its value, since the values of a window may not fit into memory. */
+export interface VersionSummary extends Omit<ItemVersion, 'value'> {
+  /** Two versions share it exactly if they have equal values. */
+  readonly hash: string;
+  /** Length of the value. */
+  readonly bytes: number;
+}
+
+/** A version whose value is read when it is written back. */
+export interface StoredVersion extends VersionSummary {
+  readonly read: () => Uint8Array;
+}
+
+/** @param content - the value in its canonical form */
+export function summarizeVersion(
+  { value, revision, expiresMs, isLeased = false }: ItemVersion,
+  content: Uint8Array = value,
+): VersionSummary {
+  const hash = createHash('sha256').update(content).digest('base64');
+  return { revision, expiresMs, isLeased, hash, bytes: value.length };
+}

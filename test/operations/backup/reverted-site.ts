@@ -1,0 +1,164 @@
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { type Client, connect } from '../../../src/client/client.ts';
+import { isRolledBack } from '../../../src/core/machine/features/backup/backup-requests.ts';
+import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';
+import type { RecoveryTarget } from '../../../src/node/backup/log-replay.ts';
+import type { RunningNode } from '../../../src/node/running-node.ts';
+import { replayToPoint } from '../../../src/operations/backup/log/replay-to-point.ts';
+import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
+import { Disks } from '../../node/disks.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { until } from '../../support/until.ts';
+import { FastForwardClock, folderTarget, readingOf } from './scheduler-fixture.ts';
+import { Shipping } from './shipping.ts';
+
+/** The state after a write. Each write has a key of its own, so the keys show the whole history. */
+export interface Moment extends RecoveryTarget {
+  readonly keys: readonly string[];
+}
+
+export interface SiteOptions {
+  readonly size?: number;
+  readonly isEncrypted?: boolean;
+  /** Whether the shipper cannot list its destination, as with `--pipe`. */
+  readonly isBlind?: boolean;
+}
+
+/** A cluster with continuous backup, whose nodes are copied and reverted like virtual machines. */
+export class RevertedSite implements AsyncDisposable {
+  /** The moments of all histories. */
+  readonly moments: Moment[] = [];
+  readonly #disks: Disks;
+  readonly #isBlind: boolean;
+  readonly #clock = new FastForwardClock('2026-01-01T12:00Z');
+  readonly #identities: string[] = [];
+  readonly #recipients: string[] = [];
+  #copy = { directory: '', keys: [] as readonly string[] };
+  #keys: readonly string[] = [];
+  #onStored: (() => void) | undefined;
+  folder: string = temporaryDirectory();
+  nodes: readonly RunningNode[] = [];
+  client!: Client;
+  shipping!: Shipping;
+
+  private constructor(disks: Disks, isBlind: boolean) {
+    [this.#disks, this.#isBlind] = [disks, isBlind];
+  }
+
+  /** Starts a cluster, ships one write, and copies the nodes. */
+  static async start({
+    size = 1,
+    isEncrypted = false,
+    isBlind = false,
+  }: SiteOptions = {}): Promise<RevertedSite> {
+    const site = new RevertedSite(await Disks.create(size), isBlind);
+    if (isEncrypted) site.#identities.push(await generateIdentity());
+    for (const identity of site.#identities) site.#recipients.push(await identityToRecipient(identity));
+    await site.#startNodes();
+    site.ship();
+    await site.shipping.based(1);
+    await site.isShipped(await site.write());
+    await site.copy();
+    return site;
+  }
+
+  ship(): void {
+    const folder = folderTarget(this.client, this.folder, this.#recipients);
+    const { place, recipients, fingerprint, inventory } = folder;
+    const target: BackupTarget = {
+      place,
+      recipients,
+      fingerprint,
+      ...(!this.#isBlind && { inventory }),
+      store: (task) => folder.store(task),
+      storeSegment: (task) => folder.storeSegment(task).then(() => this.#onStored?.()),
+    };
+    this.shipping = new Shipping(this.client, target, { last: 99 }, this.#clock);
+  }
+
+  async write(): Promise<Moment> {
+    const key = `a${1_000 + this.moments.length}`;
+    const { revision } = await this.client.kv.put(key, '');
+    const wallMs = Date.now() + 1;
+    await until('a later time', () => Date.now() > wallMs);
+    this.#keys = [...this.#keys, key];
+    this.moments.push({ revision, wallMs, keys: this.#keys });
+    return this.moments.at(-1)!;
+  }
+
+  /** Waits until a moment is called recoverable, or shipping has stopped after a rollback. */
+  async isShipped({ revision }: Moment): Promise<boolean> {
+    const range = await until('the shipping', async () => {
+      const last = (await this.shipping.ranges()).at(-1);
+      const isRecoverable = last?.from !== undefined && (last.to?.revision ?? 0) >= revision;
+      return last?.place === this.folder && (isRecoverable || isRolledBack(last)) && last;
+    });
+    return !isRolledBack(range);
+  }
+
+  /** Makes the shipper fail between storing a segment and reporting it, and starts another one. */
+  async crash(): Promise<void> {
+    this.#onStored = () => {
+      throw new Error('crash');
+    };
+    await this.write();
+    await this.shipping.stop();
+    this.#onStored = undefined;
+    this.ship();
+  }
+
+  async copy(): Promise<void> {
+    this.#copy = { directory: temporaryDirectory(), keys: this.#keys };
+    await this.#restart((data, copy) => cpSync(data, copy, { recursive: true }));
+    this.ship();
+  }
+
+  /** @param writes - number of writes before the shipper starts */
+  async revert(writes = 0): Promise<void> {
+    await this.#restart((data, copy) => {
+      rmSync(data, { recursive: true });
+      cpSync(copy, data, { recursive: true });
+    });
+    this.#keys = this.#copy.keys;
+    for (let left = writes; left > 0; left--) await this.write();
+    this.ship();
+  }
+
+  /** Returns the restored keys. */
+  async restore(
+    moment: Partial<RecoveryTarget> = {},
+    source: string = this.folder,
+  ): Promise<readonly string[]> {
+    const target = { revision: Infinity, wallMs: Infinity, ...moment };
+    const point = { target, isLatest: Object.keys(moment).length === 0, modules: [] };
+    const { replay } = await replayToPoint(source, point, readingOf(undefined, this.#identities));
+    return Array.from(rangeKv(replay.records.space('kv'), 'a', 'b', {}), ([key]) => key);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#stop();
+    await this.#disks[Symbol.asyncDispose]();
+  }
+
+  async #restart(onStopped: (data: string, copy: string) => void): Promise<void> {
+    await this.#stop();
+    for (const at of this.nodes.keys())
+      onStopped(this.#disks.directory(at + 1), join(this.#copy.directory, String(at)));
+    await this.#startNodes();
+  }
+
+  async #stop(): Promise<void> {
+    await this.shipping.stop();
+    await this.client.close();
+    await Promise.all(this.nodes.map((node) => node.stop()));
+  }
+
+  async #startNodes(): Promise<void> {
+    const members = this.#disks.addresses.map((address, at) => ({ id: at + 1, address }));
+    this.nodes = await Promise.all(members.map(({ id }) => this.#disks.start(id, { members })));
+    this.client = connect(this.#disks.addresses, { timeoutMs: 60_000 });
+    for (const lease of await this.client.leases.list()) await this.client.leases.revoke(lease.id);
+  }
+}

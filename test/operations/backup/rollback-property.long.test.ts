@@ -1,0 +1,59 @@
+/** The property of backup plans across crashes of the shipper, and reverts of all nodes to an earlier copy. */
+
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { cases } from '../../support/cases.ts';
+import { RevertedSite } from './reverted-site.ts';
+
+const REFUSALS = ['AMBIGUOUS_HISTORY', 'NOT_FOUND', 'BACKUP_CORRUPT'];
+const codeOf = (error: { code: string }): string => error.code;
+
+const ACTIONS: Readonly<Record<string, (site: RevertedSite, pick: number) => Promise<unknown>>> = {
+  write: async (site) => site.isShipped(await site.write()),
+  'back up': (site) => site.shipping.takeBackup(),
+  crash: (site) => site.crash(),
+  copy: (site) => site.copy(),
+  revert: (site, pick) => site.revert([0, 2, 50][pick % 3]),
+  restore: expectExactOrRefused,
+};
+
+async function expectExactOrRefused(site: RevertedSite, pick: number): Promise<void> {
+  const { revision, wallMs, keys } = site.moments[pick % site.moments.length]!;
+  expect([keys, ...REFUSALS]).toContainEqual(await site.restore({ wallMs }).catch(codeOf));
+  // Several histories may have had a revision, and the destination may hold any one of them.
+  const states = site.moments.map((each) => each.keys);
+  for (const moment of [{ revision }, {}])
+    expect([...states, ...REFUSALS]).toContainEqual(await site.restore(moment).catch(codeOf));
+}
+
+const options = fc.record({
+  size: fc.constantFrom(1, 1, 3),
+  isEncrypted: fc.boolean(),
+  isBlind: fc.constantFrom(false, false, true),
+});
+const steps = fc.array(fc.tuple(fc.constantFrom('write', ...Object.keys(ACTIONS)), fc.nat(999)), {
+  minLength: 5,
+  maxLength: 12,
+});
+
+test(
+  'a restore gives one history or refuses, and only a rollback needs an operator',
+  { timeout: 900_000 },
+  async () => {
+    const property = fc.asyncProperty(options, steps, async (chosen, plan) => {
+      await using site = await RevertedSite.start(chosen);
+      for (const [kind, pick] of plan) await ACTIONS[kind]!(site, pick);
+      const wasReverted = plan.some(([kind]) => kind === 'revert');
+      const last = await site.write();
+      if (await site.isShipped(last))
+        expect([last.keys, ...(wasReverted ? ['AMBIGUOUS_HISTORY'] : [])]).toContainEqual(
+          await site.restore().catch(codeOf),
+        );
+      else expect(wasReverted).toBe(true);
+      const { revision, keys } = site.moments[0]!;
+      expect(await site.restore({ revision })).toEqual(keys);
+      for (const [, pick] of plan) await expectExactOrRefused(site, pick);
+    });
+    await fc.assert(property, { numRuns: cases(30), endOnFailure: true });
+  },
+);

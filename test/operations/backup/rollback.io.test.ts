@@ -1,0 +1,73 @@
+/** Continuous backup of a cluster whose nodes are all reverted to an earlier copy. */
+
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { RevertedSite } from './reverted-site.ts';
+
+async function writeAndBackUp(site: RevertedSite): Promise<void> {
+  for (let left = 40; left > 0; left--) await site.write();
+  await site.shipping.takeBackup();
+  await site.isShipped(await site.write());
+}
+
+const refusal = (files: RegExp) => ({ code: 'AMBIGUOUS_HISTORY', message: expect.stringMatching(files) });
+
+test.each([false, true])(
+  'a rollback stops the shipping until the destination changes; encrypted: %s',
+  async (isEncrypted) => {
+    await using site = await RevertedSite.start({ isEncrypted });
+    await writeAndBackUp(site);
+    await site.revert();
+    const files = readdirSync(join(site.folder, 'log'));
+    expect(await site.isShipped(await site.write())).toBe(false);
+    expect(site.nodes[0]?.status().alarms).toContainEqual({
+      code: 'BACKUP_LATE',
+      message: expect.stringMatching(/rolled back.*another destination/),
+    });
+    expect(readdirSync(join(site.folder, 'log'))).toEqual(files);
+
+    const { file } = (await site.shipping.takeBackup())!;
+    for (const source of [site.folder, join(site.folder, file)])
+      await expect(site.restore({}, source)).rejects.toMatchObject(refusal(/\.backup.* and .*\.log/));
+    const { revision, wallMs, keys } = site.moments[0]!;
+    expect([await site.restore({ revision }), await site.restore({ wallMs })]).toEqual([keys, keys]);
+
+    await site.shipping.stop();
+    site.folder = temporaryDirectory();
+    site.ship();
+    expect(await site.isShipped(await site.write())).toBe(true);
+    expect(await site.restore()).toEqual(site.moments.at(-1)?.keys);
+  },
+);
+
+test.each([false, true])(
+  'a rollback whose log is longer already is found, or starts a new range; encrypted: %s',
+  async (isEncrypted) => {
+    await using site = await RevertedSite.start({ isEncrypted });
+    const abandoned = await site.write();
+    await site.isShipped(abandoned);
+    await site.revert(60);
+    const current = await site.write();
+    expect(await site.isShipped(current)).toBe(isEncrypted);
+    expect(await site.restore()).toEqual((isEncrypted ? current : abandoned).keys);
+  },
+);
+
+test('a restore refuses the segments of two histories, and names both', async () => {
+  await using site = await RevertedSite.start({ isBlind: true });
+  await writeAndBackUp(site);
+  await site.revert(20);
+  expect(await site.isShipped(await site.write())).toBe(true);
+  await expect(site.restore()).rejects.toMatchObject(refusal(/\.log and .*\.log differ/));
+});
+
+test.each([false, true])('shipping continues after a crash; encrypted: %s', async (isEncrypted) => {
+  await using site = await RevertedSite.start({ isEncrypted });
+  await site.isShipped(await site.write());
+  await site.crash();
+  expect(await site.isShipped(await site.write())).toBe(true);
+  expect(await site.shipping.ranges()).toHaveLength(isEncrypted ? 2 : 1);
+  expect(await site.restore()).toEqual(site.moments.at(-1)?.keys);
+});
