@@ -2,8 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { connect } from '../../src/client/client.ts';
-import type { defineCollection } from '../../src/client/collection/define-collection.ts';
+import type * as Library from '../../src/index.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { HttpCaller } from '../measure/http-caller.ts';
@@ -19,7 +18,9 @@ import { ticketAt } from '../targets/tickets.ts';
 import { pagesOf } from './collections.ts';
 import { CONNECTIONS } from './connections.ts';
 import { startService } from './gateway.ts';
+import { startJobs } from './jobs.ts';
 import { fill, keyOf, putOn } from './keys.ts';
+import { startWorkflows } from './workflows.ts';
 
 /** Turns of each build in a round. */
 const TURNS = 10;
@@ -40,7 +41,7 @@ export interface OtherBuild extends BuiltCommit {
 /** The servers, the client and the library's path of a build. */
 type Build = Pick<KvorumOptions, 'program' | 'connect'> & {
   readonly library: string;
-  readonly define: typeof defineCollection;
+  readonly exported: typeof Library;
 };
 
 interface Load {
@@ -54,6 +55,8 @@ interface Load {
    * up to a third to the cost of each put.
    */
   readonly warmUpTurns: number;
+  /** An export that early releases lack. */
+  readonly needs?: keyof typeof Library;
   /** Starts the processes of a build. */
   readonly start: (bench: Bench, build: Build) => Promise<Loaded>;
 }
@@ -158,6 +161,30 @@ const LOADS: readonly Load[] = [
       startTickets(bench, build, (store, next) => () => store.insertBetween(next, (next += TICKETS.bulk))),
   },
   {
+    name: 'jobs',
+    asks: 'CPU time of three nodes per small job, 256 in flight, of which 100 run at once',
+    inFlight: 256,
+    count: 2_000,
+    warmUpTurns: 30,
+    start: async (bench, build) => {
+      const target = await startCluster(bench, build);
+      return { target, operation: (await startJobs(target, 100)).operation };
+    },
+  },
+  {
+    name: 'workflows',
+    asks: 'CPU time of three nodes per workflow of five empty steps, 100 in flight',
+    inFlight: 100,
+    count: 200,
+    warmUpTurns: 15,
+    needs: 'defineWorkflow',
+    start: async (bench, build) => {
+      const target = await startCluster(bench, build);
+      const run = startWorkflows(target, build.exported);
+      return { target, operation: async (sequence) => void (await run(sequence)) };
+    },
+  },
+  {
     name: 'gateway',
     asks: 'CPU time of the gateway per request, 64 in flight',
     inFlight: 64,
@@ -181,8 +208,11 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
     begin: async (bench) => {
       const builds = [
         { name: 'kvorum', ...(await load.start(bench, await loadBuild({ library: OWN_LIBRARY }))) },
-        { name: other.name, ...(await load.start(bench, await loadBuild(other))) },
       ];
+      const build = await loadBuild(other);
+      if (load.needs === undefined || load.needs in build.exported)
+        builds.push({ name: other.name, ...(await load.start(bench, build)) });
+      else bench.note(`${other.name} has no ${load.needs}, so ${load.name} are not compared`);
       const turn = bench.isQuick ? { ...load, count: load.count / QUICK_DIVISOR } : load;
       for (let left = bench.isQuick ? 0 : load.warmUpTurns; left > 0; left--)
         for (const { operation } of builds) await runAll(operation, load);
@@ -194,11 +224,8 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
 }
 
 async function loadBuild({ program, library }: Pick<Build, 'program' | 'library'>): Promise<Build> {
-  const exported = (await import(pathToFileURL(library).href)) as {
-    connect: typeof connect;
-    defineCollection: typeof defineCollection;
-  };
-  return { program, library, connect: exported.connect, define: exported.defineCollection };
+  const exported = (await import(pathToFileURL(library).href)) as typeof Library;
+  return { program, library, connect: exported.connect, exported };
 }
 
 /**
@@ -225,6 +252,10 @@ async function meter({ target, operation }: Loaded, load: Load): Promise<() => P
   };
 }
 
+async function startCluster(bench: Bench, build: Build): Promise<KvorumTarget> {
+  return bench.start(await KvorumTarget.create({ firstPort: bench.nextPort(), ...build }));
+}
+
 async function startPuts(bench: Bench, created: Promise<Target>): Promise<Loaded> {
   const target = await bench.start(await created);
   await fill(target, bench);
@@ -236,8 +267,8 @@ async function startTickets(
   build: Build,
   operationOn: (store: KvorumTickets, count: number) => Loaded['operation'],
 ): Promise<Loaded> {
-  const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort(), ...build }));
-  const store = new KvorumTickets(target, build.define);
+  const target = await startCluster(bench, build);
+  const store = new KvorumTickets(target, build.exported.defineCollection);
   const count = TICKETS.first / (bench.isQuick ? QUICK_DIVISOR : 1);
   await store.load(count);
   return { target, operation: operationOn(store, count) };

@@ -1,5 +1,6 @@
 import { defineWorkflow } from '../../src/client/workflows/define-workflow.ts';
 import { field } from '../../src/core/machine/framework/field.ts';
+import type * as Library from '../../src/index.ts';
 import type { Bench, Benchmark, Subject } from '../benchmark.ts';
 import { measureTarget } from '../measure/target-load.ts';
 import { DbosTarget } from '../targets/dbos.ts';
@@ -10,7 +11,6 @@ import type { Servers } from '../targets/target.ts';
 
 const IN_FLIGHT = 100;
 const STEPS = ['reserve', 'charge', 'pack', 'ship', 'notify'];
-const WORKFLOW = defineWorkflow('bench-workflow', { input: { number: field.integer() } });
 
 /** Compares workflows with DBOS. Each is started in its own call, and counts once its caller has the result. */
 export const WORKFLOWS_BENCHMARK: Benchmark = {
@@ -19,15 +19,7 @@ export const WORKFLOWS_BENCHMARK: Benchmark = {
   bars: [{ figure: 'perSecond', over: 'dbos', wants: 'at least', bar: 3.5, moonshot: 10 }],
   begin: async (bench) => {
     const kvorum = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
-    const flow = kvorum.client.workflow(WORKFLOW);
-    flow.work(
-      async ({ number }, run) => {
-        for (const name of STEPS) await run.step(name, () => number);
-        return number;
-      },
-      { concurrency: IN_FLIGHT, signals: false },
-    );
-    const own = await subjectOf(bench, kvorum, async (number) => flow.result(await flow.start({ number })));
+    const own = await subjectOf(bench, kvorum, startWorkflows(kvorum));
     if (!hasPostgres()) {
       bench.note('PostgreSQL is not installed, so workflows are not compared with DBOS');
       return [own];
@@ -37,6 +29,28 @@ export const WORKFLOWS_BENCHMARK: Benchmark = {
     return [own, await subjectOf(bench, dbos, dbos.run)];
   },
 };
+
+/**
+ * Starts a worker, and returns an operation that starts a workflow and waits for its result.
+ *
+ * @param library - that of the build to which the client belongs
+ */
+export function startWorkflows(
+  { client }: KvorumTarget,
+  library: Pick<typeof Library, 'defineWorkflow' | 'field'> = { defineWorkflow, field },
+): (input: number) => Promise<unknown> {
+  const flow = client.workflow(
+    library.defineWorkflow('bench-workflow', { input: { number: library.field.integer() } }),
+  );
+  flow.work(
+    async ({ number }, run) => {
+      for (const name of STEPS) await run.step(name, () => number);
+      return number;
+    },
+    { concurrency: IN_FLIGHT, signals: false },
+  );
+  return async (number) => flow.result(await flow.start({ number }));
+}
 
 async function subjectOf(
   bench: Bench,
