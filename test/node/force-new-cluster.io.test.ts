@@ -165,7 +165,7 @@ test('revisions and IDs never go back, whichever backups are restored', async ()
       await using restored = await startRestored(Readable.from([backups[pick % backups.length]]));
       const {
         revision,
-        product: { id },
+        product: { productId: id },
       } = await restored.client.shop.products.add({
         name: 'Tea',
         priceMinor: 1,

@@ -14,7 +14,7 @@ export class RecordView implements ReadRecords, ReadSpaces {
   /** Approximate size of the records when stored, see `RecordTree.bytes`. */
   readonly bytes: number;
   readonly #isDiscarded: () => boolean;
-  /** Returns an empty plan; undefined if the tree has no cold values. */
+  /** Returns an empty plan; undefined if the tree has never had cold values. */
   readonly planReads: () => ReadPlan | undefined;
 
   /** Use `RecordTree.view()`. */

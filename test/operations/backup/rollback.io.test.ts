@@ -3,6 +3,9 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { NodeHttp } from '../../../src/client/access/node-http.ts';
+import { LogReader } from '../../../src/operations/backup/log/log-reader.ts';
+import { PendingSegment } from '../../../src/operations/backup/log/pending-segment.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { RevertedSite } from './reverted-site.ts';
 
@@ -70,4 +73,16 @@ test.each([false, true])('shipping continues after a crash; encrypted: %s', asyn
   expect(await site.isShipped(await site.write())).toBe(true);
   expect(await site.shipping.ranges()).toHaveLength(isEncrypted ? 2 : 1);
   expect(await site.restore()).toEqual(site.moments.at(-1)?.keys);
+});
+
+test('a shipper that outlives a rollback notices that the next entries are of another history', async () => {
+  await using site = await RevertedSite.start();
+  const read = (after?: number) =>
+    new LogReader(site.client, new NodeHttp({})).read(after, new AbortController().signal);
+  const segment = new PendingSegment((await read()).header.lastIndex);
+  await site.write();
+  segment.add(await read(segment.lastIndex));
+  expect(segment.divergesFrom(await read(segment.lastIndex))).toBe(false);
+  await site.revert(40);
+  expect(segment.divergesFrom(await read(segment.lastIndex))).toBe(true);
 });
