@@ -1,11 +1,11 @@
 /** Record keys are binary strings, with one character (0 to 255) per byte. They sort like byte arrays, but are cheaper. */
 
+/** V8 knows without a scan that this matches no string of one-byte characters. */
+const NOT_BINARY = /[\u0100-\uffff]/;
+
 /** Whether the text is a binary string, that is, every character code is at most 255. */
 export function isBinary(text: string): boolean {
-  for (let at = 0; at < text.length; at++) {
-    if (text.charCodeAt(at) > 0xff) return false;
-  }
-  return true;
+  return !NOT_BINARY.test(text);
 }
 
 /** Returns the bytes of a text; undefined if it is not binary. */

@@ -1,4 +1,5 @@
-const BASIS = 0x811c9dc5;
+/** Signed, so that V8 keeps the hash in an integer register. */
+const BASIS = 0x811c9dc5 | 0;
 const PRIME = 0x01000193;
 
 /**
