@@ -163,14 +163,8 @@ test('revisions and IDs never go back, whichever backups are restored', async ()
     let last = { revision: 0, id: 0 };
     for (const pick of picks) {
       await using restored = await startRestored(Readable.from([backups[pick % backups.length]]));
-      const {
-        revision,
-        product: { productId: id },
-      } = await restored.client.shop.products.add({
-        name: 'Tea',
-        priceMinor: 1,
-        stock: 1,
-      });
+      const added = await restored.client.shop.products.add({ name: 'Tea', priceMinor: 1, stock: 1 });
+      const [revision, id] = [added.revision, added.kind === 'product' ? added.product.productId : 0];
       expect(revision).toBeGreaterThan(last.revision);
       expect(id).toBeGreaterThan(last.id);
       last = { revision, id };
