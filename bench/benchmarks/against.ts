@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type * as Library from '../../src/index.ts';
+import type { connect } from '../../src/client/client.ts';
+import type { defineCollection } from '../../src/client/collection/define-collection.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { HttpCaller } from '../measure/http-caller.ts';
@@ -20,7 +21,7 @@ import { CONNECTIONS } from './connections.ts';
 import { startService } from './gateway.ts';
 import { startJobs } from './jobs.ts';
 import { fill, keyOf, putOn } from './keys.ts';
-import { startWorkflows } from './workflows.ts';
+import { startWorkflows, type WorkflowLibrary } from './workflows.ts';
 
 /** Turns of each build in a round. */
 const TURNS = 10;
@@ -38,10 +39,16 @@ export interface OtherBuild extends BuiltCommit {
   readonly name: string;
 }
 
+/** The exports of a build that the loads use. */
+interface Library extends WorkflowLibrary {
+  readonly connect: typeof connect;
+  readonly defineCollection: typeof defineCollection;
+}
+
 /** The servers, the client and the library's path of a build. */
 type Build = Pick<KvorumOptions, 'program' | 'connect'> & {
   readonly library: string;
-  readonly exported: typeof Library;
+  readonly exported: Library;
 };
 
 interface Load {
@@ -56,7 +63,7 @@ interface Load {
    */
   readonly warmUpTurns: number;
   /** An export that early releases lack. */
-  readonly needs?: keyof typeof Library;
+  readonly needs?: keyof Library;
   /** Starts the processes of a build. */
   readonly start: (bench: Bench, build: Build) => Promise<Loaded>;
 }
@@ -224,7 +231,7 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
 }
 
 async function loadBuild({ program, library }: Pick<Build, 'program' | 'library'>): Promise<Build> {
-  const exported = (await import(pathToFileURL(library).href)) as typeof Library;
+  const exported = (await import(pathToFileURL(library).href)) as Library;
   return { program, library, connect: exported.connect, exported };
 }
 

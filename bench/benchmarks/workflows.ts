@@ -1,6 +1,5 @@
 import { defineWorkflow } from '../../src/client/workflows/define-workflow.ts';
 import { field } from '../../src/core/machine/framework/field.ts';
-import type * as Library from '../../src/index.ts';
 import type { Bench, Benchmark, Subject } from '../benchmark.ts';
 import { measureTarget } from '../measure/target-load.ts';
 import { DbosTarget } from '../targets/dbos.ts';
@@ -8,6 +7,12 @@ import { freePorts } from '../targets/free-ports.ts';
 import { KvorumTarget } from '../targets/kvorum.ts';
 import { hasPostgres } from '../targets/postgres-directory.ts';
 import type { Servers } from '../targets/target.ts';
+
+/** The exports of a build that define a workflow. */
+export interface WorkflowLibrary {
+  readonly defineWorkflow: typeof defineWorkflow;
+  readonly field: typeof field;
+}
 
 const IN_FLIGHT = 100;
 const STEPS = ['reserve', 'charge', 'pack', 'ship', 'notify'];
@@ -37,7 +42,7 @@ export const WORKFLOWS_BENCHMARK: Benchmark = {
  */
 export function startWorkflows(
   { client }: KvorumTarget,
-  library: Pick<typeof Library, 'defineWorkflow' | 'field'> = { defineWorkflow, field },
+  library: WorkflowLibrary = { defineWorkflow, field },
 ): (input: number) => Promise<unknown> {
   const flow = client.workflow(
     library.defineWorkflow('bench-workflow', { input: { number: library.field.integer() } }),

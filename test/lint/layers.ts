@@ -151,6 +151,11 @@ export const FEATURE_IMPORTS: readonly {
     features: ['leader', 'maintenance'],
     reason: "the leader's half of preferred leaders, which needs Raft",
   },
+  ...['shop.ts', 'shop-query.ts'].map((name) => ({
+    file: `${FEATURES}/shop/${name}`,
+    features: ['backup'],
+    reason: 'reports the last restore to the event feed, which may not read the backups',
+  })),
   {
     file: 'src/operations/backup/undo/document-subject.ts',
     features: ['collection'],

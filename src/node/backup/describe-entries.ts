@@ -2,6 +2,7 @@ import { BACKUPS } from '../../core/machine/features/backup/backup-requests.ts';
 import { CLOCK } from '../../core/machine/framework/command.ts';
 import { decodeLogged } from '../../core/machine/framework/logged-command.ts';
 import { LEASES } from '../../core/machine/store/keys/lease-requests.ts';
+import type { Entry } from '../../core/raft/entry.ts';
 import { isSkipEntry } from '../../core/replica/apply/overruns/skip-entries.ts';
 import type { Replica } from '../../core/replica/replica.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
@@ -38,4 +39,13 @@ export function lastCommandWallMs(replica: Replica): number {
     if (logged !== undefined && !isSkipEntry(logged)) return Math.ceil(logged.wallMs);
   }
   return 0;
+}
+
+/** Returns the leader's wall clock at the first command from an index on; undefined if there is none. */
+export function firstCommandWallMs(entries: readonly Entry[], fromIndex: number): number | undefined {
+  for (const { index, kind, data } of entries) {
+    const logged = index >= fromIndex && kind === 'command' ? decodeLogged(msgpackCodec, data) : undefined;
+    if (logged !== undefined && !isSkipEntry(logged)) return logged.wallMs;
+  }
+  return undefined;
 }

@@ -30,6 +30,8 @@ export interface SiteOptions {
 export class RevertedSite implements AsyncDisposable {
   /** The moments of all histories. */
   readonly moments: Moment[] = [];
+  /** The keys whose writes were called recoverable. */
+  readonly #shipped = new Set<string>();
   readonly #disks: Disks;
   readonly #isBlind: boolean;
   readonly #clock = new FastForwardClock('2026-01-01T12:00Z');
@@ -89,13 +91,19 @@ export class RevertedSite implements AsyncDisposable {
   }
 
   /** Waits until a moment is called recoverable, or shipping has stopped after a rollback. */
-  async isShipped({ revision }: Moment): Promise<boolean> {
+  async isShipped({ revision, keys }: Moment): Promise<boolean> {
     const range = await until('the shipping', async () => {
       const last = (await this.shipping.ranges()).at(-1);
       const isRecoverable = last?.from !== undefined && (last.to?.revision ?? 0) >= revision;
       return last?.place === this.folder && (isRecoverable || isRolledBack(last)) && last;
     });
+    if (!isRolledBack(range)) for (const key of keys) this.#shipped.add(key);
     return !isRolledBack(range);
+  }
+
+  /** Whether a moment was reverted before it was called recoverable, so that the destination may have no trace of it. */
+  mayBeLost({ keys }: Moment): boolean {
+    return keys.some((key) => !this.#shipped.has(key) && !this.#keys.includes(key));
   }
 
   /** Makes the shipper fail between storing a segment and reporting it, and starts another one. */

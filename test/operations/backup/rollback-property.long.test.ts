@@ -18,8 +18,11 @@ const ACTIONS: Readonly<Record<string, (site: RevertedSite, pick: number) => Pro
 };
 
 async function expectExactOrRefused(site: RevertedSite, pick: number): Promise<void> {
-  const { revision, wallMs, keys } = site.moments[pick % site.moments.length]!;
-  expect([keys, ...REFUSALS]).toContainEqual(await site.restore({ wallMs }).catch(codeOf));
+  const chosen = site.moments[pick % site.moments.length]!;
+  const { revision, wallMs, keys } = chosen;
+  // At the time of a lost write, the surviving history has the state of the copy.
+  const copies = site.mayBeLost(chosen) ? keys.map((_, count) => keys.slice(0, count)) : [];
+  expect([keys, ...copies, ...REFUSALS]).toContainEqual(await site.restore({ wallMs }).catch(codeOf));
   // Several histories may have had a revision, and the destination may hold any one of them.
   const states = site.moments.map((each) => each.keys);
   for (const moment of [{ revision }, {}])

@@ -1,13 +1,12 @@
 /** Keeps a restore from mixing, or choosing between, the two histories of a cluster that was rolled back. */
 
-import { decodeLogged } from '../../../core/machine/framework/logged-command.ts';
 import type { Entry } from '../../../core/raft/entry.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
-import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import { digestInChunk, digestsDiffer } from '../../../node/backup/command-digest.ts';
+import { firstCommandWallMs } from '../../../node/backup/describe-entries.ts';
 import type { LogChunk } from '../../../node/backup/log-chunk.ts';
 import type { LogReplay } from '../../../node/backup/log-replay.ts';
 import type { FullBackup } from '../lineage/histories.ts';
@@ -110,10 +109,10 @@ async function findConflict(
       others[at]?.index === index && (others[at].term !== term || !equalBytes(others[at].data, data)),
   );
   if (first === undefined) return undefined;
-  const commands = [ones, others].flatMap(
-    (entries) => entries.find(({ index, kind }) => index >= first.index && kind === 'command') ?? [],
-  );
-  return { index: first.index, wallMs: commands.map(({ data }) => decodeLogged(msgpackCodec, data).wallMs) };
+  return {
+    index: first.index,
+    wallMs: [ones, others].flatMap((entries) => firstCommandWallMs(entries, first.index) ?? []),
+  };
 }
 
 function twoHistories([one, other]: readonly [string, string], index: Index): Error {

@@ -208,9 +208,11 @@ function precedes({ revision, takenMs }: BackupHeader, target: RecoveryTarget): 
 export async function replaySegments(loaded: LoadedBase, options: BackupReading): Promise<void> {
   const { replay, segments } = loaded;
   const base = replay.header;
-  await applySegments(loaded, options).finally(() =>
-    requireMatchingSegments(replay, base, segments, new SegmentReader(options)),
-  );
+  try {
+    await applySegments(loaded, options);
+  } finally {
+    await requireMatchingSegments(replay, base, segments, new SegmentReader(options));
+  }
 }
 
 /** Segments may overlap, so another may replace one that is damaged or unreadable. */
