@@ -44,9 +44,9 @@ test('static checks come first, and a failure there ends the run', () => {
   expect([status, stdout.match(/^--- \w+/gm)]).toEqual([1, ['--- static']]);
 });
 
+const seedsOf = (...words: string[]) => new Set(runCi(words, 'echo "seed $SEED"').stdout.match(/^seed .*/gm));
+
 test('a push has a fixed seed, and --all draws one', () => {
-  const seedsOf = (...words: string[]) =>
-    new Set(runCi(words, 'echo "seed $SEED"').stdout.match(/^seed .*/gm));
   expect(seedsOf()).toEqual(new Set(['seed 1']));
   expect(seedsOf('--all', 'test')).not.toEqual(seedsOf('--all', 'test'));
 });

@@ -85,6 +85,7 @@ export const DAILY: readonly string[] = [
   'test/stress/permissions/entry-points/cli-entry-points.io.test.ts',
   'test/system/manual/tutorial.io.test.ts',
   'test/system/package/bundlers.test.ts',
+  'test/system/package/fresh-clone.test.ts',
   'test/system/package/fresh-project.test.ts',
   'test/system/package/from-git.test.ts',
   'test/system/package/from-tarball.test.ts',

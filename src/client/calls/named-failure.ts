@@ -10,14 +10,14 @@ import { StoreError } from '../../lib/base/errors.ts';
  *
  * @param name - name of the call; empty if the message is sufficient
  */
-export async function namedFailure(error: unknown, name: string): Promise<never> {
+export async function namedFailure(thrown: unknown, name: string): Promise<never> {
   // Rethrows TOO_BUSY errors unchanged, since a stack trace is too costly under overload; see `tooBusyError`.
-  if (!(error instanceof StoreError) || error.code === 'TOO_BUSY') throw error;
+  if (!(thrown instanceof StoreError) || thrown.code === 'TOO_BUSY') throw thrown;
   // Waits two microtasks, in which V8 links the callers and then the call's promise into the async stack trace.
   await Promise.resolve();
   await Promise.resolve();
-  const { code, message, outcome, advice, reason, cause, compactedRevision, indexName, issues } = error;
+  const { code, message, outcome, advice, reason, cause, compactedRevision, indexName, issues } = thrown;
   const options = { outcome, advice, reason, cause, compactedRevision, indexName, issues };
   const named = new StoreError(code, name === '' ? message : `${name}: ${message}`, options);
-  throw error.key === undefined ? named : Object.assign(named, { key: error.key });
+  throw thrown.key === undefined ? named : Object.assign(named, { key: thrown.key });
 }

@@ -7,7 +7,6 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { findFreeBlock } from '../../../cluster/ports.ts';
 import { TERMINAL } from '../../cli/at-terminal.ts';
-import { IS_THOROUGH } from '../../support/cases.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
@@ -75,7 +74,7 @@ test('the transcript works as printed, and npx builds nothing', async () => {
     onTestFinished(() => void (isClosed || process.kill(-child.pid!, 'SIGKILL')));
     const isWatch = words.includes('watch');
     await until(words.join(' '), () => isClosed || (isWatch && printed.split('\n').length > output.length));
-    expect(masked(printed.trimEnd().split('\n')), words.join(' ')).toEqual(masked(output));
+    expect(masked(printed.trimEnd().split('\n')), `$ ${words.join(' ')}`).toEqual(masked(output));
     expect(child.exitCode).toBe(isWatch ? null : 0);
   }
   expect(existsSync(join(clone, 'dist/src'))).toBe(false);
@@ -88,15 +87,13 @@ test('restart and kill take several nodes, and check every name first', async ()
   await kvorum('cluster', 'restart', '4', '5');
 });
 
-// It installs and compiles everything, which only `--all` has time for.
-if (IS_THOROUGH)
-  test('npm test adds the other packages, and leaves the files of the running cluster alone', async () => {
-    const used = ['dist/package/kvorum.js', 'node_modules/classic-level/package.json', 'package-lock.json'];
-    const changeTimes = () => used.map((path) => statSync(join(clone, path)).mtimeMs);
-    const before = changeTimes();
-    await runIn(clone, 'npm', ['test', '--', 'raft/quorum'], {
-      env: { ...process.env, TEST_REPORT: undefined },
-    });
-    expect(changeTimes()).toEqual(before);
-    expect(await kvorum('get', 'hello')).toBe('world');
+test('npm test adds the other packages, and leaves the files of the running cluster alone', async () => {
+  const used = ['dist/package/kvorum.js', 'node_modules/classic-level/package.json', 'package-lock.json'];
+  const changeTimes = () => used.map((path) => statSync(join(clone, path)).mtimeMs);
+  const before = changeTimes();
+  await runIn(clone, 'npm', ['test', '--', 'raft/quorum'], {
+    env: { ...process.env, TEST_REPORT: undefined },
   });
+  expect(changeTimes()).toEqual(before);
+  expect(await kvorum('get', 'hello')).toBe('world');
+});

@@ -36,9 +36,6 @@ const DOWN_MS = 200;
 
 /** Every schedule, however far it is shrunk, has a split with a call during it. */
 export function schedules(nodes: number, call: fc.Arbitrary<SimulatedCall>): fc.Arbitrary<Schedule> {
-  // Coarse times shrink in a few steps.
-  const timeMs = (min: number, max: number): fc.Arbitrary<number> =>
-    fc.integer({ min: min / 50, max: max / 50 }).map((steps) => steps * 50);
   const split = fc.record({
     minority: fc.uniqueArray(fc.nat(nodes - 1), { minLength: 1, maxLength: Math.floor(nodes / 2) }),
     calls: fc.array(fc.record({ afterMs: timeMs(0, 300), client: fc.nat(2), call }), { minLength: 1 }),
@@ -50,6 +47,11 @@ export function schedules(nodes: number, call: fc.Arbitrary<SimulatedCall>): fc.
     seed: fc.noShrink(fc.nat()),
     splits: fc.array(split, { minLength: 1, maxLength: 4 }),
   });
+}
+
+/** Coarse times shrink in a few steps. */
+function timeMs(min: number, max: number): fc.Arbitrary<number> {
+  return fc.integer({ min: min / 50, max: max / 50 }).map((steps) => steps * 50);
 }
 
 /** Runs the splits, and passes a line for each step to `log` before it takes effect. */
