@@ -105,6 +105,29 @@ test('the last result is normalised and derived, but a stored value is not trans
   expect(await stored(store)).toEqual([{ id: 1, hash: '#pw', count: 12, copy: 12, bytes: Uint8Array.of(1) }]);
 });
 
+test.each([{}, { derive: () => ({}) }])(
+  'a field that the schema consumes or renames is not stored beside its result %#',
+  async (options) => {
+    const [warnings, store] = [captureWarnings(), open()];
+    await raw(store).insert({ id: 1, pw: 'secret', tags: { A: 1 } });
+    const schema = z.object({
+      id,
+      login: z.preprocess(
+        ({ password }: Thing) => ({ hash: `#${String(password)}` }),
+        z.object({ hash: z.string() }),
+      ),
+      counts: z.record(z.string().toLowerCase(), z.number()),
+    });
+    const rewrite: Rewrite = ({ pw, tags }) => ({ id: 1, login: { password: pw }, counts: tags, other: 1 });
+    const collection = defineThings(schema, options);
+    await store.migrate([defineMigration(`consume-${'derive' in options}`, { collection, rewrite })]);
+    expect(await stored(store)).toEqual([{ id: 1, login: { hash: '#secret' }, counts: { a: 1 }, other: 1 }]);
+    await expect
+      .poll(() => warnings.map(({ message }) => message).join())
+      .toMatch(/login.password.*counts.A/);
+  },
+);
+
 test.each<[string, Rewrite]>([
   ['phones', rename('phone', 'phones')],
   ['the key', () => ({ id: 2 })],
