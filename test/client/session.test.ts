@@ -100,9 +100,10 @@ test.each([
   { sleptMs: 300_000, isPending: false, session: 2 },
   { sleptMs: 300_000, isPending: true, session: 1 },
   { sleptMs: 600_000, isPending: true, session: 2 },
+  { sleptMs: 600_000, isPending: true, isResent: true, session: 2 },
 ])(
   'after a freeze, a new command gets its session before any timer has run: %j',
-  async ({ sleptMs, isPending, session }) => {
+  async ({ sleptMs, isPending, isResent = false, session }) => {
     using clock = StoppedClock.ofClients();
     let id = 0;
     const submit = (): Promise<Reply> => Promise.resolve({ result: { id: ++id }, revision: 0, index: 0 });
@@ -114,6 +115,7 @@ test.each([
     const first = await until('a session', () => supervisor.current());
     if (isPending) first.take();
     clock.advance(sleptMs);
+    if (isResent) supervisor.touch({ isResent });
     expect((await until('a session', () => supervisor.current())).id).toBe(session);
     await supervisor.close(0);
   },
