@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { defineThings, open } from './fixture.ts';
 
 const yes = (): boolean => true;
@@ -106,4 +107,15 @@ test('a patch is refused once increments have made it invalid', async () => {
   const { writes, stored } = await selling(({ sold, seats }) => sold <= seats);
   await expect(writes.update()).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   expect(await stored()).toMatchObject({ seats: 100 });
+});
+
+test('a rate limit keeps its retryAfterMs, and is not blamed on increments', async () => {
+  const store = open();
+  await store.collection(defineThings(z.any())).insert({ id: 1, n: 0 });
+  const limited = new StoreError('TOO_BUSY', 'over the rate limit', { retryAfterMs: 70 });
+  const derive = (): never => {
+    throw limited;
+  };
+  const t = store.collection(defineThings(zod.extend({ id: z.number() }).refine(yes), { derive }));
+  await expect(t.update(1, { n: 1 })).rejects.toMatchObject({ retryAfterMs: 70, advice: limited.advice });
 });
