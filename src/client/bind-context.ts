@@ -1,7 +1,14 @@
 /** Whoever stores a callback binds it here. Otherwise it would see the `AsyncLocalStorage` of whichever request triggers it. */
 
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { shareAcrossCopies } from './share-across-copies.ts';
 import { inRootContext } from './tracing/open-telemetry.ts';
+
+/** Holds the ID, trace and deadline of the request that a joined server is handling. */
+export const requestContexts: AsyncLocalStorage<unknown> = shareAcrossCopies(
+  'requestContexts',
+  new AsyncLocalStorage(),
+);
 
 /** Returns a callback that runs in the current asynchronous context. Any other value stays, for the caller to refuse. */
 export function bindContext<Callback>(callback: Callback): Callback {
@@ -11,7 +18,9 @@ export function bindContext<Callback>(callback: Callback): Callback {
   return ((...given: unknown[]) => context.runInAsyncScope(call, undefined, ...given)) as Callback;
 }
 
-/** Like `bindContext`, for a callback that outlives its request, and so leaves that request's trace. */
+/** Like `bindContext`, for a callback that outlives its request, and so leaves that request's trace and deadline. */
 export function bindListener<Callback>(listener: Callback): Callback {
-  return inRootContext(() => bindContext(listener));
+  const bind = (): Callback => inRootContext(() => bindContext(listener));
+  // `run` may turn on async hooks, which slow down every promise.
+  return requestContexts.getStore() === undefined ? bind() : requestContexts.run(undefined, bind);
 }

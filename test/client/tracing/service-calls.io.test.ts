@@ -72,3 +72,22 @@ test('contextHeaders names the active span', async () => {
   const { traceparent } = await inOwnSpan('own', () => Promise.resolve(contextHeaders()));
   expect(traceparent).toBe(`00-${spans[0]?.traceId}-${spans[0]?.spanId}-01`);
 });
+
+test('a listener that a request adds passes on neither its ID nor its trace', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const store = clientOf([cluster.address(1)]);
+  await using mirror = store.mirror('news/', { decode: (entry) => entry.text() });
+  const seen: unknown[] = [];
+  await using news = await startService({ service: 'news', store }, (_, response) => {
+    mirror.onChange(() => seen.push(contextHeaders()));
+    seen.push(contextHeaders());
+    response.end();
+  });
+  const headers = { traceparent: `00-${TRACE}-${'cd'.repeat(8)}-01`, 'x-request-id': 'first' };
+  await new Promise((resolve) =>
+    get(urlOf(news), { headers, agent: false }, (response) => resolve(response.resume())),
+  );
+  await store.kv.put('news/1', 'text');
+  await until('the listener', () => seen.length === 2);
+  expect(seen).toEqual([headers, { 'x-request-id': expect.not.stringMatching('first') }]);
+});
