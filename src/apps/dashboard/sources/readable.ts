@@ -8,7 +8,8 @@ import { COLLECTIONS } from '../../../core/machine/features/collection/collectio
 import type { CollectionStatus } from '../../../core/machine/features/collection/collection-types.ts';
 import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
 import type { Permission } from '../../../core/machine/framework/requests.ts';
-import { QUEUE_INSPECTION, withInspection } from '../../../core/machine/store/auth/permission-names.ts';
+import { QUEUE_INSPECTION } from '../../../core/machine/store/auth/auth-requests.ts';
+import { withInspection } from '../../../core/machine/store/auth/permission-names.ts';
 import { prefixEnd } from '../../../core/records/records.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 

@@ -9,9 +9,9 @@ import type { RecordTree } from '../../../records/record-tree.ts';
 import { prefixEnd } from '../../../records/records.ts';
 import type { Permission } from '../../framework/requests.ts';
 import { getUser, readAuth } from '../../store/auth/auth-records.ts';
-import { AUTH } from '../../store/auth/auth-requests.ts';
+import { AUTH, QUEUE_INSPECTION } from '../../store/auth/auth-requests.ts';
 import { ANONYMOUS, type AuthMode, CLUSTER } from '../../store/auth/auth-types.ts';
-import { formatPermission, permissionPrefixOf, QUEUE_INSPECTION } from '../../store/auth/permission-names.ts';
+import { formatPermission, permissionPrefixOf } from '../../store/auth/permission-names.ts';
 import { UserPermissionCheck } from './user-permission-check.ts';
 
 /** A request to authorize. Commands and queries are already parsed. */

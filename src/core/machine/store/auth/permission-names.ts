@@ -3,9 +3,7 @@
 import { displayText } from '../../../../lib/base/binary-string.ts';
 import { prefixEnd } from '../../../records/records.ts';
 import type { Permission } from '../../framework/requests.ts';
-
-/** The resource for looking at a queue without consuming it. A permission for the queue implies it. */
-export const QUEUE_INSPECTION = 'kvorum-queue-inspect';
+import { QUEUE_INSPECTION } from './auth-requests.ts';
 
 /** Permission prefixes, and the state machines that they refer to. `machine:NAME` refers to a custom state machine. */
 export const MACHINES: ReadonlyMap<string, string> = new Map([
