@@ -29,6 +29,11 @@ export class SpacesView implements ReadSpaces {
     return bytes;
   }
 
+  /** Why the views can no longer be read to their end; undefined if they can. */
+  get abortReason(): string | undefined {
+    return [...this.#views.values()].find(({ abortReason }) => abortReason !== undefined)?.abortReason;
+  }
+
   /** Closes the views, which must not be read afterwards. */
   close(): void {
     for (const view of this.#views.values()) view.close();

@@ -4,8 +4,11 @@ import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
+import { OpenQuery } from '../../../src/core/machine/root/execute-query.ts';
 import { UnreadableValueError } from '../../../src/core/records/cold-values.ts';
 import type { RecordTree } from '../../../src/core/records/record-tree.ts';
+import type { ReadRecords } from '../../../src/core/records/records.ts';
 import { sizeOf } from '../../../src/core/records/size-of.ts';
 import { StagedState } from '../../../src/core/replica/snapshots/staged-state.ts';
 import { msgpackCodec } from '../../../src/lib/codec/msgpack-codec.ts';
@@ -373,6 +376,19 @@ test.each(['purge', 'collect', 'receive'] as const)('%s aborts a view that holds
   expect([view.isAborted, later.isAborted, isStored()]).toEqual([true, false, false]);
   expect(() => view.get(keyOf(9))).toThrow(expect.objectContaining({ code: 'TOO_BUSY' }));
   node.check(true);
+});
+
+test('a long query whose view is aborted may be retried', async () => {
+  const node = await started();
+  node.put(9, 70_000);
+  await node.write();
+  const machine = { name: 'kvorum-collection', query: (records: ReadRecords) => records.get('d9') };
+  const query = new OpenQuery(machine as unknown as AnyMachine, node.tree, {});
+  node.delete(9);
+  await node.write();
+  await node.receive();
+  expect(query.advance(Infinity)).toMatchObject({ kind: 'refused', code: 'TOO_BUSY' });
+  query.close();
 });
 
 test('an idle state frees a file once its last view is closed', async () => {

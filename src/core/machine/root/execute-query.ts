@@ -100,6 +100,8 @@ export class OpenQuery {
       } while (this.work < end);
       return undefined;
     } catch (error) {
+      const { abortReason } = this.#view;
+      if (abortReason !== undefined) return { kind: 'refused', code: 'TOO_BUSY', message: abortReason };
       return failed(this.#machine, error, this.#body);
     }
   }
