@@ -49,12 +49,14 @@ export async function compareUnrecorded(
   const beyond = [...segments, ...full].find(({ lastIndex }) => lastIndex >= endIndex);
   const stored = new SegmentReader({ storage: inventory.storage, identities: [] });
   let unknown: Discrepancy | undefined;
-  for (const segment of segments.filter(({ lastIndex }) => lastIndex < endIndex)) {
+  for (const segment of segments.filter(({ lastIndex }) => lastIndex < endIndex).toReversed()) {
     const { path } = segment;
     const chunks = path.endsWith(AGE_SUFFIX) ? undefined : await stored.tryRead(segment);
     const kind = chunks === undefined ? 'unknown' : await compareWithLog(chunks, recordedIndex, comparison);
     if (kind === 'different') return { kind, path };
-    if (kind === 'unknown') unknown ??= { kind, path };
+    if (kind !== 'same') unknown = { kind: 'unknown', path };
+    // The earlier segments are compacted too. At a destination that was moved, they are the whole retained log.
+    if (kind === 'compacted') break;
   }
   return beyond === undefined ? unknown : { kind: 'different', path: beyond.path };
 }
@@ -63,7 +65,7 @@ async function compareWithLog(
   chunks: readonly LogChunk[],
   afterIndex: Index,
   { reader, signal }: Comparison,
-): Promise<Discrepancy['kind'] | 'same'> {
+): Promise<'different' | 'same' | 'compacted'> {
   const entries = chunks.flatMap((chunk) => [...chunk.entries()]).filter(({ index }) => index > afterIndex);
   try {
     for (let at = 0, next = entries[0]; next !== undefined; next = entries[at]) {
@@ -76,7 +78,7 @@ async function compareWithLog(
     }
     return 'same';
   } catch (error) {
-    if (error instanceof StoreError && error.code === 'REVISION_COMPACTED') return 'unknown';
+    if (error instanceof StoreError && error.code === 'REVISION_COMPACTED') return 'compacted';
     throw error;
   }
 }
