@@ -125,13 +125,18 @@ export class RevertedSite implements AsyncDisposable {
 
   /** @param writes - number of writes before the shipper starts */
   async revert(writes = 0): Promise<void> {
+    await this.revertNodes(writes);
+    this.ship();
+  }
+
+  /** Like `revert`, but starts no shipper. */
+  async revertNodes(writes: number): Promise<void> {
     await this.#restart((data, copy) => {
       rmSync(data, { recursive: true });
       cpSync(copy, data, { recursive: true });
     });
     this.#keys = this.#copy.keys;
     for (let left = writes; left > 0; left--) await this.write();
-    this.ship();
   }
 
   /** Returns the restored keys. */

@@ -8,6 +8,7 @@ import { LogReader } from '../../../src/operations/backup/log/log-reader.ts';
 import { PendingSegment } from '../../../src/operations/backup/log/pending-segment.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { RevertedSite } from './reverted-site.ts';
+import { createScheduler, FastForwardClock } from './scheduler-fixture.ts';
 
 async function writeAndBackUp(site: RevertedSite): Promise<void> {
   for (let left = 40; left > 0; left--) await site.write();
@@ -85,4 +86,23 @@ test('a shipper that outlives a rollback notices that the next entries are of an
   expect(segment.divergesFrom(await read(segment.lastIndex))).toBe(false);
   await site.revert(40);
   expect(segment.divergesFrom(await read(segment.lastIndex))).toBe(true);
+});
+
+test.each([false, true])('the lost history is not pruned; reported: %s', async (isReported) => {
+  await using site = await RevertedSite.start();
+  const { file } = (await site.shipping.takeBackup())!;
+  if (!isReported) for (let left = 40; left > 0; left--) await site.write();
+  const lost = await site.write();
+  await site.isShipped(lost);
+  await site.revertNodes(isReported ? 60 : 0);
+  if (isReported) {
+    site.ship();
+    await site.isShipped(await site.write());
+  }
+
+  const clock = new FastForwardClock('2026-01-01T13:00Z');
+  const { scheduler, events } = createScheduler(site.client, site.folder, clock, { retention: { last: 1 } });
+  await scheduler.runOnce(new AbortController().signal);
+  expect(await site.restore({}, join(site.folder, file))).toEqual(lost.keys);
+  expect(events).toContainEqual({ kind: 'trouble', message: expect.stringMatching(/pruned.*rolled back/) });
 });
