@@ -77,6 +77,7 @@ export const DAILY: readonly string[] = [
   'test/operations/backup/lineage-property.io.test.ts',
   'test/operations/backup/object-failures.io.test.ts',
   'test/operations/backup/plan-property.io.test.ts',
+  'test/operations/backup/rollback.io.test.ts',
   'test/service/grpc.io.test.ts',
   'test/sql/sql.io.test.ts',
   'test/sql/transfers.io.test.ts',
