@@ -105,6 +105,8 @@ test('the last result is normalised and derived, but a stored value is not trans
   expect(await stored(store)).toEqual([{ id: 1, hash: '#pw', count: 12, copy: 12, bytes: Uint8Array.of(1) }]);
 });
 
+const addLogin: Rewrite = ({ pw, tags }) => ({ id: 1, login: { password: pw }, counts: tags, other: 1 });
+
 test.each([{}, { derive: () => ({}) }])(
   'a field that the schema consumes or renames is not stored beside its result %#',
   async (options) => {
@@ -118,9 +120,10 @@ test.each([{}, { derive: () => ({}) }])(
       ),
       counts: z.record(z.string().toLowerCase(), z.number()),
     });
-    const rewrite: Rewrite = ({ pw, tags }) => ({ id: 1, login: { password: pw }, counts: tags, other: 1 });
     const collection = defineThings(schema, options);
-    await store.migrate([defineMigration(`consume-${'derive' in options}`, { collection, rewrite })]);
+    await store.migrate([
+      defineMigration(`consume-${'derive' in options}`, { collection, rewrite: addLogin }),
+    ]);
     expect(await stored(store)).toEqual([{ id: 1, login: { hash: '#secret' }, counts: { a: 1 }, other: 1 }]);
     await expect
       .poll(() => warnings.map(({ message }) => message).join())
