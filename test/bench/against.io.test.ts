@@ -39,7 +39,7 @@ test('a build passes if the median of its per-round ratios is within the limit',
 
 test.each([
   [['--limit', '1.05'], '--limit needs --against'],
-  [['--against', 'HEAD', '--limit', 'five'], '--limit must be a ratio such as 1.05'],
+  [['--against', 'HEAD', '--limit', 'five'], '--limit must be a ratio such as 1.1'],
   [['--against', 'no-such-commit'], 'the history has no commit no-such-commit'],
   [['--against=--all'], 'the history has no commit --all'],
 ])('the benchmark runner rejects %j', async (words, why) => {
