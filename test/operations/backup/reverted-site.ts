@@ -74,7 +74,8 @@ export class RevertedSite implements AsyncDisposable {
       recipients,
       fingerprint,
       ...(!this.#isBlind && { inventory }),
-      store: (task) => folder.store(task),
+      // A pipe gets no labels.
+      store: (task) => folder.store(this.#isBlind ? { ...task, isBase: false } : task),
       storeSegment: (task) => folder.storeSegment(task).then(() => this.#onStored?.()),
     };
     this.shipping = new Shipping(this.client, target, { last: 99 }, this.#clock);

@@ -3,6 +3,7 @@
 import type { Entry } from '../../../core/raft/entry.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
+import { groupBy } from '../../../lib/base/group-by.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import { digestInChunk, digestsDiffer } from '../../../node/backup/command-digest.ts';
@@ -81,6 +82,37 @@ export async function requireMatchingSegments(
       continue;
     if (!isBeforeBase || base.takenMs < Math.max(...conflict.wallMs))
       throw twoHistories([one.path, other.path], conflict.index);
+  }
+}
+
+/**
+ * Checks that no segment before a full backup was overwritten by a later history. A `--pipe` destination is never compared,
+ * so after a rollback, new segments may replace those of the same names, and leave no overlap.
+ *
+ * @param untilMs - the moment to restore; a history that began after it does not count
+ * @throws OperationError AMBIGUOUS_HISTORY
+ */
+export async function requireNoLaterHistory(
+  base: FullBackup,
+  untilMs: number,
+  segments: readonly SegmentFile[],
+  reader: SegmentReader,
+): Promise<void> {
+  const following = groupBy(segments, ({ afterIndex }) => afterIndex);
+  let hasBegun = false;
+  for (const segment of segments.filter(({ lastIndex }) => lastIndex <= base.position.index)) {
+    const chunks = (await reader.tryRead(segment)) ?? [];
+    const entries = chunks.flatMap((chunk) => [...chunk.entries()]);
+    const [last, wallMs = 0] = [chunks.at(-1), firstCommandWallMs(entries.toReversed(), 0)];
+    // Times only select the segments to compare, since clocks may be wrong.
+    hasBegun ||= wallMs > base.takenMs && (firstCommandWallMs(entries, 0) ?? 0) <= untilMs;
+    if (last === undefined || !hasBegun) continue;
+    requireSameHistory(base, last, [segment.path, base.path]);
+    for (const next of following.get(segment.lastIndex) ?? []) {
+      const [first] = (await reader.tryRead(next)) ?? [];
+      if (digestsDiffer(digestInChunk(last), first?.header.commandDigest))
+        throw twoHistories([segment.path, next.path], segment.lastIndex);
+    }
   }
 }
 
