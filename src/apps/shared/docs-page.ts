@@ -4,7 +4,7 @@ import { DOCS_SCRIPT, DOCS_STYLE } from './docs-assets.ts';
 import { escapeHtml } from './escape-html.ts';
 import type { ApiInfo } from './openapi.ts';
 import { type ProblemCode, PROBLEMS } from './problem-codes.ts';
-import type { Route } from './route.ts';
+import type { RouteDescription } from './route.ts';
 
 /** Content Security Policy of the page: it loads no resources, and sends requests only to its own origin. */
 export const DOCS_POLICY: string = [
@@ -18,10 +18,13 @@ export const DOCS_POLICY: string = [
 ].join('; ');
 
 /**
- * Renders the interactive API documentation page for `routes`. The page lists every error code of the shop and the
+ * Renders the interactive API documentation page for `routes`. The page lists every error code, also those of the
  * gateway, since a request may fail before it reaches a route.
  */
-export function docsPage({ title, version, description }: ApiInfo, routes: readonly Route[]): string {
+export function docsPage(
+  { title, version, description }: ApiInfo,
+  routes: readonly RouteDescription[],
+): string {
   const names = [...new Set(routes.map(groupOf))];
   const sections = names.map((name) => {
     const group = routes.filter((route) => groupOf(route) === name);
@@ -38,7 +41,7 @@ export function docsPage({ title, version, description }: ApiInfo, routes: reado
 <style>${DOCS_STYLE}</style>
 <h1>${escapeHtml(title)} <small>${escapeHtml(version)}</small></h1>
 <p>${escapeHtml(description)} Machine-readable: <a href="openapi.json">openapi.json</a>.</p>
-<label>Session token or service key <input id="token" type="password" autocomplete="off"></label>
+<label>Token or service key <input id="token" type="password" autocomplete="off"></label>
 ${sections.join('\n')}
 <h2>Problems</h2>
 <table><tr><th>Status<th>Code<th>What to do</tr>
@@ -50,11 +53,11 @@ ${codes.map(problemHtml).join('\n')}
 }
 
 /** Returns the name of the resource that a route belongs to. */
-function groupOf({ group, path }: Route): string {
+function groupOf({ group, path }: RouteDescription): string {
   return group ?? path.split('/')[2] ?? '';
 }
 
-function routeHtml(route: Route): string {
+function routeHtml(route: RouteDescription): string {
   const { method, path, summary, gate, parameters, query, headers, body } = route;
   const fields = [
     ...inputs('path', parameters),
@@ -113,7 +116,8 @@ function exampleOf(schema: TSchema): unknown {
         .filter(([name]) => required.includes(name))
         .map(([name, each]) => [name, exampleOf(each)]),
     );
-  if (type === 'integer') return Math.max(1, minimum);
+  if (type === 'array') return [];
+  if (type === 'integer' || type === 'number') return Math.max(1, minimum);
   return type === 'boolean' ? true : '';
 }
 

@@ -9,13 +9,15 @@ export interface StreamEvent {
 }
 
 /** Time in ms after which a client that has stopped reading is disconnected. */
-const DRAIN_TIMEOUT_MS = 60_000;
+export const DRAIN_TIMEOUT_MS = 60_000;
 
 /** Writes server-sent events (SSE) with backpressure. */
 export class EventStream {
   readonly #response: HttpResponse;
+  readonly #drainMs: number;
 
-  constructor(response: HttpResponse) {
+  constructor(response: HttpResponse, drainMs: number = DRAIN_TIMEOUT_MS) {
+    this.#drainMs = drainMs;
     this.#response = response;
     response.writeHead(200, {
       'content-type': 'text/event-stream',
@@ -43,7 +45,7 @@ export class EventStream {
   #drained(): Promise<void> {
     const response = this.#response;
     return new Promise((resolve) => {
-      const timer = setTimeout(() => response.destroy(), DRAIN_TIMEOUT_MS);
+      const timer = setTimeout(() => response.destroy(), this.#drainMs);
       const done = (): void => {
         clearTimeout(timer);
         response.off('drain', done).off('close', done);

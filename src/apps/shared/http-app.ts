@@ -69,10 +69,7 @@ export class HttpApp {
 
   async #dispatch(request: IncomingMessage, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { limits } = this.#options;
-    if (isOverflowConnection(request.socket))
-      throw new Problem('too-busy', 'this server has reached its connection limit', {
-        headers: { connection: 'close' },
-      });
+    refuseOverflow(request);
     const { method = 'GET', url = '/' } = request;
     const found = this.#find(method === 'HEAD' ? 'GET' : method, url);
     const { route, check } = found.endpoint;
@@ -109,11 +106,23 @@ export class HttpApp {
     const found = this.#router.find(method as Method, url);
     if (found !== null) return { endpoint: found.store as Endpoint, path: found.params };
     const allowed = METHODS.filter((each) => this.#router.find(each, url) !== null);
-    const path = url.split('?', 1)[0] ?? '';
-    if (allowed.length === 0) throw new Problem('unknown-path', `there is no ${path.slice(0, 200)}`);
-    const headers = {
-      allow: allowed.flatMap((each) => (each === 'GET' ? ['GET', 'HEAD'] : [each])).join(', '),
-    };
-    throw new Problem('wrong-method', `${method} is not allowed at ${path.slice(0, 200)}`, { headers });
+    throw noRouteProblem(method, url.split('?', 1)[0] ?? '', allowed);
   }
+}
+
+/** @throws Problem `too-busy` if the request came on a connection beyond the server's limit */
+export function refuseOverflow({ socket }: IncomingMessage): void {
+  if (isOverflowConnection(socket))
+    throw new Problem('too-busy', 'this server has reached its connection limit', {
+      headers: { connection: 'close' },
+    });
+}
+
+/** @param allowed - the methods that the path has */
+export function noRouteProblem(method: string, path: string, allowed: readonly Method[]): Problem {
+  if (allowed.length === 0) return new Problem('unknown-path', `there is no ${path.slice(0, 200)}`);
+  const headers = {
+    allow: allowed.flatMap((each) => (each === 'GET' ? ['GET', 'HEAD'] : [each])).join(', '),
+  };
+  return new Problem('wrong-method', `${method} is not allowed at ${path.slice(0, 200)}`, { headers });
 }

@@ -2,7 +2,7 @@ import { Type, type TObject, type TProperties, type TSchema } from 'typebox';
 import { Compile, type Validator } from 'typebox/compile';
 import type { TLocalizedValidationError } from 'typebox/error';
 import { Settings } from 'typebox/system';
-import { schemaAt } from './json-pointer.ts';
+import { schemaAt, pointerTo } from './json-pointer.ts';
 import { type FieldError, Problem } from './problem.ts';
 import type { Route } from './route.ts';
 
@@ -11,7 +11,7 @@ const ERRORS_MAX = 100;
 /** The unvalidated parts of a request. All values except the body are strings. */
 export interface RawInput {
   readonly path: Readonly<Record<string, string | undefined>>;
-  readonly query: URLSearchParams;
+  readonly query: Iterable<readonly [string, string]>;
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
   readonly body: unknown;
 }
@@ -24,12 +24,14 @@ export interface ValidatedInput {
   readonly body: unknown;
 }
 
+type Schemas = Pick<Route, 'parameters' | 'query' | 'headers' | 'body'>;
+
 /** Validates requests against their route's schema. */
 export class InputValidator {
-  readonly #route: Route;
+  readonly #route: Schemas;
   readonly #validator: Validator;
 
-  constructor(route: Route) {
+  constructor(route: Schemas) {
     this.#route = route;
     Settings.Set({ maxErrors: ERRORS_MAX });
     this.#validator = Compile(
@@ -98,7 +100,8 @@ function convert(schemas: TProperties, texts: Iterable<readonly [string, unknown
 
 function converted(schema: TSchema | undefined, text: unknown): unknown {
   const type = schema !== undefined && 'type' in schema ? schema.type : undefined;
-  if (type === 'integer' && /^-?\d{1,15}$/.test(String(text))) return Number(text);
+  if (type === 'integer' && /^-?\d+$/.test(String(text)) && Number.isSafeInteger(Number(text)))
+    return Number(text);
   if (type === 'boolean' && (text === 'true' || text === 'false')) return text === 'true';
   return text;
 }
@@ -110,7 +113,7 @@ function fieldErrors(error: TLocalizedValidationError, schema: TSchema): readonl
   if (keyword === 'additionalProperties') return [];
   if (keyword === 'required')
     return params.requiredProperties.map((name) =>
-      fieldError(`${instancePath}/${escaped(name)}`, 'is missing'),
+      fieldError(instancePath + pointerTo([name]), 'is missing'),
     );
   return [fieldError(instancePath, detailOf(error, schemaAt(schema, error.schemaPath)))];
 }
@@ -158,8 +161,5 @@ const TYPES: Readonly<Record<string, string>> = {
   boolean: 'true or false',
   array: 'a list',
   object: 'an object',
+  'string,number': 'a text or a number',
 };
-
-function escaped(name: string): string {
-  return name.replaceAll('~', '~0').replaceAll('/', '~1');
-}

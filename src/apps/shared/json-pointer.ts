@@ -8,6 +8,11 @@ export function pointerSegments(pointer: string): readonly string[] {
     .map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
 }
 
+/** Returns the JSON pointer with these segments. */
+export function pointerTo(segments: readonly PropertyKey[]): string {
+  return segments.map((each) => `/${String(each).replaceAll('~', '~0').replaceAll('/', '~1')}`).join('');
+}
+
 /** Returns the subschema at the schema path of a validation error. */
 export function schemaAt(schema: TSchema, path: string): Readonly<Record<string, unknown>> {
   let found: unknown = schema;

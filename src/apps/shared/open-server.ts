@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { isHttp1, OTHER_VERSION } from '../../lib/process/is-http-1.ts';
 import { listen, type ListenOptions } from '../../lib/process/listen.ts';
 import { limitConnections } from './limit-connections.ts';
-import { Problem } from './problem.ts';
+import { Problem, type ProblemDetails } from './problem.ts';
 import { sendProblem } from './send-response.ts';
 import type { ServerLimits } from './server-limits.ts';
 
@@ -24,6 +24,8 @@ export interface ServeOptions {
 
 export interface ServerOptions extends Omit<ListenOptions, 'signal'> {
   readonly limits: ServerLimits;
+  /** Added to the problems with which the server itself refuses requests. */
+  readonly refusal?: ProblemDetails;
 }
 
 const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
@@ -36,7 +38,7 @@ const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
  */
 export async function openServer(
   handler: RequestListener | undefined,
-  { host, port, onWait, limits }: ServerOptions,
+  { host, port, onWait, limits, refusal = {} }: ServerOptions,
 ): Promise<Server> {
   const { headerBytesMax: maxHeaderSize, headersMs: headersTimeout, requestMs: requestTimeout } = limits;
   const server = createServer(
@@ -46,21 +48,23 @@ export async function openServer(
       requestTimeout,
       connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
     },
-    handler && onlyHttp1(handler),
+    handler && onlyHttp1(handler, refusal),
   );
   limitConnections(server, limits.connectionsMax);
   // Lifts Node 20's limit of 1,000 headers, beyond which it drops even Content-Length. `maxHeaderSize` still applies.
   server.maxHeadersCount = 0;
-  server.on('clientError', (error: NodeJS.ErrnoException, socket) => refuse(socket, error, limits));
+  server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
+    refuse(socket, error, problemOfClient(error, limits).with(refusal)),
+  );
   await listen(server, { host, port, onWait });
   return server;
 }
 
-function onlyHttp1(handler: RequestListener): RequestListener {
+function onlyHttp1(handler: RequestListener, refusal: ProblemDetails): RequestListener {
   return (request, response) => {
     if (isHttp1(request)) return handler(request, response);
     response.shouldKeepAlive = false;
-    sendProblem(response, new Problem('malformed-request', OTHER_VERSION), undefined);
+    sendProblem(response, new Problem('malformed-request', OTHER_VERSION, refusal), undefined);
   };
 }
 
@@ -80,13 +84,12 @@ export async function openAnotherPort(server: Server, place: ListenOptions): Pro
 }
 
 /** Responds to a request that the server could not parse, and closes the connection. */
-function refuse(socket: Duplex, error: NodeJS.ErrnoException, limits: ServerLimits): void {
+function refuse(socket: Duplex, error: NodeJS.ErrnoException, problem: Problem): void {
   // Sends no error if a response has already started: the client would read the error as part of that response.
   // Node's own handler does the same.
   const { _httpMessage: begun } = socket as { readonly _httpMessage?: ServerResponse | null };
   if (error.code === 'ECONNRESET' || !socket.writable || begun?.headersSent === true)
     return void socket.destroy();
-  const problem = problemOfClient(error, limits);
   const body = `${JSON.stringify(problem.body(undefined))}\n`;
   const head = [
     `HTTP/1.1 ${problem.status} ${problem.code}`,

@@ -2,7 +2,7 @@ import { Type, type TProperties, type TSchema } from 'typebox';
 import { groupBy } from '../../lib/base/group-by.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { type ProblemCode, PROBLEMS } from './problem-codes.ts';
-import type { Route } from './route.ts';
+import type { RouteDescription } from './route.ts';
 
 export interface ApiInfo {
   readonly title: string;
@@ -27,7 +27,11 @@ const PROBLEM: TSchema = Type.Object(
     code: Type.String({ description: 'Machine-readable code, stable between releases' }),
     advice: Type.String({ description: 'What to do next' }),
     retryable: Type.Boolean({ description: 'Whether the same request may succeed later' }),
-    outcome: Type.Optional(Type.Literal('unknown')),
+    outcome: Type.Optional(Type.Enum(['not-applied', 'unknown'])),
+    indexName: Type.Optional(
+      Type.String({ description: 'The index or key field that the problem concerns' }),
+    ),
+    operation: Type.Optional(Type.Integer({ description: 'Position of the operation that has failed' })),
     errors: Type.Optional(
       Type.Array(
         Type.Object({
@@ -58,7 +62,7 @@ const PROBLEM: TSchema = Type.Object(
 );
 
 /** Describes routes in OpenAPI 3.1. Schemas that have a title become components. */
-export function openApi(info: ApiInfo, routes: readonly Route[]): OpenApi {
+export function openApi(info: ApiInfo, routes: readonly RouteDescription[]): OpenApi {
   const schemas = new Map<string, unknown>();
   const paths: Record<string, Record<string, object>> = {};
   for (const route of routes) (paths[route.path] ??= {})[route.method.toLowerCase()] = operation(route);
@@ -80,13 +84,13 @@ export function problemsOf({
   body,
   method,
   problems = [],
-}: Route): readonly ProblemCode[] {
+}: RouteDescription): readonly ProblemCode[] {
   const hasBody = method !== 'GET' && method !== 'DELETE';
   const hasInput = parameters !== undefined || query !== undefined || body !== undefined || hasBody;
   return [
     ...(hasInput ? (['invalid'] as const) : []),
     ...(hasBody ? (['malformed-json', 'body-too-large', 'wrong-content-type', 'too-slow'] as const) : []),
-    'login-needed',
+    problems.includes('token-needed') ? 'token-needed' : 'login-needed',
     ...(gate.who === undefined ? [] : (['not-allowed'] as const)),
     ...problems,
     'too-busy',
@@ -95,10 +99,12 @@ export function problemsOf({
   ];
 }
 
-function operation(route: Route): object {
+function operation(route: RouteDescription): object {
   const { method, path, summary, gate, parameters, query, headers, body } = route;
   return {
-    operationId: `${method.toLowerCase()}${path.replaceAll(/[^a-z]+([a-z]?)/gi, (_, next: string) => next.toUpperCase())}`,
+    operationId:
+      route.operationId ??
+      `${method.toLowerCase()}${path.replaceAll(/[^a-z]+([a-z]?)/gi, (_, next: string) => next.toUpperCase())}`,
     tags: [path.split('/')[2] ?? ''],
     summary,
     ...(gate.who !== undefined && { description: `For ${gate.who}.`, security: [{ token: [] }] }),
@@ -128,7 +134,7 @@ function required(schema: TSchema): readonly string[] {
   return 'required' in schema ? (schema.required as readonly string[]) : [];
 }
 
-function responses(route: Route): object {
+function responses(route: RouteDescription): object {
   const all: Record<string, object> = {};
   const { contentType = 'application/json' } = route;
   for (const [status, schema] of Object.entries(route.answers)) {

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
 import { isForwarded } from '../../service/server/is-forwarded.ts';
 import { CSRF_HEADER } from './csrf-header.ts';
 import { Refusal } from './refusal.ts';
@@ -11,6 +12,19 @@ export function isLocalRequest(request: IncomingMessage): boolean {
   const name = (request.headers.host ?? '').replace(/:\d+$/, '').toLowerCase();
   const isOwnName = name === 'localhost' || name === '[::1]' || /^127\.\d+\.\d+\.\d+$/.test(name);
   return isOwnName && !isForwarded(request) && isLoopback(request.socket.remoteAddress ?? '');
+}
+
+/** DNS rebinding protection: whether a `Host` header is empty, an IP address, localhost, or one of the server's names. */
+export function isAllowedHost(host: string, names: readonly string[]): boolean {
+  const name = hostNameOf(host);
+  return (
+    host === '' || isIP(name) !== 0 || name === 'localhost' || names.some((each) => hostNameOf(each) === name)
+  );
+}
+
+/** Returns a host without its port and brackets, in lower case. */
+export function hostNameOf(host: string): string {
+  return (/^\[([^\]]+)\]/.exec(host)?.[1] ?? host.replace(/:\d+$/, '')).toLowerCase();
 }
 
 function isLoopback(address: string): boolean {

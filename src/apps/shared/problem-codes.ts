@@ -39,8 +39,10 @@ type GatewayProblem =
   | 'maintenance'
   | 'too-late';
 
+type DataProblem = 'not-found' | 'duplicate' | 'index-unusable' | 'job-gone' | 'run-ended' | 'revision-gone';
+
 /** Stable error codes of the HTTP API. Clients should act on the code; the messages are only for people. */
-export type ProblemCode = ServerProblem | GatewayProblem | ShopRefusal;
+export type ProblemCode = ServerProblem | GatewayProblem | DataProblem | ShopRefusal;
 
 export interface ProblemInfo {
   /** HTTP status. */
@@ -113,6 +115,11 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
     advice: 'Ask the operator to add the address to the allowlist of the route.',
   },
   'unknown-path': { status: 404, title: 'Not found', advice: 'See /docs for all paths.' },
+  'not-found': {
+    status: 404,
+    title: 'No such key, document, job or run',
+    advice: 'Check the key or the id.',
+  },
   'unknown-user': { status: 404, title: 'No such user', advice: 'Check the id.' },
   'unknown-product': { status: 404, title: 'No such product', advice: 'Check the id or the SKU.' },
   'unknown-order': { status: 404, title: 'No such order', advice: 'Check the id. You see only your own.' },
@@ -134,6 +141,22 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
     advice: 'Send it again, over a faster connection.',
     retryable: true,
   },
+  duplicate: {
+    status: 409,
+    title: 'Another document has this value',
+    advice: 'Change the value, or update the document that has it.',
+  },
+  'index-unusable': {
+    status: 409,
+    title: 'The index cannot be used',
+    advice: '`npx kvorum collection show` says why.',
+  },
+  'job-gone': {
+    status: 409,
+    title: 'The receipt is no longer valid',
+    advice: 'Stop working on the job. Extend long jobs before `finishMs` has passed.',
+  },
+  'run-ended': { status: 409, title: 'The run has ended', advice: 'Read the run to see its state.' },
   'name-taken': { status: 409, title: 'The name is taken', advice: 'Choose another name.' },
   'email-taken': {
     status: 409,
@@ -196,6 +219,11 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
     status: 410,
     title: 'The order is archived',
     advice: 'Ask the operator of the shop, who has the archive.',
+  },
+  'revision-gone': {
+    status: 410,
+    title: 'The store does not have this revision',
+    advice: 'List the keys again, and continue from the revision of that list.',
   },
   'api-ended': {
     status: 410,

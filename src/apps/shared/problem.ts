@@ -1,5 +1,5 @@
 import type { ShortLine, UnsoldLine } from '../../core/machine/features/shop/shop-types.ts';
-import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
+import { type ErrorCode, StoreError, type Outcome } from '../../lib/base/errors.ts';
 import { type ProblemCode, PROBLEMS } from './problem-codes.ts';
 
 /** An invalid field. */
@@ -17,6 +17,14 @@ export interface ProblemDetails {
   readonly short?: readonly ShortLine[];
   /** Order lines that cannot be sold, with the reasons. */
   readonly lines?: readonly UnsoldLine[];
+  /** Effect of the request. By default, only `unknown-outcome` states it. */
+  readonly outcome?: Outcome;
+  /** Replaces the advice of the code. */
+  readonly advice?: string;
+  /** The index or key field that the problem concerns. */
+  readonly indexName?: string;
+  /** Position of the operation that has failed, within its transaction. */
+  readonly operation?: number;
   readonly headers?: Readonly<Record<string, string>>;
   /** Time in ms after which the client may retry. Defaults to 1 s for transient problems. */
   readonly retryAfterMs?: number;
@@ -50,10 +58,15 @@ export class Problem extends Error {
     };
   }
 
+  /** Returns a copy with further details. */
+  with(details: ProblemDetails): Problem {
+    return new Problem(this.code, this.message, { cause: this.cause, ...this.details, ...details });
+  }
+
   /** Returns the response body in the format of RFC 9457. */
   body(requestId: string | undefined): object {
     const { title, status, advice, retryable = false } = PROBLEMS[this.code];
-    const { errors, short, lines } = this.details;
+    const { headers, retryAfterMs, ...shown } = this.details;
     return {
       type: `/docs#${this.code}`,
       title,
@@ -63,9 +76,7 @@ export class Problem extends Error {
       advice,
       retryable,
       ...(this.code === 'unknown-outcome' && { outcome: 'unknown' }),
-      ...(errors !== undefined && { errors }),
-      ...(short !== undefined && { short }),
-      ...(lines !== undefined && { lines }),
+      ...shown,
       ...(requestId !== undefined && { requestId }),
     };
   }

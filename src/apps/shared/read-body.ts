@@ -8,6 +8,7 @@ import { Problem } from './problem.ts';
 const JSON_TYPES = /^(?:application\/(?:[\w.+-]+\+)?json|application\/x-www-form-urlencoded)\s*(?:;|$)/i;
 /** An oversized body is drained up to this multiple of the limit, so that the client can read the error response. */
 const DRAIN_FACTOR = 64;
+const UTF_8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
  * Reads a request body as JSON. An empty body counts as an empty object.
@@ -15,22 +16,26 @@ const DRAIN_FACTOR = 64;
  * @throws Problem `wrong-content-type`, `body-too-large` or `malformed-json`
  */
 export async function readBody(request: IncomingMessage, bytesMax: number): Promise<unknown> {
-  const bytes = await readBytes(request, bytesMax);
+  const value = parseBody(request, await readBytes(request, bytesMax));
+  if (hasLoneSurrogate(value))
+    throw new Problem('malformed-json', 'a string in the body contains an unpaired surrogate');
+  return value;
+}
+
+/**
+ * Parses the bytes of a request's body. An empty body counts as an empty object.
+ *
+ * @throws Problem `wrong-content-type` or `malformed-json`
+ */
+export function parseBody(request: IncomingMessage, bytes: Uint8Array): unknown {
   if (bytes.length === 0) return {};
   const { 'content-type': type = 'application/json', 'content-encoding': encoding = 'identity' } =
     request.headers;
   if (!JSON_TYPES.test(type)) throw new Problem('wrong-content-type', `the body is ${type}, not JSON`);
   if (encoding !== 'identity')
     throw new Problem('wrong-content-type', `the body is compressed with ${encoding}: send it uncompressed`);
-  const value = parse(bytes);
-  if (hasLoneSurrogate(value))
-    throw new Problem('malformed-json', 'a string in the body contains an unpaired surrogate');
-  return value;
-}
-
-function parse(bytes: Uint8Array): unknown {
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+    return JSON.parse(UTF_8.decode(bytes));
   } catch (error) {
     throw new Problem('malformed-json', `the body is not valid JSON: ${errorMessage(error)}`, {
       cause: error,
@@ -54,7 +59,7 @@ function hasLoneSurrogate(value: unknown): boolean {
  *
  * @throws Problem `body-too-large`
  */
-export async function readBytes(request: IncomingMessage, bytesMax: number): Promise<Uint8Array> {
+export async function readBytes(request: IncomingMessage, bytesMax: number): Promise<Buffer> {
   const body = request.iterator({ destroyOnReturn: false });
   const { chunks, isTooLong } = await readBounded<Uint8Array>(body, bytesMax, DRAIN_FACTOR * bytesMax);
   if (isTooLong) {

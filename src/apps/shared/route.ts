@@ -40,8 +40,8 @@ export interface Input<
 export interface RouteResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Value to send as JSON. If omitted, the response has no body. */
-  readonly body?: object;
+  /** Value to send as JSON, or its JSON text. If omitted, the response has no body. */
+  readonly body?: object | string;
   /** Plain-text form of `body`, sent if the caller prefers `text/plain`, so that shell scripts need no JSON parser. */
   readonly text?: string;
   /** Writes a custom response. Resolves once there is nothing more to write. */
@@ -79,6 +79,13 @@ export interface RouteDefinition<
 
 /** Any route, with its schema types erased. */
 export type Route = RouteDefinition<unknown, TProperties, TProperties, TProperties, TSchema>;
+
+/** What the documentation says of a route. */
+export interface RouteDescription extends Omit<Route, 'handle' | 'gate'> {
+  readonly gate: Pick<Gate<unknown>, 'who'>;
+  /** By default, it is derived from the method and the path. */
+  readonly operationId?: string;
+}
 
 /** Defines a route. Its schemas type the handler's input, validate the request, and describe the route in OpenAPI. */
 export function route<

@@ -18,7 +18,8 @@ export function sendRouteResponse(
     response.writeHead(status, { ...COMMON_HEADERS, ...headers }).end();
     return;
   }
-  send(response, status, { 'content-type': 'application/json', ...headers }, `${JSON.stringify(body)}\n`);
+  const json = typeof body === 'string' ? body : JSON.stringify(body);
+  send(response, status, { 'content-type': 'application/json', ...headers }, `${json}\n`);
 }
 
 /** Sends an error response (RFC 9457). */

@@ -182,7 +182,8 @@ async function waitForJobEvent(
   }
 }
 
-function resultKey(job: string, id: number): string {
+/** Returns the key that holds a job's result for `RESULT_TTL_MS`. */
+export function resultKey(job: string, id: number): string {
   return `kvorum/jobs/${job}/${id}`;
 }
 

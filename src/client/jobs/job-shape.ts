@@ -14,6 +14,8 @@ export interface Shape<Value, Written = Value> {
   read(text: string): Value;
   /** True for a Standard Schema, whose fields cannot be listed, and whose defaults may be generated. */
   readonly isOpaque?: boolean;
+  /** What describes the values; absent if any value is allowed. */
+  readonly schema?: JobSchema | undefined;
 }
 
 /** Describes a job's input or result: an object of `field` types, or a schema of zod, valibot, arktype or a similar library. */
@@ -70,6 +72,7 @@ function shapeOfSchema(what: string, schema: StandardSchema): Shape<unknown> {
   };
   return {
     isOpaque: true,
+    schema,
     read,
     write(value) {
       const text = toText(what, value);
@@ -96,6 +99,7 @@ function shapeOfFields(what: string, fields: FieldMap): Shape<unknown> {
   };
   const parseText = (text: string): unknown => fromJson(JSON.parse(text === '' ? '{}' : text), fields);
   return {
+    schema: fields,
     write: (value) => JSON.stringify(withBase64(check(value, true))),
     read: (text) => check(readJson(what, text, parseText), false),
   };

@@ -92,7 +92,12 @@ export class QueueMessage {
    * @internal
    */
   readonly run: RunView | undefined;
-  readonly #retainsResult: boolean;
+  /**
+   * Whether the job's history retains its result.
+   *
+   * @internal
+   */
+  readonly retainsResult: boolean;
   readonly #delivery: QueueReceipt;
   readonly #machine;
 
@@ -103,7 +108,7 @@ export class QueueMessage {
     this.receipt = receipt;
     this.customId = message.customId;
     this.hasRunRecords = clusterVersion >= SINCE.workflowRuns;
-    this.#retainsResult = message.history === 'full';
+    this.retainsResult = message.history === 'full';
     this.run = message.run;
     this.body = body;
     this.attempt = attempt;
@@ -140,13 +145,7 @@ export class QueueMessage {
    * @internal
    */
   acknowledgementWith(text: string | undefined): Operation<unknown> {
-    const result = this.#retainsResult && text !== undefined ? toValue(text) : undefined;
-    const body = {
-      kind: 'acknowledge',
-      ...this.#delivery,
-      ...(result && result.length <= STEP_BYTES_MAX && { result }),
-    };
-    return { request: { kind: 'command', machine: QUEUES, body }, shape: (result) => result };
+    return acknowledgementOf(this.#delivery, this.retainsResult ? text : undefined);
   }
 
   /** Acknowledges the message, which deletes it. Resolves to false if it has been redelivered to another consumer. */
@@ -224,6 +223,17 @@ export class QueueMessage {
   async #command(command: QueueCommand, options: CallOptions): Promise<boolean> {
     return (await this.#machine.command(command, options)).result.kind === 'done';
   }
+}
+
+/** Returns the operation that acknowledges a delivery, with a result for the job's history if that fits. */
+export function acknowledgementOf(delivery: QueueReceipt, text: string | undefined): Operation<unknown> {
+  const result = text === undefined ? undefined : toValue(text);
+  const body = {
+    kind: 'acknowledge',
+    ...delivery,
+    ...(result && result.length <= STEP_BYTES_MAX && { result }),
+  };
+  return { request: { kind: 'command', machine: QUEUES, body }, shape: (result) => result };
 }
 
 /** Reduces a text to one line, truncated to the length that the cluster stores. */

@@ -174,5 +174,5 @@ function signalShape(name: string, schema: JobSchema | true): Shape<unknown> {
     read(text);
     return text;
   };
-  return { read, write };
+  return { read, write, schema: shape?.schema };
 }

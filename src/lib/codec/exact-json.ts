@@ -28,8 +28,13 @@ export function parseExactJson(text: string): unknown {
 
 /** @throws Error if JSON text has an integer that `JSON.parse` would round */
 export function refuseRoundedIntegers(text: string): void {
-  const rounded = text.match(STRING_OR_NUMBER)?.find(isRoundedInteger);
+  const rounded = findRoundedInteger(text);
   if (rounded !== undefined) throw new Error(`${rounded} would be rounded, so store it as a bigint`);
+}
+
+/** Returns the first integer in JSON text that `JSON.parse` would round. */
+export function findRoundedInteger(text: string): string | undefined {
+  return text.match(STRING_OR_NUMBER)?.find(isRoundedInteger);
 }
 
 function isRoundedInteger(token: string): boolean {

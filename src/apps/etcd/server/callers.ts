@@ -1,19 +1,14 @@
 import type { Socket } from 'node:net';
 import type { Client } from '../../../client/client.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
+import { CallerPool, type PooledCaller } from '../../shared/caller-pool.ts';
 import type { CallerCredentials } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
 import type { EtcdLimits } from './etcd-limits.ts';
 import { LoginRenewal, type RenewedTokens, type RenewLogin } from './login-renewals.ts';
 
-/** All callers with the same credentials. They share one store client. */
-export interface Caller extends CallerCredentials {
-  readonly client: Client;
+export interface Caller extends CallerCredentials, PooledCaller {
   readonly login: LoginRenewal;
-  /** Number of calls in flight. */
-  calls: number;
-  /** Whether a call has started since the last scan for idle clients. */
-  isRecent: boolean;
 }
 
 /**
@@ -34,18 +29,16 @@ export type CertifiedUser = (socket: Socket) => string | undefined;
 export class Callers {
   readonly #connect: ConnectCaller;
   readonly #certifiedUser: CertifiedUser | undefined;
-  readonly #limits: EtcdLimits;
-  readonly #callers = new Map<string, Caller>();
+  readonly #pool: CallerPool<Caller>;
   readonly #renewed: RenewedTokens = new Map();
   readonly #renew: RenewLogin | undefined;
-  readonly #timer: NodeJS.Timeout;
 
   constructor(connect: ConnectCaller, limits: EtcdLimits, certifiedUser?: CertifiedUser, renew?: RenewLogin) {
     this.#renew = renew;
     this.#certifiedUser = certifiedUser;
     this.#connect = connect;
-    this.#limits = limits;
-    this.#timer = setInterval(() => this.#closeUnused(), limits.callerIdleMs).unref();
+    // An open stream is a use too, and needs a valid token to resume on another node.
+    this.#pool = new CallerPool(limits, ({ login }) => login.use());
   }
 
   /**
@@ -57,7 +50,8 @@ export class Callers {
     const certified = socket && this.#certifiedUser?.(socket);
     // As in etcd, a token takes precedence over a certificate.
     const user = token === '' ? certified : undefined;
-    const caller = this.#callers.get(keyOf({ token, user })) ?? this.#add({ token, user });
+    const caller = this.#pool.obtain(keyOf({ token, user }), () => this.#create({ token, user }));
+    if (caller === undefined) throw new EtcdError('resource-exhausted', 'too many requests');
     if (!caller.login.use()) throw new EtcdError('unauthenticated', 'invalid auth token');
     caller.calls++;
     caller.isRecent = true;
@@ -68,25 +62,14 @@ export class Callers {
     caller.calls--;
   }
 
-  async close(): Promise<void> {
-    clearInterval(this.#timer);
-    await Promise.all(Array.from(this.#callers.values(), ({ client }) => client.close()));
+  close(): Promise<void> {
+    return this.#pool.close();
   }
 
-  #add(credentials: CallerCredentials): Caller {
-    const { callersMax, pooledCallersMax } = this.#limits;
-    if (this.#callers.size >= Math.min(callersMax, pooledCallersMax)) {
-      const unused = [...this.#callers.values()].filter(({ calls }) => calls === 0);
-      const oldest = unused.find(({ isRecent }) => !isRecent) ?? unused[0];
-      if (oldest !== undefined) this.#drop(oldest);
-      else if (this.#callers.size >= callersMax)
-        throw new EtcdError('resource-exhausted', 'too many requests');
-    }
+  #create(credentials: CallerCredentials): Caller {
     const login = new LoginRenewal(credentials.token, this.#renewed, this.#renew);
     const client = this.#clientWith(credentials, login);
-    const caller: Caller = { ...credentials, client, login, calls: 0, isRecent: true };
-    this.#callers.set(keyOf(caller), caller);
-    return caller;
+    return { ...credentials, client, login, calls: 0, isRecent: true };
   }
 
   #clientWith({ token, user }: CallerCredentials, login: LoginRenewal): Client {
@@ -98,20 +81,6 @@ export class Callers {
       if (!(error instanceof StoreError && error.code === 'CONFIG_INVALID')) throw error;
       throw new EtcdError('unauthenticated', 'invalid auth token', { cause: error });
     }
-  }
-
-  #closeUnused(): void {
-    for (const caller of this.#callers.values()) {
-      // An open stream is a use too, and needs a valid token to resume on another node.
-      if (caller.calls > 0) caller.login.use();
-      if (caller.calls === 0 && !caller.isRecent) this.#drop(caller);
-      else caller.isRecent = false;
-    }
-  }
-
-  #drop(caller: Caller): void {
-    this.#callers.delete(keyOf(caller));
-    void caller.client.close();
   }
 }
 

@@ -1,5 +1,7 @@
+import { CALLER_POOL_LIMITS, type CallerPoolLimits } from '../../shared/caller-pool.ts';
+
 /** Limits of the etcd-compatible server. */
-export interface EtcdLimits {
+export interface EtcdLimits extends CallerPoolLimits {
   /** Maximum size of a request message in bytes. */
   readonly requestBytesMax: number;
   /**
@@ -8,12 +10,6 @@ export interface EtcdLimits {
   readonly overheadBytesMax: number;
   /** Timeout in ms for a call without a deadline. */
   readonly callMs: number;
-  /** Maximum number of distinct tokens in use. Each token has its own connection to the store. */
-  readonly callersMax: number;
-  /** Number of connections to the store above which a new token first closes the connection of an idle one. */
-  readonly pooledCallersMax: number;
-  /** Time in ms after which the connection of an idle token is closed. */
-  readonly callerIdleMs: number;
   /** Maximum bytes of responses that a connection's caller has not read yet. A single response may exceed this limit. */
   readonly unreadBytesMax: number;
   /** Time in ms without a leader after which streams that require a leader are closed. */
@@ -25,9 +21,7 @@ export const ETCD_LIMITS: EtcdLimits = {
   requestBytesMax: 1.5 * 1_024 * 1_024,
   overheadBytesMax: 512 * 1_024,
   callMs: 10_000,
-  callersMax: 10_000,
-  pooledCallersMax: 1_000,
-  callerIdleMs: 60_000,
+  ...CALLER_POOL_LIMITS,
   unreadBytesMax: 256 * 1_024 * 1_024,
   leaderlessMs: 3_000,
 };
