@@ -1,0 +1,43 @@
+import type { IncomingMessage } from 'node:http';
+import type { Static, TObject, TProperties } from 'typebox';
+import type { Client } from '../../client/client.ts';
+import type { RouteDescription, RouteResponse } from '../shared/route.ts';
+import type { ApiLimits } from './api-limits.ts';
+import type { Definitions } from './definitions.ts';
+
+/** An authenticated request. */
+export interface ApiCall<Query extends TProperties = TProperties> {
+  /** Acts with the caller's permissions. */
+  readonly client: Client;
+  readonly user: string;
+  readonly definitions: Definitions;
+  readonly limits: ApiLimits;
+  readonly request: IncomingMessage;
+  readonly path: Readonly<Record<string, string>>;
+  readonly query: Static<TObject<Query>>;
+  readonly bytes: Buffer;
+  /** The body with its tags, which the route has yet to validate. */
+  readonly body: unknown;
+  /** Options for calls of the store. */
+  readonly call: { readonly timeoutMs: number };
+  /** Returns a signal for a wait, which is aborted when the caller disconnects or the server shuts down. */
+  readonly waitSignal: () => AbortSignal;
+}
+
+/** A route for all definitions of a kind, which `{collection}`, `{job}` or `{workflow}` in its path selects. */
+export interface ApiRoute<Query extends TProperties = TProperties> extends Omit<
+  RouteDescription,
+  'gate' | 'parameters'
+> {
+  readonly operationId: string;
+  readonly query?: Query;
+  /** Whether it writes. A query by POST does not. */
+  readonly changes?: boolean;
+  /** The response's body is sent as typed JSON. */
+  handle(call: ApiCall<Query>): Promise<RouteResponse>;
+}
+
+/** Defines a route, whose schema types the query of its handler. */
+export function apiRoute<Query extends TProperties>(route: ApiRoute<Query>): ApiRoute {
+  return route as unknown as ApiRoute;
+}

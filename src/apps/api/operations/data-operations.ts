@@ -1,0 +1,162 @@
+/** The operations on keys and documents. */
+
+import { type TOptional, type TUnsafe, Type } from 'typebox';
+import type { Bytes } from '../../../client/bytes.ts';
+import { own, valueIn } from '../../../client/collection/plain-objects.ts';
+import type { TransactionCollection } from '../../../client/collection/transaction-collection.ts';
+import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
+import { invalidBodyField } from '../../shared/input-validator.ts';
+import { pointerTo } from '../../shared/json-pointer.ts';
+import { Problem } from '../../shared/problem.ts';
+import { CONDITION, type Conditions, etagOfDocument, etagOfRevision, requireMatch } from '../conditions.ts';
+import { BYTES, DOCUMENT_KEY, optionalInteger, payload, requireObject } from '../field-schemas.ts';
+import { buildPatch } from './build-patch.ts';
+import { type ApiOperation, type Attempt, operation } from './operation.ts';
+
+export const TTL: TOptional<TUnsafe<number>> = optionalInteger('Time in ms after which it expires', 1);
+
+const CONDITIONS = { ifMatch: CONDITION, ifNoneMatch: CONDITION };
+const ADDRESS = { collection: Type.String(), key: DOCUMENT_KEY, ...CONDITIONS };
+const WRITTEN = { key: DOCUMENT_KEY, etag: Type.String() };
+const REFUSALS = ['duplicate', 'index-unusable'] as const;
+
+type Name = 'putKey' | 'deleteKey' | 'check' | 'insert' | 'replace' | 'update' | 'delete';
+
+export const DATA_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
+  putKey: operation({
+    summary: 'Set a key',
+    fields: { key: BYTES, value: BYTES, ttlMs: TTL, ...CONDITIONS },
+    async run(attempt, fields) {
+      const { key, value, ttlMs } = fields;
+      await requireKeyMatch(attempt, fields);
+      attempt.tx.put(key, value, ttlMs === undefined ? {} : { ttlMs });
+    },
+  }),
+  deleteKey: operation({
+    summary: 'Delete a key',
+    fields: { key: BYTES, ...CONDITIONS },
+    async run(attempt, fields) {
+      await requireKeyMatch(attempt, fields);
+      attempt.tx.delete(fields.key);
+    },
+  }),
+  check: operation({
+    summary: 'Check a condition on a document',
+    fields: ADDRESS,
+    async run(attempt, fields) {
+      if ((fields.ifMatch ?? fields.ifNoneMatch) === undefined)
+        throw invalidBodyField('/ifMatch', 'or ifNoneMatch is needed');
+      await matchedCollection(attempt, fields);
+    },
+  }),
+  insert: operation({
+    summary: 'Add a document',
+    fields: { collection: Type.String(), document: payload('NewDocument'), ttlMs: TTL },
+    result: WRITTEN,
+    problems: REFUSALS,
+    locate: (path) => ['document', ...path],
+    async run({ tx, definitions }, { collection, document, ttlMs }) {
+      const defined = definitions.get('collection', collection);
+      const documents = tx.collection(defined);
+      const key = own(
+        await documents.insert(requireObject(document, '/document'), { ttlMs }),
+        defined.key,
+      ) as DocumentKey;
+      return { key, etag: etagOfDocument(documents, key) };
+    },
+  }),
+  replace: operation({
+    summary: 'Add or replace a document',
+    fields: { ...ADDRESS, document: payload('NewDocument'), ttlMs: TTL },
+    result: { ...WRITTEN, created: Type.Boolean() },
+    problems: REFUSALS,
+    locate: (path) => ['document', ...path],
+    async run(attempt, fields) {
+      const { collection, key, ttlMs } = fields;
+      const documents = await matchedCollection(attempt, fields);
+      const { key: keyField } = attempt.definitions.get('collection', collection);
+      const document = { [keyField]: key, ...requireObject(fields.document, '/document') };
+      const [written] = await documents.insertMany([document], { replace: true, ttlMs });
+      if (written?.kind === 'refused') throw written.error;
+      // The schema may also normalize the key, and the condition would then have been about another document.
+      if (own(written?.document, keyField) !== key)
+        throw invalidBodyField(
+          pointerTo(['document', keyField]),
+          `must be the key of the request, ${JSON.stringify(key)}`,
+        );
+      return { key, etag: etagOfDocument(documents, key), created: written?.kind === 'inserted' };
+    },
+  }),
+  update: operation({
+    summary: 'Change fields of a document',
+    fields: {
+      ...ADDRESS,
+      set: Type.Optional(
+        Type.Object({}, { description: 'Fields to merge into the document', additionalProperties: true }),
+      ),
+      unset: Type.Optional(
+        Type.Array(Type.String(), { description: 'Paths to remove, such as address.zip' }),
+      ),
+      increment: Type.Optional(Type.Unsafe<Record<string, number>>(numbers('Amounts to add, by path'))),
+      ttlMs: TTL,
+    },
+    result: { ...WRITTEN, sums: Type.Optional(numbers('Values after the increments, by path')) },
+    problems: ['not-found', ...REFUSALS],
+    locate(path, { unset = [], increment = {} }) {
+      const dotted = path.map(String).join('.');
+      if (unset.includes(dotted)) return ['unset', unset.indexOf(dotted)];
+      return Object.hasOwn(increment, dotted) ? ['increment', dotted] : ['set', ...path];
+    },
+    async run(attempt, fields) {
+      const { key, increment = {}, ttlMs } = fields;
+      const documents = await matchedCollection(attempt, fields);
+      const stored = await documents.get(key);
+      if (stored === undefined) throw noDocumentProblem(key);
+      const updated = await documents.update(key, buildPatch(stored, fields), { ttlMs });
+      const sums = Object.keys(increment).map((path) => {
+        const sum = valueIn(updated, path.split('.'));
+        if (typeof sum === 'number') return [path, sum];
+        throw invalidBodyField(pointerTo(['increment', path]), 'is no number of the schema');
+      });
+      return {
+        key,
+        etag: etagOfDocument(documents, key),
+        ...(sums.length > 0 && { sums: Object.fromEntries(sums) }),
+      };
+    },
+  }),
+  delete: operation({
+    summary: 'Delete a document',
+    fields: ADDRESS,
+    result: { existed: Type.Boolean() },
+    async run(attempt, fields) {
+      const documents = await matchedCollection(attempt, fields);
+      return { existed: await documents.delete(fields.key) };
+    },
+  }),
+};
+
+export function noDocumentProblem(key: DocumentKey): Problem {
+  return new Problem('not-found', `there is no document ${JSON.stringify(key)}`);
+}
+
+function numbers(description: string) {
+  return Type.Object({}, { description, additionalProperties: Type.Number() });
+}
+
+async function requireKeyMatch({ tx }: Attempt, fields: Conditions & { readonly key: Bytes }): Promise<void> {
+  if ((fields.ifMatch ?? fields.ifNoneMatch) === undefined) return;
+  const entry = await tx.get(fields.key);
+  requireMatch(fields, entry && etagOfRevision(entry.modRevision));
+}
+
+/** Returns the collection of an operation, if its document meets the conditions. */
+async function matchedCollection(
+  { tx, definitions }: Attempt,
+  fields: Conditions & { readonly collection: string; readonly key: DocumentKey },
+): Promise<TransactionCollection> {
+  const documents = tx.collection(definitions.get('collection', fields.collection));
+  await documents.get(fields.key);
+  requireMatch(fields, etagOfDocument(documents, fields.key));
+  return documents;
+}

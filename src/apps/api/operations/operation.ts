@@ -1,0 +1,30 @@
+import type { Static, TObject, TProperties } from 'typebox';
+import type { Fieldset } from '../../../client/collection/plain-objects.ts';
+import type { Transaction } from '../../../client/txn/transact.ts';
+import type { ProblemCode } from '../../shared/problem-codes.ts';
+import type { ApiCall } from '../api-route.ts';
+
+/** One attempt of a request's transaction. */
+export interface Attempt extends Pick<ApiCall, 'client' | 'definitions' | 'call'> {
+  readonly tx: Transaction;
+  /** The runs that earlier operations have started. */
+  readonly started: { readonly workflow: string; readonly id: string }[];
+}
+
+/** A write, which is both a route of its own and a part of transactions. */
+export interface ApiOperation<Fields extends TProperties = TProperties> {
+  readonly summary: string;
+  readonly fields: Fields;
+  /** Fields of the result. Idempotency records keep it, so it has no content of a document but keys and sums. */
+  readonly result?: TProperties;
+  readonly problems?: readonly ProblemCode[];
+  /** Returns the path, within the operation, of what an issue of the application's schema concerns. */
+  locate?(path: readonly PropertyKey[], fields: Static<TObject<Fields>>): readonly PropertyKey[];
+  /** Adds the write to the transaction, and returns what is known of it before the commit. */
+  run(attempt: Attempt, fields: Static<TObject<Fields>>): Promise<Fieldset | void> | Fieldset | void;
+}
+
+/** Defines an operation, whose schema types its fields. */
+export function operation<Fields extends TProperties>(definition: ApiOperation<Fields>): ApiOperation {
+  return definition as unknown as ApiOperation;
+}
