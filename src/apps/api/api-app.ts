@@ -1,0 +1,194 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { performance } from 'node:perf_hooks';
+import { TLSSocket } from 'node:tls';
+import { toTypedJson } from '../../lib/codec/typed-json.ts';
+import { nameRoute } from '../../service/name-route.ts';
+import { currentContext } from '../../service/request-context.ts';
+import { type HttpAppOptions, noRouteProblem, refuseOverflow } from '../shared/http-app.ts';
+import { InputValidator, invalidFieldsProblem } from '../shared/input-validator.ts';
+import { isAllowedHost } from '../shared/origin-checks.ts';
+import { Problem } from '../shared/problem.ts';
+import { readBytes } from '../shared/read-body.ts';
+import type { RouteResponse } from '../shared/route.ts';
+import { sendProblem, sendRouteResponse } from '../shared/send-response.ts';
+import type { ApiCallers } from './api-callers.ts';
+import { toApiProblem } from './api-problem.ts';
+import type { ApiCall, ApiRoute } from './api-route.ts';
+import { parseTypedBody } from './typed-body.ts';
+
+interface ApiAppOptions extends Pick<ApiCall, 'definitions' | 'limits'>, Pick<HttpAppOptions, 'onBug'> {
+  readonly routes: readonly ApiRoute[];
+  /** Responses that need no token, by path. */
+  readonly pages: ReadonlyMap<string, RouteResponse>;
+  readonly callers: ApiCallers;
+  /** Host names of this server, besides localhost. */
+  readonly names: readonly string[];
+}
+
+interface Endpoint {
+  readonly route: ApiRoute;
+  readonly pattern: RegExp;
+  readonly validator: InputValidator;
+}
+
+/** Headers that change what a write means, so that a write without support for one must refuse it. */
+const WRITE_HEADERS = ['if-match', 'if-none-match', 'idempotency-key'];
+const NO_BYTES = Buffer.alloc(0);
+
+/** Routes the requests of the HTTP API. Unlike with `HttpApp`, every slash of a path counts, since keys contain them. */
+export class ApiApp {
+  readonly #options: ApiAppOptions;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #waits = new Set<AbortController>();
+  #isDraining = false;
+
+  constructor(options: ApiAppOptions) {
+    this.#options = options;
+    this.#endpoints = options.routes.map((route) => ({
+      route,
+      pattern: new RegExp(
+        `^${route.path.replace('{key}', '(?<key>.+)').replaceAll(/\{(\w+)\}/g, '(?<$1>[^/]+)')}$`,
+      ),
+      validator: new InputValidator({ query: route.query ?? {}, headers: route.headers ?? {} }),
+    }));
+  }
+
+  /** Handles a request. Never rejects. */
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const requestId = currentContext().headers['x-request-id'];
+    if (requestId !== undefined) response.setHeader('x-request-id', requestId);
+    const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '');
+    const [path = '', search = ''] = (request.url ?? '').split(/\?(.*)/s);
+    const endpoint = this.#endpoints.find(
+      ({ route, pattern }) => route.method === method && pattern.test(path),
+    );
+    try {
+      refuseOverflow(request);
+      refuseWebPages(request, this.#options.names);
+      if (endpoint === undefined) await respond(response, this.#page(method, path));
+      else await this.#dispatch(endpoint, path, search, response);
+    } catch (error) {
+      if (response.destroyed || request.socket.destroyed) return;
+      const { changes = false } = endpoint?.route ?? {};
+      const problem = toApiProblem(error, { changes });
+      if (problem.code === 'internal') this.#options.onBug(problem.cause ?? error, requestId);
+      // An outage says nothing about earlier attempts with the same key.
+      const isUnknown = changes && problem.status === 503 && 'idempotency-key' in request.headers;
+      if (response.headersSent) response.destroy();
+      else sendProblem(response, isUnknown ? problem.with({ outcome: 'unknown' }) : problem, requestId);
+    }
+  }
+
+  /** Ends all watches and waits for jobs, so that their callers move to another process. */
+  drain(): void {
+    this.#isDraining = true;
+    for (const wait of this.#waits) wait.abort();
+  }
+
+  #page(method: string, path: string): RouteResponse {
+    const page = this.#options.pages.get(path);
+    if (page !== undefined && method === 'GET') return page;
+    const allowed = this.#endpoints
+      .filter(({ pattern }) => pattern.test(path))
+      .map(({ route }) => route.method);
+    throw noRouteProblem(method, path, page === undefined ? allowed : ['GET']);
+  }
+
+  #dispatch(
+    { route, pattern, validator }: Endpoint,
+    target: string,
+    search: string,
+    response: ServerResponse,
+  ): Promise<void> {
+    const { callers, definitions, limits } = this.#options;
+    const { req: request } = response;
+    const { headers } = request;
+    nameRoute(request, `${route.method} ${route.path}`);
+    return callers.use(headers.authorization, async (client, user) => {
+      const bytes = route.method === 'GET' ? NO_BYTES : await readBytes(request, limits.bodyBytesMax);
+      const path: Record<string, string> = {};
+      for (const [name, text] of Object.entries(pattern.exec(target)?.groups ?? {}))
+        path[name] = decode('path', `/${name}`, text);
+      decode('query', '', search);
+      const { query } = validator.check({
+        path: {},
+        query: search === '' ? [] : new URLSearchParams(search),
+        headers,
+        body: {},
+      });
+      const unsupported =
+        route.changes && WRITE_HEADERS.find((name) => name in headers && !route.headers?.[name]);
+      if (unsupported)
+        throw invalidFieldsProblem([
+          { in: 'headers', pointer: `/${unsupported}`, detail: 'is not allowed on this route' },
+        ]);
+      const answer = await route.handle({
+        client,
+        user,
+        definitions,
+        limits,
+        request,
+        path,
+        query: query as ApiCall['query'],
+        bytes,
+        body: parseTypedBody(request, bytes, limits),
+        call: {
+          timeoutMs: Math.max(1, Math.min(limits.storeMs, currentContext().deadlineMs - performance.now())),
+        },
+        waitSignal: () => this.#waitSignal(response),
+      });
+      await respond(
+        response,
+        answer.body === undefined ? answer : { ...answer, body: toTypedJson(answer.body) },
+      );
+    });
+  }
+
+  #waitSignal(response: ServerResponse): AbortSignal {
+    if (this.#isDraining || response.destroyed)
+      throw new Problem('unavailable', 'this server is shutting down');
+    const wait = new AbortController();
+    this.#waits.add(wait);
+    response.once('close', () => {
+      this.#waits.delete(wait);
+      wait.abort();
+    });
+    return wait.signal;
+  }
+}
+
+function respond(response: ServerResponse, answer: RouteResponse): Promise<void> | void {
+  if (answer.write !== undefined && response.req.method !== 'HEAD') return answer.write(response);
+  sendRouteResponse(response.req, response, answer);
+}
+
+/** CSRF and DNS rebinding protection. Without it, any web page could use a cluster that needs no token. */
+function refuseWebPages(
+  { headers: { host = '', origin }, socket }: IncomingMessage,
+  names: readonly string[],
+): void {
+  if (!isAllowedHost(host, names))
+    throw new Problem('origin-not-allowed', `the host ${JSON.stringify(host)} is not a name of this server`, {
+      advice: 'Start the server with --allow-host NAME.',
+    });
+  // A proxy may have terminated TLS.
+  if (
+    origin === undefined ||
+    origin === `https://${host}` ||
+    (origin === `http://${host}` && !(socket instanceof TLSSocket))
+  )
+    return;
+  throw new Problem('origin-not-allowed', 'requests from web pages are refused', {
+    advice: 'Call this API from a server, without an Origin header.',
+  });
+}
+
+function decode(part: string, pointer: string, text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw invalidFieldsProblem([
+      { in: part, pointer, detail: 'is not percent-encoded UTF-8; write % as %25' },
+    ]);
+  }
+}

@@ -1,0 +1,98 @@
+import { json } from 'node:stream/consumers';
+import { expectOk } from '../../client/access/request-node.ts';
+import type { Client } from '../../client/client.ts';
+import { errorMessage, StoreError } from '../../lib/base/errors.ts';
+import { CallerPool, type PooledCaller } from '../shared/caller-pool.ts';
+import { Problem } from '../shared/problem.ts';
+import type { ApiLimits } from './api-limits.ts';
+
+/** Connects with a caller's credentials, and with none of the server's. */
+export type ConnectCaller = (access: { readonly token: string } | { readonly anonymous: true }) => Client;
+
+interface Caller extends PooledCaller {
+  /** Name of the token's user; undefined unless the nodes have accepted the token, or are being asked. */
+  user: Promise<string> | undefined;
+}
+
+/** Gives each bearer token a store client of its own, so that the nodes authorize every request. */
+export class ApiCallers {
+  readonly #connect: ConnectCaller;
+  readonly #pool: CallerPool<Caller>;
+  readonly #timeoutMs: number;
+
+  constructor(connect: ConnectCaller, limits: ApiLimits) {
+    this.#connect = connect;
+    this.#pool = new CallerPool(limits);
+    this.#timeoutMs = limits.storeMs;
+  }
+
+  /**
+   * Authenticates a caller, and lends its client to `act`.
+   *
+   * @throws Problem `token-needed`, `too-busy`, `unavailable`, or what `act` throws
+   */
+  async use<Result>(
+    authorization: string | undefined,
+    act: (client: Client, user: string) => Promise<Result>,
+  ): Promise<Result> {
+    const token = tokenIn(authorization);
+    const caller = this.#pool.obtain(token, () => ({
+      client: this.#connect(token === '' ? { anonymous: true } : { token }),
+      user: undefined,
+      calls: 0,
+      isRecent: true,
+    }));
+    if (caller === undefined)
+      throw new Problem('too-busy', 'too many tokens have requests in flight (callersMax)');
+    caller.calls++;
+    caller.isRecent = true;
+    try {
+      return await act(caller.client, await (caller.user ??= this.#identify(caller)));
+    } catch (error) {
+      const cause = error instanceof Problem ? error.cause : error;
+      if (!isDenied(cause)) throw error;
+      if (token === '') throw new Problem('token-needed', cause.message);
+      // DENIED does not say whether the token was revoked, or lacks a permission.
+      await this.#identify(caller);
+      throw error;
+    } finally {
+      if (--caller.calls === 0 && caller.user === undefined) this.#pool.drop(token);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#pool.close();
+  }
+
+  /** Asks all nodes, since one may be down, or may not know a new token yet. */
+  async #identify(caller: Caller): Promise<string> {
+    const { client } = caller;
+    const ask = async (endpoint: string): Promise<string> => {
+      const signal = AbortSignal.timeout(this.#timeoutMs);
+      const response = await expectOk(
+        await client.requestNode(endpoint, { method: 'GET', path: '/whoami', signal }),
+      );
+      return ((await json(response)) as { readonly user: string }).user;
+    };
+    return Promise.any(client.endpoints.map(ask)).catch(
+      ({ errors }: { readonly errors: readonly unknown[] }) => {
+        const denial = errors.find(isDenied);
+        caller.user = undefined;
+        if (denial === undefined)
+          throw new Problem('unavailable', `no node responds: ${errorMessage(errors[0])}`);
+        throw new Problem(denial.reason === 'no-role' ? 'not-allowed' : 'token-needed', denial.message);
+      },
+    );
+  }
+}
+
+/** Returns the bearer token of a header (RFC 6750); empty if there is no header. */
+function tokenIn(authorization: string | undefined): string {
+  const token = authorization === undefined ? '' : /^bearer +([\w.~+/-]+=*)$/i.exec(authorization)?.[1];
+  if (token === undefined) throw new Problem('token-needed', 'the Authorization header has no bearer token');
+  return token;
+}
+
+function isDenied(error: unknown): error is StoreError {
+  return error instanceof StoreError && error.code === 'DENIED';
+}

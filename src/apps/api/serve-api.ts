@@ -1,0 +1,96 @@
+/**
+ * The HTTP API: keys, documents, jobs and workflows for services in any language. The server is stateless, and calls the
+ * public client with each caller's token. Every write is a list of `operations` that `commit.ts` runs as one transaction.
+ */
+
+import type { AddressInfo } from 'node:net';
+import type { Client } from '../../client/client.ts';
+import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { formatHostPort } from '../../lib/text/format-host-port.ts';
+import { join, type JoinOptions } from '../../service/join.ts';
+import { docsResponses } from '../shared/docs-routes.ts';
+import type { HttpAppOptions } from '../shared/http-app.ts';
+import { openServer, type ServeOptions } from '../shared/open-server.ts';
+import { ApiApp } from './api-app.ts';
+import { ApiCallers, type ConnectCaller } from './api-callers.ts';
+import { API_LIMITS, type ApiLimits } from './api-limits.ts';
+import type { Definitions } from './definitions.ts';
+import { describeRoutes } from './describe-routes.ts';
+import { documentRoutes } from './routes/document-routes.ts';
+import { jobRoutes, workflowRoutes } from './routes/job-routes.ts';
+import { keyRoutes } from './routes/key-routes.ts';
+import { transactionRoute } from './routes/write-routes.ts';
+
+export interface ApiServerOptions
+  extends ServeOptions, Pick<JoinOptions, 'service' | 'tls' | 'noticeMs'>, Pick<HttpAppOptions, 'onBug'> {
+  /** The server's own identity, which only registers it. */
+  readonly client: Client;
+  readonly connect: ConnectCaller;
+  readonly definitions: Definitions;
+  /** Host names of this server, besides localhost. */
+  readonly names?: readonly string[] | undefined;
+  /** Shown in the registry and the API documentation. */
+  readonly version: string;
+  readonly limits?: Partial<ApiLimits>;
+}
+
+export interface ApiServer {
+  /** Where the server listens, such as `http://127.0.0.1:7460`. */
+  readonly url: string;
+  /** Resolves when the server and its callers' clients have closed. */
+  readonly closed: Promise<void>;
+  /** Deregisters the server, and shuts it down gracefully. */
+  close(): Promise<void>;
+}
+
+const DESCRIPTION =
+  'Keys, documents, jobs and workflows. Bodies are typed JSON, such as {"$date":"2030-01-31T12:00:00Z"}.';
+
+/**
+ * Serves the HTTP API, and registers it as a service.
+ *
+ * @throws StoreError PORT_IN_USE, CONFIG_INVALID
+ */
+export async function serveApi(options: ApiServerOptions): Promise<ApiServer> {
+  const { client, definitions, host = '127.0.0.1', port = 0, names = [], version, onWait, onBug } = options;
+  const { service: name, tls, noticeMs, signals } = options;
+  const limits = { ...API_LIMITS, ...options.limits };
+  const routes = [
+    ...keyRoutes(),
+    ...documentRoutes(),
+    transactionRoute(limits),
+    ...jobRoutes(limits),
+    ...workflowRoutes(),
+  ];
+  const pages = docsResponses(
+    { title: 'Kvorum', version, description: DESCRIPTION },
+    describeRoutes(routes, definitions),
+  );
+  const refusal = { outcome: 'not-applied' } as const;
+  const server = await openServer((...exchange) => void app.handle(...exchange), {
+    host,
+    port,
+    onWait,
+    limits,
+    refusal,
+  });
+  const callers = new ApiCallers(options.connect, limits);
+  const app = new ApiApp({ routes, pages, callers, definitions, limits, names, onBug });
+  const closed = new Promise((resolve) => server.once('close', resolve)).then(() => callers.close());
+  try {
+    const service = await join(server, {
+      service: name,
+      store: client,
+      version,
+      openapi: '/openapi.json',
+      ...withoutUndefined({ tls, noticeMs, signals }),
+    });
+    service.onDrain(() => app.drain());
+    const bound = server.address() as AddressInfo;
+    const url = `${tls?.cert === undefined ? 'http' : 'https'}://${formatHostPort(bound.address, bound.port)}`;
+    return { url, closed, close: () => service.close().then(() => closed) };
+  } catch (error) {
+    server.close();
+    throw error;
+  }
+}
