@@ -27,6 +27,7 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
   Applications: {
     service: async () => (await import('./commands/apps/service/service.ts')).addServiceCommand,
     gateway: async () => (await import('./commands/apps/gateway/gateway.ts')).addGatewayCommand,
+    api: async () => (await import('./commands/apps/api.ts')).addApiCommand,
     etcd: async () => (await import('./commands/apps/etcd/etcd.ts')).addEtcdCommand,
     collection: async () => (await import('./commands/apps/collection/collection.ts')).addCollectionCommand,
     migrate: async () => (await import('./commands/apps/migrate.ts')).addMigrateCommand,

@@ -55,6 +55,7 @@ const SECTIONS: readonly ProgramKind[] = [
   'backups',
   'consul',
   'etcd',
+  'api',
   'alerts',
   'dashboard',
 ];
@@ -178,20 +179,21 @@ function tlsCaOf({ top }: Planning, fields: Fields): Derived | undefined {
 
 async function planSections(planning: Planning): Promise<readonly PlannedProgram[]> {
   const plans: Promise<PlannedProgram>[] = [];
-  for (const name of ['gateway', 'shop', 'backups', 'consul', 'etcd', 'alerts', 'dashboard'] as const) {
+  for (const name of SECTIONS.filter((kind) => kind !== 'node')) {
     const fields = sectionOf(planning, name);
     if (fields === undefined || !isHere(planning, fields, [name])) continue;
-    const derived =
-      name === 'consul'
-        ? { dir: derivedDir(planning, name), address: localAddress(planning) }
-        : name === 'etcd'
-          ? { endpoints: localNodeFirst(planning) }
-          : name === 'gateway' || name === 'shop' || name === 'backups'
-            ? { keep: derivedDir(planning, join(name, 'settings.json')) }
-            : {};
+    const derived = derivedFields(planning, name);
     plans.push(planProgram(planning, name, { name, fields, path: [name], derived }));
   }
   return Promise.all(plans);
+}
+
+function derivedFields(planning: Planning, kind: ProgramKind): Section['derived'] {
+  if (kind === 'consul') return { dir: derivedDir(planning, kind), address: localAddress(planning) };
+  if (kind === 'etcd') return { endpoints: localNodeFirst(planning) };
+  if (kind === 'api') return { 'allow-host': hostNames(planning) };
+  const keepsSettings = kind === 'gateway' || kind === 'shop' || kind === 'backups';
+  return keepsSettings ? { keep: derivedDir(planning, join(kind, 'settings.json')) } : {};
 }
 
 async function planServices(planning: Planning): Promise<readonly PlannedProgram[]> {
@@ -329,6 +331,12 @@ function localNodeFirst({ nodes, own }: Planning): Derived | undefined {
  */
 function localAddress({ own }: Planning): Derived | undefined {
   return own === undefined || isIP(own.host) === 0 ? undefined : { value: own.host, from: 'hosts' };
+}
+
+/** Returns the names under which clients reach this host, directly or through a gateway. */
+function hostNames({ top, own }: Planning): Derived | undefined {
+  const value = [top.get('names')?.value ?? [], own?.host ?? []].flat();
+  return value.length === 0 ? undefined : { value, from: top.has('names') ? 'names' : 'hosts' };
 }
 
 /** Returns a path inside the data directory. */

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { collect, parseListenPort } from '../../../input/parsers.ts';
 import { addExamples } from '../../../output/help-page.ts';
+import { API_PORT } from '../../apps/api.ts';
 import { DASHBOARD_PORT } from '../../monitoring/dashboard.ts';
 import { DEFAULT_PORT, parsePort } from '../cluster/start-options.ts';
 import type { DevFlags } from './develop.ts';
@@ -25,6 +26,12 @@ export function addDevCommand(program: Command): void {
     .option(
       '--dashboard-port <port>',
       `port of the dashboard (default: ${DASHBOARD_PORT}, or a free one)`,
+      parseListenPort,
+    )
+    .option('--api [file]', 'also serve the HTTP API, with the definitions that this module exports')
+    .option(
+      '--api-port <port>',
+      `port of the HTTP API (default: ${API_PORT}, or a free one)`,
       parseListenPort,
     )
     .option(

@@ -38,6 +38,7 @@ const SOURCES: Readonly<Record<ProgramKind, Source>> = {
   },
   consul: { load: async () => (await import('../../apps/consul/consul.ts')).addConsulCommand },
   etcd: { load: async () => (await import('../../apps/etcd/etcd.ts')).addEtcdCommand },
+  api: { load: async () => (await import('../../apps/api.ts')).addApiCommand },
   alerts: { load: async () => (await import('../../monitoring/alert/alert.ts')).addAlertCommand },
   dashboard: { load: async () => (await import('../../monitoring/dashboard.ts')).addDashboardCommand },
   service: {

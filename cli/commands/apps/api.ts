@@ -1,0 +1,74 @@
+import type { Command } from 'commander';
+import type { ApiServerOptions } from '../../../src/apps/api/serve-api.ts';
+import { SERVER_LIMITS } from '../../../src/apps/shared/server-limits.ts';
+import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
+import {
+  addHttpServerFlags,
+  type HttpServerFlags,
+  httpServerOptions,
+  untilReady,
+} from '../../connection/http-server-flags.ts';
+import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
+import { collect, parseTime, timeOption } from '../../input/parsers.ts';
+import { CONNECTION_GROUP } from '../../output/help-page.ts';
+import { printDone } from '../../output/output.ts';
+
+export const API_PORT = 7460;
+const SERVICE = 'kvorum-api';
+
+interface ApiFlags extends DataFlags, HttpServerFlags {
+  readonly definitions?: string | undefined;
+  readonly allowHost?: readonly string[];
+  readonly service?: string;
+}
+
+/** Adds `kvorum api`, which serves the HTTP API until it receives a stop signal. */
+export function addApiCommand(parent: Command): void {
+  const usual = `${SERVER_LIMITS.storeMs / 1_000}s`;
+  const timeout = timeOption('--timeout <time>', 'how long a request waits for the cluster', {
+    parse: parseTime,
+    usual,
+  })
+    .env('KVORUM_TIMEOUT')
+    .helpGroup(CONNECTION_GROUP);
+  const examples = [
+    'npx kvorum api',
+    'npx kvorum api --definitions app.mjs --host 0.0.0.0 --allow-host api.internal',
+  ];
+  const command = dataCommand(
+    parent,
+    'api',
+    'Serve keys, documents, jobs and workflows over HTTP',
+    examples,
+    { timeout },
+  )
+    .option('--definitions <file>', 'module that exports the collections, jobs and workflows to serve')
+    .option('--allow-host <name>', 'host name at which clients reach this server, besides localhost', collect)
+    .option('--service <name>', 'name under which the server registers', SERVICE);
+  bindEnvironmentVariables(addHttpServerFlags(command, API_PORT).action(serve), 'KVORUM_API_');
+}
+
+/** Loads the definitions, and returns the server's options apart from its own client. */
+export async function apiOptions(flags: ApiFlags): Promise<Omit<ApiServerOptions, 'client'>> {
+  const { Definitions } = await import('../../../src/apps/api/definitions.ts');
+  const { connectCallers } = await import('../../connection/connect-callers.ts');
+  return {
+    ...httpServerOptions(flags),
+    service: flags.service ?? SERVICE,
+    definitions: await Definitions.load(flags.definitions),
+    connect: await connectCallers(flags, { name: `${SERVICE} caller` }),
+    names: flags.allowHost,
+    limits: { storeMs: flags.timeout },
+  };
+}
+
+async function serve(flags: ApiFlags): Promise<void> {
+  const { serveApi } = await import('../../../src/apps/api/serve-api.ts');
+  const options = await apiOptions(flags);
+  await withClient({ ...flags, server: { name: SERVICE } }, async ({ client }) => {
+    await untilReady(client);
+    const { url, closed } = await serveApi({ ...options, client });
+    printDone(flags, { url }, `api: on ${url}; ${url}/docs lists its routes`);
+    await closed;
+  });
+}

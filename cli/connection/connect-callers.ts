@@ -1,0 +1,30 @@
+import type { AccessOptions } from '../../src/client/access/access-options.ts';
+import { type Client, connect } from '../../src/client/client.ts';
+import type { ClientOptions } from '../../src/client/options.ts';
+import { accessOf } from './access-flags.ts';
+import { connectTo } from './connect-to.ts';
+import type { DataFlags } from './data-command.ts';
+
+/**
+ * Returns a function that connects a server's caller with the caller's own credentials. Callers must not inherit the
+ * permissions of this process's token or certificate.
+ *
+ * @throws StoreError CONFIG_INVALID if the flags are invalid, immediately rather than when the first caller connects
+ */
+export async function connectCallers(
+  flags: DataFlags,
+  given: Pick<ClientOptions, 'name' | 'operator'>,
+): Promise<(access: AccessOptions) => Client> {
+  const { tls, target } = accessOf(flags);
+  const options = {
+    ...given,
+    target,
+    timeoutMs: flags.timeout,
+    ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
+    // Responses report unavailable nodes to the callers themselves.
+    onConnection: () => undefined,
+  };
+  const trial = await connectTo(flags.target, { ...options, anonymous: true });
+  await trial.close();
+  return (access) => connect(flags.endpoints, { ...options, ...access });
+}

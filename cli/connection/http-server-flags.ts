@@ -1,0 +1,70 @@
+/** What the commands share that serve HTTP as a registered service. */
+
+import type { Command } from 'commander';
+import type { ServeOptions } from '../../src/apps/shared/open-server.ts';
+import type { Client } from '../../src/client/client.ts';
+import { errorStack, StoreError } from '../../src/lib/base/errors.ts';
+import { readRelease } from '../../src/lib/process/release.ts';
+import type { JoinOptions } from '../../src/service/join.ts';
+import { parseListenPort, parsePause, timeOption } from '../input/parsers.ts';
+import { note } from '../output/output.ts';
+
+export interface HttpServerFlags {
+  readonly port: number;
+  readonly host: string;
+  readonly notice: number;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsClientCa?: string;
+}
+
+interface HttpServerOptions
+  extends ServeOptions, Required<Pick<JoinOptions, 'tls' | 'noticeMs' | 'version'>> {
+  readonly onBug: (error: unknown, requestId: string | undefined) => void;
+}
+
+export function addHttpServerFlags(command: Command, port: number): Command {
+  return command
+    .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, port)
+    .option('--host <host>', 'address to listen on', '127.0.0.1')
+    .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
+    .option('--tls-key <file>', 'its private key')
+    .option('--tls-client-ca <file>', 'client CAs for mTLS: clients then need a certificate')
+    .addOption(
+      timeOption('--notice <time>', 'delay between announcing shutdown and stopping', {
+        parse: parsePause,
+        usual: '2s',
+      }),
+    );
+}
+
+export function httpServerOptions({
+  host,
+  port,
+  notice,
+  tlsCert,
+  tlsKey,
+  tlsClientCa,
+}: HttpServerFlags): HttpServerOptions {
+  return {
+    host,
+    port,
+    onWait: note,
+    tls: { cert: tlsCert, key: tlsKey, clientCa: tlsClientCa },
+    version: readRelease(),
+    noticeMs: notice,
+    onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
+  };
+}
+
+/** Waits for the cluster, which may be starting at the same time. */
+export async function untilReady(client: Client): Promise<void> {
+  for (;;) {
+    try {
+      return await client.ready();
+    } catch (error) {
+      if (!(error instanceof StoreError) || !error.retryable) throw error;
+      note(`${error.message}: still trying`);
+    }
+  }
+}
