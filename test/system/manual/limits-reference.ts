@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { API_LIMITS } from '../../../src/apps/api/api-limits.ts';
 import { assert } from '../../../src/lib/base/assert.ts';
 import { DEFAULT_LIMITS } from '../../../src/node/config.ts';
 import {
@@ -20,6 +21,12 @@ const TIME_UNITS = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 };
 /** Renders the limits that `--limit` sets. */
 export function nodeLimits(): string {
   return limitsTable(findDeclaration('NodeLimits'), DEFAULT_LIMITS);
+}
+
+/** Renders the limits of the HTTP API, which has no passwords and sessions. */
+export function apiLimits(): string {
+  const { passwordsWaitingMax, sessionsKnownMax, ...limits } = API_LIMITS;
+  return limitsTable(findDeclaration('ApiLimits'), limits);
 }
 
 /** Renders the limits of the gateway's proxy. */

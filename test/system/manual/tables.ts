@@ -17,7 +17,7 @@ import {
   flagVariables,
 } from './command-reference.ts';
 import { gatewayReference } from './gateway-reference.ts';
-import { fixedLimits, gatewayLimits, nodeLimits } from './limits-reference.ts';
+import { apiLimits, fixedLimits, gatewayLimits, nodeLimits } from './limits-reference.ts';
 import { type Row, table } from './markdown.ts';
 import { metricsReference } from './metrics-reference.ts';
 
@@ -37,6 +37,7 @@ export const TABLES: Readonly<Record<string, () => string | Promise<string>>> = 
   errors,
   etcd,
   exits,
+  apiLimits,
   fixedLimits,
   flagVariables,
   gateway: gatewayReference,
