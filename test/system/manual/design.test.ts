@@ -1,0 +1,29 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { mutantNames } from '../../stress/mutants/mutant.ts';
+import { prose, readPage, ROOT } from './pages.ts';
+
+const DESIGN = 'src/docs/concepts/design.md';
+const DESIGN_WORDS_MAX = 2500;
+
+test.each([DESIGN, 'src/docs/concepts/maturity.md'])('every file that %s names exists', (page) => {
+  const paths = Array.from(prose(page).matchAll(/`((?:src|test)\/[^`]+)`/g), ([, path = '']) => path);
+  expect(paths.length).toBeGreaterThan(0);
+  expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+});
+
+test('every mechanism on the design page names mutants that exist', () => {
+  const named = prose(DESIGN)
+    .split('\n\n')
+    .filter((paragraph) => paragraph.startsWith('| Mechanism | File | Mutant |'))
+    .flatMap((table) => table.split('\n').slice(2))
+    .flatMap((row) => (row.split('|')[3] ?? '').replaceAll(/[` ]/g, '').split(','));
+  const known = new Set(mutantNames(ROOT));
+  expect(named).toContain('ack-before-disk');
+  expect(named.filter((name) => !known.has(name))).toEqual([]);
+});
+
+test('the design page is within its word limit', () => {
+  expect(readPage(DESIGN).trim().split(/\s+/).length).toBeLessThanOrEqual(DESIGN_WORDS_MAX);
+});
