@@ -16,9 +16,13 @@ export const INTEGRATIONS: readonly string[] = [
 /** Pages that the package ships: the front page and the manual. */
 export const SHIPPED_PAGES: readonly string[] = ['README.md', ...filesIn(['src/docs'], /\.md$/)];
 
-/** The shipped pages, and the README.md files for contributors. */
+/** The shipped pages, and the pages for contributors. */
 export const PAGES: readonly string[] = [
-  ...new Set([...SHIPPED_PAGES, ...filesIn(['cli', 'cluster', 'src', 'test', 'bench'], /\/README\.md$/)]),
+  ...new Set([
+    ...SHIPPED_PAGES,
+    ...filesIn(['cli', 'cluster', 'src', 'test', 'bench'], /\/README\.md$/),
+    ...filesIn(['.github'], /\.md$/),
+  ]),
 ];
 
 /** Generated text, between `<!-- table: name -->` and `<!-- end -->`. */
