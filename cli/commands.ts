@@ -7,7 +7,7 @@ export type AddCommand = (parent: Command, create: CreateProgram) => void;
 
 type Commands = Readonly<Record<string, () => Promise<AddCommand>>>;
 
-/** Groups of the help page, in order. Each command is loaded lazily, for fast startup. */
+/** Groups of the help page: the core first, then the rest by task. Each command is loaded lazily, for fast startup. */
 export const GROUPS: Readonly<Record<string, Commands>> = {
   Keys: {
     get: async () => (await import('./commands/keys/get.ts')).addGetCommand,
@@ -24,30 +24,9 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
     export: async () => (await import('./commands/keys/export.ts')).addExportCommand,
     import: async () => (await import('./commands/keys/import.ts')).addImportCommand,
   },
-  Applications: {
+  'Service registry and shop': {
     service: async () => (await import('./commands/apps/service/service.ts')).addServiceCommand,
-    gateway: async () => (await import('./commands/apps/gateway/gateway.ts')).addGatewayCommand,
-    api: async () => (await import('./commands/apps/api.ts')).addApiCommand,
-    etcd: async () => (await import('./commands/apps/etcd/etcd.ts')).addEtcdCommand,
-    collection: async () => (await import('./commands/apps/collection/collection.ts')).addCollectionCommand,
-    migrate: async () => (await import('./commands/apps/migrate.ts')).addMigrateCommand,
-    exec: async () => (await import('./commands/apps/exec.ts')).addExecCommand,
-    sql: async () => (await import('./commands/apps/sql/sql.ts')).addSqlCommand,
-    lock: async () => (await import('./commands/apps/lock/lock.ts')).addLockCommand,
-    elect: async () => (await import('./commands/apps/elect.ts')).addElectCommand,
-    queue: async () => (await import('./commands/apps/queue/queue.ts')).addQueueCommand,
-    schedule: async () => (await import('./commands/apps/schedule.ts')).addScheduleCommand,
     shop: async () => (await import('./commands/apps/shop/shop.ts')).addShopCommand,
-    machine: async () => (await import('./commands/apps/machine/machine.ts')).addMachineCommand,
-  },
-  'What is going on': {
-    status: async () => (await import('./commands/monitoring/status.ts')).addStatusCommand,
-    top: async () => (await import('./commands/monitoring/top/top.ts')).addTopCommand,
-    dashboard: async () => (await import('./commands/monitoring/dashboard.ts')).addDashboardCommand,
-    why: async () => (await import('./commands/monitoring/why/why.ts')).addWhyCommand,
-    trace: async () => (await import('./commands/monitoring/trace.ts')).addTraceCommand,
-    logs: async () => (await import('./commands/monitoring/logs/logs.ts')).addLogsCommand,
-    alert: async () => (await import('./commands/monitoring/alert/alert.ts')).addAlertCommand,
   },
   Clusters: {
     dev: async () => (await import('./commands/clusters/dev/dev.ts')).addDevCommand,
@@ -59,9 +38,30 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
     backup: async () => (await import('./commands/clusters/backup/backup.ts')).addBackupCommand,
     erase: async () => (await import('./commands/clusters/erase/erase.ts')).addEraseCommand,
   },
-  'Learning and testing': {
-    play: async () => (await import('./commands/learning/play/play.ts')).addPlayCommand,
-    sim: async () => (await import('./commands/learning/sim/sim.ts')).addSimCommand,
+  Documents: {
+    collection: async () => (await import('./commands/apps/collection/collection.ts')).addCollectionCommand,
+    migrate: async () => (await import('./commands/apps/migrate.ts')).addMigrateCommand,
+    sql: async () => (await import('./commands/apps/sql/sql.ts')).addSqlCommand,
+  },
+  'Locks, jobs and workflows': {
+    lock: async () => (await import('./commands/apps/lock/lock.ts')).addLockCommand,
+    elect: async () => (await import('./commands/apps/elect.ts')).addElectCommand,
+    queue: async () => (await import('./commands/apps/queue/queue.ts')).addQueueCommand,
+    schedule: async () => (await import('./commands/apps/schedule.ts')).addScheduleCommand,
+  },
+  'Gateway and APIs': {
+    gateway: async () => (await import('./commands/apps/gateway/gateway.ts')).addGatewayCommand,
+    api: async () => (await import('./commands/apps/api.ts')).addApiCommand,
+    etcd: async () => (await import('./commands/apps/etcd/etcd.ts')).addEtcdCommand,
+  },
+  Monitoring: {
+    status: async () => (await import('./commands/monitoring/status.ts')).addStatusCommand,
+    top: async () => (await import('./commands/monitoring/top/top.ts')).addTopCommand,
+    dashboard: async () => (await import('./commands/monitoring/dashboard.ts')).addDashboardCommand,
+    why: async () => (await import('./commands/monitoring/why/why.ts')).addWhyCommand,
+    trace: async () => (await import('./commands/monitoring/trace.ts')).addTraceCommand,
+    logs: async () => (await import('./commands/monitoring/logs/logs.ts')).addLogsCommand,
+    alert: async () => (await import('./commands/monitoring/alert/alert.ts')).addAlertCommand,
   },
   'Security and quotas': {
     login: async () => (await import('./commands/security/login.ts')).addLoginCommand,
@@ -71,6 +71,12 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
     quota: async () => (await import('./commands/security/quota.ts')).addQuotaCommand,
     audit: async () => (await import('./commands/security/audit/audit.ts')).addAuditCommand,
     cert: async () => (await import('./commands/security/cert/cert.ts')).addCertCommand,
+  },
+  'Development and testing': {
+    exec: async () => (await import('./commands/apps/exec.ts')).addExecCommand,
+    machine: async () => (await import('./commands/apps/machine/machine.ts')).addMachineCommand,
+    play: async () => (await import('./commands/learning/play/play.ts')).addPlayCommand,
+    sim: async () => (await import('./commands/learning/sim/sim.ts')).addSimCommand,
   },
   'Your shell': {
     shell: async () => (await import('./commands/shell/shell.ts')).addShellCommand,

@@ -19,6 +19,12 @@ function pagesOf(command: Command, words: string): readonly (readonly [words: st
 const HIDDEN = ['kvorum', 'kvorum version', 'kvorum complete'];
 const pages = pagesOf(await createProgram(''), 'kvorum').filter(([words]) => !HIDDEN.includes(words));
 
+test('the main help page begins with the core', async () => {
+  const page = (await createProgram('')).helpInformation();
+  const groups = page.split('\n').filter((line) => /^\S.*:$/.test(line) && line !== 'Options:');
+  expect(groups.slice(0, 3)).toEqual(['Keys:', 'Service registry and shop:', 'Clusters:']);
+});
+
 test('every help page has an example', () => {
   const without = pages.filter(([, page]) => !/^Examples:\n {2}\$ /m.test(page)).map(([words]) => words);
   expect(without).toEqual([]);

@@ -24,15 +24,15 @@ const COMMANDS = TOP_LEVEL.flatMap(withSubcommands);
 /** The pages of the reference, with the names of their commands and help groups. A command's name comes first. */
 export const COMMAND_TOPICS: Readonly<Record<string, readonly string[]>> = {
   keys: ['Keys:'],
-  collections: ['collection', 'migrate', 'sql'],
-  queues: ['queue', 'schedule', 'lock', 'elect'],
+  collections: ['Documents:'],
+  queues: ['Locks, jobs and workflows:'],
   shop: ['shop'],
-  services: ['Applications:'],
-  monitoring: ['What is going on:'],
+  services: ['service', 'exec', 'machine', 'Gateway and APIs:'],
+  monitoring: ['Monitoring:'],
   backups: ['backup', 'erase'],
   clusters: ['Clusters:'],
   security: ['Security and quotas:'],
-  tools: ['Learning and testing:', 'Your shell:'],
+  tools: ['Development and testing:', 'Your shell:'],
 };
 
 function topicOf(command: Command): string {
