@@ -20,6 +20,7 @@ import {
   PACKAGE,
   PARTITIONS,
   PEERS,
+  PREVIOUS,
   RELEASES,
   SAMPLES,
   SITE,
@@ -71,7 +72,7 @@ const shared = {
 const plugins = [builtModules()];
 
 const ALL = ['test/**/*.test.ts'];
-const SLOW = [...SAMPLES, ...PEERS, ...LONG, ...PACKAGE];
+const SLOW = [...SAMPLES, ...PEERS, ...LONG, ...PACKAGE, ...PREVIOUS];
 const FAST = {
   include: ALL,
   exclude: [...IO, ...SLOW],
@@ -115,6 +116,7 @@ const config: ViteUserConfig = defineConfig({
       project('browser', 5, { include: [...BROWSER], exclude: DEFERRED, maxWorkers: 1 }),
       project('site', 6, { include: [...SITE], maxWorkers: 1 }),
       project('kubernetes', 7, { include: [...KUBERNETES], maxWorkers: 1, testTimeout: 1_800_000 }),
+      project('previous', 8, { include: [...PREVIOUS], maxWorkers: 1, testTimeout: 3_600_000 }),
     ],
   },
 });

@@ -102,6 +102,7 @@ export const DAILY: readonly string[] = [
   'test/system/releases/document-programs.long.test.ts',
   'test/system/releases/gateway-configurations.long.test.ts',
   'test/system/releases/side-by-side.long.test.ts',
+  'test/system/releases/upgrade-with-rollback.long.test.ts',
   'test/system/releases/workflows.long.test.ts',
   'test/testing/simulation/faults/machine-upgrade.io.test.ts',
   'test/testing/simulation/monitors/handover-pause.io.test.ts',
@@ -121,6 +122,9 @@ export const PARTITIONS: readonly string[] = [
 
 /** Run by `npm run test:releases`: they build and run earlier releases. */
 export const RELEASES: readonly string[] = ['test/system/releases/**/*.long.test.ts'];
+
+/** Run by `npm run test:previous`: it runs a test suite of the last release, which needs the whole host. */
+export const PREVIOUS: readonly string[] = ['test/system/releases/previous-tests.test.ts'];
 
 /** Run by `npm run test:package`: they install the package, and need the npm registry. */
 export const PACKAGE: readonly string[] = ['test/system/package/**/*.test.ts'];

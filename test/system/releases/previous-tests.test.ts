@@ -1,0 +1,92 @@
+/**
+ * Runs the last release's own tests of the command line and of its manual, in its own checkout, with this build's
+ * package. Tests that are changed along with the product cannot show that a user's program still works.
+ */
+
+import { cpSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { expect, test } from 'vitest';
+import type { JsonTestResults } from 'vitest/node';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { readPage, ROOT } from '../manual/pages.ts';
+import { runIn } from '../package/installed.ts';
+import { RELEASES } from './releases.ts';
+
+/** A test of that release that fails on purpose. Empty this list with each release. */
+interface Change {
+  readonly test: string;
+  /** Part of the failure's message, so that the entry excuses no other failure. */
+  readonly failure: string;
+  /** Words of its entry on the upgrade page. Without them, only the wording of a message has changed. */
+  readonly entry?: string;
+}
+
+const CHANGES: readonly Change[] = [];
+
+const FILES = [
+  'test/cli/',
+  ...['code', 'samples', 'tutorial', 'integrations'].map((name) => `test/system/manual/${name}.io`),
+];
+const PROJECTS = ['smoke', 'fast', 'package'].flatMap((name) => ['--project', name]);
+
+test('the upgrade page has the entries that excuse a failure', () => {
+  const page = readPage('src/docs/upgrading.md').replaceAll(/\s+/g, ' ');
+  expect(CHANGES.filter(({ entry = '' }) => !page.includes(entry))).toEqual([]);
+});
+
+test("the last release's tests pass with this build, apart from the listed changes", async () => {
+  const checkout = temporaryDirectory();
+  const env = Object.fromEntries(
+    Object.entries(process.env).filter(
+      ([name]) => !/^(?:VITEST|THOROUGH|NODE_ENV|npm_config_local)/.test(name),
+    ),
+  );
+  await runIn(checkout, 'git', ['clone', '--quiet', '--shared', '--no-checkout', ROOT, '.']);
+  await runIn(checkout, 'git', ['checkout', '--quiet', RELEASES.at(-1)!.commit]);
+  await runIn(checkout, 'npm', ['run', 'setup'], { env });
+  rmSync(join(checkout, 'dist/package'), { recursive: true });
+  cpSync(join(ROOT, 'dist/package'), join(checkout, 'dist/package'), { recursive: true });
+  cpSync(join(ROOT, 'dist/src'), join(checkout, 'dist/src'), { recursive: true, filter: isDeclaration });
+
+  const report = join(temporaryDirectory(), 'report.json');
+  await runIn(
+    checkout,
+    'node_modules/.bin/vitest',
+    ['run', '--config', 'test/vitest.config.ts', ...PROJECTS, ...FILES],
+    {
+      env: { ...env, CLI: 'process', TEST_REPORT: report },
+      maxBuffer: Infinity,
+    },
+  ).catch(() => 'the report lists the failures');
+  // Packing must not have built that release's own package again.
+  expect(await versionIn(checkout)).toBe(await versionIn(ROOT));
+
+  const { testResults, numPassedTests }: JsonTestResults = JSON.parse(readFileSync(report, 'utf8'));
+  console.info(`${numPassedTests} tests of the last release have passed`);
+  const failures = testResults.flatMap(({ name, status, message, assertionResults }) => {
+    const failed = assertionResults.filter((each) => each.status === 'failed');
+    if (status === 'failed' && failed.length === 0)
+      return [{ test: relative(checkout, name), failure: message }];
+    return failed.map(({ fullName, failureMessages }) => ({
+      test: fullName,
+      failure: String(failureMessages),
+    }));
+  });
+  expect(FILES.filter((file) => !testResults.some(({ name }) => name.includes(file)))).toEqual([]);
+  expect({
+    unlisted: failures.filter((failure) => !CHANGES.some((change) => excuses(change, failure))),
+    outdated: CHANGES.filter((change) => !failures.some((failure) => excuses(change, failure))),
+  }).toEqual({ unlisted: [], outdated: [] });
+});
+
+function excuses(change: Change, failed: Change): boolean {
+  return failed.test === change.test && failed.failure.includes(change.failure);
+}
+
+function isDeclaration(path: string): boolean {
+  return path.endsWith('.d.ts') || statSync(path).isDirectory();
+}
+
+function versionIn(directory: string): Promise<string> {
+  return runIn(directory, process.execPath, ['dist/package/kvorum.js', '--version']);
+}
