@@ -2,11 +2,14 @@ import { once } from 'node:events';
 import { Etcd3 } from 'etcd3';
 import { sleep } from '../../src/lib/process/retry.ts';
 import type { Bench, Measurements, Benchmark, Subject } from '../benchmark.ts';
-import { callsPerSecond, hasH2load, messageOf, putsPerSecond } from '../measure/h2load.ts';
+import { callsPerSecond, hasH2load, messageOf, putsPerSecond, type CallLoad } from '../measure/h2load.ts';
 import { Latencies } from '../measure/latencies.ts';
 import { exactCpuSeconds } from '../measure/usage.ts';
 import { EtcdApiTarget } from '../targets/etcd-api.ts';
 import { EtcdTarget } from '../targets/etcd.ts';
+import { HttpApiTarget } from '../targets/http-api.ts';
+import { KvorumTarget } from '../targets/kvorum.ts';
+import type { Target } from '../targets/target.ts';
 import { VALUE } from './keys.ts';
 
 const IN_FLIGHT = 256;
@@ -16,7 +19,7 @@ const IDLE_MS = 10;
 const WARM_UP_EVENTS = 3_000;
 const KEY = Buffer.from('bench');
 
-/** A store that serves the etcd API. */
+/** A store that serves the etcd API or the HTTP API. */
 interface EtcdApiStore {
   readonly name: string;
   readonly pids: readonly number[];
@@ -24,7 +27,7 @@ interface EtcdApiStore {
   revision(): Promise<number>;
 }
 
-/** Compares the etcd-compatible server with etcd itself, both with three nodes and under the same load generator. */
+/** Compares the etcd API and the HTTP API with etcd itself, each with three nodes and under the same load generator. */
 export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
   {
     name: 'etcd-api-puts',
@@ -40,6 +43,17 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
       };
       return subjects(bench, async (side, load) => putsPerSecond({ ...load, ...put }, () => side.revision()));
     },
+  },
+  {
+    name: 'http-api-puts',
+    asks: `puts via the HTTP API and via etcd's JSON gateway from h2load, on ${IN_FLIGHT} connections`,
+    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 2, moonshot: 4 }],
+    begin: (bench) =>
+      subjects(
+        bench,
+        (side, load) => putsPerSecond({ ...load, ...jsonPut(side) }, () => side.revision()),
+        async (firstPort) => new HttpApiTarget(await KvorumTarget.create({ firstPort })),
+      ),
   },
   {
     name: 'etcd-api-reads',
@@ -68,8 +82,22 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
   },
 ];
 
-async function startStores(bench: Bench): Promise<readonly [EtcdApiTarget, ...EtcdApiStore[]]> {
-  const own = await bench.start(await EtcdApiTarget.create(bench.nextPort()));
+function jsonPut(side: EtcdApiStore): Pick<CallLoad, 'method' | 'path' | 'message'> {
+  const value = Buffer.from(VALUE).toString('base64');
+  const [method, path, body] =
+    side instanceof EtcdTarget
+      ? ['POST', '/v3/kv/put', { key: KEY.toString('base64'), value }]
+      : ['PUT', '/v1/keys/bench', { value: { $bytes: value } }];
+  return { method, path, message: Buffer.from(JSON.stringify(body)) };
+}
+
+type CreateOwn = (firstPort: number) => Promise<Target & EtcdApiStore>;
+
+async function startStores(
+  bench: Bench,
+  create: CreateOwn = (firstPort) => EtcdApiTarget.create(firstPort),
+): Promise<readonly [Target & EtcdApiStore, ...EtcdApiStore[]]> {
+  const own = await bench.start(await create(bench.nextPort()));
   const stores = await bench.stores(['etcd']);
   return [own, ...stores.filter((store) => store instanceof EtcdTarget)];
 }
@@ -110,12 +138,13 @@ interface Load {
 async function subjects(
   bench: Bench,
   measure: (side: EtcdApiStore, load: Load) => Promise<number>,
+  create?: CreateOwn,
 ): Promise<readonly Subject[]> {
   if (!hasH2load()) {
     bench.note('h2load is not on the PATH, so nothing is measured');
     return [];
   }
-  const sides = await startStores(bench);
+  const sides = await startStores(bench, create);
   const [own] = sides;
   const { durationMs } = bench;
   return sides.map((side) => ({

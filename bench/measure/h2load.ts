@@ -1,5 +1,5 @@
 /**
- * Generates gRPC load with h2load, which is written in C, so that results do not depend on the speed of a Node.js client.
+ * Generates gRPC and HTTP load with h2load, which is written in C, so that results do not depend on the speed of a Node.js client.
  */
 
 import { execFile, execFileSync } from 'node:child_process';
@@ -21,6 +21,8 @@ export interface CallLoad {
   readonly path: string;
   /** The length-prefixed message that every call sends. */
   readonly message: Uint8Array;
+  /** If set, the message is a JSON body, which is sent with this method over HTTP/1.1. */
+  readonly method?: string;
   readonly inFlight: number;
   readonly durationMs: number;
 }
@@ -55,6 +57,7 @@ async function callMany({
   url,
   path,
   message,
+  method,
   inFlight,
   durationMs,
 }: CallLoad): Promise<{ readonly perSecond: number; readonly succeeded: number }> {
@@ -62,14 +65,23 @@ async function callMany({
   try {
     const body = join(directory, 'message');
     await writeFile(body, message);
+    const grpc = [
+      `--clients=${CONNECTIONS}`,
+      `--max-concurrent-streams=${inFlight / CONNECTIONS}`,
+      '--header=content-type: application/grpc',
+      '--header=te: trailers',
+    ];
+    const json = [
+      '--h1',
+      `--clients=${inFlight}`,
+      `--header=:method: ${method}`,
+      '--header=content-type: application/json',
+    ];
     const { stdout } = await run('h2load', [
       `--duration=${Math.round(durationMs)}ms`,
       `--warm-up-time=${Math.round(durationMs / 3)}ms`,
-      `--clients=${CONNECTIONS}`,
-      `--max-concurrent-streams=${inFlight / CONNECTIONS}`,
       `--data=${body}`,
-      '--header=content-type: application/grpc',
-      '--header=te: trailers',
+      ...(method === undefined ? grpc : json),
       `${url}${path}`,
     ]);
     const answered = readH2load(stdout);

@@ -173,7 +173,7 @@ export async function queryRun<Kind extends 'run' | 'outcome'>(
   kind: Kind,
   queue: string,
   id: string,
-): Promise<Extract<QueueQueryResult, { readonly kind: Kind }>> {
+): Promise<ReturnType<typeof expectKind<QueueQueryResult, Kind>>> {
   const { result } = await client
     .machine(QUEUES)
     .query({ kind, ...addressOf(toBinary(queue), toJobId(id)) }, call);

@@ -94,7 +94,7 @@ function queryRoute(): ApiRoute {
       const index = names.find((name) => name === given);
       if (index === undefined) throw invalidBodyField('/index', `must be one of ${names.join(', ')}`);
       const documents = client.collection(defined);
-      const query = () => documents.query(index as never, { ...range, ...call });
+      const query = () => documents.query(index as never, { ...range, ...call } as never);
       // Calling `ready` first would let a failed index block the queries that its repair needs.
       const page = await query().catch((error: unknown) => {
         if (error instanceof StoreError && error.code === 'INDEX_UNKNOWN')
