@@ -11,7 +11,7 @@ import {
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { collect, parseTime, timeOption } from '../../input/parsers.ts';
 import { CONNECTION_GROUP } from '../../output/help-page.ts';
-import { printDone } from '../../output/output.ts';
+import { print, printJson } from '../../output/output.ts';
 
 export const API_PORT = 7460;
 const SERVICE = 'kvorum-api';
@@ -68,7 +68,8 @@ async function serve(flags: ApiFlags): Promise<void> {
   await withClient({ ...flags, server: { name: SERVICE } }, async ({ client }) => {
     await untilReady(client);
     const { url, closed } = await serveApi({ ...options, client });
-    printDone(flags, { url }, `api: on ${url}; ${url}/docs lists its routes`);
+    if (flags.json === true) printJson({ url });
+    else print(`api: on ${url}; ${url}/docs lists its routes`);
     await closed;
   });
 }

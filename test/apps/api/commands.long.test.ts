@@ -23,7 +23,8 @@ test('`dev --api` serves the definitions while its command runs', async () => {
   });
   expect(await ended).toMatchObject({
     status: 0,
-    stdout: expect.stringMatching(/HTTP API: .*"pointer":"\/email"/s),
+    stdout: expect.stringContaining('"pointer":"/email"'),
+    stderr: expect.stringContaining('HTTP API: '),
   });
 });
 
