@@ -37,9 +37,11 @@ test("the guide's Flask services lose and double no order or job while the leade
   await runIn(cwd, 'sh', ['-ec', roles, process.execPath, PROGRAM], {
     env: { ...process.env, KVORUM_ENDPOINTS: endpoints.join(',') },
   });
-  await using client = connect(endpoints, { timeoutMs: 60_000, token: local.token });
-  await client.auth.addUser('ann', { roles: ['admin'] });
-  await client.auth.createToken('ann');
+  await using anonymous = connect(endpoints, { timeoutMs: 60_000 });
+  await anonymous.auth.addUser('ann', { roles: ['admin'] });
+  const { token } = (await anonymous.auth.createToken('ann')) as { token: string };
+  await anonymous.close();
+  await using client = connect(endpoints, { timeoutMs: 60_000, token });
   expect(await client.auth.setMode('on')).toMatchObject({ kind: 'done' });
 
   const commands = withPorts(guideBlock('--service users')).trim().split('\n');
