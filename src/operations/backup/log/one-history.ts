@@ -10,9 +10,15 @@ import { digestInChunk, digestsDiffer } from '../../../node/backup/command-diges
 import { firstCommandWallMs } from '../../../node/backup/describe-entries.ts';
 import type { LogChunk } from '../../../node/backup/log-chunk.ts';
 import type { LogReplay } from '../../../node/backup/log-replay.ts';
+import type { BackupReading } from '../backup-input.ts';
 import type { FullBackup } from '../lineage/histories.ts';
 import type { SegmentFile } from './segment-names.ts';
-import type { SegmentReader } from './segment-reader.ts';
+import { SegmentReader } from './segment-reader.ts';
+
+const STATS_AT_ONCE = 50;
+const PROGRESS_SEGMENTS = 5_000;
+/** Time in ms by which a storage's clock may be behind the cluster's. S3 refuses requests beyond that. */
+const FILE_TIME_ERROR_MS = 900_000;
 
 /** The first entries of two segments that differ. */
 interface Conflict {
@@ -96,12 +102,17 @@ export async function requireNoLaterHistory(
   base: FullBackup,
   untilMs: number,
   segments: readonly SegmentFile[],
-  reader: SegmentReader,
+  options: BackupReading,
 ): Promise<void> {
+  const reader = new SegmentReader(options);
+  const earlier = segments.filter(({ lastIndex }) => lastIndex <= base.position.index);
+  const suspects = await storedSince(earlier, base.takenMs, options);
   const following = groupBy(segments, ({ afterIndex }) => afterIndex);
   let hasBegun = false;
-  for (const segment of segments.filter(({ lastIndex }) => lastIndex <= base.position.index)) {
-    const chunks = (await reader.tryRead(segment)) ?? [];
+  for (const [at, segment] of suspects.entries()) {
+    if (at % PROGRESS_SEGMENTS === PROGRESS_SEGMENTS - 1)
+      options.onProgress(`reading earlier segments: ${at + 1} of ${suspects.length}`);
+    const chunks = (await reader.tryRead(segment, (count) => suspects.slice(at + 1, at + 1 + count))) ?? [];
     const entries = chunks.flatMap((chunk) => [...chunk.entries()]);
     const [last, wallMs = 0] = [chunks.at(-1), firstCommandWallMs(entries.toReversed(), 0)];
     // Times only select the segments to compare, since clocks may be wrong.
@@ -114,6 +125,29 @@ export async function requireNoLaterHistory(
         throw twoHistories([segment.path, next.path], segment.lastIndex);
     }
   }
+  if (hasBegun)
+    options.notify(
+      `earlier log entries have later times than ${base.path}: a clock was wrong, or the cluster was rolled back since`,
+    );
+}
+
+/** Returns the segments that were stored or copied after a time. The others cannot have later entries. */
+async function storedSince(
+  segments: readonly SegmentFile[],
+  wallMs: number,
+  { storage, onProgress }: BackupReading,
+): Promise<readonly SegmentFile[]> {
+  const found: SegmentFile[] = [];
+  for (let at = 0; at < segments.length; at += STATS_AT_ONCE) {
+    if (at > 0 && at % PROGRESS_SEGMENTS === 0)
+      onProgress(`checking earlier segments: ${at} of ${segments.length}`);
+    const batch = segments.slice(at, at + STATS_AT_ONCE);
+    const files = await Promise.all(batch.map(({ path }) => storage.stat(path).catch(() => undefined)));
+    found.push(
+      ...batch.filter((_, each) => (files[each]?.modifiedMs ?? Infinity) > wallMs - FILE_TIME_ERROR_MS),
+    );
+  }
+  return found;
 }
 
 /** @param segments - ordered by their first entry */

@@ -122,12 +122,11 @@ export async function loadBase(
     const later = history.backups.filter(
       (each) => precedes(each, before) && each.takenMs > loaded.replay.header.takenMs,
     );
-    const reader = new SegmentReader(options);
-    await requireMatchingBackups(later, history.segments, reader);
+    await requireMatchingBackups(later, history.segments, new SegmentReader(options));
     const base = history.backups.find(({ path }) => path === loaded.base);
     // Only a destination that the shipper can compare has labels.
     if (base && (await new Inventory(storage, source).readLabel(basename(base.path))) === undefined)
-      await requireNoLaterHistory(base, target.wallMs, history.segments, reader);
+      await requireNoLaterHistory(base, target.wallMs, history.segments, options);
     return { ...loaded, segments: history.segments, skipped: [...unread, ...loaded.skipped] };
   }
   const loaded = await loadFirstIntact([source], start, point, options);
