@@ -14,11 +14,10 @@ import type { DataFlags } from './data-command.ts';
 export async function connectCallers(
   flags: DataFlags,
   given: Pick<ClientOptions, 'name' | 'operator'>,
-): Promise<(access: AccessOptions) => Client> {
-  const { tls, target } = accessOf(flags);
+): Promise<(access: AccessOptions, endpoints?: readonly string[]) => Client> {
+  const { tls } = accessOf(flags);
   const options = {
     ...given,
-    target,
     timeoutMs: flags.timeout,
     ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
     // Responses report unavailable nodes to the callers themselves.
@@ -26,5 +25,8 @@ export async function connectCallers(
   };
   const trial = await connectTo(flags.target, { ...options, anonymous: true });
   await trial.close();
-  return (access) => connect(flags.endpoints, { ...options, ...access });
+  return (access, known) => {
+    const endpoints = known?.join(',') ?? flags.target.endpoints;
+    return connect(endpoints, { ...options, ...access, target: { ...flags.target, endpoints } });
+  };
 }

@@ -6,8 +6,10 @@ import { CallerPool, type PooledCaller } from '../shared/caller-pool.ts';
 import { Problem } from '../shared/problem.ts';
 import type { ApiLimits } from './api-limits.ts';
 
-/** Connects with a caller's credentials, and with none of the server's. */
-export type ConnectCaller = (access: { readonly token: string } | { readonly anonymous: true }) => Client;
+type Access = { readonly token: string } | { readonly anonymous: true };
+
+/** Connects to these nodes with a caller's credentials, and with none of the server's. */
+export type ConnectCaller = (access: Access, endpoints: readonly string[]) => Client;
 
 interface Caller extends PooledCaller {
   /** Name of the token's user; undefined unless the nodes have accepted the token, or are being asked. */
@@ -16,11 +18,11 @@ interface Caller extends PooledCaller {
 
 /** Gives each bearer token a store client of its own, so that the nodes authorize every request. */
 export class ApiCallers {
-  readonly #connect: ConnectCaller;
+  readonly #connect: (access: Access) => Client;
   readonly #pool: CallerPool<Caller>;
   readonly #timeoutMs: number;
 
-  constructor(connect: ConnectCaller, limits: ApiLimits) {
+  constructor(connect: (access: Access) => Client, limits: ApiLimits) {
     this.#connect = connect;
     this.#pool = new CallerPool(limits);
     this.#timeoutMs = limits.storeMs;
@@ -78,6 +80,8 @@ export class ApiCallers {
       ({ errors }: { readonly errors: readonly unknown[] }) => {
         const denial = errors.find(isDenied);
         caller.user = undefined;
+        if (denial === undefined && errors.every((each) => each instanceof StoreError && !each.retryable))
+          throw errors[0];
         if (denial === undefined)
           throw new Problem('unavailable', `no node responds: ${errorMessage(errors[0])}`);
         throw new Problem(denial.reason === 'no-role' ? 'not-allowed' : 'token-needed', denial.message);

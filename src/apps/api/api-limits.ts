@@ -10,6 +10,10 @@ export interface ApiLimits extends ServerLimits, CallerPoolLimits {
   readonly bigintLengthMax: number;
   /** Maximum number of operations in a transaction. */
   readonly operationsMax: number;
+  /** Maximum number of paths in `unset`, and in `increment`. */
+  readonly pathsMax: number;
+  /** Maximum bytes of documents that a transaction reads. A document counts for each operation on it. */
+  readonly readBytesMax: number;
   /** Maximum time in ms that `receive` waits for a job. */
   readonly waitMsMax: number;
   /** Time in ms after which a watch whose client has stopped reading is disconnected. */
@@ -25,6 +29,8 @@ export const API_LIMITS: ApiLimits = {
   depthMax: 64,
   bigintLengthMax: 10_000,
   operationsMax: 1_000,
+  pathsMax: 1_000,
+  readBytesMax: 16 * 1_024 * 1_024,
   waitMsMax: 60_000,
   slowReaderMs: DRAIN_TIMEOUT_MS,
   idempotencyMs: 86_400_000,

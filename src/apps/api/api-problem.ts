@@ -1,6 +1,7 @@
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
+import { ERRORS_MAX } from '../shared/input-validator.ts';
 import { pointerTo } from '../shared/json-pointer.ts';
 import type { ProblemCode } from '../shared/problem-codes.ts';
 import { Problem, problemOf } from '../shared/problem.ts';
@@ -47,7 +48,7 @@ function refusalOf(error: unknown, { changes, locate = pointerTo }: FailureConte
   if (isObject(cause) && (cause['reason'] === 'message-gone' || cause['reason'] === 'cancelled'))
     return new Problem('job-gone', 'the job has ended, or another worker has it');
   const code = REFUSALS[error.code];
-  const errors = issues?.map(({ path = [], message: detail }) => ({
+  const errors = issues?.slice(0, ERRORS_MAX).map(({ path = [], message: detail }) => ({
     in: 'body',
     pointer: locate(Array.from(path, (each) => (typeof each === 'object' ? each.key : each))),
     detail,

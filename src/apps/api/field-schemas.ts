@@ -57,11 +57,11 @@ export function optionalInteger(
 
 /**
  * Returns a function that validates an object with these fields, and converts its tagged values in place. Null counts
- * as absent, except in a field that takes any value. The function throws the Problem `invalid`.
+ * as absent, except in a `payload`. The function throws the Problem `invalid`.
  */
 export function fieldReader(fields: TProperties): (given: unknown) => Fieldset {
   const validator = new InputValidator({ body: strictObject(fields) });
-  const options = Object.entries(fields).filter(([, schema]) => 'type' in schema || 'anyOf' in schema);
+  const options = Object.entries(fields).filter(([, schema]) => !(PAYLOAD_KEYWORD in schema));
   return (body) => {
     if (isRecord(body))
       for (const [name] of options) if (own(body, name) === null) Reflect.deleteProperty(body, name);

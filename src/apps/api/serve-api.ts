@@ -74,7 +74,8 @@ export async function serveApi(options: ApiServerOptions): Promise<ApiServer> {
     limits,
     refusal,
   });
-  const callers = new ApiCallers(options.connect, limits);
+  // The server's own client follows the members, while the nodes that it started with may be gone.
+  const callers = new ApiCallers((access) => options.connect(access, client.endpoints), limits);
   const app = new ApiApp({ routes, pages, callers, definitions, limits, names, onBug });
   const closed = new Promise((resolve) => server.once('close', resolve)).then(() => callers.close());
   try {

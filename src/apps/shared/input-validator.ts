@@ -6,7 +6,8 @@ import { schemaAt, pointerTo } from './json-pointer.ts';
 import { type FieldError, Problem } from './problem.ts';
 import type { Route } from './route.ts';
 
-const ERRORS_MAX = 100;
+/** Maximum number of invalid fields that a problem lists. */
+export const ERRORS_MAX = 100;
 
 /** The unvalidated parts of a request. All values except the body are strings. */
 export interface RawInput {

@@ -114,7 +114,10 @@ function operation(route: RouteDescription): object {
       ...parametersIn('header', headers),
     ],
     ...(body !== undefined && {
-      requestBody: { required: required(body).length > 0, content: { 'application/json': { schema: body } } },
+      requestBody: {
+        required: route.needsBody ?? required(body).length > 0,
+        content: { 'application/json': { schema: body } },
+      },
     }),
     responses: responses(route),
   };

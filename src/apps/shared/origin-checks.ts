@@ -14,11 +14,14 @@ export function isLocalRequest(request: IncomingMessage): boolean {
   return isOwnName && !isForwarded(request) && isLoopback(request.socket.remoteAddress ?? '');
 }
 
-/** DNS rebinding protection: whether a `Host` header is empty, an IP address, localhost, or one of the server's names. */
+/** DNS rebinding protection: whether a `Host` header is empty, an IP address or localhost, or has a name such as `*.example.com`. */
 export function isAllowedHost(host: string, names: readonly string[]): boolean {
   const name = hostNameOf(host);
   return (
-    host === '' || isIP(name) !== 0 || name === 'localhost' || names.some((each) => hostNameOf(each) === name)
+    host === '' ||
+    isIP(name) !== 0 ||
+    name === 'localhost' ||
+    names.some((each) => [name, name.replace(/^[^.]+(?=\.)/, '*')].includes(hostNameOf(each)))
   );
 }
 

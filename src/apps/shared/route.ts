@@ -85,6 +85,8 @@ export interface RouteDescription extends Omit<Route, 'handle' | 'gate'> {
   readonly gate: Pick<Gate<unknown>, 'who'>;
   /** By default, it is derived from the method and the path. */
   readonly operationId?: string;
+  /** By default, the body may be left out if none of its fields is required. */
+  readonly needsBody?: boolean;
 }
 
 /** Defines a route. Its schemas type the handler's input, validate the request, and describe the route in OpenAPI. */

@@ -147,6 +147,7 @@ export class Transaction {
   /** Callbacks for the results of some of `#others`, by position. */
   readonly #onResults = new Map<number, (result: unknown) => void>();
   #isOver = false;
+  #refusedAt: number | undefined;
   #revision: number | undefined;
 
   constructor(channel: ClusterChannel, options: () => WriteOptions) {
@@ -159,6 +160,15 @@ export class Transaction {
   /** Revision of the writes, once `transact` has returned; undefined if nothing was written. */
   get revision(): number | undefined {
     return this.#revision;
+  }
+
+  /**
+   * The number of operations other than writes of keys, and the position among them of one that the cluster has refused.
+   *
+   * @internal
+   */
+  get operations(): { readonly count: number; readonly refusedAt: number | undefined } {
+    return { count: this.#others.length, refusedAt: this.#refusedAt };
   }
 
   /** Reads a key; undefined if it does not exist. For a key put in this transaction, the entry's revision fields are 0. */
@@ -331,6 +341,7 @@ export class Transaction {
       const outcome = result as TxnResult;
       if (outcome.kind === 'refused') {
         const at = Number(/^success\[(\d+)\]/.exec(outcome.part)?.[1]) - this.#writes.size;
+        if (at >= 0) this.#refusedAt = at;
         throw refusalWithKey(failureOf(outcome, { isKeyWrite: at < 0 }), this.#others[at]?.documentKey);
       }
       if (success.length === 0 || !outcome.succeeded) return outcome.succeeded;

@@ -28,7 +28,16 @@ export const APP: Readonly<Record<Name, any>> = {
     key: 'id',
     indexes: { byName: { on: ['name'], unique: true }, byStock: { on: ['stock'] } },
   }),
-  numbered: defineCollection('numbered', { schema: z.object({ id: z.int() }), key: 'id' }),
+  numbered: defineCollection('numbered', {
+    schema: z.object({
+      id: z.int(),
+      cents: z
+        .number()
+        .transform((euros) => euros * 100)
+        .optional(),
+    }),
+    key: 'id',
+  }),
   mixed: defineCollection('mixed', { schema: z.object({ id: z.union([z.int(), z.string()]) }), key: 'id' }),
   double: defineJob('double', {
     fields: z.object({ n: z.number() }),

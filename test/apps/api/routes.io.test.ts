@@ -8,7 +8,7 @@ import { APP, ITEMS, startApi } from './api-fixture.ts';
 
 const cluster = await InProcessCluster.start(1);
 const [api, second] = [
-  await startApi(cluster.address(1), { names: ['Api.Internal'] }),
+  await startApi(cluster.address(1), { names: ['Api.Internal', '*.site.example'] }),
   await startApi(cluster.address(1)),
 ];
 const { request, client } = api;
@@ -41,6 +41,7 @@ test.each<[string, unknown, string, Record<string, string>?]>([
   [`POST ${ITEMS}`, '{"extra":[1e30,9007199254740993]}', 'body /extra/1'],
   [`POST ${ITEMS}`, '{"extra":1e999}', 'body /extra'],
   [`POST ${ITEMS}`, '['.repeat(100) + ']'.repeat(100), `body ${'/0'.repeat(64)}`],
+  [`PUT ${ITEMS}/fixed`, undefined, 'body '],
   [`PUT ${ITEMS}/fixed`, { id: 'other' }, 'body /id'],
   [`PATCH ${ITEMS}/fixed`, { name: 'plain' }, 'body /name'],
   [`PATCH ${ITEMS}/fixed`, { set: { 'size.x': 1 } }, 'body /set/size.x'],
@@ -98,6 +99,7 @@ test.each<[string, string, unknown?, Record<string, string>?]>([
 test.each([
   ['api.internal:80', 200],
   ['[::1]:80', 200],
+  ['a.site.example', 200],
   ['other.example', 403],
 ])('the host %s gets %i', async (host, status) => {
   const options = { headers: { host, origin: `http://${host}` }, agent: false };
@@ -132,7 +134,7 @@ test.each([
   ['mixed/documents/7', '7'],
   ['mixed/documents/7?keyType=number', 7],
 ])('%s has the key %j', async (path, key) => {
-  expect(await request(`PUT /v1/collections/${path}`)).toMatchObject({ status: 201, body: { key } });
+  expect(await request(`PUT /v1/collections/${path}`, {})).toMatchObject({ status: 201, body: { key } });
 });
 
 test.each([
@@ -161,6 +163,36 @@ test('an idempotency record expires, and holds no content of a document', async 
     each.text().includes(key),
   )!;
   expect([record.expires, record.text().includes('secret')]).toEqual([true, false]);
+});
+
+test('a sum is stored as it is, as by the client, although the schema transforms its input', async () => {
+  const path = '/v1/collections/numbered/documents/1';
+  await request(`PUT ${path}`, { cents: 1 });
+  expect((await request(`PATCH ${path}`, { increment: { cents: 1 } })).body.sums).toEqual({ cents: 101 });
+  expect(
+    (await request('POST /v1/collections/numbered/query', { gte: null, lte: 1 })).body.documents,
+  ).toEqual([{ id: 1, cents: 101 }]);
+});
+
+test('a refusal at the commit names its operation', async () => {
+  const inserts = [{}, { name: 'fixed' }, {}].map((document) => ({
+    op: 'insert',
+    collection: 'items',
+    document,
+  }));
+  const { body } = await request('POST /v1/transactions', {
+    operations: [{ op: 'deleteKey', key: 'a' }, ...inserts],
+  });
+  expect(body).toMatchObject({ code: 'duplicate', indexName: 'byName', operation: 2 });
+});
+
+test('a small request cannot make the server read a large document without limit', async () => {
+  await request(`PUT ${ITEMS}/large`, { extra: 'x'.repeat(1_000_000) });
+  const operations = Array(1_000).fill({ op: 'check', collection: 'items', key: 'large', ifMatch: '*' });
+  expect((await request('POST /v1/transactions', { operations })).body).toMatchObject({
+    status: 413,
+    operation: 16,
+  });
 });
 
 test('the pages of a list are at one revision', async () => {

@@ -83,7 +83,7 @@ test("the guide's Flask services lose and double no order or job while the leade
 
 const GENERATED_CALLS = `import { Api } from './Api.js';
 const { v1 } = new Api({ baseUrl: process.argv[2] ?? '' });
-const { data } = await v1.insertItems({}, { name: 'pen', at: { $date: '2030-01-31T12:00:00Z' } });
+const { data } = await v1.insertItems({ name: 'pen', at: { $date: '2030-01-31T12:00:00Z' } });
 const { name, stock, at } = (await v1.getItems(String(data.key))).data;
 console.log(name, stock + 1, at?.$date);`;
 

@@ -33,6 +33,11 @@ export interface Committed {
   readonly isReplay: boolean;
 }
 
+interface CountedAttempt extends Attempt {
+  /** The number of the transaction's operations after each step, which shows whose operation was refused. */
+  readonly counts: number[];
+}
+
 interface RecordAddress {
   readonly key: string;
   /** Hash of the request. */
@@ -44,10 +49,12 @@ export async function commit(api: ApiCall, plan: Plan): Promise<Committed> {
   const { client, definitions, call, limits } = api;
   const record = recordAddressOf(api);
   const steps: Step[] = [];
+  let last: CountedAttempt | undefined;
   const attempt = async (tx: Transaction) => {
+    last = { tx, client, definitions, call, bytesLeft: limits.readBytesMax, started: [], counts: [] };
     const entry = record && (await tx.get(record.key));
     if (record && entry) return replay(record, entry);
-    const results = await runSteps({ tx, client, definitions, call, started: [] }, plan, steps);
+    const results = await runSteps(last, plan, steps);
     if (record)
       tx.put(record.key, `${record.fingerprint} ${JSON.stringify(results)}`, { ttlMs: limits.idempotencyMs });
     return { results, tx };
@@ -56,7 +63,10 @@ export async function commit(api: ApiCall, plan: Plan): Promise<Committed> {
     const done = await client.transact(attempt, call);
     return 'tx' in done ? { results: done.results, revision: done.tx.revision, isReplay: false } : done;
   } catch (error) {
-    const problem = toApiProblem(error, { changes: true });
+    const { refusedAt = Infinity } = last?.tx.operations ?? {};
+    const at = last?.counts.findIndex((count) => count > refusedAt) ?? -1;
+    const problem =
+      at === -1 ? toApiProblem(error, { changes: true }) : stepProblem(error, plan, at, steps[at]);
     // A concurrent attempt with the same key may have caused this refusal.
     const entry = record && problem.status < 500 && (await client.kv.get(record.key, call));
     if (record && entry) return replay(record, entry);
@@ -65,12 +75,13 @@ export async function commit(api: ApiCall, plan: Plan): Promise<Committed> {
 }
 
 /** @param steps - those that an earlier attempt has validated */
-async function runSteps(attempt: Attempt, plan: Plan, steps: Step[]): Promise<readonly Fieldset[]> {
+async function runSteps(attempt: CountedAttempt, plan: Plan, steps: Step[]): Promise<readonly Fieldset[]> {
   const results: Fieldset[] = [];
   for (const [at, read] of plan.steps.entries()) {
     try {
       const { operation, fields } = (steps[at] ??= read());
       results.push((await operation.run(attempt, fields)) ?? {});
+      attempt.counts.push(attempt.tx.operations.count);
     } catch (error) {
       throw stepProblem(error, plan, at, steps[at]);
     }

@@ -2,12 +2,15 @@
 
 import { type TOptional, type TUnsafe, Type } from 'typebox';
 import type { Bytes } from '../../../client/bytes.ts';
-import { own, valueIn } from '../../../client/collection/plain-objects.ts';
+import { own, valueIn, type Fieldset } from '../../../client/collection/plain-objects.ts';
+import { shapeAt } from '../../../client/collection/shape/check-shape.ts';
 import type { TransactionCollection } from '../../../client/collection/transaction-collection.ts';
+import { nextDocument } from '../../../client/collection/writes/next-document.ts';
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
 import { invalidBodyField } from '../../shared/input-validator.ts';
 import { pointerTo } from '../../shared/json-pointer.ts';
 import { Problem } from '../../shared/problem.ts';
+import { API_LIMITS } from '../api-limits.ts';
 import { CONDITION, type Conditions, etagOfDocument, etagOfRevision, requireMatch } from '../conditions.ts';
 import { BYTES, DOCUMENT_KEY, optionalInteger, payload, requireObject } from '../field-schemas.ts';
 import { buildPatch } from './build-patch.ts';
@@ -95,7 +98,10 @@ export const DATA_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
         Type.Object({}, { description: 'Fields to merge into the document', additionalProperties: true }),
       ),
       unset: Type.Optional(
-        Type.Array(Type.String(), { description: 'Paths to remove, such as address.zip' }),
+        Type.Array(Type.String(), {
+          description: 'Paths to remove, such as address.zip',
+          maxItems: API_LIMITS.pathsMax,
+        }),
       ),
       increment: Type.Optional(Type.Unsafe<Record<string, number>>(numbers('Amounts to add, by path'))),
       ttlMs: TTL,
@@ -112,10 +118,17 @@ export const DATA_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
       const documents = await matchedCollection(attempt, fields);
       const stored = await documents.get(key);
       if (stored === undefined) throw noDocumentProblem(key);
-      const updated = await documents.update(key, buildPatch(stored, fields), { ttlMs });
-      const sums = Object.keys(increment).map((path) => {
+      const change = {
+        kind: 'patch',
+        patch: buildPatch(stored, fields),
+        sums: Object.keys(increment),
+      } as const;
+      const defined = attempt.definitions.get('collection', fields.collection);
+      const updated = nextDocument(defined, stored as Fieldset, change);
+      documents.replaceChecked(key, updated, { ttlMs });
+      const sums = change.sums.map((path) => {
         const sum = valueIn(updated, path.split('.'));
-        if (typeof sum === 'number') return [path, sum];
+        if (typeof sum === 'number' && shapeAt(defined.shape.stored, path).length > 0) return [path, sum];
         throw invalidBodyField(pointerTo(['increment', path]), 'is no number of the schema');
       });
       return {
@@ -141,7 +154,10 @@ export function noDocumentProblem(key: DocumentKey): Problem {
 }
 
 function numbers(description: string) {
-  return Type.Object({}, { description, additionalProperties: Type.Number() });
+  return Type.Object(
+    {},
+    { description, additionalProperties: Type.Number(), maxProperties: API_LIMITS.pathsMax },
+  );
 }
 
 async function requireKeyMatch({ tx }: Attempt, fields: Conditions & { readonly key: Bytes }): Promise<void> {
@@ -152,11 +168,16 @@ async function requireKeyMatch({ tx }: Attempt, fields: Conditions & { readonly 
 
 /** Returns the collection of an operation, if its document meets the conditions. */
 async function matchedCollection(
-  { tx, definitions }: Attempt,
+  attempt: Attempt,
   fields: Conditions & { readonly collection: string; readonly key: DocumentKey },
 ): Promise<TransactionCollection> {
-  const documents = tx.collection(definitions.get('collection', fields.collection));
+  const documents = attempt.tx.collection(attempt.definitions.get('collection', fields.collection));
   await documents.get(fields.key);
+  attempt.bytesLeft -= Buffer.byteLength(documents.textOf(fields.key) ?? '');
+  if (attempt.bytesLeft < 0)
+    throw new Problem('body-too-large', 'the operations read too many bytes of documents (readBytesMax)', {
+      advice: 'Split the transaction.',
+    });
   requireMatch(fields, etagOfDocument(documents, fields.key));
   return documents;
 }

@@ -7,6 +7,8 @@ import type { ApiCall } from '../api-route.ts';
 /** One attempt of a request's transaction. */
 export interface Attempt extends Pick<ApiCall, 'client' | 'definitions' | 'call'> {
   readonly tx: Transaction;
+  /** Bytes of documents that further operations may read. */
+  bytesLeft: number;
   /** The runs that earlier operations have started. */
   readonly started: { readonly workflow: string; readonly id: string }[];
 }

@@ -49,6 +49,7 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
   });
   const readStep = (call: ApiCall): Step => {
     const { headers } = call.request;
+    if (document && call.bytes.length === 0) throw invalidBodyField('', 'is empty: send the document');
     const fields: Record<string, unknown> = document ? { document: call.body } : requireObject(call.body, '');
     const outside = { ...address(call), ifMatch: headers['if-match'], ifNoneMatch: headers['if-none-match'] };
     for (const [field, value] of Object.entries(outside)) {
@@ -65,6 +66,7 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
     path,
     summary: operation.summary,
     changes: true,
+    ...(document && { needsBody: true }),
     query,
     headers: { ...KEY_HEADER, ...(ifMatch && CONDITION_HEADERS) },
     ...(method !== 'DELETE' && {

@@ -2,7 +2,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import { isRecord } from '../../../lib/base/is-object.ts';
 import type { DefinedCollection } from '../define-collection.ts';
 import type { Upsert } from '../definition/document-shape.ts';
-import { copyOf, type Fieldset, nested, patched } from '../plain-objects.ts';
+import { copyOf, type Fieldset, nested, patched, withValues } from '../plain-objects.ts';
 
 /** What a write does to the document that it has read. */
 export type Change =
@@ -10,7 +10,9 @@ export type Change =
   | { readonly kind: 'update'; readonly update: unknown }
   | { readonly kind: 'rewrite'; readonly result: Fieldset }
   | { readonly kind: 'upsert'; readonly upsert: Upsert }
-  | { readonly kind: 'increment'; readonly field: string; readonly sum: number };
+  | { readonly kind: 'increment'; readonly field: string; readonly sum: number }
+  /** A patch whose values at the paths `sums` are the results of increments. */
+  | { readonly kind: 'patch'; readonly patch: Fieldset; readonly sums: readonly string[] };
 
 /**
  * Returns the validated document that replaces a stored one. Every merging write that reads calls it.
@@ -23,6 +25,14 @@ export function nextDocument({ name, shape }: DefinedCollection, stored: Fieldse
   if (change.kind === 'increment') {
     const { field, sum } = change;
     return shape.updated(stored, patched(copyOf(stored), nested(field.split('.'), sum)), undefined, field);
+  }
+  if (change.kind === 'patch') {
+    const { patch, sums } = change;
+    const named = withValues(
+      patch,
+      sums.map((path) => [path.split('.'), undefined]),
+    );
+    return shape.updated(stored, patched(copyOf(stored), patch), named, ...sums);
   }
   const { update } = change;
   // The function may change its argument, and the dates and bytes in it.
