@@ -1,6 +1,7 @@
 /** The only path of a write: one transaction, which also reads and writes the record of its `Idempotency-Key`. */
 
 import { createHash, hash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import type { Fieldset } from '../../../client/collection/plain-objects.ts';
 import type { KeyValue } from '../../../client/kv/key-value.ts';
 import type { Transaction } from '../../../client/txn/transact.ts';
@@ -11,6 +12,9 @@ import { type FieldError, Problem } from '../../shared/problem.ts';
 import { toApiProblem } from '../api-problem.ts';
 import type { ApiCall } from '../api-route.ts';
 import type { ApiOperation, Attempt } from './operation.ts';
+
+/** Time in ms after which a transaction lets other requests run. Operations on known documents never wait for I/O. */
+const TURN_MS = 10;
 
 /** A validated operation of a request. */
 export interface Step {
@@ -77,7 +81,12 @@ export async function commit(api: ApiCall, plan: Plan): Promise<Committed> {
 /** @param steps - those that an earlier attempt has validated */
 async function runSteps(attempt: CountedAttempt, plan: Plan, steps: Step[]): Promise<readonly Fieldset[]> {
   const results: Fieldset[] = [];
+  let yieldedMs = performance.now();
   for (const [at, read] of plan.steps.entries()) {
+    if (at > 0 && performance.now() - yieldedMs > TURN_MS) {
+      await setImmediate();
+      yieldedMs = performance.now();
+    }
     try {
       const { operation, fields } = (steps[at] ??= read());
       results.push((await operation.run(attempt, fields)) ?? {});
