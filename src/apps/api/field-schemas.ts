@@ -31,7 +31,7 @@ export const CURSOR: TSchema = {
 };
 
 /** Accepts any value, since the application's schema validates it. The documentation shows that schema. */
-export function payload(name: Payload): TUnsafe<unknown> {
+export function payload(name: Payload): TUnsafe {
   return Type.Unsafe<unknown>({ [PAYLOAD_KEYWORD]: name });
 }
 

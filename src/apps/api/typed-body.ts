@@ -80,7 +80,7 @@ export function parseTypedBody(request: IncomingMessage, bytes: Buffer, limits: 
 export function isTime(text: unknown): boolean {
   if (!matches(RFC_3339, text) || Number.isNaN(Date.parse(text))) return false;
   const day = text.slice(0, 10);
-  return String(new Date(day).toJSON()).startsWith(day);
+  return new Date(day).getUTCDate() === Number(day.slice(-2));
 }
 
 function matches(pattern: RegExp, text: unknown): text is string {

@@ -73,7 +73,7 @@ const write: fc.Arbitrary<Write> = fc.oneof(
   fc
     .tuple(key, amount)
     .map(([id, by]) =>
-      update(id, { increment: { stock: by } }, (tx) => items(tx).increment(id, 'stock' as never, by)),
+      update(id, { increment: { stock: by } }, (tx) => items(tx).increment(id, 'stock', by)),
     ),
   key.map((id): Write => ({
     operation: { op: 'delete', collection, key: id },

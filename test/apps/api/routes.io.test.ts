@@ -53,7 +53,7 @@ test.each<[string, unknown, string, Record<string, string>?]>([
   [`PATCH ${ITEMS}/fixed`, { increment: { '__proto__.x': 1 } }, 'body /increment/__proto__.x'],
   ['POST /v1/collections/items/query', { index: 'none' }, 'body /index'],
   ['POST /v1/transactions', { operations: [{ op: 'toString' }] }, 'body /operations/0/op'],
-  ['POST /v1/transactions', { operations: Array(1_001).fill({}) }, 'body /operations'],
+  ['POST /v1/transactions', { operations: Array.from({ length: 1_001 }, () => ({})) }, 'body /operations'],
   [
     'POST /v1/transactions',
     {
@@ -92,7 +92,7 @@ test.each<[string, string, unknown?, Record<string, string>?]>([
   ['revision-gone', 'GET /v1/watch?after=999999'],
   ['token-needed', 'GET /v1/keys/a', undefined, { authorization: 'Basic YTpi' }],
   ['origin-not-allowed', 'GET /v1/keys/a', undefined, { origin: 'http://127.0.0.1:1' }],
-])('the problem %s states its outcome', async (code, what, sent = undefined, headers = {}) => {
+])('the problem %s states its outcome', async (code, what, ...[sent, headers]) => {
   expect((await request(what, sent, headers)).body).toMatchObject({ code, outcome: 'not-applied' });
 });
 
@@ -188,7 +188,12 @@ test('a refusal at the commit names its operation', async () => {
 
 test('a small request cannot make the server read a large document without limit', async () => {
   await request(`PUT ${ITEMS}/large`, { extra: 'x'.repeat(1_000_000) });
-  const operations = Array(1_000).fill({ op: 'check', collection: 'items', key: 'large', ifMatch: '*' });
+  const operations = Array.from({ length: 1_000 }, () => ({
+    op: 'check',
+    collection: 'items',
+    key: 'large',
+    ifMatch: '*',
+  }));
   expect((await request('POST /v1/transactions', { operations })).body).toMatchObject({
     status: 413,
     operation: 16,
