@@ -6,10 +6,11 @@
 
 import type { Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
+import { heldMessages, heldRuns } from './find-messages.ts';
 import { makeReady } from './message-states.ts';
 import { WAITERS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, putQueueMetadata } from './queue-metadata.ts';
-import { heldMessages, heldRuns, type MessageRecord } from './queue-records.ts';
+import type { MessageRecord } from './queue-records.ts';
 import type { QueueReceive } from './queue-types.ts';
 import { wake } from './queue-waiters.ts';
 

@@ -5,15 +5,14 @@ import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
 import { addDeadLetter, removeReport } from './dead-letter-records.ts';
+import { messagesOfGroup, isGroupFree } from './find-messages.ts';
 import { hasFreeSlot } from './limit-keys.ts';
 import {
   changeMessage,
   enterGroup,
   getCounts,
-  isGroupFree,
   leaveGroup,
   type MessageRecord,
-  messagesOfGroup,
   removeMessage,
 } from './queue-records.ts';
 import type { JobFailureNote, MessageNotes, QueueNack } from './queue-types.ts';

@@ -3,6 +3,7 @@ import type { ReadRecords } from '../../../records/records.ts';
 import { page } from '../../framework/page.ts';
 import type { Steps } from '../../framework/steps.ts';
 import { queuesWithResults, resultBytes } from '../../store/keys/job-results.ts';
+import { messagesOf } from './find-messages.ts';
 import { LISTED_CALLS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, queuesWithMetadata } from './queue-metadata.ts';
 import {
@@ -11,7 +12,6 @@ import {
   getSteps,
   hasStateIndex,
   type MessageRecord,
-  messagesOf,
   messageBytes,
   queuesFrom,
   toListed,

@@ -9,6 +9,7 @@ import { expireCustomId, resolveId } from './custom-ids.ts';
 import { claimReport, setRetentionScan } from './dead-letter-records.ts';
 import { deleteMessage, expireDeadLetters, purgeDeadLetters, requeueDeadLetters } from './dead-letters.ts';
 import { deliverMessages } from './deliver-messages.ts';
+import { dueMessages, firstDueMs } from './find-messages.ts';
 import { announceHeld, releaseHeld, releaseRuns } from './held-messages.ts';
 import { applyStepCommand, isOfWorkflow } from './job-steps.ts';
 import { refreshKeyRate } from './limit-keys.ts';
@@ -26,8 +27,6 @@ import {
 import {
   changeMessage,
   countMessages,
-  dueMessages,
-  firstDueMs,
   getCounts,
   getMessage,
   getSteps,

@@ -2,6 +2,7 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { putCustomId, resolveId } from './custom-ids.ts';
+import { findByDeduplicationKey, messagesOfGroup, isGroupFree } from './find-messages.ts';
 import { setKeyLimit } from './limit-keys.ts';
 import { makeReady, stateAt } from './message-states.ts';
 import { ATTEMPTS_DEFAULT, FAILING_RUN_MS_MAX } from './queue-limits.ts';
@@ -9,13 +10,10 @@ import { claimScheduledTime, getQueueMetadata } from './queue-metadata.ts';
 import {
   addMessage,
   changeMessage,
-  findByDeduplicationKey,
   getCounts,
   getMessage,
   getSteps,
-  isGroupFree,
   type MessageRecord,
-  messagesOfGroup,
   putSteps,
   removeMessage,
   takeMessageId,

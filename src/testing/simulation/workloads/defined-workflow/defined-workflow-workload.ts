@@ -1,8 +1,5 @@
-import {
-  getCounts,
-  type MessageRecord,
-  messagesOf,
-} from '../../../../core/machine/features/queue/queue-records.ts';
+import { messagesOf } from '../../../../core/machine/features/queue/find-messages.ts';
+import { getCounts, type MessageRecord } from '../../../../core/machine/features/queue/queue-records.ts';
 import { QUEUES } from '../../../../core/machine/features/queue/queue-requests.ts';
 import type {
   MessageState,

@@ -1,0 +1,135 @@
+/** Finds messages by the indexes that queue-records.ts maintains. */
+
+import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
+import type { ReadRecords } from '../../../records/records.ts';
+import { lengthPrefixed } from '../../framework/length-prefixed.ts';
+import {
+  deduplicationPrefix,
+  getMessage,
+  groupKey,
+  INDEX_PREFIXES,
+  keyOf,
+  type MessageRecord,
+} from './queue-records.ts';
+import type { MessageState } from './queue-types.ts';
+
+/** Returns the id of the newest pending message with this deduplication key; undefined if there is none. */
+export function findByDeduplicationKey(
+  records: ReadRecords,
+  queue: string,
+  unique: string,
+): number | undefined {
+  const prefix = deduplicationPrefix(queue, unique);
+  const [last] = records.range(prefix, `${prefix}\xff`, { limit: 1, reverse: true });
+  return last === undefined ? undefined : fromOrderedKey(last[0].slice(prefix.length));
+}
+
+/** Yields the messages of a group in send order, except dead-lettered ones. */
+export function* messagesOfGroup(
+  records: ReadRecords,
+  queue: string,
+  group: string,
+): Generator<MessageRecord> {
+  const prefix = groupKey(queue, group);
+  for (const [key] of records.range(prefix, `${prefix}\xff`)) {
+    const message = getMessage(records, queue, fromOrderedKey(key.slice(prefix.length)));
+    if (message !== undefined) yield message;
+  }
+}
+
+/** Whether a group has no message that would block a new one. */
+export function isGroupFree(records: ReadRecords, queue: string, group: string): boolean {
+  const [first] = messagesOfGroup(records, queue, group);
+  return first === undefined;
+}
+
+/** Yields messages sorted by id: all messages of a queue, or those in the index of one state. */
+export function* messagesOf(
+  records: ReadRecords,
+  state: MessageState | 'any',
+  queue: string,
+  after: number = 0,
+): Generator<MessageRecord> {
+  const messages = messagesIn(records, state === 'any' ? 'm' : INDEX_PREFIXES[state], queue, after);
+  if (state !== 'ready') return yield* messages;
+  const ranked = messagesIn(records, 'h', queue, after);
+  let next = ranked.next();
+  for (const message of messages) {
+    for (; next.done !== true && next.value.id < message.id; next = ranked.next()) yield next.value;
+    yield message;
+  }
+  for (; next.done !== true; next = ranked.next()) yield next.value;
+}
+
+/** Returns the first `max` ready messages that have neither a priority nor a limit key. */
+export function unrankedMessages(records: ReadRecords, queue: string, max: number): readonly MessageRecord[] {
+  return firstMessagesIn(records, 'r', queue, max);
+}
+
+/** Returns the first `max` messages that are held back. */
+export function heldMessages(records: ReadRecords, queue: string, max: number): readonly MessageRecord[] {
+  return firstMessagesIn(records, 'e', queue, max);
+}
+
+/** Returns the first `max` runs that are held back for a version of their workflow up to this one. */
+export function heldRuns(
+  records: ReadRecords,
+  queue: string,
+  version: number,
+  max: number,
+): readonly MessageRecord[] {
+  const keys = records.range(keyOf('E', queue, 0), keyOf('E', queue, version + 1), { limit: max });
+  const ids = Array.from(keys, ([key]) => fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH)));
+  return ids.flatMap((id) => getMessage(records, queue, id) ?? []);
+}
+
+function firstMessagesIn(
+  records: ReadRecords,
+  list: string,
+  queue: string,
+  max: number,
+): readonly MessageRecord[] {
+  const found: MessageRecord[] = [];
+  for (const message of messagesIn(records, list, queue, 0)) if (found.push(message) === max) break;
+  return found;
+}
+
+/** Returns the highest id in the dead-letter queue; 0 if it is empty. */
+export function lastFailedId(records: ReadRecords, queue: string): number {
+  const prefix = `f${lengthPrefixed(queue)}`;
+  const [last] = records.range(prefix, `${prefix}\xff`, { limit: 1, reverse: true });
+  return last === undefined ? 0 : fromOrderedKey(last[0].slice(prefix.length));
+}
+
+function* messagesIn(
+  records: ReadRecords,
+  list: string,
+  queue: string,
+  after: number,
+): Generator<MessageRecord> {
+  const prefix = list + lengthPrefixed(queue);
+  for (const [key] of records.range(prefix + orderedKey(after + 1), `${prefix}\xff`)) {
+    const message = getMessage(records, queue, fromOrderedKey(key.slice(prefix.length)));
+    if (message !== undefined) yield message;
+  }
+}
+
+/** Returns at most `limit` messages that are due by log time (`t`) or by the wall clock (`p`). */
+export function dueMessages(
+  records: ReadRecords,
+  list: 't' | 'p',
+  nowMs: number,
+  limit: number,
+): readonly MessageRecord[] {
+  const found = [...records.range(list, list + orderedKey(nowMs + 1), { limit })];
+  return found.flatMap(([key]) => {
+    const queue = key.slice(1 + ORDERED_KEY_LENGTH + 2, -ORDERED_KEY_LENGTH);
+    return getMessage(records, queue, fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH))) ?? [];
+  });
+}
+
+/** Returns the earliest time at which a message in the index is due; undefined if there is none. */
+export function firstDueMs(records: ReadRecords, list: 't' | 'p'): number | undefined {
+  const [first] = records.range(list, `${list}\xff`, { limit: 1 });
+  return first === undefined ? undefined : fromOrderedKey(first[0].slice(1));
+}
