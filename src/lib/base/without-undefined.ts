@@ -2,7 +2,13 @@ type Defined<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefine
 
 /** Omits undefined fields. Requests need this, since nodes of older releases reject unknown fields. */
 export function withoutUndefined<const Fields extends object>(fields: Fields): Defined<Fields> {
-  return Object.fromEntries(
-    Object.entries(fields).filter(([, value]) => value !== undefined),
-  ) as Defined<Fields>;
+  const defined: Record<string, unknown> = {};
+  for (const name of Object.keys(fields)) {
+    const value = (fields as Record<string, unknown>)[name];
+    if (value === undefined) continue;
+    // An assignment to this name would set the prototype.
+    if (name === '__proto__') Object.defineProperty(defined, name, { value, enumerable: true });
+    else defined[name] = value;
+  }
+  return defined as Defined<Fields>;
 }

@@ -31,7 +31,7 @@ export function finish(
 ): readonly MachineEvent[] {
   if (leavesHistory(message) && at.clusterVersion >= SINCE.workflowRuns)
     addToHistory(records, message, end ?? {}, at);
-  removeMessage(records, message);
+  removeMessage(records, message, end?.run?.savedBytes);
   const { state } = message;
   // Before protocol version 12, deleting a dead-lettered message unblocks the next message of its group, even if
   // another message of that group is in flight.

@@ -7,6 +7,7 @@
  */
 
 import { fromOrderedKey, ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
+import { withFields } from '../../../../lib/base/with-fields.ts';
 import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
@@ -26,7 +27,7 @@ import type { ForgetRun, RunOutcome, RunQuery } from './run-types.ts';
 import type { JobAddress, StoredStep } from './step-types.ts';
 import { detailsOf, stepsOf } from './workflow/describe-run.ts';
 import { deleteResult } from './workflow/run-results.ts';
-import { isWorkflowRun, StoredWorkflow } from './workflow/stored-workflow.ts';
+import { StoredWorkflow } from './workflow/stored-workflow.ts';
 
 type HistoryRow = readonly [endedMs: number, expiresMs: number, run: StoredRun];
 type BudgetRow = readonly [bytes: number, bytesMax?: number];
@@ -35,6 +36,8 @@ type BudgetRow = readonly [bytes: number, bytesMax?: number];
 export interface RunEnd {
   readonly isDeleted?: boolean;
   readonly result?: Uint8Array | undefined;
+  /** Set for a run of `defineWorkflow`, whose last changes are never stored. */
+  readonly run?: StoredWorkflow;
 }
 
 /** The internal command that sets the size limit of the history, in bytes. */
@@ -58,25 +61,31 @@ export function addToHistory(records: Records, message: MessageRecord, end: RunE
   const run = finishedRun(records, message, end, at);
   const row: HistoryRow = [at.timeMs, at.timeMs + historyTtlMs, run];
   const bytes = sizeOfRow(queue, row);
+  const budget = getBudget(records);
+  const [usedBytes, bytesMax = Infinity] = budget;
   // A run that exceeds the limit alone would evict all others.
-  if (bytes > (getBudget(records)[1] ?? Infinity)) return;
+  if (bytes > bytesMax) return;
   records.put(runKey(queue, id), row);
   for (const key of indexKeys(queue, row)) records.put(key, 1);
   moveTimer(records, { kind: 'history', queue, key: orderedKey(id) }, undefined, row[1]);
-  addBytes(records, bytes);
-  evict(records);
+  addBytes(records, budget, bytes);
+  if (usedBytes + bytes > bytesMax) evict(records);
 }
 
 function finishedRun(records: ReadRecords, message: MessageRecord, end: RunEnd, at: At): StoredRun {
-  const { body, reason, failure, ...run } = runOf(
+  const { reason, failure, ...run } = runOf(
     records,
     message,
+    end.run,
     end.isDeleted === true ? 'deleted' : 'ended',
   );
   const state = end.isDeleted === true ? 'deleted' : outcomeOf(message, run.steps);
-  const ended = { ...run, state, endedWallMs: at.wallMs } as const;
+  const ended = withFields<StoredRun>(run, { state, endedWallMs: at.wallMs });
   if (message.notes?.history === 'full' && state !== 'deleted')
-    return { ...ended, ...withoutUndefined({ body, reason, failure, result: end.result }) };
+    return {
+      ...ended,
+      ...withoutUndefined({ body: getBody(records, message), reason, failure, result: end.result }),
+    };
   // The name of the entry `gave-up` is a reason, which may hold personal data like any error text.
   const steps = run.steps.map(({ value, error, ...step }) =>
     step.state === 'gave-up' ? { ...step, name: state === 'cancelled' ? 'cancelled' : 'gave up' } : step,
@@ -89,12 +98,17 @@ function outcomeOf({ notes }: MessageRecord, steps: readonly StoredStep[]): RunO
   return notes?.cancelReason === undefined ? 'gave-up' : 'cancelled';
 }
 
-function runOf(records: ReadRecords, message: MessageRecord, stage: 'open' | 'ended' | 'deleted'): StoredRun {
+/** Describes a run without its input. */
+function runOf(
+  records: ReadRecords,
+  message: MessageRecord,
+  run: StoredWorkflow<ReadRecords> | undefined,
+  stage: 'open' | 'ended' | 'deleted',
+): StoredRun {
   const { id, state, attempts, sentWallMs, notes: { customId, reason, failure } = {} } = message;
-  const run = isWorkflowRun(message) ? StoredWorkflow.open(records, message) : undefined;
   const steps = run ? stepsOf(run) : getSteps(records, message).filter((step) => step.state !== 'input');
   const optional = withoutUndefined({ customId, reason, failure, workflow: run && detailsOf(run, stage) });
-  return { id, state, attempts, sentWallMs, steps, body: getBody(records, message), ...optional };
+  return { id, state, attempts, sentWallMs, steps, ...optional };
 }
 
 /** Deletes a run from the history. Returns it; undefined if there is none. */
@@ -103,7 +117,7 @@ export function removeRun(records: Records, queue: string, id: number): StoredRu
   if (row === undefined) return undefined;
   for (const key of [runKey(queue, id), ...indexKeys(queue, row)]) records.delete(key);
   moveTimer(records, { kind: 'history', queue, key: orderedKey(id) }, row[1], undefined);
-  addBytes(records, -sizeOfRow(queue, row));
+  addBytes(records, getBudget(records), -sizeOfRow(queue, row));
   return row[2];
 }
 
@@ -126,7 +140,10 @@ export function findRun(records: ReadRecords, address: JobAddress): Extract<RunQ
   if (id === undefined) return { kind: 'run' };
   const message = getMessage(records, address.queue, id);
   const run = message
-    ? runOf(records, message, 'open')
+    ? {
+        ...runOf(records, message, StoredWorkflow.open(records, message), 'open'),
+        body: getBody(records, message),
+      }
     : records.get<HistoryRow>(runKey(address.queue, id))?.[2];
   return { kind: 'run', id, ...(run && { run }) };
 }
@@ -178,8 +195,7 @@ function getBudget(records: ReadRecords): BudgetRow {
   return records.get<BudgetRow>('B') ?? [0];
 }
 
-function addBytes(records: Records, added: number): void {
-  const [bytes, ...limit] = getBudget(records);
+function addBytes(records: Records, [bytes, ...limit]: BudgetRow, added: number): void {
   putBudget(records, [bytes + added, ...limit]);
 }
 

@@ -1,12 +1,13 @@
 /** The command `turn`, with which a worker advances a run. See workflow-types.ts. */
 
 import { present } from '../../../../../lib/base/assert.ts';
+import { withFields } from '../../../../../lib/base/with-fields.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
 import type { Records } from '../../../../records/records.ts';
 import type { Applied, At } from '../../../framework/machine.ts';
 import { makeReady, unblockKey } from '../message-states.ts';
 import * as limits from '../queue-limits.ts';
-import { changeMessage, NEVER_MS, replaceBody } from '../queue-records.ts';
+import { changeMessage, NEVER_MS, replaceBody, type MessageRecord } from '../queue-records.ts';
 import type { QueueResult, QueueSend } from '../queue-types.ts';
 import { sendMessage } from '../send-message.ts';
 import { beginEnding, cancelWorkflow, endRun, failRun } from './end-run.ts';
@@ -30,18 +31,24 @@ const TOO_LARGE =
 export function applyTurn(records: Records, command: TurnCommand, at: At): Applied<QueueResult> {
   const changes = new RunChanges(records, at);
   const run = changes.open(command);
-  const { state, receipt } = run?.message ?? {};
-  if (run === undefined || state !== 'received' || receipt !== command.receipt) return GONE;
-  if (command.report !== undefined && !reportAttempt(run, command.report, at.wallMs)) return GONE;
-  if (command.report !== undefined && command.report.error === undefined) noteProgress(run);
+  const held = run?.message;
+  if (run === undefined || held?.state !== 'received' || held.receipt !== command.receipt) return GONE;
+  const { report } = command;
+  if (report !== undefined && !reportAttempt(run, report, at.wallMs)) return GONE;
+  const message = report !== undefined && report.error === undefined ? noteProgress(records, held) : held;
   const isAccepted = command.epoch === run.head.epoch;
-  const begun = isAccepted ? update(changes, run, command) : [];
-  const isOver = run.isDeleted || run.message.state !== 'received';
+  const begun = isAccepted ? update(changes, run, message, command) : [];
+  const isOver = run.isDeleted || (command.end !== undefined && run.message.state !== 'received');
   const view = isOver ? undefined : settle(changes, run, isAccepted && command.dropsWaits === true);
   return { result: { kind: 'turned', isAccepted, begun, ...(view && { view }) }, events: changes.save() };
 }
 
-function update(changes: RunChanges, run: StoredWorkflow, command: RunUpdate): readonly BegunAttempt[] {
+function update(
+  changes: RunChanges,
+  run: StoredWorkflow,
+  message: MessageRecord,
+  command: RunUpdate,
+): readonly BegunAttempt[] {
   const { head } = run;
   const { made = [], offset = 0, turn, reopen, giveUp, failure, end, undo, begins } = command;
   if (failure !== undefined) {
@@ -59,8 +66,11 @@ function update(changes: RunChanges, run: StoredWorkflow, command: RunUpdate): r
     return [];
   }
   if (offset === 0) discardStaged(run);
-  for (const call of made) run.putCall({ ...call, number: head.calls + head.staged++, turn: head.turns });
-  if (turn !== undefined) addTurn(run, turn);
+  for (const call of made) run.stageCall(call);
+  if (turn !== undefined) {
+    addTurn(run, turn);
+    noteProgress(run.records, message, turn.version);
+  }
   if (reopen !== undefined) reopenCalls(changes, run, reopen);
   if (giveUp !== undefined) beginEnding(changes, run, { outcome: 'gave-up', reason: giveUp, from: 0 });
   else if (end?.restart !== undefined) restart(changes, run, end.restart);
@@ -80,21 +90,22 @@ function addTurn(run: StoredWorkflow, { after, signal: name, value, version }: N
   const seen = after === undefined ? undefined : run.call(after);
   const signal = name === undefined ? undefined : run.firstSignal(name);
   if (signal !== undefined) run.deleteSignal(signal);
-  if (seen !== undefined) run.putCall({ ...seen, seenIn: index, signal });
-  run.set<StoredTurn>(turnKey(index), { index, first: head.calls, count: head.staged, after, value });
+  if (seen !== undefined) run.putCall(withFields(seen, { seenIn: index, signal }));
+  run.append<StoredTurn>(turnKey(index), { index, first: head.calls, count: head.staged, after, value });
   head.calls += head.staged;
   head.staged = 0;
   head.version ??= version;
-  noteProgress(run, version);
 }
 
 /** A run that makes progress has not caused the loss of its earlier workers. */
-function noteProgress({ records, message }: StoredWorkflow, version?: number): void {
-  const { lost = 0, ...notes } = message.notes ?? {};
-  const { workflowVersion: known = 0 } = notes;
+function noteProgress(records: Records, message: MessageRecord, version?: number): MessageRecord {
+  const { lost = 0, workflowVersion: known = 0 } = message.notes ?? {};
   const workflowVersion = version ?? known;
-  if (lost > 0 || workflowVersion > known)
-    changeMessage(records, message, { ...message, notes: { ...notes, workflowVersion } });
+  if (lost <= 0 && workflowVersion <= known) return message;
+  const { lost: _, ...notes } = message.notes ?? {};
+  const after = { ...message, notes: { ...notes, workflowVersion } };
+  changeMessage(records, message, after);
+  return after;
 }
 
 /** Begins new calls, and then steps whose next attempt is due. */
@@ -113,7 +124,7 @@ function beginCalls(changes: RunChanges, run: StoredWorkflow): readonly BegunAtt
     const { generation, isInDoubt } = inheritKey(run, call.name);
     const task = { state: 'due', attempts: 0, doubts: Number(isInDoubt), wallMs } as const;
     if (child === undefined)
-      begun.push(beginAttempt(run, { ...call, kind: 'step', generation, task }, wallMs));
+      begun.push(beginAttempt(run, withFields(call, { kind: 'step', generation, task }), wallMs));
     else startChild(changes, run, { ...call, generation }, child);
   }
   for (let call; left-- > 0 && (call = run.firstIn('d')) !== undefined;) {

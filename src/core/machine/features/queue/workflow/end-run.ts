@@ -72,8 +72,7 @@ export function endRun(
     });
   }
   if (state === 'completed') putResult(records, run, result ?? new Uint8Array(), at);
-  run.save();
-  changes.emit(finish(records, run.message, at, { isDeleted: state === 'deleted', result }));
+  changes.emit(finish(records, run.message, at, { isDeleted: state === 'deleted', result, run }));
   run.delete();
   announceOutcome(changes, run);
 }

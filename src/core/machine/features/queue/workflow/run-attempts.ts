@@ -1,5 +1,6 @@
 /** Rules 3 and 4: attempts at steps and undos are recorded before they begin, and until one has an outcome. */
 
+import { withFields } from '../../../../../lib/base/with-fields.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
 import type { StoredCall, StoredWorkflow, Task } from './stored-workflow.ts';
 import type { AttemptReport, BegunAttempt } from './workflow-types.ts';
@@ -10,8 +11,14 @@ const LOST = { name: 'Error', message: 'its worker was lost', details: '{"code":
 export function beginAttempt(run: StoredWorkflow, call: StoredCall, wallMs: number): BegunAttempt {
   const isUndo = call.task?.state === 'done';
   const { attempts = 0, doubts = 0, error } = (isUndo ? call.undo : call.task) ?? {};
-  const counts = { attempts: attempts + 1, doubts: doubts + 1 };
-  const task: Task = { state: 'running', ...counts, wallMs, startedWallMs: wallMs, ...(error && { error }) };
+  const task: Task = {
+    state: 'running',
+    attempts: attempts + 1,
+    doubts: doubts + 1,
+    wallMs,
+    startedWallMs: wallMs,
+    ...(error && { error }),
+  };
   run.putCall(isUndo ? { ...call, undo: task } : { ...call, task });
   if (!isUndo && call.isPivot === true) run.head.hasPivot = true;
   return {
@@ -40,7 +47,7 @@ export function reportAttempt(run: StoredWorkflow, report: AttemptReport, wallMs
   };
   const { head } = run;
   if (call.undo === undefined)
-    run.putCall({ ...call, task, value, order: task.state === 'due' ? undefined : ++head.order });
+    run.putCall(withFields(call, { task, value, order: task.state === 'due' ? undefined : ++head.order }));
   else {
     run.putCall({ ...call, undo: task });
     head.ending &&= { ...head.ending, dueWallMs: dueWallMs ?? 0 };

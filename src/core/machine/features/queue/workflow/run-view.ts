@@ -20,7 +20,7 @@ export function viewOf(
   { dropsWaits = false }: { dropsWaits?: boolean } = {},
 ): RunView {
   const { ending, failure, reopens, calls, activated } = run.head;
-  const view = { ...identityOf(run.head), wallMs, hasWork: false };
+  const view = Object.assign(identityOf(run.head), { wallMs, hasWork: false });
   if (failure !== undefined) return { ...view, isFailing: true };
   if (ending !== undefined) {
     const { from, cancelled, dueWallMs = 0 } = ending;
@@ -38,14 +38,15 @@ export function viewOf(
   const attemptMs = run.firstIn('d')?.task?.dueWallMs ?? Infinity;
   const timed = dropsWaits ? undefined : run.firstIn('w');
   const wakeWallMs = Math.min(attemptMs, timed?.dueWallMs ?? Infinity);
-  const candidates = [...firstResult(run), ...(dropsWaits ? [] : endedWaits(run, timed, wallMs))];
-  const [first] = candidates.sort((left, right) => left.wallMs - right.wallMs || left.order - right.order);
-  return {
-    ...view,
-    hasWork: attemptMs <= wallMs,
-    ...withoutUndefined({ next: first?.outcome, reopens }),
-    ...(wakeWallMs < Infinity && { wakeWallMs }),
-  };
+  const next = earliest([
+    ...firstResult(run),
+    ...(dropsWaits || calls === 0 ? [] : endedWaits(run, timed, wallMs)),
+  ]);
+  view.hasWork = attemptMs <= wallMs;
+  return Object.assign(
+    view,
+    withoutUndefined({ next, reopens, wakeWallMs: wakeWallMs < Infinity ? wakeWallMs : undefined }),
+  );
 }
 
 /** Whether nothing happens in a run until a time, a signal or a child's outcome. */
@@ -65,6 +66,10 @@ export function outcomeOf({ number: call, task, value, signal }: StoredCall): Ca
   if (task?.state === 'failed' && task.error !== undefined)
     return { call, error: task.error, inDoubt: task.doubts > 0 };
   return value === undefined ? { call } : { call, value };
+}
+
+function earliest(candidates: Candidate[]): CallOutcome | undefined {
+  return candidates.sort((left, right) => left.wallMs - right.wallMs || left.order - right.order)[0]?.outcome;
 }
 
 function firstResult(run: Run): readonly Candidate[] {

@@ -15,11 +15,12 @@
 import { present } from '../../../../../lib/base/assert.ts';
 import { orderedKey, textKey } from '../../../../../lib/base/binary-string.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
-import { prefixEnd, type ReadRecords, type Records } from '../../../../records/records.ts';
+import type { ReadRecords, Records } from '../../../../records/records.ts';
 import { sizeOf } from '../../../../records/size-of.ts';
 import { lengthPrefixed } from '../../../framework/length-prefixed.ts';
 import { addMessageBytes, getMessage, type MessageRecord } from '../queue-records.ts';
 import { moveTimer } from '../queue-timers.ts';
+import { RunRecords } from './run-records.ts';
 import type { CallError, NewCall, RunFailure } from './workflow-types.ts';
 
 export interface RunAddress {
@@ -128,13 +129,13 @@ export function isWorkflowRun({ notes }: Pick<MessageRecord, 'notes'>): boolean 
   return notes?.workflowVersion !== undefined;
 }
 
-/** One run during one command or query. Changes of `head` are stored by `save`. */
+/** One run during one command or query. Its changes, also those of `head`, are stored by `save`. */
 export class StoredWorkflow<Space extends ReadRecords = Records> implements RunAddress {
   readonly records: Space;
   readonly queue: string;
   readonly id: number;
   readonly head: RunHead;
-  readonly #prefix: string;
+  readonly #own: RunRecords;
   #savedBytes: number;
   #isDeleted = false;
 
@@ -143,7 +144,7 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     this.queue = address.queue;
     this.id = address.id;
     this.head = { ...head };
-    this.#prefix = prefixOf(address);
+    this.#own = new RunRecords(records, prefixOf(address));
     this.#savedBytes = head.bytes;
   }
 
@@ -168,25 +169,32 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     return present(getMessage(this.records, this.queue, this.id), 'a run has its message');
   }
 
+  /** The size with which the run's records count in their queue. */
+  get savedBytes(): number {
+    return this.#savedBytes;
+  }
+
   get isDeleted(): boolean {
     return this.#isDeleted;
   }
 
   get<Value>(key: string): Value | undefined {
-    return this.records.get<Value>(this.#prefix + key);
+    return this.#own.get<Value>(key);
   }
 
   /** Yields the values of the records whose keys start with `list`, from the key `list + from` on. */
   *values<Value>(list: string, from: string = ''): Generator<Value> {
-    const start = this.#prefix + list;
-    for (const [, value] of this.records.range<Value>(start + from, prefixEnd(start))) yield value;
+    for (const [, value] of this.#own.entries<Value>(list, from)) yield value;
   }
 
   /** Returns the first call in an index; undefined if there is none. */
   firstIn(index: 'o' | 'w' | 'd' | 'r' | 'x', from: string = ''): StoredCall | undefined {
-    const start = this.#prefix + index;
-    const [first] = this.records.range<number>(start + from, `${start}\xff`, { limit: 1 });
-    return first && this.call(first[1]);
+    if (this.head.calls === 0) return undefined;
+    // Each turn asks for `d`, `o` and `r`. The first two are usually empty, so one scan serves all three.
+    let first = index < 's' ? this.#own.first<number>('d', 's') : undefined;
+    if (index > 's' || (first !== undefined && first[0] < index + from))
+      first = this.#own.first<number>(index + from, `${index}\xff`);
+    return first?.[0].startsWith(index) === true ? this.call(first[1]) : undefined;
   }
 
   call(number: number): StoredCall | undefined {
@@ -213,6 +221,18 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     return first;
   }
 
+  /** Adds a call to the turn that is not yet complete. */
+  stageCall(this: StoredWorkflow, call: NewCall): void {
+    const { head } = this;
+    const number = head.calls + head.staged++;
+    this.append(`c${orderedKey(number)}`, Object.assign({}, call, { number, turn: head.turns }));
+  }
+
+  /** Like `set`, for the next call or turn. Its key is unused, unless the log was rewritten. */
+  append<Value extends object>(this: StoredWorkflow, key: string, value: Value): void {
+    this.#replace(key, this.head.epoch === 0 ? undefined : this.get(key), value);
+  }
+
   putCall(this: StoredWorkflow, call: StoredCall): void {
     this.#replaceCall(call.number, call);
   }
@@ -234,16 +254,13 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
   /** Stores a record, or deletes it if the value is undefined. Returns its previous value. */
   set<Value extends object>(this: StoredWorkflow, key: string, value: Value | undefined): Value | undefined {
     const before = this.get<Value>(key);
-    const after = value && withoutUndefined(value);
-    this.head.bytes += sizeOfRecord(after) - sizeOfRecord(before);
-    if (after === undefined) this.records.delete(this.#prefix + key);
-    else this.records.put(this.#prefix + key, after);
+    this.#replace(key, before, value);
     return before;
   }
 
   /** Deletes the records of a list that has no index. */
   clear(this: StoredWorkflow, list: 'k'): void {
-    for (const key of this.#keys(list)) this.set(key.slice(this.#prefix.length), undefined);
+    for (const [key, value] of this.#own.entries<object>(list)) this.#replace(key, value, undefined);
   }
 
   setDeadline(this: StoredWorkflow, timeMs: number | undefined): void {
@@ -256,26 +273,27 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
     if (this.#isDeleted) return;
     addMessageBytes(this.records, this, this.head.bytes - this.#savedBytes);
     this.#savedBytes = this.head.bytes;
-    this.records.put(`${this.#prefix}z`, withoutUndefined(this.head));
+    this.#own.flush();
+    this.records.put(`${prefixOf(this)}z`, withoutUndefined(this.head));
   }
 
-  /** Deletes all records of the run, but not its message. */
+  /** Deletes all records of the run. Removing its message frees `savedBytes`. */
   delete(this: StoredWorkflow): void {
     this.setDeadline(undefined);
-    addMessageBytes(this.records, this, -this.#savedBytes);
-    for (const key of this.#keys('')) this.records.delete(key);
+    this.#own.deleteAll();
     this.#isDeleted = true;
   }
 
-  #keys(list: string): readonly string[] {
-    const start = this.#prefix + list;
-    return Array.from(this.records.range(start, `${start}\xff`), ([key]) => key);
+  #replace(key: string, before: object | undefined, value: object | undefined): void {
+    const after = value && withoutUndefined(value);
+    this.head.bytes += sizeOfRecord(after) - sizeOfRecord(before);
+    this.#own.set(key, before, after);
   }
 
   #replaceCall(this: StoredWorkflow, number: number, call: StoredCall | undefined): void {
     const [old, now] = [indexKeys(this.set(`c${orderedKey(number)}`, call)), indexKeys(call)];
-    for (const key of old) if (!now.includes(key)) this.records.delete(this.#prefix + key);
-    for (const key of now) if (!old.includes(key)) this.records.put(this.#prefix + key, number);
+    for (const key of old) if (!now.includes(key)) this.#own.set(key, number, undefined);
+    for (const key of now) if (!old.includes(key)) this.#own.set(key, undefined, number);
   }
 }
 
