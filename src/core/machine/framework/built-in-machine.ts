@@ -54,10 +54,14 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
   /** Returns the body of an internal command that the leader should propose, because the store or its disk is full. */
   dueWithoutSpace?(records: ReadRecords, timeMs: number): object | undefined;
   /**
-   * Returns the body of an internal command that the leader should propose, to keep data that the machine may evict within
-   * its share of the store. `stateBytesMax` is 0 while the store is full.
+   * Returns the body of an internal command that the leader should propose, to keep the machine's data within its share of the
+   * store.
    */
-  dueForBudget?(records: ReadRecords, stateBytesMax: number): object | undefined;
+  dueForBudget?(
+    records: RecordSpace,
+    stateBytesMax: number,
+    store: { readonly isFull: boolean },
+  ): object | undefined;
   /** Returns the body of an internal command that does background work, because no client is writing. */
   dueWhileIdle?(records: CountedRecords, turn: IdleTurn): object | undefined;
   /** Returns the log index after which nodes should retain their entries for the machine; `Infinity` if it needs none. */

@@ -124,7 +124,9 @@ function maintenanceTasks({ root, maintenance }: LeaderTasksOptions): readonly L
     .filter((machine) => machine.dueForBudget !== undefined)
     .map((machine): LeaderTask => ({
       due: ({ tree }) =>
-        machine.dueForBudget?.(tree.space(machine.name), spaceReclaimer.isFull(tree) ? 0 : stateLimit.bytes),
+        machine.dueForBudget?.(tree.space(machine.name), stateLimit.bytes, {
+          isFull: spaceReclaimer.isFull(tree),
+        }),
     }));
   const idleSteps = [...root.builtIn.values()]
     .filter((machine) => machine.dueWhileIdle !== undefined)

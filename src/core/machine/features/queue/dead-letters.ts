@@ -44,7 +44,8 @@ export function requeueDeadLetters(
 /** Returns why a dead letter cannot be retried; undefined if it is. */
 function retryMessage(changes: RunChanges, message: MessageRecord, retry: RunRetry = {}): string | undefined {
   const run = isWorkflowRun(message) ? changes.open(message) : undefined;
-  if (run !== undefined) return retryRun(changes, run, retry);
+  // The retry of a descendant in the same page may have resumed this run.
+  if (run !== undefined) return run.message.state === 'failed' ? retryRun(changes, run, retry) : undefined;
   if ((retry.steps ?? retry.from) !== undefined) return 'only a run of `defineWorkflow` is retried by step';
   changes.emit(requeue(changes.records, message, changes.at));
   return undefined;

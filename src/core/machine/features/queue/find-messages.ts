@@ -71,14 +71,14 @@ export function heldMessages(records: ReadRecords, queue: string, max: number): 
   return firstMessagesIn(records, 'e', queue, max);
 }
 
-/** Returns the first `max` runs that are held back for a version of their workflow up to this one. */
+/** Returns the first `max` runs that are held back for these versions of their workflow. Version 0 has the new runs. */
 export function heldRuns(
   records: ReadRecords,
   queue: string,
-  version: number,
+  { from, upTo }: { readonly from: number; readonly upTo: number },
   max: number,
 ): readonly MessageRecord[] {
-  const keys = records.range(keyOf('E', queue, 0), keyOf('E', queue, version + 1), { limit: max });
+  const keys = records.range(keyOf('E', queue, from), keyOf('E', queue, upTo + 1), { limit: max });
   const ids = Array.from(keys, ([key]) => fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH)));
   return ids.flatMap((id) => getMessage(records, queue, id) ?? []);
 }

@@ -6,12 +6,12 @@
 
 import type { Records } from '../../../records/records.ts';
 import type { At, MachineEvent } from '../../framework/machine.ts';
+import type { DeliveryRequest } from './deliver-messages.ts';
 import { heldMessages, heldRuns } from './find-messages.ts';
 import { makeReady } from './message-states.ts';
 import { WAITERS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, putQueueMetadata } from './queue-metadata.ts';
 import type { MessageRecord } from './queue-records.ts';
-import type { QueueReceive } from './queue-types.ts';
 import { wake } from './queue-waiters.ts';
 
 /** Notes that a queue has held messages back, and wakes all consumers, since any of them may be able to take those. */
@@ -31,10 +31,13 @@ export function releaseHeld(records: Records, queue: string, max: number, at: At
 /** Makes up to `max` held runs ready again that a worker with this version of their workflow can take. */
 export function releaseRuns(
   records: Records,
-  { queue, max, workflow }: QueueReceive,
+  { queue, max, workflow, holdsNewRuns }: DeliveryRequest,
   at: At,
 ): readonly MachineEvent[] {
-  const held = workflow === undefined ? [] : heldRuns(records, queue, workflow.version, max);
+  const held =
+    workflow === undefined
+      ? []
+      : heldRuns(records, queue, { from: Number(holdsNewRuns), upTo: workflow.version }, max);
   return held.flatMap((each) => release(records, each, at));
 }
 

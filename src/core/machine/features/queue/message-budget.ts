@@ -14,6 +14,8 @@ import { getQueueMetadata } from './queue-metadata.ts';
 import { getMessage, messageBytes, sizeOfMessage, storedBytes } from './queue-records.ts';
 import type { QueueCommand } from './queue-types.ts';
 import { historyBytes } from './run-history.ts';
+import { getResultLimit, type LimitRunResults } from './workflow/hold-new-runs.ts';
+import { runResultBytes } from './workflow/run-results.ts';
 
 /** Fraction of `stateBytesMax` that messages may fill. */
 const MESSAGES_SHARE = 0.5;
@@ -51,7 +53,7 @@ function refuseSend(records: RecordSpace, queue: string, stateBytesMax: number):
   const { bytesMax } = getQueueMetadata(records, queue);
   const isShort = messagesShare(records, stateBytesMax) > 1;
   if (!isShort && bytesMax === undefined) return undefined;
-  const bytes = messageBytes(records, queue) + resultBytes(records, queue);
+  const bytes = queueBytes(records, queue);
   if (bytesMax !== undefined && bytes >= bytesMax)
     return `${nameOf(queue)} has used up its budget of ${sizeText(bytesMax)}. Let workers process its messages, or raise the budget with \`npx kvorum queue configure\``;
   const isSmall = bytes <= SMALL_QUEUE_SHARE * stateBytesMax;
@@ -67,12 +69,28 @@ function refuseReceive(records: RecordSpace, queue: string, stateBytesMax: numbe
   const bytes = resultBytes(records, queue);
   if (bytes === 0) return undefined;
   const { bytesMax = Infinity } = getQueueMetadata(records, queue);
-  const isShort =
-    bytes > SMALL_QUEUE_SHARE * stateBytesMax &&
-    allResultBytes(records) > RESULTS_SHARE_MIN * stateBytesMax &&
-    messagesShare(records, stateBytesMax) > 1;
+  const isShort = bytes > SMALL_QUEUE_SHARE * stateBytesMax && areResultsOverBudget(records, stateBytesMax);
   if (!isShort && bytes < bytesMax) return undefined;
   return `the job results of ${nameOf(queue)} take ${sizeText(bytes)}, which uses up its budget. It delivers again when results expire`;
+}
+
+function areResultsOverBudget(records: RecordSpace, stateBytesMax: number): boolean {
+  return (
+    allResultBytes(records) + runResultBytes(records) > RESULTS_SHARE_MIN * stateBytesMax &&
+    messagesShare(records, stateBytesMax) > 1
+  );
+}
+
+/** See `BuiltInMachine.dueForBudget`. Nothing is due before cluster version 16, which is the first to count results of runs. */
+export function dueResultLimit(records: RecordSpace, stateBytesMax: number): LimitRunResults | undefined {
+  const isShort = runResultBytes(records) > 0 && areResultsOverBudget(records, stateBytesMax);
+  const limit = isShort ? Math.ceil(SMALL_QUEUE_SHARE * stateBytesMax) : 0;
+  return limit === getResultLimit(records) ? undefined : { limitRunResults: limit };
+}
+
+/** Returns the size that counts against a queue's budget: its messages, and the results of its jobs and runs. */
+export function queueBytes(records: ReadRecords, queue: string): number {
+  return messageBytes(records, queue) + resultBytes(records, queue) + runResultBytes(records, queue);
 }
 
 /** See `BuiltInMachine.growth`. */

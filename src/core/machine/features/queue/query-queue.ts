@@ -2,8 +2,9 @@ import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import { page } from '../../framework/page.ts';
 import type { Steps } from '../../framework/steps.ts';
-import { queuesWithResults, resultBytes } from '../../store/keys/job-results.ts';
+import { queuesWithResults } from '../../store/keys/job-results.ts';
 import { messagesOf } from './find-messages.ts';
+import { queueBytes } from './message-budget.ts';
 import { LISTED_CALLS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, queuesWithMetadata } from './queue-metadata.ts';
 import {
@@ -12,7 +13,6 @@ import {
   getSteps,
   hasStateIndex,
   type MessageRecord,
-  messageBytes,
   queuesFrom,
   toListed,
 } from './queue-records.ts';
@@ -20,6 +20,7 @@ import type { ListedMessage, QueueQueryResult, QueueQuery, QueueSummary } from '
 import { findRun, listHistory } from './run-history.ts';
 import { stepsOf } from './workflow/describe-run.ts';
 import { queryWorkflow } from './workflow/query-workflow.ts';
+import { queuesWithRunResults } from './workflow/run-results.ts';
 import { StoredWorkflow } from './workflow/stored-workflow.ts';
 
 type MessagesQuery = Extract<QueueQuery, { kind: 'messages' }>;
@@ -51,6 +52,7 @@ export function summarizeQueues(
     ...Array.from(queuesFrom(records, from, limit), ([name]) => name),
     ...queuesWithMetadata(records, from, limit),
     ...queuesWithResults(records, from, limit),
+    ...queuesWithRunResults(records, from, limit),
   ]);
   return [...names]
     .filter((name) => name.startsWith(prefix))
@@ -60,15 +62,25 @@ export function summarizeQueues(
 }
 
 function summarize(records: ReadRecords, queue: string): QueueSummary {
-  const { isPaused, pausedUntil, schedule, sinceMs, times, bytesMax, failedTtlMs, historyTtlMs, idTtlMs } =
-    getQueueMetadata(records, queue);
+  const {
+    isPaused,
+    pausedUntil,
+    schedule,
+    sinceMs,
+    times,
+    bytesMax,
+    failedTtlMs,
+    historyTtlMs,
+    idTtlMs,
+    skippedRuns,
+  } = getQueueMetadata(records, queue);
   const [oldest] = messagesOf(records, 'ready', queue);
   const lastWallMs = times?.at(-1) ?? sinceMs;
   return {
     queue,
     counts: getCounts(records, queue),
-    bytes: messageBytes(records, queue) + resultBytes(records, queue),
-    ...withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs, isPaused }),
+    bytes: queueBytes(records, queue),
+    ...withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs, isPaused, skippedRuns }),
     ...(pausedUntil !== undefined && { pausedUntilWallMs: pausedUntil.wallMs }),
     ...(oldest !== undefined && { oldestWallMs: oldest.sentWallMs }),
     ...(schedule !== undefined && { schedule }),

@@ -26,6 +26,10 @@ export interface QueueMetadata extends RateWindow {
   readonly sinceMs?: number;
   /** Wall-clock times of the most recently claimed scheduled runs, in the order in which they were claimed. */
   readonly times?: readonly number[];
+  /** Number of the latest claimed times that got no run. */
+  readonly skippedRuns?: number | undefined;
+  /** Whether the schedule lets runs overlap. */
+  readonly overlap?: boolean | undefined;
 }
 
 /** A rate limit and its usage. */

@@ -51,6 +51,8 @@ export interface QueueSend {
   readonly schedule?: string;
   /** Whether the sender has just started. If so, its `schedule` replaces a stored schedule expression that differs. */
   readonly isJoining?: boolean;
+  /** Whether the message need not wait for the scheduled runs. With `schedule`, that holds for all messages of the queue. */
+  readonly overlap?: boolean;
   /** An ID chosen by the sender. While it is taken, the command sends nothing and returns the id of that job. */
   readonly customId?: string;
   /** What the history retains of the job. By default it retains a summary of workflows, and nothing of other jobs. */
@@ -96,7 +98,7 @@ export interface QueueKeyLimit {
 export interface QueueConfigure {
   readonly kind: 'configure';
   readonly queue: string;
-  /** Budget for messages and job results, in bytes. */
+  /** Budget for messages and results, in bytes. */
   readonly bytesMax?: number;
   /** Retention of dead letters. By default they are kept forever. */
   readonly failedTtlMs?: number;
@@ -312,7 +314,7 @@ export interface QueueSummary {
   readonly queue: string;
   /** Number of messages in each state. */
   readonly counts: Readonly<Record<MessageState, number>>;
-  /** Approximate size of the messages and job results, in bytes. Nodes before 0.13 do not report it. */
+  /** Approximate size of the messages and results, in bytes. Nodes before 0.13 do not report it. */
   readonly bytes?: number;
   /** The queue's own budget in bytes, if it has one. */
   readonly bytesMax?: number;
@@ -330,6 +332,8 @@ export interface QueueSummary {
   /** Schedule expression of the queue. `lastWallMs` is the last scheduled time that produced a message or was skipped. */
   readonly schedule?: string;
   readonly lastWallMs?: number;
+  /** Number of scheduled times in a row that got no run, because an earlier one was still waiting; absent if none. */
+  readonly skippedRuns?: number;
 }
 
 export interface ListedMessage extends MessageNotes {

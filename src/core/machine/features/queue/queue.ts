@@ -13,7 +13,7 @@ import { dueMessages, firstDueMs } from './find-messages.ts';
 import { announceHeld, releaseHeld, releaseRuns } from './held-messages.ts';
 import { applyStepCommand, isOfWorkflow } from './job-steps.ts';
 import { refreshKeyRate } from './limit-keys.ts';
-import { growth, messagesShare, overBudget } from './message-budget.ts';
+import { growth, messagesShare, overBudget, dueResultLimit } from './message-budget.ts';
 import { finish, makeReady, nack, reclaimFromLostConsumer, undoConsumerLoss } from './message-states.ts';
 import { queryQueue } from './query-queue.ts';
 import {
@@ -49,6 +49,7 @@ import { sendMessage } from './send-message.ts';
 import type { JobAddress } from './step-types.ts';
 import { recheckQueue, wakeConsumers } from './wake-consumers.ts';
 import { applyTurn } from './workflow/apply-turn.ts';
+import { holdsNewRuns, limitRunResults, resumeNewRuns } from './workflow/hold-new-runs.ts';
 import { expireDeadline, promoteRun, reclaimRun } from './workflow/run-commands.ts';
 import { deleteResult } from './workflow/run-results.ts';
 import { isWorkflowRun } from './workflow/stored-workflow.ts';
@@ -66,7 +67,7 @@ import { isWorkflowRun } from './workflow/stored-workflow.ts';
  * otherwise. An `r` event wakes waiting consumers. The event kinds are `send`, `ready`, `fail` and `cancel`. Consumers registered as
  * waiters are woken individually, see queue-waiters.ts. A queue with a dead-letter hook also emits `fail` with the letter `f`.
  * For runs of `defineWorkflow`, `wake` with the letter `n` notifies the worker that has one, and `end` with the key
- * `R<queue><id>` says that one has ended or failed.
+ * `R<queue><id>` says that one has ended or failed. For a run that workers may have cached, so does `wake` with `isOver`.
  */
 export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEUE_REQUESTS, {
   apply: applyQueue,
@@ -78,12 +79,15 @@ export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEU
   mayGrow: ({ kind }) => kind === 'send' || isOfWorkflow(kind),
   // At most one run of a scheduled job waits, and it may be the job that frees space.
   usesReserve: (command) =>
-    command.kind === 'send' ? command.schedule !== undefined : isOfWorkflow(command.kind),
+    command.kind === 'send'
+      ? command.schedule !== undefined && command.overlap !== true
+      : isOfWorkflow(command.kind),
   overBudget,
   budgetShare: messagesShare,
   growth,
-  internalCommands: { limitRunHistory },
-  dueForBudget: dueHistoryLimit,
+  internalCommands: { limitRunHistory, limitRunResults },
+  dueForBudget: (records, stateBytesMax, { isFull }) =>
+    dueResultLimit(records, stateBytesMax) ?? dueHistoryLimit(records, isFull ? 0 : stateBytesMax),
   counts: (records) => ({
     messages: countMessages(records, 'm'),
     failedMessages: countMessages(records, 'f'),
@@ -127,7 +131,10 @@ function applyQueue(records: Records, command: QueueCommand, at: At): Applied<Qu
       });
       return done(recheckQueue(records, { queue: command.queue, wakesAll: false }, at));
     case 'unschedule': {
-      const { schedule, sinceMs, times, ...notes } = getQueueMetadata(records, command.queue);
+      const { schedule, sinceMs, times, skippedRuns, overlap, ...notes } = getQueueMetadata(
+        records,
+        command.queue,
+      );
       putQueueMetadata(records, command.queue, notes);
       return done([]);
     }
@@ -140,7 +147,9 @@ function applyQueue(records: Records, command: QueueCommand, at: At): Applied<Qu
     case 'cancel':
       return cancelRun(records, command, at);
     case 'forget':
-      return forgetRun(records, command) ? done([]) : GONE;
+      if (!forgetRun(records, command)) return GONE;
+      resumeNewRuns(records, command.queue, at);
+      return done([]);
     case 'turn':
       return applyTurn(records, command, at);
     case 'promote':
@@ -248,6 +257,7 @@ function configure(records: Records, command: QueueConfigure, at: At): void {
     idTtlMs: valueOf('idTtlMs'),
   };
   putQueueMetadata(records, queue, { ...before, ...after });
+  resumeNewRuns(records, queue, at);
   if (after.failedTtlMs !== before.failedTtlMs)
     setRetentionScan(
       records,
@@ -263,12 +273,16 @@ function receive(records: Records, command: QueueReceive, at: At): Applied<Queue
   const allowed = rate === undefined ? Infinity : rateAllowance(notes, at).count;
   const max = isStopped(known) ? 0 : Math.min(command.max, allowed);
   const releases = known.hasHeld === true && stepsVersion !== undefined && max > 0;
+  const request = {
+    holdsNewRuns: command.workflow !== undefined && holdsNewRuns(records, queue, known),
+    ...command,
+  };
   const released = [
     ...(releases ? releaseHeld(records, queue, max, at) : []),
-    ...releaseRuns(records, command, at),
+    ...releaseRuns(records, request, at),
   ];
   const held: number[] = [];
-  const messages = max === 0 ? [] : deliverMessages(records, { ...command, max }, held, at);
+  const messages = max === 0 ? [] : deliverMessages(records, { ...request, max }, held, at);
   if (rate !== undefined) {
     const counted = countDeliveries(
       releases ? { ...getQueueMetadata(records, queue), rate } : notes,
@@ -331,8 +345,10 @@ function runTimers(records: Records, limit: number, at: At): readonly MachineEve
       events.push(...expired.events);
     } else if (kind === 'deadline')
       events.push(...expireDeadline(records, { queue, id: fromOrderedKey(key) }, at));
-    else if (kind === 'result') deleteResult(records, { queue, id: fromOrderedKey(key) });
-    else if (kind === 'history') removeRun(records, queue, fromOrderedKey(key));
+    else if (kind === 'result') {
+      deleteResult(records, { queue, id: fromOrderedKey(key) });
+      resumeNewRuns(records, queue, at);
+    } else if (kind === 'history') removeRun(records, queue, fromOrderedKey(key));
     else if (kind === 'custom-id') expireCustomId(records, queue, key);
     else {
       if (kind === 'pause') setTimedPause(records, queue, undefined);

@@ -6,7 +6,7 @@ import { findByDeduplicationKey, messagesOfGroup, isGroupFree } from './find-mes
 import { setKeyLimit } from './limit-keys.ts';
 import { makeReady, stateAt } from './message-states.ts';
 import { ATTEMPTS_DEFAULT, FAILING_RUN_MS_MAX } from './queue-limits.ts';
-import { claimScheduledTime, getQueueMetadata } from './queue-metadata.ts';
+import { claimScheduledTime, getQueueMetadata, putQueueMetadata } from './queue-metadata.ts';
 import {
   addMessage,
   changeMessage,
@@ -34,9 +34,11 @@ export function sendMessage(records: Records, command: QueueSend, at: At): Appli
     if (id !== undefined) return { result: { kind: 'sent', id }, events: [] };
   }
   const taken = command.schedule === undefined ? 'send' : claimScheduledTime(records, command, at);
+  const waiting = findDuplicate(records, command, at);
+  if (command.schedule !== undefined && at.clusterVersion >= SINCE.scheduleOverlap)
+    noteSchedule(records, command, { isClaimed: taken === 'send', isSkipped: waiting !== undefined });
   if (taken === 'known') return { result: { kind: 'skipped' }, events: [] };
   if (taken === 'too-early') return { result: { kind: 'skipped', wallMs: at.wallMs }, events: [] };
-  const waiting = findDuplicate(records, command, at);
   if (waiting !== undefined && command.replace === true && !isWorkflowRun(waiting))
     return replace(records, command, waiting, at);
   const retried = cancelBackoff(records, command, waiting, at);
@@ -47,6 +49,18 @@ export function sendMessage(records: Records, command: QueueSend, at: At): Appli
   if (customId !== undefined) putCustomId(records, queue, customId, [id]);
   const sent = add(records, command, { id, group, isBehind }, at);
   return retried.length === 0 ? sent : { ...sent, events: [...retried, ...sent.events] };
+}
+
+/** Counts the times in a row that a schedule skips, and stores whether its runs may overlap. */
+function noteSchedule(
+  records: Records,
+  { queue, overlap }: QueueSend,
+  { isClaimed, isSkipped }: { readonly isClaimed: boolean; readonly isSkipped: boolean },
+): void {
+  const before = getQueueMetadata(records, queue);
+  const counted = isSkipped ? (before.skippedRuns ?? 0) + 1 : undefined;
+  const skippedRuns = isClaimed ? counted : before.skippedRuns;
+  if (before.schedule !== undefined) putQueueMetadata(records, queue, { ...before, overlap, skippedRuns });
 }
 
 /** Replaces a waiting message. Its early signals are kept, since they were sent to its id. */
@@ -122,8 +136,9 @@ function groupOf(records: Records, command: QueueSend, at: At): string | undefin
   const { queue, group, schedule } = command;
   if (group !== undefined || schedule !== undefined || at.clusterVersion < SINCE.serialSchedules)
     return group;
-  const isScheduled = getQueueMetadata(records, queue).schedule !== undefined;
-  return isScheduled && delayOf(command, at) === 0 ? SCHEDULE_GROUP : undefined;
+  const metadata = getQueueMetadata(records, queue);
+  const isSerial = metadata.schedule !== undefined && metadata.overlap !== true && command.overlap !== true;
+  return isSerial && delayOf(command, at) === 0 ? SCHEDULE_GROUP : undefined;
 }
 
 /**

@@ -1,22 +1,35 @@
 /** The command `turn`, with which a worker advances a run. See workflow-types.ts. */
 
 import { present } from '../../../../../lib/base/assert.ts';
+import { orderedKey } from '../../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../../lib/base/version.ts';
 import { withFields } from '../../../../../lib/base/with-fields.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
 import type { Records } from '../../../../records/records.ts';
 import type { Applied, At } from '../../../framework/machine.ts';
 import { makeReady, unblockKey } from '../message-states.ts';
 import * as limits from '../queue-limits.ts';
+import { getQueueMetadata } from '../queue-metadata.ts';
 import { changeMessage, NEVER_MS, replaceBody, type MessageRecord } from '../queue-records.ts';
+import { SCHEDULE_GROUP } from '../queue-requests.ts';
 import type { QueueResult, QueueSend } from '../queue-types.ts';
 import { sendMessage } from '../send-message.ts';
-import { beginEnding, cancelWorkflow, endRun, failRun } from './end-run.ts';
+import { beginEnding, endRun, failRun, cancelChild, passPivot } from './end-run.ts';
 import { inheritKey, reopenCalls, truncateLog } from './retry-run.ts';
 import { beginAttempt, reportAttempt } from './run-attempts.ts';
 import { RunChanges } from './run-changes.ts';
 import { isIdle, viewOf } from './run-view.ts';
 import { type StoredCall, type StoredTurn, type StoredWorkflow, turnKey } from './stored-workflow.ts';
-import type { BegunAttempt, ChildStart, NewTurn, RunUpdate, RunView, TurnCommand } from './workflow-types.ts';
+import type {
+  AmendedValue,
+  Amendment,
+  BegunAttempt,
+  ChildStart,
+  NewTurn,
+  RunUpdate,
+  RunView,
+  TurnCommand,
+} from './workflow-types.ts';
 
 const GONE: Applied<QueueResult> = {
   result: { kind: 'refused', reason: 'message-gone' },
@@ -51,6 +64,10 @@ function update(
 ): readonly BegunAttempt[] {
   const { head } = run;
   const { made = [], offset = 0, turn, reopen, giveUp, failure, end, undo, begins } = command;
+  if (command.amend !== undefined) {
+    amendTurns(run, command.amend);
+    return [];
+  }
   if (failure !== undefined) {
     head.failure ??= failure;
     const rejected = failure.signal === undefined ? undefined : run.firstSignal(failure.signal);
@@ -77,6 +94,19 @@ function update(
   else if (end !== undefined) endRun(changes, run, 'completed', end.result);
   else if (begins === true) return beginCalls(changes, run);
   return [];
+}
+
+function amendTurns(run: StoredWorkflow, { values, offset, version }: Amendment): void {
+  if (offset === 0) run.clear('v');
+  for (const each of values) if (each.index < run.head.turns) run.set(`v${orderedKey(each.index)}`, each);
+  if (version === undefined) return;
+  for (const { index, value } of Array.from(run.values<AmendedValue>('v'))) {
+    const turn = run.get<StoredTurn>(turnKey(index));
+    if (turn !== undefined) run.set(turnKey(index), { ...turn, value });
+  }
+  run.clear('v');
+  run.head.epoch++;
+  noteProgress(run.records, run.message, version);
 }
 
 /** Deletes the calls of a turn that its worker has not completed. */
@@ -112,6 +142,8 @@ function noteProgress(records: Records, message: MessageRecord, version?: number
 function beginCalls(changes: RunChanges, run: StoredWorkflow): readonly BegunAttempt[] {
   const { head } = run;
   const { wallMs } = changes.at;
+  const asksAncestors = head.parent !== undefined && changes.at.clusterVersion >= SINCE.childPivots;
+  if (asksAncestors && isPivotNext(run) && !passPivot(changes, run)) return [];
   const begun: BegunAttempt[] = [];
   let left = limits.TURN_CALLS_MAX;
   for (; left > 0 && head.activated < head.calls; left--) {
@@ -134,12 +166,32 @@ function beginCalls(changes: RunChanges, run: StoredWorkflow): readonly BegunAtt
   return begun;
 }
 
+/** Whether a pivot step is among the new calls that one command begins. */
+function isPivotNext(run: StoredWorkflow): boolean {
+  const { activated } = run.head;
+  for (const { number, isPivot } of run.calls(activated)) {
+    if (number === activated + limits.TURN_CALLS_MAX) break;
+    if (isPivot === true) return true;
+  }
+  return false;
+}
+
+/** Whether the scheduled runs of a queue wait for this run, or for one of its ancestors. */
+function holdsSchedule(changes: RunChanges, run: StoredWorkflow, queue: string): boolean {
+  const { records, at } = changes;
+  if (at.clusterVersion < SINCE.scheduleOverlap || getQueueMetadata(records, queue).schedule === undefined)
+    return false;
+  const line = [run, ...changes.ancestorsOf(run).map(({ parent }) => parent)];
+  return line.some((each) => each.queue === queue && each.message.group === SCHEDULE_GROUP);
+}
+
 function startChild(changes: RunChanges, parent: StoredWorkflow, call: StoredCall, start: ChildStart): void {
   const { records, at } = changes;
   const { queue, body, seed, deadlineMs, history, keyLimit } = start;
   const workflow = { seed: `${seed}/${call.generation}`, deadlineMs };
   const optional = withoutUndefined({ history, keyLimit, traceparent: parent.message.notes?.traceparent });
-  const send: QueueSend = { kind: 'send', queue, body, workflow, ...optional };
+  const overlap = holdsSchedule(changes, parent, queue);
+  const send: QueueSend = { kind: 'send', queue, body, workflow, overlap, ...optional };
   const { result, events } = sendMessage(records, send, at);
   changes.emit(events);
   const address = { queue, id: result.kind === 'sent' ? result.id : 0 };
@@ -188,7 +240,7 @@ function cancelChildren(
   );
   for (let number = ending.cancelled; number < cancelled; number++) {
     const child = changes.open(run.call(number)?.run);
-    if (child !== undefined) cancelWorkflow(changes, child, { reason: 'cancelled by its parent' });
+    if (child !== undefined) cancelChild(changes, child);
   }
   return (head.ending = { ...ending, cancelled });
 }
@@ -213,6 +265,7 @@ function settle(changes: RunChanges, run: StoredWorkflow, dropsWaits: boolean): 
 function release(changes: RunChanges, run: StoredWorkflow, wakeWallMs: number | undefined): void {
   const { records, at } = changes;
   const { message } = run;
+  if (at.clusterVersion >= SINCE.runEndNotices) run.head.wasSuspended = true;
   const { lost, wakeWallMs: earlier, ...notes } = message.notes ?? {};
   const delayMs = wakeWallMs === undefined ? Infinity : wakeWallMs - at.wallMs;
   const after = {

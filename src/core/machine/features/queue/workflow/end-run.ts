@@ -1,12 +1,13 @@
 /** Rules 6 to 8: how a run is stopped, ends or fails, and what its parent learns of that. */
 
 import { orderedKey } from '../../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../../lib/base/version.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
 import { finish, nack, requeue } from '../message-states.ts';
 import { changeMessage } from '../queue-records.ts';
 import type { RunOutcome } from '../run-types.ts';
 import { leftovers } from './describe-run.ts';
-import type { RunChanges } from './run-changes.ts';
+import type { ParentCall, RunChanges } from './run-changes.ts';
 import { putResult } from './run-results.ts';
 import type { Ending, StoredWorkflow } from './stored-workflow.ts';
 import type { CallError, RunFailure } from './workflow-types.ts';
@@ -31,6 +32,35 @@ export function cancelWorkflow(
   if (head.calls === 0 && message.state !== 'received') endRun(changes, run, 'cancelled');
   else if (message.state === 'failed') resumeRun(changes, run);
   else changes.wake(run);
+  return true;
+}
+
+/** Cancels a child of a run that is stopping, unless it is past a pivot. */
+export function cancelChild(changes: RunChanges, child: StoredWorkflow): void {
+  cancelWorkflow(changes, child, { reason: 'cancelled by its parent' });
+}
+
+/** Whether a parent is cancelling or undoing its call. */
+export function isCallStopped({ parent, call }: ParentCall): boolean {
+  return call.number >= (parent.head.ending?.from ?? Infinity);
+}
+
+/**
+ * Lets a pivot step begin, and marks the ancestors that share it. If an ancestor's cancellation is on its way down, it
+ * takes effect now instead, and the result is false.
+ */
+export function passPivot(changes: RunChanges, run: StoredWorkflow): boolean {
+  const ancestors = changes.ancestorsOf(run);
+  const line = [run, ...ancestors.map(({ parent }) => parent)];
+  const belowStopped = line.slice(0, ancestors.findIndex(isCallStopped) + 1);
+  if (belowStopped.length > 0 && belowStopped.every(({ head }) => head.hasPivot !== true)) {
+    for (const each of belowStopped) cancelChild(changes, each);
+    return false;
+  }
+  for (const { parent, call } of ancestors) {
+    if (call.sharesPivot !== true) break;
+    parent.head.hasPivot = true;
+  }
   return true;
 }
 
@@ -72,6 +102,8 @@ export function endRun(
     });
   }
   if (state === 'completed') putResult(records, run, result ?? new Uint8Array(), at);
+  else if (state !== 'deleted' && at.clusterVersion >= SINCE.runResults)
+    putResult(records, run, { state, reason: run.head.ending?.reason ?? state }, at);
   changes.emit(finish(records, run.message, at, { isDeleted: state === 'deleted', result, run }));
   run.delete();
   announceOutcome(changes, run);
@@ -102,21 +134,27 @@ export function onDeadLetter(changes: RunChanges, run: StoredWorkflow, error: Ca
   announceOutcome(changes, run);
 }
 
-function announceOutcome({ events }: RunChanges, { queue, id }: StoredWorkflow): void {
+function announceOutcome({ events }: RunChanges, { queue, id, head }: StoredWorkflow): void {
+  if (head.wasSuspended === true)
+    events.push({ kind: 'wake', key: `n${queue}`, value: { id, isOver: true } });
   events.push({ kind: 'end', key: `R${queue}${orderedKey(id)}`, value: null });
 }
 
 /** Updates the parent's call, whose first outcome stays. Returns false if there is no such call. */
 function reportToParent(changes: RunChanges, child: StoredWorkflow, report: ChildReport): boolean {
   const { isActive, isInDoubt = true, outcome } = report;
-  const parent = changes.open(child.head.parent);
-  const call = parent?.call(child.head.parent?.call ?? 0);
-  if (parent === undefined || call?.task === undefined) return false;
-  if (call.run?.id !== child.id || call.run.queue !== child.queue) return false;
+  const { parent, call } = changes.parentOf(child) ?? {};
+  if (parent === undefined || call?.task === undefined || call.run === undefined) return false;
   const run = { ...call.run, isActive };
   // A repeated child knows nothing of what its predecessor has done under the same key.
   const hasEarlierEffect = parent.keptKey(call.name)?.isInDoubt === true;
-  const task = { ...call.task, doubts: Number(isInDoubt || hasEarlierEffect) };
+  // The call stays failed, although a retry of its child has had its effect.
+  const completesLate =
+    call.order !== undefined &&
+    outcome !== undefined &&
+    'value' in outcome &&
+    changes.at.clusterVersion >= SINCE.childRetries;
+  const task = { ...call.task, doubts: Number(isInDoubt || hasEarlierEffect || completesLate) };
   if (outcome === undefined || call.order !== undefined) parent.putCall({ ...call, run, task });
   else {
     const ended =

@@ -23,7 +23,7 @@ export function queryWorkflow(records: ReadRecords, query: WorkflowQuery): Workf
     return { kind: 'calls', calls: items, ...(next && { next: next.call }) };
   }
   if (run === undefined) return { kind: 'turns', turns: [] };
-  const { items, next } = takePage(recordedTurns(run, query.from));
+  const { items, next } = takePage(recordedTurns(run, query));
   return { kind: 'turns', run: identityOf(run.head), turns: items, ...(next && { next: next.index }) };
 }
 
@@ -38,13 +38,20 @@ function takePage<Item>(all: Iterable<Item>): { readonly items: readonly Item[];
   return { items };
 }
 
-function* recordedTurns(run: Run, from: number): Generator<RecordedTurn> {
+function* recordedTurns(
+  run: Run,
+  { from, withSent = false }: Extract<WorkflowQuery, { kind: 'turns' }>,
+): Generator<RecordedTurn> {
   for (const { index, first, count, after, value } of run.values<StoredTurn>('t', orderedKey(from))) {
     const made = Array.from({ length: count }, (_, at) => run.call(first + at) ?? []).flat();
     const turn = { index, first, calls: made.map(({ kind, name }) => ({ kind, name })) };
     const seen = after === undefined ? undefined : run.call(after);
     if (seen === undefined) yield { ...turn, ...(value && { input: value }) };
-    else yield { ...turn, outcome: { ...outcomeOf(seen), ...(value && { value }) } };
+    else if (value === undefined) yield { ...turn, outcome: outcomeOf(seen) };
+    else {
+      const { value: sent = new Uint8Array(), ...outcome } = outcomeOf(seen);
+      yield { ...turn, outcome: { ...outcome, value }, ...(withSent && { sent }) };
+    }
   }
 }
 
@@ -79,6 +86,7 @@ function findOutcome(records: ReadRecords, address: JobAddress): WorkflowQueryRe
       ...withoutUndefined({ reason: message.notes?.reason }),
     };
   const stored = getResult(records, { queue, id });
+  if (stored !== undefined && 'reason' in stored) return { kind: 'outcome', id, ...stored };
   if (stored !== undefined) return { kind: 'outcome', id, state: 'completed', result: stored };
   const { state, result, steps = [] } = findRun(records, { queue, id }).run ?? {};
   const reason = steps.findLast((step) => step.state === 'gave-up')?.name;

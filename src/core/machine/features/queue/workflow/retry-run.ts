@@ -2,9 +2,11 @@
 
 import { present } from '../../../../../lib/base/assert.ts';
 import { textKey } from '../../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../../lib/base/version.ts';
 import { type Leftover, leftoverOf } from './describe-run.ts';
-import { beginEnding, resumeRun } from './end-run.ts';
-import type { RunChanges } from './run-changes.ts';
+import { beginEnding, resumeRun, isCallStopped } from './end-run.ts';
+import type { ParentCall, RunChanges } from './run-changes.ts';
+import { findNextOutcome } from './run-view.ts';
 import {
   type KeptKey,
   type StoredCall,
@@ -16,10 +18,63 @@ import type { RunRetry } from './workflow-types.ts';
 
 /** Retries a dead-lettered run. Returns why it cannot be retried; undefined if it is. */
 export function retryRun(changes: RunChanges, run: StoredWorkflow, options: RunRetry): string | undefined {
+  const { isReported = false, ending } = run.head;
+  if (!isReported) return retryAlone(changes, run, options);
+  if (changes.at.clusterVersion < SINCE.childRetries)
+    return ending === undefined
+      ? 'its parent has been given its failure: retry the parent instead'
+      : retryAlone(changes, run, options);
+  if (needsForce(changes, run) && options.force !== true)
+    return changes.parentOf(run)?.parent.message.state === 'failed'
+      ? 'its parent has seen its failure: retry the parent instead, or this run alone with `force`'
+      : 'its parent has gone on without it: cancel it, or retry it alone with `force`';
+  const refusal = retryAlone(changes, run, options);
+  if (refusal === undefined) resumeAncestors(changes, run, options);
+  return refusal;
+}
+
+/** Whether a dead letter would continue although its parent keeps its failure. It may always finish its undos. */
+function needsForce(changes: RunChanges, run: StoredWorkflow): boolean {
+  const { isReported, ending } = run.head;
+  return isReported === true && ending === undefined && findUnseenFailure(changes, run) === undefined;
+}
+
+/** Returns the call that a child has failed, if the parent's handler is still to get that failure. */
+function findUnseenFailure(changes: RunChanges, child: StoredWorkflow): ParentCall | undefined {
+  const link = changes.parentOf(child);
+  return link?.call.task?.state === 'failed' && link.call.seenIn === undefined && !isCallStopped(link)
+    ? link
+    : undefined;
+}
+
+/** Withdraws the failure of a child that continues, and likewise of each ancestor that has failed by it. */
+function resumeAncestors(changes: RunChanges, run: StoredWorkflow, { force = false }: RunRetry): void {
+  const { wallMs } = changes.at;
+  for (let child = run; ;) {
+    child.head.isReported = undefined;
+    const link = findUnseenFailure(changes, child);
+    if (link === undefined) return;
+    const { parent, call } = link;
+    const { head } = parent;
+    // The turn in which a handler throws is not recorded, so its outcome is still the next one.
+    const hasThrown =
+      head.failure !== undefined && head.failure.isRefusal !== true && head.ending === undefined;
+    const isCause = hasThrown && findNextOutcome(parent, wallMs)?.call === call.number;
+    const task = { state: 'running', attempts: 1, doubts: 1, wallMs, startedWallMs: wallMs } as const;
+    parent.putCall({ ...call, task, order: undefined, mayReopen: undefined });
+    head.reopens &&= head.reopens.filter((name) => name !== call.name);
+    head.epoch++;
+    if (!isCause || (needsForce(changes, parent) && !force)) return;
+    head.failure = undefined;
+    if (parent.message.state !== 'failed') return changes.wake(parent);
+    resumeRun(changes, parent);
+    child = parent;
+  }
+}
+
+function retryAlone(changes: RunChanges, run: StoredWorkflow, options: RunRetry): string | undefined {
   const { head } = run;
   const { steps = [], from } = options;
-  if (head.isReported === true && head.ending === undefined)
-    return 'its parent has been given its failure: retry the parent instead';
   const calls = [...run.calls()].filter(({ kind }) => kind !== 'wait');
   if (from !== undefined) return retryFrom(changes, run, calls, { ...options, from });
   const failed = new Set(calls.filter(({ task }) => task?.state === 'failed').map(({ name }) => name));

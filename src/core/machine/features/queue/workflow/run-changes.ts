@@ -3,7 +3,13 @@ import type { Records } from '../../../../records/records.ts';
 import type { At, MachineEvent } from '../../../framework/machine.ts';
 import { makeReady } from '../message-states.ts';
 import { HELD_MS } from '../queue-records.ts';
-import { type RunAddress, StoredWorkflow } from './stored-workflow.ts';
+import { type RunAddress, StoredWorkflow, type StoredCall } from './stored-workflow.ts';
+
+/** A parent, and its call that has started a child. */
+export interface ParentCall {
+  readonly parent: StoredWorkflow;
+  readonly call: StoredCall;
+}
 
 /** The runs that one command changes, and its events. A parent and its child may change each other, so each is opened once. */
 export class RunChanges {
@@ -25,6 +31,23 @@ export class RunChanges {
     if (run === undefined || run.isDeleted) return undefined;
     this.#runs.set(key, run);
     return run;
+  }
+
+  /** Returns undefined if the run has no parent, or that has ended or deleted its call. */
+  parentOf({ head, queue, id }: StoredWorkflow): ParentCall | undefined {
+    const parent = this.open(head.parent);
+    const call = parent?.call(head.parent?.call ?? 0);
+    return parent !== undefined && call?.run?.id === id && call.run.queue === queue
+      ? { parent, call }
+      : undefined;
+  }
+
+  /** Returns the ancestors of a run, its parent first. */
+  ancestorsOf(run: StoredWorkflow): readonly ParentCall[] {
+    const ancestors: ParentCall[] = [];
+    for (let link = this.parentOf(run); link !== undefined; link = this.parentOf(link.parent))
+      ancestors.push(link);
+    return ancestors;
   }
 
   emit(events: readonly MachineEvent[]): void {

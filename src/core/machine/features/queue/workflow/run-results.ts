@@ -1,29 +1,64 @@
-/** The record `R<queue><id>` holds the result of a completed run, and the log time at which it expires. */
+/**
+ * The results of finished runs. Records:
+ * - `R<queue><id>`: a result, or why there is none, and the log time at which it expires.
+ * - `S<queue>`: the size of a queue's results. `S`: the size of all.
+ */
 
 import { orderedKey } from '../../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../../records/records.ts';
+import { sizeOf } from '../../../../records/size-of.ts';
 import { lengthPrefixed } from '../../../framework/length-prefixed.ts';
 import type { At } from '../../../framework/machine.ts';
-import { RESULT_TTL_MS } from '../queue-limits.ts';
+import { RESULT_TTL_MS, MESSAGE_OVERHEAD_BYTES } from '../queue-limits.ts';
 import { moveTimer, type QueueTimer } from '../queue-timers.ts';
 import type { RunAddress } from './stored-workflow.ts';
 
-type ResultRow = readonly [expiresMs: number, result: Uint8Array];
+/** What a completed run has returned, or why a run was stopped. */
+type RunResult = Uint8Array | { readonly state: 'gave-up' | 'cancelled'; readonly reason: string };
 
-export function getResult(records: ReadRecords, run: RunAddress): Uint8Array | undefined {
+/** Results from before cluster version 16 are not counted. */
+type ResultRow = readonly [expiresMs: number, result: RunResult, countedBytes?: number];
+
+export function getResult(records: ReadRecords, run: RunAddress): RunResult | undefined {
   return records.get<ResultRow>(keyOf(run))?.[1];
 }
 
-export function putResult(records: Records, run: RunAddress, result: Uint8Array, { timeMs }: At): void {
-  const row: ResultRow = [timeMs + RESULT_TTL_MS, result];
+export function putResult(records: Records, run: RunAddress, result: RunResult, at: At): void {
+  const expiresMs = at.timeMs + RESULT_TTL_MS;
+  const bytes = MESSAGE_OVERHEAD_BYTES + 3 * run.queue.length + sizeOf(result);
+  const row: ResultRow =
+    at.clusterVersion < SINCE.runResults ? [expiresMs, result] : [expiresMs, result, bytes];
   records.put(keyOf(run), row);
-  moveTimer(records, timerOf(run), undefined, row[0]);
+  moveTimer(records, timerOf(run), undefined, expiresMs);
+  addBytes(records, run.queue, row[2] ?? 0);
 }
 
 /** Returns whether there was a result. */
 export function deleteResult(records: Records, run: RunAddress): boolean {
-  moveTimer(records, timerOf(run), records.head<[number]>(keyOf(run), 1)?.[0], undefined);
+  const [expiresMs, , countedBytes = 0] = records.get<ResultRow>(keyOf(run)) ?? [];
+  moveTimer(records, timerOf(run), expiresMs, undefined);
+  addBytes(records, run.queue, -countedBytes);
   return records.delete(keyOf(run));
+}
+
+/** Returns the approximate size of the results of one queue, or by default of all. */
+export function runResultBytes(records: ReadRecords, queue: string = ''): number {
+  return records.get<number>(`S${queue}`) ?? 0;
+}
+
+/** Returns the sorted names of queues that have results, from the non-empty name `from` on. */
+export function queuesWithRunResults(records: ReadRecords, from: string, limit: number): readonly string[] {
+  return Array.from(records.range(`S${from}`, 'T', { limit }), ([key]) => key.slice(1));
+}
+
+function addBytes(records: Records, queue: string, added: number): void {
+  if (added === 0) return;
+  for (const name of [queue, '']) {
+    const bytes = runResultBytes(records, name) + added;
+    if (bytes === 0) records.delete(`S${name}`);
+    else records.put(`S${name}`, bytes);
+  }
 }
 
 function timerOf({ queue, id }: RunAddress): QueueTimer {

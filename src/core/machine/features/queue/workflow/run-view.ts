@@ -49,6 +49,11 @@ export function viewOf(
   );
 }
 
+/** Returns the earliest outcome that no recorded turn has seen, even if the run has failed. */
+export function findNextOutcome(run: Run, wallMs: number): CallOutcome | undefined {
+  return earliest([...firstResult(run), ...endedWaits(run, run.firstIn('w'), wallMs)]);
+}
+
 /** Whether nothing happens in a run until a time, a signal or a child's outcome. */
 export function isIdle(run: Run, view: RunView): boolean {
   if (view.hasWork || run.firstIn('r') !== undefined) return false;

@@ -4,6 +4,7 @@
  * - `c<number>`: a call. `t<index>`: a turn. `s<name><order>`: an unread signal.
  * - `k<name>`: the idempotency key of a call that a retry has deleted.
  * - `n<list><name>`: a deleted call that was in doubt or not undone.
+ * - `v<index>`: the new value of a turn, while an amendment is incomplete.
  *
  * Indexes, whose values are numbers of calls:
  * - `o<wall clock><order>`: an outcome that the handler has not seen.
@@ -46,7 +47,10 @@ export interface RunHead {
   bytes: number;
   /** Log time at which the run is cancelled. */
   deadlineMs?: number | undefined;
+  /** Whether a pivot step has begun: its own, or one that a child shares. */
   hasPivot?: boolean | undefined;
+  /** Set once a worker may have the run in its cache. */
+  wasSuspended?: boolean;
   parent?: (RunAddress & { readonly call: number }) | undefined;
   /** Whether the parent's call has failed, because this run has. */
   isReported?: boolean | undefined;
@@ -259,7 +263,7 @@ export class StoredWorkflow<Space extends ReadRecords = Records> implements RunA
   }
 
   /** Deletes the records of a list that has no index. */
-  clear(this: StoredWorkflow, list: 'k'): void {
+  clear(this: StoredWorkflow, list: 'k' | 'v'): void {
     for (const [key, value] of this.#own.entries<object>(list)) this.#replace(key, value, undefined);
   }
 

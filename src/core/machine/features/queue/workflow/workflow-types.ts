@@ -48,6 +48,8 @@ export interface NewCall {
   readonly name: string;
   readonly hasUndo?: boolean | undefined;
   readonly isPivot?: boolean | undefined;
+  /** Whether a pivot of the child is one of this run too. */
+  readonly sharesPivot?: boolean | undefined;
   readonly attemptsMax?: number | undefined;
   readonly signals?: readonly string[] | undefined;
   /** A wait times out after `delayMs`, at `dueWallMs`, or never. */
@@ -90,9 +92,26 @@ export interface RunFailure {
   readonly signal?: string | undefined;
 }
 
+/** What the handler gets in a recorded turn, with the fields that a later schema adds. */
+export interface AmendedValue {
+  readonly index: number;
+  readonly value: Uint8Array;
+}
+
+/** A large amendment spans several commands, and takes effect as a whole with the one that has `version`. */
+export interface Amendment {
+  readonly values: readonly AmendedValue[];
+  /** Number of values in earlier commands. */
+  readonly offset: number;
+  /** Version of the worker's definition. */
+  readonly version?: number | undefined;
+}
+
 /** What a worker changes in one commit, in this order. */
 export interface RunUpdate {
   readonly report?: AttemptReport | undefined;
+  /** Excludes all of the following. */
+  readonly amend?: Amendment | undefined;
   /** The calls of a turn. A large turn spans several commands, and counts from the one that has `turn`. */
   readonly made?: readonly NewCall[] | undefined;
   /** Number of the turn's calls in earlier commands. */
@@ -201,6 +220,8 @@ export interface RecordedTurn {
   /** Absent in the first turn, which has the `input` if its schema has changed it. */
   readonly outcome?: CallOutcome;
   readonly input?: Uint8Array;
+  /** The outcome's value as it was sent, if a schema has changed it and the query has `withSent`. */
+  readonly sent?: Uint8Array;
 }
 
 /** A step or child that has an outcome. */
@@ -224,7 +245,7 @@ interface LogPage {
 }
 
 export type WorkflowQuery =
-  | ({ readonly kind: 'turns' } & LogPage)
+  | ({ readonly kind: 'turns'; readonly withSent?: boolean } & LogPage)
   | ({ readonly kind: 'calls' } & LogPage)
   | ({ readonly kind: 'outcome' } & JobAddress);
 

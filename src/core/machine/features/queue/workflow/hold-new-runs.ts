@@ -1,0 +1,62 @@
+/**
+ * A run that has begun can always finish and store its result. So while a queue's results exceed its budget, the runs that
+ * have not begun are held back (see held-messages.ts).
+ *
+ * The store's size is not replicated. While the shared budget is used up, the leader therefore logs a limit for the results of
+ * each queue, which the record `T` holds.
+ */
+
+import { SINCE } from '../../../../../lib/base/version.ts';
+import type { RecordTree } from '../../../../records/record-tree.ts';
+import type { ReadRecords, Records } from '../../../../records/records.ts';
+import type { At } from '../../../framework/machine.ts';
+import { heldRuns } from '../find-messages.ts';
+import { getQueueMetadata, type QueueMetadata } from '../queue-metadata.ts';
+import { changeMessage, type MessageRecord } from '../queue-records.ts';
+import { QUEUES } from '../queue-requests.ts';
+import { scheduleRecheck } from '../queue-waiters.ts';
+import { queuesWithRunResults, runResultBytes } from './run-results.ts';
+
+/** The internal command that sets the limit, in bytes. 0 removes it. */
+export interface LimitRunResults {
+  readonly limitRunResults: number;
+}
+
+/** Returns the limit that the leader has logged; 0 if there is none. */
+export function getResultLimit(records: ReadRecords): number {
+  return records.get<number>('T') ?? 0;
+}
+
+export function limitRunResults(tree: RecordTree, { limitRunResults: bytes }: LimitRunResults, at: At): void {
+  const records = tree.space(QUEUES);
+  if (bytes === 0) records.delete('T');
+  else records.put('T', bytes);
+  for (const queue of queuesWithRunResults(records, '\0', Infinity)) resumeNewRuns(records, queue, at);
+}
+
+/** Whether a queue's results use up its budget. */
+export function holdsNewRuns(
+  records: ReadRecords,
+  queue: string,
+  { bytesMax = Infinity }: QueueMetadata,
+): boolean {
+  const limit = Math.min(bytesMax, getResultLimit(records) || Infinity);
+  return limit < Infinity && runResultBytes(records, queue) >= limit;
+}
+
+/** Whether a message is, or will become, a run without a recorded turn. A cancelled one must end, since a parent may wait for it. */
+export function isNewRun({ notes = {} }: MessageRecord): boolean {
+  const { workflowVersion, hasSteps, cancelReason } = notes;
+  return workflowVersion === undefined
+    ? hasSteps !== true
+    : workflowVersion === 0 && cancelReason === undefined;
+}
+
+/** Makes the first held run ready if the budget allows that again. The worker that asks for it releases the next ones. */
+export function resumeNewRuns(records: Records, queue: string, at: At): void {
+  if (at.clusterVersion < SINCE.runResults) return;
+  const [first] = heldRuns(records, queue, { from: 0, upTo: 0 }, 1);
+  if (first === undefined || holdsNewRuns(records, queue, getQueueMetadata(records, queue))) return;
+  changeMessage(records, first, { ...first, state: 'ready', dueMs: at.timeMs });
+  scheduleRecheck(records, queue, { timeMs: at.timeMs + 1, wakesAll: false });
+}
