@@ -23,7 +23,10 @@ import { runJobSchedule } from './run-job-schedule.ts';
 /** What a worker does with the messages of its queue. */
 export interface Consumer {
   /** `newRun` makes each scheduled message a run of a workflow. */
-  readonly job: DefinedJob<unknown, unknown, never, never> & { readonly newRun?: () => RunStart };
+  readonly job: DefinedJob<unknown, unknown, never, never> & {
+    readonly newRun?: () => RunStart;
+    readonly overlap?: boolean;
+  };
   /** What the consumer understands. */
   readonly announced: Pick<QueueReceive, 'stepsVersion' | 'workflow'>;
   /** Processes a message and reports its outcome. It occupies a slot at once, and never rejects. */

@@ -15,6 +15,7 @@ interface ScheduledJob {
   readonly schedule: Schedule;
   readonly attempts: number;
   readonly history?: HistoryDetail | undefined;
+  readonly overlap?: boolean;
   readonly newRun?: () => RunStart;
 }
 
@@ -29,7 +30,7 @@ export const SCHEDULED_BODY = '{}';
  */
 export async function runJobSchedule(
   channel: ClusterChannel,
-  { name, schedule, attempts, history, newRun }: ScheduledJob,
+  { name, schedule, attempts, history, newRun, overlap = false }: ScheduledJob,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock = hostClock } = channel;
@@ -39,8 +40,7 @@ export async function runJobSchedule(
       kind: 'send',
       queue: toBinary(name),
       body: new TextEncoder().encode(SCHEDULED_BODY),
-      group: SCHEDULE_GROUP,
-      unique: SCHEDULE_GROUP,
+      ...(overlap ? { overlap } : { group: SCHEDULE_GROUP, unique: SCHEDULE_GROUP }),
       losses: WORKER_LOSSES_MAX,
       attempts,
       dueWallMs,

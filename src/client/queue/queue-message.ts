@@ -98,6 +98,18 @@ export class QueueMessage {
    * @internal
    */
   readonly retainsResult: boolean;
+  /**
+   * The highest version of its workflow that has advanced the run, or 0.
+   *
+   * @internal
+   */
+  readonly workflowVersion: number;
+  /**
+   * Whether the cluster can add fields to what a run has recorded.
+   *
+   * @internal
+   */
+  readonly mayAmend: boolean;
   readonly #delivery: QueueReceipt;
   readonly #machine;
 
@@ -110,6 +122,8 @@ export class QueueMessage {
     this.hasRunRecords = clusterVersion >= SINCE.workflowRuns;
     this.retainsResult = message.history === 'full';
     this.run = message.run;
+    this.workflowVersion = message.workflowVersion ?? 0;
+    this.mayAmend = clusterVersion >= SINCE.addedFields;
     this.body = body;
     this.attempt = attempt;
     this.group = group === undefined ? undefined : binaryText(group);

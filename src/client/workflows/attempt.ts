@@ -4,7 +4,7 @@ import type {
 } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { clearTimeout, setTimeout } from '../../lib/process/node-globals.ts';
+import { clearTimeout, setTimeout, performance } from '../../lib/process/node-globals.ts';
 import { serialize } from '../jobs/job-shape.ts';
 import type { Transaction } from '../txn/transact.ts';
 import { type AttemptEnd, reportOf, resultBytes } from './run-decisions.ts';
@@ -30,6 +30,9 @@ export class Attempt {
   report: AttemptReport | undefined;
   /** Set if a command with its report and the next turn was refused, to find out which of them was the cause. */
   isReportedAlone = false;
+  /** How long the action has run, once it has ended. */
+  tookMs = 0;
+  #startedMs: number | undefined;
   readonly #host: AttemptHost;
   readonly #over = new AbortController();
   #isAborted = false;
@@ -54,6 +57,7 @@ export class Attempt {
 
   start(action: (step: StepContext) => unknown): void {
     const { timeoutMs = STEP_TIMEOUT_MS } = this.#host.options;
+    this.#startedMs = performance.now();
     const onTimeout = (): void => {
       const error = new StoreError('TIMEOUT', `it took longer than ${timeoutMs} ms`);
       this.#finish({ kind: 'threw', error });
@@ -63,10 +67,12 @@ export class Attempt {
     void this.#call(action).then((end) => this.#finish(end));
   }
 
-  /** Aborts the action's signal. A result still counts. */
+  /** Aborts the action's signal. A result still counts. An attempt that has not started ends at once. */
   abort(reason: Error): void {
     this.#isAborted = true;
-    if (this.end === undefined) this.#over.abort(reason);
+    if (this.end !== undefined) return;
+    if (this.#startedMs === undefined) this.setEnd({ kind: 'unstarted', error: reason });
+    else this.#over.abort(reason);
   }
 
   /** Aborts the action, and does not wait for it. */
@@ -85,7 +91,9 @@ export class Attempt {
   }
 
   #finish(end: AttemptEnd): void {
-    if (this.end === undefined) this.setEnd(end);
+    if (this.end !== undefined) return;
+    this.tookMs = performance.now() - (this.#startedMs ?? 0);
+    this.setEnd(end);
   }
 
   async #call(action: (step: StepContext) => unknown): Promise<AttemptEnd> {

@@ -1,10 +1,12 @@
 import type { ListedMessage } from '../../core/machine/features/queue/queue-types.ts';
+import type { RecordedTurn } from '../../core/machine/features/queue/workflow/workflow-types.ts';
 import { toBinary } from '../bytes.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { reasonOf } from '../jobs/job-failure.ts';
 import type { CallOptions } from '../options.ts';
 import { Queue } from '../queue/queue.ts';
-import { Execution, Refusal, type WorkflowCode } from './execution.ts';
+import { Execution, Refusal, type WorkflowCode, type ExecutedRun } from './execution.ts';
+import { type Additions, findAdditions } from './find-additions.ts';
 import { nextMacrotask, replayTurns, RunLog } from './run-log.ts';
 
 /** The result of replaying a workflow's open runs against a handler. */
@@ -13,7 +15,12 @@ export interface WorkflowCheck {
   readonly checked: number;
   /** The runs that the handler would dead-letter, or that its version would skip. */
   readonly stopped: readonly { readonly id: number; readonly customId?: string; readonly reason: string }[];
+  /** The runs whose recorded input, signals or children's results lack fields of the new schemas, and will not get them. */
+  readonly warnings: WorkflowCheck['stopped'];
 }
+
+/** Number of fields that a warning lists. */
+const LISTED_FIELDS_MAX = 5;
 
 /** Replays each run that is in the workflow's queue. No action runs, and nothing is written. */
 export async function checkRuns(
@@ -23,6 +30,7 @@ export async function checkRuns(
 ): Promise<WorkflowCheck> {
   const queue = new Queue(channel, code.workflow.name);
   const stopped: WorkflowCheck['stopped'][number][] = [];
+  const warnings: typeof stopped = [];
   let checked = 0;
   for await (const listed of queue.list(options)) {
     const { id, customId } = listed;
@@ -31,26 +39,51 @@ export async function checkRuns(
     for (let message: ListedMessage | undefined = listed; message?.workflowVersion !== undefined;) {
       const before = await log.turns(Number.MAX_SAFE_INTEGER);
       message = await queue.get(id, options);
-      const recorded = await log.turns(0);
+      const recorded = await log.turns(0, { withSent: true });
       if (message === undefined || recorded === undefined || recorded.run.epoch !== before?.run.epoch)
         continue;
-      const execution = new Execution(code, { ...recorded.run, id, customId, body: message.body });
-      const reason =
-        (message.workflowVersion ?? 0) > code.workflow.version
-          ? `version ${message.workflowVersion} has advanced it, so this one would skip it: raise \`version\``
-          : await findStop(execution, recorded.turns);
-      if (reason !== undefined) stopped.push({ id, ...(customId !== undefined && { customId }), reason });
+      const { body, sentWallMs, dueWallMs = sentWallMs, workflowVersion = 0 } = message;
+      const run = { ...recorded.run, id, customId, body, dueWallMs };
+      const { stop, warning } = await checkRun(code, run, recorded.turns, workflowVersion);
+      const ids = { id, ...(customId !== undefined && { customId }) };
+      if (stop !== undefined) stopped.push({ ...ids, reason: stop });
+      if (warning !== undefined) warnings.push({ ...ids, reason: warning });
       checked++;
       break;
     }
   }
-  return { checked, stopped };
+  return { checked, stopped, warnings };
 }
 
-async function findStop(
-  execution: Execution,
-  turns: Parameters<typeof replayTurns>[1],
-): Promise<string | undefined> {
+/** @param advancedBy - the highest version that has advanced the run */
+async function checkRun(
+  code: WorkflowCode,
+  run: ExecutedRun,
+  turns: readonly RecordedTurn[],
+  advancedBy: number,
+): Promise<{ readonly stop: string | undefined; readonly warning?: string | undefined }> {
+  const { version, addFields } = code.workflow;
+  if (advancedBy > version)
+    return { stop: `version ${advancedBy} has advanced it, so this one would skip it: raise \`version\`` };
+  const additions = await findAdditions(new Execution(code, run), turns);
+  const isAmended = addFields && advancedBy < version && additions.obstacle === undefined;
+  const inputs = new Map(additions.values.map(({ index, value }) => [index, { input: value }]));
+  const replayed = isAmended ? turns.map((turn) => ({ ...turn, ...inputs.get(turn.index) })) : turns;
+  const stop = await findStop(new Execution(code, run), replayed);
+  return { stop, warning: isAmended ? undefined : warningOf(additions, advancedBy) };
+}
+
+function warningOf({ fields, obstacle }: Additions, advancedBy: number): string | undefined {
+  if (fields.length === 0) return undefined;
+  const more = fields.length > LISTED_FIELDS_MAX ? ` and ${fields.length - LISTED_FIELDS_MAX} more` : '';
+  const advice =
+    obstacle === undefined
+      ? `set \`addFields: true\` with a \`version\` above ${advancedBy}`
+      : `handle their absence, since with \`addFields\` ${obstacle}`;
+  return `it lacks ${fields.slice(0, LISTED_FIELDS_MAX).join(', ')}${more}: ${advice}`;
+}
+
+async function findStop(execution: Execution, turns: readonly RecordedTurn[]): Promise<string | undefined> {
   try {
     await (turns.length > 0 ? replayTurns(execution, turns) : nextMacrotask());
     if (turns.length === 0) await execution.advance(undefined, execution.parse(undefined));

@@ -35,6 +35,13 @@ export interface WorkflowOptions<
   readonly signals?: Signals;
   /** Raise it whenever the handler's calls change. Workers skip the runs that a higher version has advanced. 1 by default. */
   readonly version?: number;
+  /**
+   * Whether this `version` adds the fields of its schemas to the input, signals and children's results that lower versions have
+   * recorded. Undos and retries of earlier steps then see them too.
+   */
+  readonly addFields?: boolean;
+  /** Whether each scheduled time starts a run, even while earlier ones are open. */
+  readonly overlap?: boolean;
   /** A run is cancelled this many ms after it was due to start. An outage of the cluster extends that. */
   readonly deadlineMs?: number;
   /** Rate limit: at most this many runs start or continue after a wait within any `perMs`, across all workers. */
@@ -65,6 +72,10 @@ export interface DefinedWorkflow<Types extends WorkflowTypes = WorkflowTypes> {
   readonly name: string;
   readonly version: number;
   readonly deadlineMs: number | undefined;
+  /** @internal */
+  readonly addFields: boolean;
+  /** @internal */
+  readonly overlap: boolean;
   /** Carries the types; it does not exist at run time. */
   readonly types?: Types;
   /**
@@ -82,6 +93,8 @@ const KNOWN_OPTIONS = {
   result: true,
   signals: true,
   version: true,
+  addFields: true,
+  overlap: true,
   deadlineMs: true,
   rate: true,
   limit: true,
@@ -93,6 +106,8 @@ const KNOWN_OPTIONS = {
 
 const VALUES = {
   version: workflowVersion,
+  addFields: field.boolean(),
+  overlap: field.boolean(),
   deadlineMs: field.optional(field.integer({ min: 1, max: TTL_MAX_MS })),
 };
 
@@ -124,16 +139,32 @@ export function defineWorkflow<
   sentSignals: SignalsOf<Signals, 'input'>;
 }> {
   refuseUnknownOptions(options, { call: 'defineWorkflow()', known: KNOWN_OPTIONS });
-  const { input: fields, signals = {}, version = 1, deadlineMs: givenMs, ...shared } = options;
+  const {
+    input: fields,
+    signals = {},
+    version = 1,
+    deadlineMs: givenMs,
+    addFields = false,
+    overlap = false,
+    ...shared
+  } = options;
   const what = `the workflow ${JSON.stringify(name)}`;
   const deadlineMs = typeof givenMs === 'number' ? Math.ceil(givenMs) : givenMs;
-  shapeOf(what, VALUES).write(withoutUndefined({ version, deadlineMs }));
+  shapeOf(what, VALUES).write(withoutUndefined({ version, deadlineMs, addFields, overlap }));
   const job = makeDefinition(what, name, { ...shared, ...(fields && { fields }) });
+  if (addFields && version === 1)
+    throw new StoreError('BAD_REQUEST', `${what} has \`addFields\`, but no earlier version`, {
+      advice: 'Raise its `version`.',
+    });
+  if (overlap && job.schedule === undefined)
+    throw new StoreError('BAD_REQUEST', `${what} has \`overlap\`, but no schedule`, {
+      advice: 'Add `cron` or `everyMs`.',
+    });
   const output = job.hasResult ? job.output : anyValue(`the result of ${JSON.stringify(name)}`);
   const shapes = Object.entries<JobSchema | true>(signals).map(
     ([signal, schema]) => [signal, signalShape(signal, schema)] as const,
   );
-  return { name, version, deadlineMs, job: { ...job, output }, signals: new Map(shapes) };
+  return { name, version, deadlineMs, addFields, overlap, job: { ...job, output }, signals: new Map(shapes) };
 }
 
 /** Returns the field that makes a message a run of this workflow. */

@@ -11,13 +11,13 @@ import { toValue } from '../bytes.ts';
 import { refuseUnknownOptions } from '../calls/option-names.ts';
 import { JOB_ATTEMPTS_DEFAULT } from '../jobs/define-job.ts';
 import { toStepName } from '../jobs/job-signal.ts';
-import type { WorkflowStepOptions } from './workflow-run.ts';
+import type { ChildOptions, WorkflowStepOptions } from './workflow-run.ts';
 
 const STEP_OPTIONS = { undo: true, attempts: true, retryMs: true, timeoutMs: true, pivot: true } as const;
 
 export function newStep(name: string, action: unknown, options: WorkflowStepOptions<never>): NewCall {
   refuseUnknownOptions(options, { call: 'run.step()', known: STEP_OPTIONS });
-  const { attempts = JOB_ATTEMPTS_DEFAULT, retryMs, timeoutMs = 1, pivot = false } = options;
+  const { attempts = JOB_ATTEMPTS_DEFAULT, retryMs, timeoutMs = 1 } = options;
   demand(typeof action === 'function', 'a function as its action');
   demand(
     Number.isInteger(attempts) && attempts >= 1 && attempts <= ATTEMPTS_MAX,
@@ -25,13 +25,24 @@ export function newStep(name: string, action: unknown, options: WorkflowStepOpti
   );
   demand(retryMs === undefined || typeof retryMs === 'function', 'a function as `retryMs`');
   demand(typeof timeoutMs === 'number' && timeoutMs > 0, 'a positive `timeoutMs`');
-  demand(typeof pivot === 'boolean', 'true or false as `pivot`');
-  return { kind: 'step', name, attemptsMax: attempts, ...undoOf(options), ...(pivot && { isPivot: true }) };
+  return {
+    kind: 'step',
+    name,
+    attemptsMax: attempts,
+    ...undoOf(options),
+    ...(isPivot(options) && { isPivot: true }),
+  };
 }
 
-export function newChild(name: string, options: Pick<WorkflowStepOptions<never>, 'undo'>): NewCall {
-  refuseUnknownOptions(options, { call: 'run.child()', known: { undo: true } });
-  return { kind: 'child', name, attemptsMax: JOB_ATTEMPTS_DEFAULT, ...undoOf(options) };
+export function newChild(name: string, options: ChildOptions<never>): NewCall {
+  refuseUnknownOptions(options, { call: 'run.child()', known: { undo: true, pivot: true } });
+  return {
+    kind: 'child',
+    name,
+    attemptsMax: JOB_ATTEMPTS_DEFAULT,
+    ...undoOf(options),
+    ...(isPivot(options) && { sharesPivot: true }),
+  };
 }
 
 export function newWait(
@@ -64,6 +75,11 @@ export function inputBytes(text: string): Uint8Array {
   const body = toValue(text);
   demand(body.length <= MESSAGE_BYTES_MAX, `an input of at most ${MESSAGE_BYTES_MAX} bytes`);
   return body;
+}
+
+function isPivot({ pivot = false }: ChildOptions<never>): boolean {
+  demand(typeof pivot === 'boolean', 'true or false as `pivot`');
+  return pivot;
 }
 
 function undoOf({ undo }: Pick<WorkflowStepOptions<never>, 'undo'>): Pick<NewCall, 'hasUndo'> {

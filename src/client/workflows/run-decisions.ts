@@ -2,6 +2,8 @@
 
 import { STEP_BYTES_MAX, TURN_CALLS_MAX } from '../../core/machine/features/queue/queue-limits.ts';
 import type {
+  AmendedValue,
+  Amendment,
   AttemptReport,
   BegunAttempt,
   CallError,
@@ -39,6 +41,8 @@ export type AttemptEnd =
 export interface LocalState {
   readonly isRefused: boolean;
   readonly isClosing: boolean;
+  /** Whether the worker must still look for fields to add. */
+  readonly mustAmend: boolean;
   /** Whether something may have arrived since the view. */
   readonly isStale: boolean;
   /** Number of attempts that are not reported, and whether one of them has ended. */
@@ -49,9 +53,19 @@ export interface LocalState {
 /**
  * - `report`: record an attempt that has ended, and nothing else. `sync`: send an empty command.
  * - `refuse`, `reopen`, `undo`: see rules 2, 8 and 6. `advance`: run the handler.
+ * - `amend`: record the fields that this version adds.
  * - `wait`: for an attempt, an event or a timer. `release`: give the run back.
  */
-export type Action = 'report' | 'sync' | 'refuse' | 'reopen' | 'undo' | 'advance' | 'wait' | 'release';
+export type Action =
+  | 'amend'
+  | 'report'
+  | 'sync'
+  | 'refuse'
+  | 'reopen'
+  | 'undo'
+  | 'advance'
+  | 'wait'
+  | 'release';
 
 const CONFLICT = {
   name: 'Error',
@@ -60,11 +74,12 @@ const CONFLICT = {
 };
 /** Maximum number of nested causes that are searched for a `StepError`. */
 const CAUSES_MAX = 8;
-/** Approximate size of the calls in one command, in bytes. */
+/** Approximate size of the calls or values in one command, in bytes. */
 const COMMAND_BYTES_MAX = 512 * 1_024;
 
 export function nextAction(view: RunView, local: LocalState): Action {
   const { ending, isFailing = false, reopens = [] } = view;
+  if (local.mustAmend && !local.isRefused && !local.isClosing && !isFailing) return 'amend';
   const isStopping = local.isRefused || local.isClosing || isFailing || ending !== undefined;
   if (!isStopping) return reopens.length > 0 && local.attempts === 0 ? 'reopen' : 'advance';
   if (local.hasEndedAttempt) return 'report';
@@ -145,14 +160,33 @@ export function stepsIn(error: unknown, depth: number = CAUSES_MAX): readonly st
 /** Splits the calls of a turn into those of several commands. There is always one. */
 export function batchesOf(made: readonly NewCall[]): readonly Pick<RunUpdate, 'made' | 'offset'>[] {
   if (made.length === 0) return [{}];
-  const batches: { made: NewCall[]; offset: number }[] = [];
+  const batches = split(made, ({ name, child }) => name.length + (child?.body.length ?? 0));
+  return batches.map(({ items, offset }) => ({ made: items, offset }));
+}
+
+/** Splits the new values of recorded turns into those of several commands. */
+export function amendmentsOf(values: readonly AmendedValue[], version: number): readonly Amendment[] {
+  const batches = split(values, ({ value }) => value.length);
+  return batches.map(({ items, offset }, at) => ({
+    values: items,
+    offset,
+    ...(at === batches.length - 1 && { version }),
+  }));
+}
+
+function split<Item>(
+  all: readonly Item[],
+  sizeOf: (item: Item) => number,
+): readonly { readonly items: readonly Item[]; readonly offset: number }[] {
+  const batches: { items: Item[]; offset: number }[] = [];
   let bytes = 0;
-  for (const [offset, call] of made.entries()) {
-    const size = call.name.length + (call.child?.body.length ?? 0);
+  for (const [offset, item] of all.entries()) {
+    const size = sizeOf(item);
     const last = batches.at(-1);
-    const fits = last !== undefined && last.made.length < TURN_CALLS_MAX && bytes + size <= COMMAND_BYTES_MAX;
-    if (fits) last.made.push(call);
-    else batches.push({ made: [call], offset });
+    const fits =
+      last !== undefined && last.items.length < TURN_CALLS_MAX && bytes + size <= COMMAND_BYTES_MAX;
+    if (fits) last.items.push(item);
+    else batches.push({ items: [item], offset });
     bytes = fits ? bytes + size : size;
   }
   return batches;

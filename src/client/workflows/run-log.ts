@@ -8,7 +8,7 @@ import { setImmediate } from '../../lib/process/node-globals.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
-import type { Execution } from './execution.ts';
+import { type Execution, Refusal } from './execution.ts';
 
 /** A replay lets timers and I/O callbacks run after this many turns. */
 const TURNS_PER_MACROTASK = 500;
@@ -29,11 +29,12 @@ export class RunLog {
   /** Reads the turns from an index on. Returns undefined if the run has ended, or its log was rewritten meanwhile. */
   async turns(
     from: number,
+    options: { readonly withSent?: true } = {},
   ): Promise<{ readonly run: RunIdentity; readonly turns: readonly RecordedTurn[] } | undefined> {
     const turns: RecordedTurn[] = [];
     for (let next = from, epoch; ;) {
       const { result } = await this.#machine.query(
-        { kind: 'turns', ...this.#address, from: next },
+        { kind: 'turns', ...this.#address, from: next, ...options },
         this.#options,
       );
       const page = expectKind(result, 'turns');
@@ -60,11 +61,29 @@ export class RunLog {
   }
 }
 
-/** @throws Refusal if the handler does not make the recorded calls */
-export async function replayTurns(execution: Execution, turns: readonly RecordedTurn[]): Promise<void> {
+/**
+ * @param amend - returns what to replay instead of a turn, once the earlier ones have run
+ * @throws Refusal if the handler does not make the recorded calls
+ */
+export async function replayTurns(
+  execution: Execution,
+  turns: readonly RecordedTurn[],
+  amend?: (turn: RecordedTurn) => RecordedTurn,
+): Promise<void> {
   for (const [at, turn] of turns.entries()) {
     if (at % TURNS_PER_MACROTASK === 0) await nextMacrotask();
-    await execution.replay(turn);
+    await execution.replay(amend?.(turn) ?? turn);
+  }
+}
+
+/** Resolves to whether a replay ends without a refusal. */
+export async function tryReplay(replay: () => Promise<void>): Promise<boolean> {
+  try {
+    await replay();
+    return true;
+  } catch (error) {
+    if (error instanceof Refusal) return false;
+    throw error;
   }
 }
 

@@ -35,7 +35,9 @@ export async function waitForOutcome(
       });
     if (state === 'gave-up' || state === 'cancelled' || state === 'deleted') {
       const how = state === 'gave-up' ? 'gave up' : `was ${state}`;
-      throw new StoreError('JOB_FAILED', `${what} ${how}${reason === undefined ? '' : `: ${reason}`}`, {
+      // A stored reason may begin with the outcome, and in a summary it is nothing else.
+      const why = reason?.replace(state === 'gave-up' ? /^gave up$/ : /^cancelled(: |$)/, '') ?? '';
+      throw new StoreError('JOB_FAILED', `${what} ${how}${why && `: ${why}`}`, {
         advice: '`getRun` names its steps that are in doubt, or were not undone.',
       });
     }

@@ -37,7 +37,10 @@ export interface RetryOptions {
   readonly steps?: readonly string[];
   /** Name of a step or child. It and all calls that were made with or after it are undone, and then repeated. */
   readonly from?: string;
-  /** With `from`: allows repeating a completed step that has no `undo`, or a child that did not complete. */
+  /**
+   * Allows retrying a child whose parent keeps its failure. With `from`, it also allows repeating a completed step that has no
+   * `undo`, or a child that did not complete.
+   */
   readonly force?: boolean;
 }
 
@@ -133,8 +136,8 @@ export class WorkflowClient<Types extends WorkflowTypes> {
     id: JobId,
     { steps, from, force, ...options }: RetryOptions & WriteOptions = {},
   ): Promise<boolean> {
-    if (from === undefined ? force === true : steps !== undefined)
-      throw new StoreError('BAD_REQUEST', 'a retry takes either `steps`, or `from` with or without `force`');
+    if (from !== undefined && steps !== undefined)
+      throw new StoreError('BAD_REQUEST', 'a retry takes either `steps` or `from`');
     const queue = toBinary(this.#workflow.name);
     const number = typeof id === 'number' ? id : await this.#findId(id, options);
     if (number === undefined) return false;
@@ -165,7 +168,7 @@ export class WorkflowClient<Types extends WorkflowTypes> {
     return new WorkflowWorker(this.#channel, this.#code(handler), options, this.#workers);
   }
 
-  /** Replays all open runs against a handler without any effect, and names those that it would stop. Use it before a deployment. */
+  /** Replays all open runs against a handler without any effect, and names those that it would stop or that lack fields. Use it before a deployment. */
   check(handler: WorkflowHandler<Types>, options: CallOptions = {}): Promise<WorkflowCheck> {
     return checkRuns(this.#channel, { ...this.#code(handler), refusesTimers: true }, options);
   }

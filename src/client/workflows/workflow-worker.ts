@@ -14,7 +14,8 @@ import type { QueueMessage } from '../queue/queue-message.ts';
 import { noteFailure } from '../tracing/open-telemetry.ts';
 import type { Attempt } from './attempt.ts';
 import { newRun } from './define-workflow.ts';
-import type { Execution, WorkflowCode } from './execution.ts';
+import { ExecutionCache } from './execution-cache.ts';
+import type { WorkflowCode } from './execution.ts';
 import { type DriverHost, RunDriver } from './run-driver.ts';
 import { ignore } from './run-turn.ts';
 
@@ -31,6 +32,12 @@ export interface WorkflowWorkOptions<Input = unknown> extends Pick<
   readonly retryMs?: (attempt: number, error: unknown) => number | undefined;
 }
 
+/** Says that something has arrived for a run, or that it has ended or failed. */
+interface RunNotice {
+  readonly id: number;
+  readonly isOver?: boolean;
+}
+
 const KNOWN_OPTIONS = {
   concurrency: true,
   retryMs: true,
@@ -41,10 +48,6 @@ const KNOWN_OPTIONS = {
 
 /** The in-memory store replays a run before each turn and action, until it has this many turns. */
 const REPLAYED_TURNS_MAX = 200;
-/** A worker keeps the executions of suspended runs, the most recent first, until they have this many calls in total. */
-const CACHED_CALLS_MAX = 50_000;
-/** Each execution counts as this many calls besides its own. */
-const EXECUTION_CALLS = 20;
 
 /** Runs one workflow until it is closed. */
 export class WorkflowWorker implements AsyncDisposable {
@@ -53,8 +56,7 @@ export class WorkflowWorker implements AsyncDisposable {
   readonly #host: DriverHost;
   readonly #worker: QueueWorker;
   readonly #drivers = new Map<number, RunDriver>();
-  readonly #cache = new Map<number, Execution>();
-  #cachedCalls = 0;
+  readonly #cache = new ExecutionCache();
 
   /** @internal */
   constructor(
@@ -68,7 +70,7 @@ export class WorkflowWorker implements AsyncDisposable {
     const { workflow } = code;
     const { job, version, deadlineMs } = workflow;
     const consumer = {
-      job: { ...job, newRun: () => newRun(workflow) },
+      job: { ...job, overlap: workflow.overlap, newRun: () => newRun(workflow) },
       announced: {
         stepsVersion: SINCE.workflowRuns,
         workflow: { version, ...withoutUndefined({ deadlineMs }) },
@@ -115,7 +117,7 @@ export class WorkflowWorker implements AsyncDisposable {
       return void (await message.giveBack({ isFinal: true, reason }).catch(ignore));
     }
     this.#drivers.get(id)?.abandon();
-    const driver = new RunDriver(this.#host, message, view, this.#takeCached(id));
+    const driver = new RunDriver(this.#host, message, view, this.#cache.take(id));
     this.#drivers.set(id, driver);
     this.#worker.occupySlot(driver);
     await driver.drive().catch((error: unknown) => {
@@ -123,7 +125,7 @@ export class WorkflowWorker implements AsyncDisposable {
     });
     if (this.#drivers.get(id) === driver) {
       this.#drivers.delete(id);
-      if (driver.execution !== undefined) this.#keep(id, driver.execution);
+      if (driver.execution !== undefined) this.#cache.keep(driver.execution);
     }
     this.#worker.freeSlot(driver, message, undefined);
   }
@@ -133,34 +135,17 @@ export class WorkflowWorker implements AsyncDisposable {
     const { channel, workflow } = this.#host;
     const target = { machine: QUEUES, key: `n${toBinary(workflow.name)}`, prefix: false };
     while (!signal.aborted) {
-      await using events = channel.watch(target, { signal }, ({ value }) => value as { readonly id: number });
+      await using events = channel.watch(target, { signal }, ({ value }) => value as RunNotice);
       try {
-        for await (const { id } of events) this.#drivers.get(id)?.notify();
+        for await (const { id, isOver = false } of events) {
+          if (isOver) this.#cache.take(id);
+          else this.#drivers.get(id)?.notify();
+        }
         return;
       } catch (error) {
         if (!(error instanceof StoreError) || error.code !== 'REVISION_COMPACTED') throw error;
       }
     }
-  }
-
-  /** Without the cache, a run with n children would be replayed n times. */
-  #keep(id: number, execution: Execution): void {
-    const isOver = execution.end !== undefined && !execution.hasOpenCalls;
-    if (isOver) return;
-    execution.onLateRefusal = ignore;
-    this.#cache.set(id, execution);
-    this.#cachedCalls += EXECUTION_CALLS + execution.calls.size;
-    for (const oldest of this.#cache.keys()) {
-      if (this.#cachedCalls <= CACHED_CALLS_MAX) break;
-      this.#takeCached(oldest);
-    }
-  }
-
-  #takeCached(id: number): Execution | undefined {
-    const execution = this.#cache.get(id);
-    if (execution !== undefined) this.#cachedCalls -= EXECUTION_CALLS + execution.calls.size;
-    this.#cache.delete(id);
-    return execution;
   }
 
   #warnOfAttempt(id: number, { name: step, end, report, isAborted }: Attempt): void {

@@ -59,7 +59,10 @@ function addReturnCommand(parent: Command): void {
         'undo and repeat this step of a workflow, and all later ones',
       ).conflicts('step'),
     )
-    .option('--force', 'with --from-step: also repeat completed steps that have no undo');
+    .option(
+      '--force',
+      'retry a child whose parent has gone on; with --from-step, repeat steps that have no undo',
+    );
   addConfirmFlags(command);
   onCluster(command, async (work, name: string, given: JobId | undefined, flags: ReturnFlags) => {
     const retry = withoutUndefined({ steps: flags.step, from: flags.fromStep, force: flags.force });

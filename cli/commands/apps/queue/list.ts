@@ -80,6 +80,7 @@ function printQueues(queues: readonly QueueSummary[], { isLong }: { readonly isL
       'NEXT RUN': ({ schedule }) => schedule && formatOptionalTime(nextRunMs(schedule)),
       SCHEDULE: ({ schedule }) => schedule,
       'MISSED RUN': (summary) => formatOptionalTime(missedMs(summary)),
+      SKIPPED: ({ skippedRuns }) => skippedRuns?.toString(),
     },
   );
 }
@@ -105,6 +106,7 @@ function queueJson(summary: QueueSummary): object {
     schedule,
     lastRunAt: dateOf(lastWallMs),
     nextRunAt: schedule && dateOf(nextRunMs(schedule)),
+    skippedRuns: summary.skippedRuns,
     missedRunAt: dateOf(missedMs(summary)),
   };
 }

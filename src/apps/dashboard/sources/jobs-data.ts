@@ -49,6 +49,8 @@ export interface QueueRow {
   /** Time of the next scheduled run, in ms since 1970. `missedMs` is the time of the first run that no worker started. */
   readonly nextMs?: number;
   readonly missedMs?: number;
+  /** Number of scheduled times in a row that got no run. */
+  readonly skippedRuns?: number;
   readonly failing?: FailingJobs;
 }
 

@@ -46,7 +46,15 @@ export function queueRows(summaries: readonly ScannedQueue[]): readonly QueueRow
 }
 
 function rowOf(summary: ScannedQueue): QueueRow {
-  const { queue: name, counts, isPaused = false, schedule = '', oldestWallMs, failing } = summary;
+  const {
+    queue: name,
+    counts,
+    isPaused = false,
+    schedule = '',
+    oldestWallMs,
+    failing,
+    skippedRuns,
+  } = summary;
   const nowMs = Date.now();
   const times = runTimes(summary, nowMs);
   const isFine = counts.failed === 0 && !failing?.count && times?.missedMs === undefined;
@@ -59,6 +67,7 @@ function rowOf(summary: ScannedQueue): QueueRow {
     oldest: oldestWallMs === undefined ? '' : coarseDuration(nowMs - oldestWallMs),
     schedule,
     ...(failing && { failing }),
+    ...(skippedRuns !== undefined && { skippedRuns }),
     ...times,
   };
 }

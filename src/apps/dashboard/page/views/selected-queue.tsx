@@ -46,11 +46,14 @@ export function SelectedQueue({ queue }: { readonly queue: QueueRow }): JSX.Elem
   );
 }
 
-/** Returns a note if the workers have missed a scheduled run. */
-export function queueNotes({ missedMs, failing }: QueueRow): readonly string[] {
+/** Returns notes on missed or skipped runs, and on jobs that keep failing. */
+export function queueNotes({ missedMs, skippedRuns = 0, failing }: QueueRow): readonly string[] {
   const { count = 0, reason = '', unread = 0 } = failing ?? {};
   return [
     missedMs === undefined ? '' : `No worker has started the run scheduled for ${timeText(missedMs)}.`,
+    skippedRuns === 0
+      ? ''
+      : `The schedule has skipped ${plural(skippedRuns, 'run')} while an earlier one was open.`,
     count === 0 ? '' : `${plural(count, 'job keeps', 'jobs keep')} failing: ${reason}`,
     unread === 0 ? '' : `Not checked for repeated failures: ${plural(unread, 'newer job')}.`,
   ].filter((note) => note !== '');

@@ -1,0 +1,95 @@
+/** Finds the fields that today's schemas would add to what a run has recorded. Recorded fields never change. */
+
+import { MESSAGE_BYTES_MAX } from '../../core/machine/features/queue/queue-limits.ts';
+import type {
+  AmendedValue,
+  RecordedTurn,
+} from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
+import { bytesText, toValue } from '../bytes.ts';
+import { type Execution, Refusal } from './execution.ts';
+import { replayTurns, tryReplay } from './run-log.ts';
+
+export interface Additions {
+  readonly values: readonly AmendedValue[];
+  /** Names each missing field once, such as `"fee" in the input`. */
+  readonly fields: readonly string[];
+  /** Why the values cannot be recorded; undefined if they can. */
+  readonly obstacle: string | undefined;
+}
+
+const EMPTY = new Uint8Array();
+
+/**
+ * Parses what was sent again, and replays the run with the additions.
+ *
+ * @param execution - one that has run no turn
+ * @param turns - all turns, read with `withSent`
+ */
+export async function findAdditions(
+  execution: Execution,
+  turns: readonly RecordedTurn[],
+): Promise<Additions> {
+  const values: AmendedValue[] = [];
+  const fields = new Set<string>();
+  const amend = (turn: RecordedTurn): RecordedTurn => {
+    const { recorded, current } = parseAgain(execution, turn) ?? {};
+    const paths = addMissing(recorded, current, '');
+    if (paths.length === 0) return turn;
+    for (const path of paths) fields.add(`${JSON.stringify(path)} in ${sourceOf(execution, turn)}`);
+    const value = toValue(toTypedJson(recorded));
+    values.push({ index: turn.index, value });
+    return { ...turn, input: value };
+  };
+  const isMatch = await tryReplay(() => replayTurns(execution, turns, amend));
+  const fits = values.every(({ value }) => value.length <= MESSAGE_BYTES_MAX);
+  const tooLarge = fits ? undefined : `a value would exceed ${MESSAGE_BYTES_MAX} bytes`;
+  return {
+    values,
+    fields: [...fields],
+    obstacle: isMatch ? tooLarge : 'the handler would not make its recorded calls',
+  };
+}
+
+/** Returns a turn's value as recorded, and as today's schema reads it; undefined if no schema changes it, or today's rejects it. */
+function parseAgain(
+  execution: Execution,
+  { outcome, input, sent }: RecordedTurn,
+): { readonly recorded: unknown; readonly current: unknown } | undefined {
+  const original = outcome === undefined ? execution.run.body : (sent ?? outcome.value ?? EMPTY);
+  const recorded = input ?? outcome?.value ?? original;
+  try {
+    const current = execution.parse(outcome && { ...outcome, value: original }) ?? original;
+    if (current === recorded) return undefined;
+    return { recorded: fromTypedJson(bytesText(recorded)), current: fromTypedJson(bytesText(current)) };
+  } catch (error) {
+    if (error instanceof Refusal) return undefined;
+    throw error;
+  }
+}
+
+/** Copies the fields that `recorded` lacks, at any depth, and returns their paths. No list or map gains an item. */
+function addMissing(recorded: unknown, current: unknown, path: string): readonly string[] {
+  if (recorded instanceof Set && current instanceof Set) return addMissing([...recorded], [...current], path);
+  if (recorded instanceof Map && current instanceof Map)
+    return [...recorded].flatMap(([key, item]) => addMissing(item, current.get(key), `${path}[]`));
+  if (Array.isArray(recorded) && Array.isArray(current) && recorded.length === current.length)
+    return recorded.flatMap((item, at) => addMissing(item, current[at], `${path}[]`));
+  if (!hasFields(recorded) || !hasFields(current)) return [];
+  return Object.entries(current).flatMap(([name, value]) => {
+    const inner = path === '' ? name : `${path}.${name}`;
+    if (Object.hasOwn(recorded, name)) return addMissing(recorded[name], value, inner);
+    Object.defineProperty(recorded, name, { value, enumerable: true });
+    return [inner];
+  });
+}
+
+function hasFields(value: unknown): value is Record<string, unknown> {
+  return Object.prototype.toString.call(value) === '[object Object]';
+}
+
+function sourceOf({ calls }: Execution, { outcome }: RecordedTurn): string {
+  if (outcome === undefined) return 'the input';
+  if (outcome.signal !== undefined) return `the signal ${JSON.stringify(outcome.signal)}`;
+  return `the result of ${JSON.stringify(calls.get(outcome.call)?.record.name)}`;
+}

@@ -1,0 +1,95 @@
+import type { BegunAttempt } from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import { StoreError } from '../../lib/base/errors.ts';
+import { withFields } from '../../lib/base/with-fields.ts';
+import type { Transaction } from '../txn/transact.ts';
+import { Attempt } from './attempt.ts';
+import { ConflictLane } from './conflict-lane.ts';
+import type { MadeCall } from './execution.ts';
+import type { WorkflowStepOptions } from './workflow-run.ts';
+
+/** What the attempts need of their run. */
+interface AttemptsHost {
+  readonly retryMs: WorkflowStepOptions<never>['retryMs'];
+  /** Aborted when the worker shuts down. */
+  readonly closing: AbortSignal;
+  readonly makeTransaction: () => Transaction;
+  readonly makeKey: (name: string, begun: BegunAttempt) => string;
+  readonly onEnd: () => void;
+}
+
+const STOPPED = new StoreError('ABORTED', 'the run was stopped');
+
+/** The attempts of one run whose start is recorded, and whose end is not. */
+export class OpenAttempts {
+  readonly #host: AttemptsHost;
+  readonly #all = new Set<Attempt>();
+  readonly #ended = new Set<Attempt>();
+  /** Exists from the first conflict on. */
+  #lane: ConflictLane | undefined;
+
+  constructor(host: AttemptsHost) {
+    this.#host = host;
+  }
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  get hasRunning(): boolean {
+    return this.#all.size > this.#ended.size;
+  }
+
+  /** The attempt to report next; undefined if none has ended. */
+  get firstEnded(): Attempt | undefined {
+    return this.#ended.values().next().value;
+  }
+
+  /** Whether the commit of an attempt is likely to fail, so that the handler should not see its result before. */
+  mayConflict(attempt: Attempt): boolean {
+    return this.#lane !== undefined && this.#all.size > 1 && attempt.transaction !== undefined;
+  }
+
+  /** @param action - undefined if the attempt must not start after all, because of `reason` */
+  launch(
+    begun: BegunAttempt,
+    call: MadeCall | undefined,
+    action: MadeCall['action'],
+    reason: Error = STOPPED,
+  ): void {
+    const { retryMs, closing, makeTransaction, makeKey, onEnd } = this.#host;
+    const { record: { name = '' } = {}, options = {} } = call ?? {};
+    const attempt: Attempt = new Attempt(begun, {
+      name,
+      options: withFields(options, { retryMs: options.retryMs ?? retryMs }),
+      makeTransaction,
+      makeKey: () => makeKey(name, begun),
+      onEnd: () => {
+        this.#ended.add(attempt);
+        onEnd();
+      },
+    });
+    this.#all.add(attempt);
+    if (action === undefined) attempt.abort(reason);
+    else if (this.#lane === undefined) attempt.start(action);
+    else this.#lane.enter(attempt, () => (closing.aborted ? attempt.abort(STOPPED) : attempt.start(action)));
+  }
+
+  onReported(attempt: Attempt): void {
+    this.#all.delete(attempt);
+    this.#ended.delete(attempt);
+    if (attempt.end?.kind === 'conflict') this.#lane ??= new ConflictLane();
+    this.#lane?.leave(attempt);
+  }
+
+  /** Aborts the steps from the call `from` on. Their results still count. */
+  abortSteps(from: number): void {
+    for (const attempt of this.#all)
+      if (!attempt.begun.isUndo && attempt.begun.call >= from) attempt.abort(STOPPED);
+  }
+
+  /** Aborts all attempts, and does not wait for them. */
+  interrupt(reason: Error): void {
+    this.#lane?.close();
+    for (const attempt of this.#all) attempt.interrupt(reason);
+  }
+}
