@@ -7,6 +7,12 @@ interface CachedRecord {
   stored: unknown;
 }
 
+interface Scan {
+  readonly from: string;
+  readonly to: string;
+  readonly found: RecordEntry<unknown> | undefined;
+}
+
 /**
  * A write-back cache for the records of one run during one command. A turn changes a call several times, and only its last
  * state is written. Keys are relative to the run's prefix, and their first letter names their list.
@@ -16,10 +22,8 @@ export class RunRecords {
   readonly #prefix: string;
   readonly #cached = new Map<string, CachedRecord>();
   #changed: CachedRecord[] = [];
-  /** The last result of `first`, until the space changes. */
-  #scan:
-    | { readonly from: string; readonly to: string; readonly found: RecordEntry<unknown> | undefined }
-    | undefined;
+  /** The results of `first`, until the space changes. */
+  #scans: Scan[] = [];
 
   /** @param records - writable, unless nothing is set or deleted */
   constructor(records: ReadRecords, prefix: string) {
@@ -42,11 +46,13 @@ export class RunRecords {
   /** Returns the first record with `from <= key < to`; undefined if there is none. */
   first<Value>(from: string, to: string): RecordEntry<Value> | undefined {
     this.#flushRange(from, to);
-    if (this.#scan?.from !== from || this.#scan.to !== to) {
+    let scan = this.#scans.find((each) => each.from === from && each.to === to);
+    if (scan === undefined) {
       const [entry] = this.#records.range(this.#prefix + from, this.#prefix + to, { limit: 1 });
-      this.#scan = { from, to, found: entry && [entry[0].slice(this.#prefix.length), entry[1]] };
+      scan = { from, to, found: entry && [entry[0].slice(this.#prefix.length), entry[1]] };
+      this.#scans.push(scan);
     }
-    return this.#scan.found as RecordEntry<Value> | undefined;
+    return scan.found as RecordEntry<Value> | undefined;
   }
 
   /** Yields the records whose keys start with `list`, from the key `list + from` on. */
@@ -68,7 +74,7 @@ export class RunRecords {
       record.stored = value;
     }
     this.#changed = [];
-    this.#scan = undefined;
+    this.#scans = [];
   }
 
   /** Deletes all records from the space. The cache must not be used afterwards. */
