@@ -66,6 +66,10 @@ function refuseSend(records: RecordSpace, queue: string, stateBytesMax: number):
 
 /** A finished job can always store its result, so a queue whose results exceed the budget must not start more jobs. */
 function refuseReceive(records: RecordSpace, queue: string, stateBytesMax: number): string | undefined {
+  // The leader logs the limit for runs with its next tick. Until then, a fast worker could fill the store.
+  const { limitRunResults = 0 } = dueResultLimit(records, stateBytesMax) ?? {};
+  if (limitRunResults > 0 && runResultBytes(records, queue) >= limitRunResults)
+    return `the results of ${nameOf(queue)} have used up its budget. Runs that have begun continue in a moment`;
   const bytes = resultBytes(records, queue);
   if (bytes === 0) return undefined;
   const { bytesMax = Infinity } = getQueueMetadata(records, queue);
