@@ -44,10 +44,8 @@ test('a parent and its child name each other, and a failed child is retried thro
   expect((await kvorum('show', 'payment', child)).stdout).toMatch(
     /parent +order \d+\n[^]*in doubt +charge\n/,
   );
-  expect(await kvorum('retry', 'payment', child)).toMatchObject({
-    status: 2,
-    stderr: expect.stringContaining('retry the parent'),
-  });
+  expect(await kvorum('retry', 'payment', child, '--force')).toMatchObject({ status: 0 });
+  await reaches('failed');
   isDown = false;
   expect(await kvorum('retry', 'order', 'o', '--step', 'pay')).toEqual({
     status: 0,

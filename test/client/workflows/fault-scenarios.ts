@@ -420,9 +420,10 @@ export function testRefusals(site: Site): void {
       const guarded = steps((run) => (run.version >= 2 ? changed : 'ab|c'));
       expect(await check(steps(() => changed))).toEqual({
         checked: 1,
+        warnings: [],
         stopped: [{ id: t.id, reason: expect.stringMatching(/run\.version/) }],
       });
-      expect(await check(guarded)).toEqual({ checked: 1, stopped: [] });
+      expect(await check(guarded)).toEqual({ checked: 1, stopped: [], warnings: [] });
       await t.deploy(
         steps(() => changed),
         2,

@@ -194,7 +194,6 @@ export function testChildren(site: Site): void {
       const { steps } = await t.until((run) => run.steps[0]?.state === 'done');
       const [, b = 0, c = 0] = steps.map((step) => step.child?.id);
       await until('c waits', async () => (await children.getRun(c))?.state === 'delayed');
-      await expect(children.retry(b)).rejects.toThrow(/retry the parent/);
       isDown = false;
       await t.flow[repair](t.id);
       await children.signal(c, 'go', true);

@@ -49,18 +49,18 @@ const CRASHED = new StoreError('CLOSED', 'the worker has crashed');
 const counter = { trials: 0 };
 
 /** A worker's process. Once it has crashed, its actions go on, but nothing that it sends arrives. */
-class Process {
+export class Process {
   readonly client: Client;
   readonly #base: ClusterChannel;
   readonly #receipts = new Map<string, object>();
   #hasCrashed = false;
 
-  constructor(base: ClusterChannel, onBoundary: () => Promise<void> | void) {
+  constructor(base: ClusterChannel, onBoundary: (command: object) => Promise<void> | void) {
     this.#base = base;
     const command: ClusterChannel['command'] = async (machine, make, options, shape) => {
       const body = make() as QueueCommand | { kind: 'txn' };
       const isCommit = body.kind === 'turn' || body.kind === 'txn';
-      if (isCommit && !this.#hasCrashed) await onBoundary();
+      if (isCommit && !this.#hasCrashed) await onBoundary(body);
       if (this.#hasCrashed && body.kind !== 'leave') throw CRASHED;
       const reply = await base.command(
         machine,
@@ -72,7 +72,7 @@ class Process {
       if (result.kind === 'received' && 'queue' in body)
         for (const { id, receipt } of result.messages)
           this.#receipts.set(`${body.queue}/${id}`, { queue: body.queue, id, receipt });
-      if (isCommit && !this.#hasCrashed) await onBoundary();
+      if (isCommit && !this.#hasCrashed) await onBoundary(body);
       if (!this.#hasCrashed) return shape(reply);
       await this.#expireReceipts();
       throw CRASHED;

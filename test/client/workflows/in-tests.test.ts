@@ -127,3 +127,58 @@ test('a closing worker records its running step, and leaves the next one to anot
   await flow.result(id);
   expect(calls).toEqual(['a by first', 'b by second']);
 });
+
+test.for([
+  { overlap: false, started: 1, skippedRuns: 3 },
+  { overlap: true, started: 6, skippedRuns: undefined },
+])('a schedule behind an open run counts its skips, or overlaps: %o', async ({ overlap, ...expected }) => {
+  const store = open();
+  const flow = store.workflow(
+    defineWorkflow('payout', { cron: '0 0 * * *', overlap, signals: { go: true } }),
+  );
+  const dueTimes: number[] = [];
+  flow.work((_, run) =>
+    run.step('note', () => dueTimes.push(run.dueAt.getTime())).then(() => run.waitFor('go')),
+  );
+  const passDay = async () => (store.advance(DAY_MS), store.runDueJobs());
+  await store.runDueJobs();
+  for (let day = 0; day < 5; day++) await passDay();
+  await flow.start({});
+  await store.runDueJobs();
+  const { skippedRuns } = await store.queue('payout').summary();
+  expect({ started: dueTimes.length, skippedRuns }).toEqual(expected);
+  expect(Number(dueTimes[0]) % DAY_MS).toBe(0);
+  for await (const { id } of flow.list()) await flow.signal(id, 'go');
+  await store.runDueJobs();
+  await passDay();
+  expect(await store.queue('payout').summary()).not.toHaveProperty('skippedRuns');
+});
+
+test('a grandchild does not wait behind its scheduled ancestor', async () => {
+  const store = open();
+  const crawl = defineWorkflow('crawl', {
+    everyMs: DAY_MS,
+    input: z.object({ isLeaf: z.boolean().default(false) }),
+  });
+  store.workflow(crawl).work(({ isLeaf }, run) => isLeaf || run.child('folder', plain, {}));
+  store.workflow(plain).work((_, run) => run.child('file', crawl, { isLeaf: true }));
+  await store.runDueJobs();
+  const id = await store.workflow(crawl).start({});
+  await store.runDueJobs();
+  expect((await store.workflow(crawl).getRun(id))?.state).toBe('completed');
+});
+
+test('the reason why a run was stopped is kept like a result, and not in its summary', async () => {
+  const store = open();
+  const flow = store.workflow(plain);
+  const [first, second] = [await flow.start({}), await flow.start({})];
+  await flow.cancel(second, { reason: 'by mistake' });
+  flow.work((_, run) => run.giveUp('no stock'));
+  await expect(flow.result(first)).rejects.toThrow('" gave up: no stock');
+  await expect(flow.result(second)).rejects.toThrow('" was cancelled: by mistake');
+  await store.queue('plain').forgetRun(second);
+  await expect(flow.result(second)).rejects.toMatchObject({ code: 'JOB_UNKNOWN' });
+  store.advance(DAY_MS);
+  await expect(flow.result(first)).rejects.toThrow(/" gave up(?!:)/);
+  expect(await store.queues()).toEqual([]);
+});

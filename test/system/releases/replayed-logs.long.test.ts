@@ -48,13 +48,19 @@ function replay(
   return [...outcomes, tree.bytes, ...records];
 }
 
-test.each(Array.from({ length: cases(30) }, (_, at) => at))(
-  'log %i of its simulator gives the same results and records',
-  (at) => {
+const logs = (count: number, isWorkflows: boolean) =>
+  Array.from({ length: cases(count) }, (_, at) => [at, isWorkflows] as const);
+
+test.each([...logs(30, false), ...logs(12, true)])(
+  'log %i of its simulator gives the same results and records; only workflows: %s',
+  (at, isWorkflows) => {
     const seed = SEED + at;
     let world: World | undefined;
     const run = previous.runSeed({ seed, seconds: 40 }, (swarm): Subject => {
-      const subject = previous.builtInSubject(swarm, seed);
+      const drawn = previous.builtInSubject(swarm, seed);
+      const subject = isWorkflows
+        ? previous.withDefinedWorkflows({ machines: drawn.machines, workloads: [], invariants: [] })
+        : drawn;
       const drive: Subject['drive'] = (driven, random) => {
         world = driven;
         subject.drive?.(driven, random);

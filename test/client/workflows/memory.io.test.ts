@@ -1,0 +1,73 @@
+/** The memory that runs take in a store, and in a worker. */
+
+import { expect, test } from 'vitest';
+import { connect } from '../../../src/client/client.ts';
+import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
+import { RESULT_TTL_MS } from '../../../src/core/machine/features/queue/queue-limits.ts';
+import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { collectGarbage } from '../../support/garbage.ts';
+import { until } from '../../support/until.ts';
+import { open } from '../collection/fixture.ts';
+
+const report = defineWorkflow('report', { signals: { go: true } });
+const ALONE = { concurrency: 1, signals: false };
+
+test('results that use up the shared budget hold back new runs, but no undo, key or other queue', async () => {
+  await using cluster = await InProcessCluster.start(1, { stateBytesMax: 4_000_000 });
+  await using client = connect(cluster.address(1));
+  const [flow, queue] = [client.workflow(report), client.queue('report')];
+  await flow.start({}, { id: 'open' });
+  const ids = await Promise.all(Array.from({ length: 60 }, () => flow.start({})));
+  flow.work(async (_, run) => {
+    if (run.customId === undefined) return 'x'.repeat(50_000);
+    await run.step('charge', () => {}, { undo: (__, { tx }) => tx.put('refunded', 'yes') });
+    return run.waitFor('go');
+  }, ALONE);
+  await until('runs are held back', async () => (await queue.summary()).counts.delayed > 20);
+  await client.queue('mails').send('hello');
+  await flow.cancel('open');
+  await expect(flow.result('open')).rejects.toThrow('was cancelled');
+  expect((await client.kv.get('refunded'))?.text()).toBe('yes');
+  expect((await queue.summary()).bytes).toBeGreaterThan(1_700_000);
+  await Promise.all(ids.map((id) => flow.result(id).then(() => queue.forgetRun(id))));
+});
+
+test("a queue's own budget holds back new runs and plain messages until results expire or it is raised", async () => {
+  const store = open();
+  const queue = store.queue('report');
+  await queue.configure({ bytesMax: 15_000 });
+  for (let at = 0; at < 4; at++) await Promise.all([store.workflow(report).start({}), queue.send('{}')]);
+  store.workflow(report).work(() => 'x'.repeat(10_000), ALONE);
+  const heldAfter = async (ms: number) => {
+    store.advance(ms);
+    await store.runDueJobs();
+    return (await queue.summary()).counts.delayed;
+  };
+  expect(await heldAfter(0)).toBe(6);
+  expect(await heldAfter(RESULT_TTL_MS + 1_000)).toBe(4);
+  await queue.configure({ bytesMax: 1_000_000 });
+  expect(await heldAfter(1_000)).toBe(0);
+  expect((await queue.summary()).counts.ready).toBe(0);
+});
+
+test('a worker keeps the values of waiting runs up to a size, and none of runs that have ended', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  const [flow, queue] = [client.workflow(report), client.queue('report')];
+  const pages: WeakRef<object>[] = [];
+  const countKept = async () => (
+    await collectGarbage(),
+    pages.filter((page) => page.deref() !== undefined).length
+  );
+  flow.work(async (_, run) => {
+    const page = await run.step('fetch', () => ({ text: 'x'.repeat(1_000_000) }));
+    pages.push(new WeakRef(page));
+    await run.waitFor('go');
+    return page.text.length;
+  }, ALONE);
+  const ids = await Promise.all(Array.from({ length: 40 }, () => flow.start({})));
+  await until('all runs wait', async () => (await queue.summary()).counts.delayed === ids.length);
+  await until('32 MiB are left', async () => (await countKept()) === 33);
+  for (const id of ids) await (id % 2 === 0 ? flow.cancel(id) : queue.remove(id));
+  await until('nothing is left', async () => (await countKept()) === 0);
+});
