@@ -192,7 +192,7 @@ export function testChildren(site: Site): void {
       const children = t.client.workflow(t.child);
       await t.refused(/b: StepError: pay: no/);
       const { steps } = await t.until((run) => run.steps[0]?.state === 'done');
-      const [, b = 0, c = 0] = steps.map((step) => step.child?.id);
+      const [, , c = 0] = steps.map((step) => step.child?.id);
       await until('c waits', async () => (await children.getRun(c))?.state === 'delayed');
       isDown = false;
       await t.flow[repair](t.id);

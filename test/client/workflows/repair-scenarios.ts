@@ -15,6 +15,12 @@ const child: Handler = async (run, t, { depth = 0 }) => {
   return run.step('label', () => t.calls.includes('repaired') || fail(new Declined('no')));
 };
 
+const catching: Handler = async (run, trial) => {
+  const seen = await run.child('c', trial.child, {}).catch(({ cause, inDoubt }) => [cause.name, inDoubt]);
+  await run.waitFor('go');
+  return seen;
+};
+
 /** Corrects the cause, and returns the ids of the dead descendants, the deepest first. */
 async function repair(t: Trial): Promise<readonly number[]> {
   t.calls.push('repaired');
@@ -64,12 +70,7 @@ export function testChildRepairs(site: Site): void {
   });
 
   test('a failure that the parent has seen needs force, and stays the same in its replays', async () => {
-    const parent: Handler = async (run, trial) => {
-      const seen = await run.child('c', trial.child, {}).catch(({ cause, inDoubt }) => [cause.name, inDoubt]);
-      await run.waitFor('go');
-      return seen;
-    };
-    const t = await play(site, parent, { child });
+    const t = await play(site, catching, { child });
     await t.until(({ steps }) => steps.length === 2);
     const children = t.client.workflow(t.child);
     const [id = 0] = await repair(t);
@@ -79,6 +80,19 @@ export function testChildRepairs(site: Site): void {
     await t.deploy();
     await t.flow.signal(t.id, 'go', true);
     expect(await t.is('completed')).toMatchObject({ result: '["failed",true]', inDoubt: ['c'] });
+  });
+
+  test('a failure that the parent has seen stays the same in its replays if the child is cancelled', async () => {
+    const t = await play(site, catching, {
+      child: (run) => run.step('label', () => fail(new Declined('no'))),
+    });
+    await t.until(({ steps }) => steps.length === 2);
+    const [id = 0] = await repair(t);
+    await t.client.workflow(t.child).cancel(id);
+    await expect(t.client.workflow(t.child).result(id)).rejects.toThrow('was cancelled');
+    await t.deploy();
+    await t.flow.signal(t.id, 'go', true);
+    expect(await t.is('completed')).toMatchObject({ result: '["failed",true]', inDoubt: [] });
   });
 
   test('a child whose undo has failed needs no force, although its parent has ended', async () => {

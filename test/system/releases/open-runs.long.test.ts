@@ -12,6 +12,10 @@ import { ProcessCluster } from '../processes/process-cluster.ts';
 const QUIET = { signals: false };
 const ADDS = { version: 2, addFields: true, input: z.object({ fee: z.number().default(50) }) };
 
+async function ship({ tx }: current.StepContext): Promise<void> {
+  if (await tx.get('down')) throw new Error('down');
+}
+
 /** Starts the workers of orders and their parcels. */
 function deploy(
   { connect, defineWorkflow }: typeof current,
@@ -26,9 +30,6 @@ function deploy(
     await run.child('parcel', parcel, {});
     await run.waitFor('go');
     return input;
-  };
-  const ship = async ({ tx }: current.StepContext) => {
-    if (await tx.get('down')) throw new Error('down');
   };
   client.workflow(parcel).work((_, run) => run.step('ship', ship, { pivot: true, attempts: 1 }), QUIET);
   orders.work(handler, QUIET);

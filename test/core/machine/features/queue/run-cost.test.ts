@@ -36,5 +36,5 @@ test('a run of five steps takes at most 140 record operations', () => {
     apply({ kind: 'turn', id: 1, receipt: 1, epoch: 0, report, turn: { version: 1, after }, ...next });
   }
   expect(operations).toContain('put R');
-  expect(operations.length, operations.join('\n')).toBeLessThanOrEqual(140);
+  expect(operations.length, `operations:\n${operations.join('\n')}`).toBeLessThanOrEqual(140);
 });

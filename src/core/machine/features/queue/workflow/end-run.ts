@@ -148,14 +148,15 @@ function reportToParent(changes: RunChanges, child: StoredWorkflow, report: Chil
   const run = { ...call.run, isActive };
   // A repeated child knows nothing of what its predecessor has done under the same key.
   const hasEarlierEffect = parent.keptKey(call.name)?.isInDoubt === true;
-  // The call stays failed, although a retry of its child has had its effect.
-  const completesLate =
-    call.order !== undefined &&
-    outcome !== undefined &&
-    'value' in outcome &&
-    changes.at.clusterVersion >= SINCE.childRetries;
-  const task = { ...call.task, doubts: Number(isInDoubt || hasEarlierEffect || completesLate) };
-  if (outcome === undefined || call.order !== undefined) parent.putCall({ ...call, run, task });
+  const task = { ...call.task, doubts: Number(isInDoubt || hasEarlierEffect) };
+  if (outcome !== undefined && call.order !== undefined && changes.at.clusterVersion >= SINCE.childRetries) {
+    // The call stays failed, so the effect of a child that completes after all stays in doubt.
+    if ('value' in outcome) task.doubts = 1;
+    const isSeen = call.seenIn !== undefined;
+    parent.putCall({ ...call, run, task, wasSeenInDoubt: isSeen && call.task.doubts > task.doubts });
+    // A turn with the earlier outcome may be on its way.
+    if (!isSeen && parent.head.ending === undefined) parent.head.epoch++;
+  } else if (outcome === undefined || call.order !== undefined) parent.putCall({ ...call, run, task });
   else {
     const ended =
       'error' in outcome ? ({ state: 'failed', ...outcome } as const) : ({ state: 'done' } as const);

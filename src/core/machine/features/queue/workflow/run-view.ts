@@ -66,10 +66,16 @@ export function identityOf({ seed, restarts, epoch, turns, version }: RunHead): 
 }
 
 /** Returns the outcome of a step or child that has one, or of a wait that the handler has seen. */
-export function outcomeOf({ number: call, task, value, signal }: StoredCall): CallOutcome {
+export function outcomeOf({
+  number: call,
+  task,
+  value,
+  signal,
+  wasSeenInDoubt = false,
+}: StoredCall): CallOutcome {
   if (signal !== undefined) return { call, signal: signal.name, value: signal.value };
   if (task?.state === 'failed' && task.error !== undefined)
-    return { call, error: task.error, inDoubt: task.doubts > 0 };
+    return { call, error: task.error, inDoubt: wasSeenInDoubt || task.doubts > 0 };
   return value === undefined ? { call } : { call, value };
 }
 

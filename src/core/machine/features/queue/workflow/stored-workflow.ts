@@ -104,6 +104,8 @@ export interface StoredCall extends NewCall {
   readonly order?: number | undefined;
   /** Index of the turn that has got the outcome. */
   readonly seenIn?: number | undefined;
+  /** Whether that turn has got a failure in doubt, which replays must get even if the child is undone later. */
+  readonly wasSeenInDoubt?: boolean;
   /** The signal that has ended a wait. */
   readonly signal?: StoredSignal | undefined;
   readonly run?: RunAddress & { readonly isActive: boolean };
