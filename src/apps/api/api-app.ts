@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { performance } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
 import { toTypedJson } from '../../lib/codec/typed-json.ts';
 import { nameRoute } from '../../service/name-route.ts';
@@ -41,6 +42,7 @@ export class ApiApp {
   readonly #endpoints: readonly Endpoint[];
   readonly #waits = new Set<AbortController>();
   #isDraining = false;
+  #turn: Promise<void> | undefined;
 
   constructor(options: ApiAppOptions) {
     this.#options = options;
@@ -105,6 +107,7 @@ export class ApiApp {
     const { headers } = request;
     nameRoute(request, `${route.method} ${route.path}`);
     return callers.use(headers.authorization, async (client, user) => {
+      await this.#endOfTurn();
       const bytes = route.method === 'GET' ? NO_BYTES : await readBytes(request, limits.bodyBytesMax);
       const path: Record<string, string> = {};
       for (const [name, text] of Object.entries(pattern.exec(target)?.groups ?? {}))
@@ -142,6 +145,11 @@ export class ApiApp {
         answer.body === undefined ? answer : { ...answer, body: toTypedJson(answer.body) },
       );
     });
+  }
+
+  /** Lets the requests of one event-loop turn continue together, so that their calls share one write to the leader's socket. */
+  #endOfTurn(): Promise<void> {
+    return (this.#turn ??= setImmediate().then(() => (this.#turn = undefined)));
   }
 
   #waitSignal(response: ServerResponse): AbortSignal {

@@ -60,6 +60,9 @@ function hasLoneSurrogate(value: unknown): boolean {
  * @throws Problem `body-too-large`
  */
 export async function readBytes(request: IncomingMessage, bytesMax: number): Promise<Buffer> {
+  // An iterator costs more than the rest of a small request.
+  if (request.complete && request.readableLength <= bytesMax)
+    return (request.read() as Buffer | null) ?? Buffer.alloc(0);
   const body = request.iterator({ destroyOnReturn: false });
   const { chunks, isTooLong } = await readBounded<Uint8Array>(body, bytesMax, DRAIN_FACTOR * bytesMax);
   if (isTooLong) {
