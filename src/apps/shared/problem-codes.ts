@@ -149,7 +149,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
   'index-unusable': {
     status: 409,
     title: 'The index cannot be used',
-    advice: '`npx kvorum collection show` says why.',
+    advice: 'Find the cause with `npx kvorum collection show`.',
   },
   'job-gone': {
     status: 409,

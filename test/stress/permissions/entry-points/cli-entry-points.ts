@@ -185,6 +185,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'alert rules': LOCAL,
   'alert dashboard': LOCAL,
   'shop serve': SERVER,
+  api: SERVER,
   'gateway start': SERVER,
   'gateway top': 'it asks gateways, not the store',
   'gateway plan': ['gateway.yaml'],
