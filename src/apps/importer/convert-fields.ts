@@ -33,6 +33,8 @@ export interface Conversion {
   readonly defined: DefinedCollection | undefined;
   /** The shape by which the other fields are converted. */
   readonly shape: Shape;
+  /** The key field that `--key-from` fills, and the fields of which it does so. */
+  readonly compositeKey?: { readonly field: string; readonly parts: readonly string[] } | undefined;
   readonly warn: Warn;
   /** The columns of `names` that no row has had so far. */
   readonly unseen: Set<string>;
@@ -60,9 +62,30 @@ export function convertFields(given: Fieldset, conversion: Conversion): Fieldset
   document = shaped(document, shape, [], conversion) as Fieldset;
   if (defined !== undefined) document = fitted(document, defined, conversion);
   document = withNumbers(document, [], (digits, place) => toNumber(digits, place, conversion)) as Fieldset;
+  document = withCompositeKey(document, conversion);
   const stored = defined === undefined ? document : validated(document, defined, conversion);
   warnOfUnconverted(stored, types, warn);
   return stored;
+}
+
+function withCompositeKey(document: Fieldset, { compositeKey }: Conversion): Fieldset {
+  if (compositeKey === undefined) return document;
+  const { field, parts } = compositeKey;
+  if (Object.hasOwn(document, field))
+    throw new Error(`--key-from would replace its field ${field}; add --rename or --ignore for it`);
+  const values = parts.map((part) => {
+    const value = own(document, part) ?? valueIn(document, part.split('.'));
+    if (typeof value === 'bigint') return String(value);
+    if (
+      typeof value === 'string' ||
+      typeof value === 'boolean' ||
+      Number.isFinite(value) ||
+      value instanceof Date
+    )
+      return JSON.stringify(value);
+    throw new Error(`--key-from needs text, a number, a boolean or a date in ${part}`);
+  });
+  return { [field]: `[${values.join()}]`, ...document };
 }
 
 function renamed(given: Fieldset, { names, unseen }: Conversion): Fieldset {

@@ -1,5 +1,6 @@
 /** Parses the flags that say how an import converts columns. */
 
+import type { Conversion } from '../../../../src/apps/importer/convert-fields.ts';
 import { FIELD_TYPES, type FieldType } from '../../../../src/apps/importer/field-types.ts';
 import { badUsage } from '../../../output/failure.ts';
 
@@ -28,6 +29,14 @@ export function parseColumnNames(
     names.set(column, name);
   }
   return names;
+}
+
+/** @throws CommandFailure BAD_USAGE */
+export function parseCompositeKey(field: string, flags: readonly string[]): Conversion['compositeKey'] {
+  const parts = flags.flatMap((flag) => flag.split(','));
+  if (parts.includes('') || new Set([field, ...parts]).size <= parts.length)
+    throw badUsage(`--key-from needs different fields besides the key field ${field}, as in order,line`);
+  return parts.length === 0 ? undefined : { field, parts };
 }
 
 function pairsOf(

@@ -17,11 +17,14 @@ const SEPARATORS = [',', ';', '\t', '|'];
 const QUOTING_ADVICE = 'put quotation marks around the whole cell, and double each one inside it';
 
 /**
- * Yields the rows under the header as objects. A cell is text, or null if it is empty and not quoted, as in PostgreSQL.
+ * Yields the rows under the header as objects. A cell is text, or null if it is `nullText` and not quoted, as in PostgreSQL.
  *
  * @throws CommandFailure BAD_USAGE if the header is invalid, or the file is not text
  */
-export async function* readCsv(file: string): AsyncGenerator<SourceRecord, void, undefined> {
+export async function* readCsv(
+  file: string,
+  nullText: string = '',
+): AsyncGenerator<SourceRecord, void, undefined> {
   let separator: string | undefined;
   let header: readonly string[] | undefined;
   for await (const { line, text } of rowsIn(readLines(file))) {
@@ -31,7 +34,7 @@ export async function* readCsv(file: string): AsyncGenerator<SourceRecord, void,
     const used = (separator ??= separatorOf(text));
     const names = header;
     if (names === undefined) header = headerOf(text, used, line);
-    else yield { line, parse: () => objectsOf(names, cellsOf(text, used)) };
+    else yield { line, parse: () => objectsOf(names, cellsOf(text, used, nullText)) };
   }
 }
 
@@ -66,17 +69,15 @@ function headerOf(text: string, separator: string, line: number): readonly strin
   }
 }
 
-function cellsOf(text: string, delimiter: string): readonly (string | null)[] {
+function cellsOf(text: string, delimiter: string, nullText: string = ''): readonly (string | null)[] {
+  const valueOf = (cell: string, { quoting }: { readonly quoting: boolean }): string | null =>
+    cell === nullText && !quoting ? null : cell;
   if (!text.includes('"')) return text.split(delimiter).map((cell) => valueOf(cell, { quoting: false }));
   try {
     return (parse(text, { delimiter, cast: valueOf }) as (string | null)[][])[0] ?? [];
   } catch (cause) {
     throw new Error(`a quotation mark is misplaced; ${QUOTING_ADVICE}`, { cause });
   }
-}
-
-function valueOf(cell: string, { quoting }: { readonly quoting: boolean }): string | null {
-  return cell === '' && !quoting ? null : cell;
 }
 
 /** Returns the object for a row; none if all its cells are empty. */

@@ -180,3 +180,34 @@ test('invalid and refused lines are named, and --continue imports the others', a
     expect(stderr).toMatch(text);
   expect(stderr.match(/(?<=^skipped line )\d+/gm)).toEqual(['5', '6', '7']);
 });
+
+test('--null names the unquoted cell that means null', async () => {
+  const load = await importer();
+  const { documents } = await load('a.csv', 'id,a,b,c\nx,\\N,"\\N",\n', '--key-field id --null \\N');
+  expect(documents).toEqual([{ id: 'x', a: null, b: '\\N', c: '' }]);
+  expect(await load('a.json', '{"id":"y"}', '--null NULL')).toMatchObject({ status: 2, documents });
+});
+
+test('--key-from fills the key with the converted fields, before the schema validates', async () => {
+  const load = await importer();
+  const schema = join(temporaryDirectory(), 'lines.mjs');
+  const definition =
+    "export const items = defineCollection('items', { schema: z.object({ id: z.string(), a: z.string(), b: z.number() }), key: 'id' });";
+  writeFileSync(schema, DEFINITION.replace(/const schema[^]*/, definition));
+  const { documents } = await load('a.csv', 'a,b\n"x,1",2\nx,1\n', `--schema ${schema} --key-from a,b`);
+  expect(documents).toEqual([
+    { id: '["x",1]', a: 'x', b: 1 },
+    { id: '["x,1",2]', a: 'x,1', b: 2 },
+  ]);
+  for (const [csv, parts] of [
+    ['a,b\nx,\n', 'a,b'],
+    ['id,a,b\nk,x,1\n', 'a,b'],
+    ['a,b\nx,1\n', 'a,c'],
+    ['a,b\nx,1\n', 'a,id'],
+  ] as const)
+    expect(await load('a.csv', csv, `--key-from ${parts}`)).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('--key-from'),
+      documents,
+    });
+});
