@@ -23,33 +23,47 @@ export interface KvWatchOptions {
 /** Yields the current keys, and then every change to them, without a gap. */
 export interface WatchWithState<Event> extends AsyncIterableIterator<Event>, AsyncDisposable {}
 
+/** Approximate number of bytes of keys and values that are read ahead of a slow reader, whose revision may be compacted. */
+const READ_AHEAD_BYTES = 16 * 1_024 * 1_024;
+
 /** Reads all keys at one revision, and watches from the next revision. */
 export function watchWithState(
   kv: KvClient,
   keys: WatchKeys & WatchOptions,
   open: (options: WatchOptions) => Watch<KvEvent>,
 ): WatchWithState<KvEvent> {
-  return new SnapshotThenWatch(stateOf(kv, keys), (fromRevision) =>
-    open(keys.signal === undefined ? { fromRevision } : { fromRevision, signal: keys.signal }),
+  return new SnapshotThenWatch(
+    (onRevision) => stateOf(kv, keys, onRevision),
+    (fromRevision) =>
+      open(keys.signal === undefined ? { fromRevision } : { fromRevision, signal: keys.signal }),
   );
 }
 
-/** Yields each key as the put event that wrote it. Returns the revision at which the keys were read. */
+/** Yields each key as the put event that wrote it. Before that, it reports the revision at which it reads them. */
 async function* stateOf(
   kv: KvClient,
   keys: WatchKeys & WatchOptions,
-): AsyncGenerator<KvEvent, Revision, undefined> {
+  onRevision: (revision: Revision) => void,
+): AsyncGenerator<KvEvent, void, undefined> {
   // These reads have no timeout, since they are part of a watch, which has no deadline.
   const call = { timeoutMs: Infinity, ...(keys.signal !== undefined && { signal: keys.signal }) };
   let range: KeyRange | undefined = 'key' in keys ? onlyKey(toBinary(keys.key)) : keys;
   let revision: Revision | undefined = keys.fromRevision;
+  let entries: KeyValue[] = [];
+  let bytes = 0;
   while (range !== undefined) {
     const page = await kv.range(range, { ...call, ...(revision !== undefined && { revision }) });
     revision ??= page.revision;
-    for (const entry of page.entries) yield putOf(entry);
+    onRevision(revision);
+    for (const entry of page.entries) {
+      entries.push(entry);
+      bytes += entry.keyBytes.length + entry.value.length;
+    }
     range = page.next;
+    if (range !== undefined && bytes < READ_AHEAD_BYTES) continue;
+    for (const entry of entries) yield putOf(entry);
+    [entries, bytes] = [[], 0];
   }
-  return revision ?? 0;
 }
 
 function onlyKey(key: string): KeyRange {
@@ -61,30 +75,31 @@ function putOf(entry: KeyValue): KvEvent {
   return new KvEvent({ machine: 'kv', kind: 'put', key: toBinary(keyBytes), revision, value: entry });
 }
 
-/** Reads the keys only as fast as the reader consumes them, and opens the watch once the reader has consumed them all. */
+/** Opens the watch before it yields the first key, so that a slow reader does not depend on the history. */
 class SnapshotThenWatch<Event> implements WatchWithState<Event> {
-  readonly #state: AsyncGenerator<Event, Revision, undefined>;
-  readonly #open: (fromRevision: Revision) => Watch<Event>;
+  #state: AsyncGenerator<Event, void, undefined> | undefined;
   #watch: Watch<Event> | undefined;
   #isClosed = false;
 
   constructor(
-    state: AsyncGenerator<Event, Revision, undefined>,
+    read: (onRevision: (revision: Revision) => void) => AsyncGenerator<Event, void, undefined>,
     open: (fromRevision: Revision) => Watch<Event>,
   ) {
-    this.#state = state;
-    this.#open = open;
+    this.#state = read((revision) => {
+      if (!this.#isClosed) this.#watch ??= open(revision + 1);
+    });
   }
 
   async next(): Promise<IteratorResult<Event, undefined>> {
-    if (this.#watch === undefined && !this.#isClosed) {
-      const state = await this.#state.next().catch((error: unknown) => {
-        if (!(error instanceof StoreError && error.code === 'CLOSED')) throw error;
-        this.#isClosed = true; // Ends the iteration without an error, as every watch does when its client is closed.
-        return { done: true, value: 0 } as const;
+    if (this.#state !== undefined && !this.#isClosed) {
+      const state = await this.#state.next().catch(async (error: unknown) => {
+        const end = await this.return();
+        // Every watch ends without an error when its client is closed.
+        if (error instanceof StoreError && error.code === 'CLOSED') return end;
+        throw error;
       });
       if (state.done !== true) return state;
-      if (!this.#isClosed) this.#watch ??= this.#open(state.value + 1);
+      this.#state = undefined;
     }
     return this.#isClosed || this.#watch === undefined
       ? { done: true, value: undefined }

@@ -141,3 +141,31 @@ test('a scan of a snapshot is of one revision, while documents move between its 
   for (const options of [{ cursor: 'x' }, { limit: 5 }, { consistency: 'stale' }])
     await expect(all(options)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
 });
+
+test('feeds, live queries and watches with state outlast the history while their first item is handled', async () => {
+  const store = open();
+  const t = store.collection(tickets);
+  await t.insert(ticket(1));
+  await Promise.all(Array.from({ length: 2_500 }, (_, at) => store.kv.put(`k${at}`, '')));
+  const feeds = [
+    store.collections.changes(['tickets']),
+    t.watch('byStatus', { equal: ['open'] }).batches(),
+    t.watch('byStatus', { equal: ['open'], limit: 5 }).batches(),
+  ];
+  await using watch = store.watch({ prefix: 'k', withState: true });
+  for (const each of [...feeds, watch]) await each.next();
+  await t.insert(ticket(2));
+  await store.kv.put('k-new', '');
+  await store.past.compact((await store.kv.put('other', '')).revision);
+  for (const feed of feeds) expect((await feed.next()).value.changes).toMatchObject([{ key: 't2' }]);
+  for (let at = 1; at < 2_500; at++) await watch.next();
+  expect((await watch.next()).value.key).toBe('k-new');
+});
+
+test('with progress, the checkpoint of a quiet collection advances', async () => {
+  const store = open();
+  await using feed = store.collections.changes(['tickets'], { progress: true });
+  await feed.next();
+  const { revision } = await store.kv.put('other', '');
+  expect((await feed.next()).value).toMatchObject({ revision, reset: false, changes: [] });
+});

@@ -17,6 +17,11 @@ export interface ChangeFeedOptions {
   readonly afterRevision?: number | undefined;
   /** The `clusterId` of the batch with that revision. Without it, the feed cannot detect that the cluster was restored since. */
   readonly clusterId?: string | undefined;
+  /**
+   * Also yields batches without changes while other data is written, so that a checkpoint stays within the history. Do not store each
+   * of them in Kvorum, since that write causes the next.
+   */
+  readonly progress?: boolean | undefined;
   /** Signal that ends the feed with ABORTED. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -55,7 +60,7 @@ export function changeFeed(
 ): ChangeFeed {
   refuseUnknownOptions(options, {
     call: 'changes()',
-    known: { afterRevision: true, clusterId: true, signal: true },
+    known: { afterRevision: true, clusterId: true, progress: true, signal: true },
   });
   const names = checkedNames(given);
   const { afterRevision, clusterId: expectedId } = options;
@@ -65,23 +70,26 @@ export function changeFeed(
     // This checks the names, and makes the cluster's id known.
     await Promise.all(names.map((collection) => sendQuery(channel, { kind: 'describe', collection }, call)));
     const { clusterId = '' } = channel;
-    let after = afterRevision ?? 0;
-    if (afterRevision === undefined) {
-      // No variable keeps the documents once the reader is done with them.
-      yield await readAll(channel, names, call).then((all) => {
-        after = all.revision;
-        return { ...all, clusterId, reset: true };
-      });
-    } else if (expectedId !== undefined && expectedId !== clusterId) {
+    const first = afterRevision === undefined ? [await readAll(channel, names, call)] : [];
+    let after = first[0]?.revision ?? afterRevision ?? 0;
+    if (afterRevision !== undefined && expectedId !== undefined && expectedId !== clusterId) {
       const message = `revision ${after} is from the cluster ${expectedId}, not from ${clusterId}, which may be restored from a backup`;
       throw new StoreError('REVISION_COMPACTED', message, {
         advice: 'Start the feed again without afterRevision.',
       });
     }
     await using merged = new MergedWrites(channel, names, after, signal);
+    // The watch is open while the reader works on the first batch. No variable keeps its documents afterwards.
+    if (first.length > 0)
+      yield { revision: after, changes: first.pop()?.changes ?? [], clusterId, reset: true };
     for (;;) {
-      for (const [revision, writes] of byRevision(await merged.take()))
+      for (const [revision, writes] of byRevision(await merged.take())) {
+        after = revision;
         yield { revision, clusterId, reset: false, changes: writes.map(changeOf) };
+      }
+      if (options.progress !== true || merged.revision === after) continue;
+      after = merged.revision;
+      yield { revision: after, clusterId, reset: false, changes: [] };
     }
   }
   return closable(...untilClosed(read, options.signal));

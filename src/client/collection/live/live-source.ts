@@ -117,8 +117,11 @@ export class LiveSource {
     return { rows: [], last: undefined, revision };
   }
 
-  /** Yields the revisions after this one that concern the span. With `progress`, also some that do not. */
-  async *revisionsAfter(
+  /**
+   * Yields this revision without writes once the watch is open, and then the later ones that concern the span. With `progress`, also
+   * some that do not.
+   */
+  async *revisionsFrom(
     after: number,
     { progress = false }: { readonly progress?: boolean } = {},
   ): AsyncGenerator<LiveRevision, void, undefined> {
@@ -132,6 +135,7 @@ export class LiveSource {
       { fromRevision: after + 1, signal: this.#call.signal },
       sameEvent,
     );
+    yield { revision: after, writes: [] };
     for (;;) {
       const taken = await watch.take();
       if (taken === undefined) throw new StoreError('CLOSED', 'the client was closed');
@@ -146,7 +150,7 @@ export class LiveSource {
    * once, and for any other the last change counts. Returns the revision reached.
    */
   async #catchUp(found: Map<DocumentKey, LiveRow>, after: number, until: number): Promise<number> {
-    for await (const { revision, writes } of this.revisionsAfter(after, { progress: true })) {
+    for await (const { revision, writes } of this.revisionsFrom(after, { progress: true })) {
       for (const { key, row } of writes) {
         if (row === undefined) found.delete(key);
         else found.set(key, row);

@@ -33,8 +33,11 @@ export async function* windowBatches(
   for (;;) {
     let known = await source.snapshot(wanted);
     if (isShort(known)) continue;
-    yield* show(known, (one, other) => textOf(one.document) === textOf(other.document));
-    for await (const revision of source.revisionsAfter(known.revision)) {
+    for await (const revision of source.revisionsFrom(known.revision)) {
+      if (revision.revision === known.revision) {
+        yield* show(known, (one, other) => textOf(one.document) === textOf(other.document));
+        continue;
+      }
       known = applied(source, known, revision, wanted);
       if (isShort(known)) break;
       yield* show(known, (one, other) => one === other);

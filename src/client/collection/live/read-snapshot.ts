@@ -4,6 +4,7 @@ import { PAGE_DOCUMENTS_MAX } from '../../../core/machine/features/collection/co
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
 import { endOfIndex, primaryIndex } from '../../../core/machine/features/collection/index-keys.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
+import { rolledBackError } from '../../calls/seen-revision.ts';
 import { withTimeout } from '../../calls/with-timeout.ts';
 import type { ClusterChannel } from '../../cluster-channel.ts';
 import type { CallOptions } from '../../options.ts';
@@ -17,6 +18,12 @@ export type SnapshotPart = { readonly collection: string } & (
   /** The last text of documents that were written meanwhile, which replaces that in the pages; undefined if removed. */
   | { readonly kind: 'writes'; readonly writes: readonly LastWrite[] }
 );
+
+/** The collections that a reader has already. It gets only their writes after `revision`. */
+export interface HeldSnapshot {
+  readonly names: readonly string[];
+  readonly revision: number;
+}
 
 type LastWrite = readonly [key: DocumentKey, document: string | undefined];
 
@@ -34,12 +41,15 @@ export async function readSnapshot(
   names: readonly string[],
   add: (part: SnapshotPart) => void | Promise<void>,
   call: CallOptions,
+  held?: HeldSnapshot,
 ): Promise<number> {
   const described = await Promise.all(
     names.map((collection) => sendQuery(channel, { kind: 'describe', collection }, call)),
   );
   const revisions = described.map(({ revision }) => revision);
-  await using merged = new MergedWrites(channel, names, Math.min(...revisions), call.signal);
+  const now = Math.min(...revisions);
+  if (held !== undefined && held.revision > now) throw rolledBackError(held.revision, now, 'not-applied');
+  await using merged = new MergedWrites(channel, names, held?.revision ?? now, call.signal);
   const written = new Map(names.map((name) => [name, new Map<DocumentKey, string | undefined>()]));
   const catchUp = async (until: number): Promise<void> => {
     while (merged.revision < until) {
@@ -52,7 +62,7 @@ export async function readSnapshot(
   };
   await catchUp(Math.max(...revisions));
   for (const { status } of described) {
-    if (status === undefined) continue;
+    if (status === undefined || held?.names.includes(status.name) === true) continue;
     const index = primaryIndex(status.key);
     const span = { collection: status.name, index, from: '', to: endOfIndex(index) };
     const read = (page: PageSpan) => sendQuery(channel, { kind: 'page', ...page }, call);

@@ -19,7 +19,7 @@ const NAMES = ['bookings', 'payments'];
 const WAITING = "SELECT 1 FROM pg_locks WHERE NOT granted AND relation = 'payments'::regclass";
 const KEYS = "SELECT 'b', key FROM bookings UNION ALL SELECT 'p', key FROM payments ORDER BY 1, 2";
 
-test('the sample copies whole transactions, resumes after kills, and reloads after a restore', async () => {
+test('the sample copies whole transactions, outlasts a slow start, a quiet period and kills, and reloads after a restore', async () => {
   await using postgres = await PostgresServer.start();
   const reports = NAMES.map(
     (from) => ({ machine: 'kvorum-collection', may: 'read', from, to: `${from}\0` }) as const,
@@ -55,10 +55,27 @@ test('the sample copies whole transactions, resumes after kills, and reloads aft
       .txn()
       .do(bookings.op.insert({ id }), payments.op.insert({ id, amount: 7, paidAt: new Date('2026-01-16') }))
       .commit();
-  const first = startSample();
-  await untilKeys('b 1,p 1');
-
+  const expireHistory = async (): Promise<number> => {
+    const { revision } = await client.kv.put('other', '');
+    await client.kv.put('other', '');
+    await client.past.compact(revision);
+    return revision;
+  };
   const blocker = await postgres.connect();
+  await blocker.query('CREATE TABLE payments (key jsonb PRIMARY KEY, doc jsonb NOT NULL)');
+  await blocker.query('BEGIN; LOCK TABLE payments IN SHARE MODE');
+  const others = Array.from({ length: 450 }, (_, at) => ({ id: 100 + at }));
+  await bookings.insertMany(others);
+  const first = startSample();
+  await until('the first batch to wait', async () => (await postgres.rows(WAITING)).length > 0);
+  await Promise.all(others.map(({ id }) => bookings.delete(id)));
+  await expireHistory();
+  await blocker.query('COMMIT');
+  await untilKeys('b 1,p 1');
+  const advanced = `SELECT 1 FROM kvorum_checkpoint WHERE revision >= ${await expireHistory()}`;
+  await until('the checkpoint to advance', async () => (await postgres.rows(advanced)).length > 0);
+  expect(first.stdout()).toBe('loaded 452 documents\n');
+
   await blocker.query('BEGIN; LOCK TABLE payments IN SHARE MODE');
   await book(2);
   await until('the sample to be within a transaction', async () => (await postgres.rows(WAITING)).length > 0);
@@ -80,12 +97,19 @@ test('the sample copies whole transactions, resumes after kills, and reloads aft
   expect(await run(['backup', 'save', 'early.backup'], as('root'))).toMatchObject({ status: 0 });
   await bookings.insert({ id: 3 });
   await untilKeys('b 2,b 3');
+  // Reverted disks leave the checkpoint ahead of the store.
+  await postgres.rows('UPDATE kvorum_checkpoint SET revision = revision + 1000');
+  await postgres.rows('DELETE FROM bookings');
+  await postgres.kill();
+  await postgres.restart();
+  await untilKeys('b 2,b 3');
   await guarded.cluster.stop(1);
   expect(await run(['backup', 'restore', 'early.backup', 'restored'], as('root'))).toMatchObject({
     status: 0,
   });
   const node = start(['node', '--dir', 'restored', '--address', endpoint], { cwd });
   await untilKeys('b 2');
+  expect(await postgres.rows('SELECT doc::text FROM bookings')).toEqual(['{"id": 2}']);
   node.process.kill('SIGKILL');
   await node.ended;
 });
