@@ -53,6 +53,16 @@ export const read = async (): Promise<string | undefined> => (await connect().kv
 export const wrong: number = new StoreError('TIMEOUT', 'late').code;
 `,
   'client.test.js': JEST,
+  'sql.test.js': `const { sql } = require('kvorum/sql');
+const { memoryStore } = require('kvorum/testing');
+test('SQL works', async () => {
+  const client = memoryStore();
+  expect((await sql(client, 'SELECT 1 AS one')).rows).toEqual([{ one: 1 }]);
+  const large = sql(client, 'SELECT list(range) FROM range(50000000)', [], { memoryBytesMax: 2e7 });
+  await expect(large).rejects.toMatchObject({ code: 'NO_SPACE' });
+  await client.close();
+}, 120_000);
+`,
   'page.test.js': `/** @jest-${PAGE} */\n${JEST}`,
 };
 
@@ -78,6 +88,7 @@ beforeAll(async () => {
     'webpack@5',
     'webpack-cli@7',
     '@vercel/ncc@0.45',
+    '@duckdb/node-api@2.0.0-r.1',
     'jest@30',
     'jest-environment-jsdom@30',
     'typescript@5',
@@ -122,8 +133,8 @@ test.each([
   }
 });
 
-test('the client works under Jest, with fake timers and under jsdom', async () => {
-  expect(await run('npx', ['jest', '--ci'])).toContain('Tests:       2 passed');
+test('the client and SQL work under Jest, with fake timers and under jsdom', async () => {
+  expect(await run('npx', ['jest', '--ci'])).toContain('Tests:       3 passed');
 });
 
 test('TypeScript finds the types in a CommonJS project that ignores the `exports` field', async () => {
