@@ -27,7 +27,7 @@ import { SECURED_PUTS_BENCHMARK } from './secured-puts.ts';
 import { SHOP_BENCHMARK } from './shop.ts';
 import { SIMULATOR_BENCHMARK } from './simulator.ts';
 import { FIVE_NODES_BENCHMARK, LARGE_VALUES_BENCHMARK, MILLION_KEYS_BENCHMARK } from './sizes.ts';
-import { SQL_BENCHMARK } from './sql.ts';
+import { SQL_BENCHMARK, SQL_REFRESH_BENCHMARK } from './sql.ts';
 import { START_BENCHMARK } from './start.ts';
 import { TXNS_BENCHMARK } from './txns.ts';
 import { VALUES_ON_DISK_BENCHMARK } from './values-on-disk.ts';
@@ -56,6 +56,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   ...COLLECTION_BENCHMARKS,
   COLLECTION_STATE_BENCHMARK,
   SQL_BENCHMARK,
+  SQL_REFRESH_BENCHMARK,
   LARGE_STORE_BENCHMARK,
   VALUES_ON_DISK_BENCHMARK,
   WATCHERS_BENCHMARK,

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { z } from 'zod';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
+import { openSnapshot } from '../../src/sql/sql.ts';
 import type { Bench, Benchmark, Measurements, Subject } from '../benchmark.ts';
 import type { SqlReport } from '../measure/sql-report.ts';
 import { exactCpuSeconds } from '../measure/usage.ts';
@@ -12,6 +13,8 @@ import { ticketAt } from '../targets/tickets.ts';
 import { startKvorum, TICKETS_QUICK } from './collections.ts';
 
 const DOCUMENTS = 300_000;
+const REFRESHED_DOCUMENTS = 100_000;
+const CHANGES = 100;
 const PER_LOAD = 10_000;
 const REPORT = fileURLToPath(new URL('../measure/sql-report.js', import.meta.url));
 const STATEMENT = `
@@ -42,10 +45,7 @@ export const SQL_BENCHMARK: Benchmark = {
   rounds: 3,
   begin: async (bench) => {
     const count = bench.isQuick ? TICKETS_QUICK : DOCUMENTS / 2;
-    const kvorum = await startKvorum(bench);
-    await kvorum.load(count);
-    const { client, cluster, pids } = kvorum.servers;
-    for (const payments of paymentBatches(count)) await client.collection(PAYMENTS).insertMany(payments);
+    const { cluster, pids } = await loadKvorum(bench, count);
     let rows: unknown;
     const measure = async (): Promise<Measurements> => {
       const before = exactCpuSeconds(pids);
@@ -62,15 +62,60 @@ export const SQL_BENCHMARK: Benchmark = {
         serversCpuSeconds: exactCpuSeconds(pids) - before,
       };
     };
-    if (!hasPostgres()) bench.note('PostgreSQL is not installed, so SQL is not compared with it');
-    return [
-      { name: 'kvorum', measure },
-      ...(hasPostgres() ? [await postgresSubject(bench, count, () => rows)] : []),
-    ];
+    return [{ name: 'kvorum', measure }, ...(await postgresSubjects(bench, count, () => rows))];
   },
 };
 
-async function postgresSubject(bench: Bench, count: number, kvorumRows: () => unknown): Promise<Subject> {
+/** Compares the CPU time of client and servers for a first report with that for a refresh and a second report. */
+export const SQL_REFRESH_BENCHMARK: Benchmark = {
+  name: 'sql-refresh',
+  asks: `the join of \`sql\` over ${REFRESHED_DOCUMENTS.toLocaleString('en')} documents, and again after ${CHANGES} changes`,
+  bars: [{ figure: 'percentOfFirst', wants: 'at most', bar: 10, moonshot: 5, unit: ' %' }],
+  rounds: 5,
+  begin: async (bench) => {
+    const count = bench.isQuick ? TICKETS_QUICK : REFRESHED_DOCUMENTS / 2;
+    const { client, pids } = await loadKvorum(bench, count);
+    const cpuMs = (): number => 1_000 * exactCpuSeconds([process.pid, ...pids]);
+    let rows: unknown;
+    const measure = async (): Promise<Measurements> => {
+      const start = cpuMs();
+      await using snapshot = await openSnapshot(client, ['tickets', 'payments']);
+      await snapshot.query(STATEMENT);
+      const firstCpuMs = cpuMs() - start;
+      for (let at = 0; at < CHANGES; at++)
+        await client
+          .collection(PAYMENTS)
+          .update(`payment-${Math.floor((at * count) / CHANGES)}`, { note: `seen at ${snapshot.revision}` });
+      const changed = cpuMs();
+      await snapshot.refresh();
+      ({ rows } = await snapshot.query(STATEMENT));
+      const reportCpuMs = cpuMs() - changed;
+      return { firstCpuMs, reportCpuMs, percentOfFirst: (100 * reportCpuMs) / firstCpuMs };
+    };
+    return [{ name: 'kvorum', measure }, ...(await postgresSubjects(bench, count, () => rows))];
+  },
+};
+
+async function loadKvorum(
+  bench: Bench,
+  count: number,
+): Promise<Awaited<ReturnType<typeof startKvorum>>['servers']> {
+  const kvorum = await startKvorum(bench);
+  await kvorum.load(count);
+  for (const payments of paymentBatches(count))
+    await kvorum.servers.client.collection(PAYMENTS).insertMany(payments);
+  return kvorum.servers;
+}
+
+async function postgresSubjects(
+  bench: Bench,
+  count: number,
+  kvorumRows: () => unknown,
+): Promise<readonly Subject[]> {
+  if (!hasPostgres()) {
+    bench.note('PostgreSQL is not installed, so SQL is not compared with it');
+    return [];
+  }
   const postgres = await bench.start(await PostgresTickets.create(bench.nextPort(), 0));
   await postgres.load(count);
   await postgres.rows({ text: PAYMENTS_TABLE });
@@ -84,9 +129,16 @@ async function postgresSubject(bench: Bench, count: number, kvorumRows: () => un
     const statementMs = performance.now() - startMs;
     if (!isDeepStrictEqual(rows, kvorumRows() ?? rows))
       throw new Error('Kvorum and PostgreSQL return different rows');
-    return { statementMs, totalMs: statementMs };
+    // The CPU time of parallel workers is lost when they exit.
+    const before = exactCpuSeconds(postgres.pids);
+    await postgres.rows({ text: `SET LOCAL max_parallel_workers_per_gather = 0; ${STATEMENT}` });
+    return {
+      statementMs,
+      totalMs: statementMs,
+      reportCpuMs: 1_000 * (exactCpuSeconds(postgres.pids) - before),
+    };
   };
-  return { name: postgres.name, measure };
+  return [{ name: postgres.name, measure }];
 }
 
 /** A payment for each ticket. With its note, the two have about 250 bytes on average. */

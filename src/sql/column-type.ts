@@ -1,196 +1,106 @@
-/**
- * Derives SQL types from stored values. DuckDB's `from_json` rounds or nulls a value that does not fit the type that it is given,
- * so a type is chosen only after every value has been seen.
- */
+/** Derives SQL types from surveyed values, with the SQL that converts typed JSON to them. */
 
-import { declaredNames, fieldShape, itemShape, kindOf } from '../client/collection/shape/check-shape.ts';
-import type { Shape, ShapeKind } from '../core/machine/features/collection/collection-types.ts';
-import type { JsonObject } from '../core/machine/features/collection/document-json.ts';
-import { parseDate } from '../lib/codec/iso-date.ts';
 import { quoteName, quoteText } from './statement.ts';
+import type { Kind, ValueSurvey } from './value-survey.ts';
+
+/** Where an SQL value has parts that stayed JSON, and which stored values those are. */
+export interface Layout {
+  /** The fields of a STRUCT or the members of a UNION, by their names in lower case. */
+  readonly fields?: ReadonlyMap<string, Layout | undefined>;
+  readonly items?: Layout | undefined;
+  /** Without `kind`, the JSON has all kinds of the values. */
+  readonly json?: { readonly values: ValueSurvey; readonly kind?: Kind };
+  readonly type?: string;
+}
 
 /** How to load the values of a field. */
-export interface Conversion {
+export interface Conversion extends Layout {
   /** The SQL type of the result. */
   readonly type: string;
   /** The structure by which `from_json` reads a value. */
   readonly read: unknown;
   /** Returns the SQL that converts what was read; absent if that has the type already. */
   readonly convert?: (value: string) => string;
+  /** Number of types within this one, itself included. DuckDB needs memory for each, in every row. */
+  readonly width: number;
+  /** For a STRUCT: the conversions of its fields. */
+  readonly parts?: readonly (readonly [name: string, Conversion])[];
 }
 
-/** An object with more fields has data as its keys, and stays JSON. */
-const STRUCT_FIELDS_MAX = 200;
+/** Deeper values stay JSON. */
+const DEPTH_MAX = 24;
+/** A list or a union counts as this many levels, since DuckDB's cost multiplies with each nested lambda. */
+const LAMBDA_DEPTH = 4;
 
-/** The kinds of value in the order of a union's members, with the SQL that recognizes each in JSON. */
-const KINDS = {
-  number: (json: string) =>
-    `json_type(${json}) IN ('BIGINT', 'UBIGINT', 'DOUBLE') OR ${isTagged(json, '$number')}`,
-  bigint: (json: string) => isTagged(json, '$bigint'),
-  text: (json: string) => `json_type(${json}) = 'VARCHAR'`,
-  boolean: (json: string) => `json_type(${json}) = 'BOOLEAN'`,
-  date: (json: string) => isTagged(json, '$date'),
-  bytes: (json: string) => isTagged(json, '$bytes'),
-  list: (json: string) => `json_type(${json}) = 'ARRAY'`,
-  set: (json: string) => isTagged(json, '$set'),
-  map: (json: string) => isTagged(json, '$map'),
-  object: (json: string) => `json_type(${json}) = 'OBJECT'`,
-} as const;
-
-type Kind = keyof typeof KINDS;
-
-/** The contents of tagged values that their SQL types hold exactly. */
-const CONTENTS: Partial<Record<Kind, RegExp>> = {
-  number: /^(?:NaN|-?Infinity)$/,
-  bigint: /^-?\d{1,38}$/,
-  bytes: /^[A-Za-z\d+/]*={0,2}$/,
-  date: /^(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,6})?(?:Z|[+-]\d\d:\d\d)$/,
+const AS_JSON: Conversion = asType('JSON');
+const SCALARS = {
+  text: asType('VARCHAR'),
+  boolean: asType('BOOLEAN'),
+  // Unlike HUGEINT, which is also the type of a sum of integers, this type tells a result that it is a bigint.
+  bigint: fromText('$bigint', 'DECIMAL(38, 0)', (text) => `${text}::DECIMAL(38, 0)`),
+  date: fromText('$date', 'TIMESTAMPTZ', (text) => `ltrim(${text}, '+')::TIMESTAMPTZ`),
+  bytes: fromText('$bytes', 'BLOB', (text) => `from_base64(${text})`),
 };
 
-const AS_JSON: Conversion = { type: 'JSON', read: 'JSON' };
+/**
+ * Values of several kinds become a UNION, since DuckDB compares JSON and VARIANT values after casts that round.
+ *
+ * @param widthMax - an object with a wider type stays JSON
+ */
+export function conversionOf(values: ValueSurvey, widthMax: number, depth: number = 0): Conversion {
+  const { kinds } = values;
+  const inner = kinds.length > 1 ? depth + LAMBDA_DEPTH : depth;
+  const members = kinds.map((kind) => [kind, conversionOfKind(values, kind, widthMax, inner)] as const);
+  if (members.length < 2) return members[0]?.[1] ?? { ...AS_JSON, type: '"NULL"', convert: () => 'NULL' };
+  const type = `UNION(${members.map(([kind, member]) => `"${kind}" ${member.type}`).join()})`;
+  const convert = (json: string): string => {
+    const cases = members.map(([kind, member]) => {
+      const value = convertJson(json, member, `m${depth}`);
+      return `WHEN ${testKind(json, kind)} THEN union_value("${kind}" := ${value})::${type}`;
+    });
+    return `CASE ${cases.join(' ')} END`;
+  };
+  return { type, read: 'JSON', convert, width: 2 * widthOf(members), fields: new Map(members) };
+}
 
-/** Collects the kinds of the values at one path of a collection's documents. */
-export class ColumnType {
-  readonly fields: Map<string, ColumnType> = new Map();
-  readonly #kinds = new Set<ShapeKind>();
-  /** Kinds with a value that their SQL type cannot hold, such as an invalid date. They stay JSON. */
-  readonly #inexact = new Set<ShapeKind>();
-  readonly #items: { list?: ColumnType; set?: ColumnType } = {};
-  #numbers: 'integers' | 'finite' | 'any' = 'integers';
-
-  /** Adds a value of typed JSON. */
-  add(json: unknown): void {
-    if (json === null) return;
-    const kind = kindOf(json);
-    this.#kinds.add(kind);
-    if (typeof json === 'number') {
-      if (this.#numbers === 'integers' && !Number.isSafeInteger(json)) this.#numbers = 'finite';
-    } else if (Array.isArray(json)) this.#addItems('list', json);
-    else if (
-      typeof json === 'object' &&
-      !this.#inexact.has(kind) &&
-      !this.#addObject(kind, json as JsonObject)
-    )
-      this.#inexact.add(kind);
+/** Like `conversionOf`, for the values of one kind. */
+export function conversionOfKind(
+  values: ValueSurvey,
+  kind: Kind,
+  widthMax: number,
+  depth: number = 0,
+): Conversion {
+  const json = { ...AS_JSON, json: { values, kind } };
+  if (kind === 'map' || !values.isExact(kind)) return json;
+  if (kind === 'number') return asNumber(values);
+  if (kind !== 'list' && kind !== 'set' && kind !== 'object') return SCALARS[kind];
+  if (depth >= DEPTH_MAX) return json;
+  if (kind !== 'object') {
+    const list = asList(conversionOf(values.innerOf(kind), widthMax, depth + LAMBDA_DEPTH), depth);
+    return kind === 'set' ? tagged('$set', list) : list;
   }
+  const { fields } = values;
+  if (fields.size === 0 || unusableNames(fields).size > 0) return json;
+  const parts = Array.from(
+    fields,
+    ([name, field]) => [name, conversionOf(field, widthMax, depth + 1)] as const,
+  );
+  return widthOf(parts) > widthMax ? json : asStruct(parts);
+}
 
-  addFields(object: JsonObject): void {
-    for (const name in object) this.field(name).add(object[name]);
-  }
-
-  field(name: string): ColumnType {
-    let field = this.fields.get(name);
-    if (field === undefined) this.fields.set(name, (field = new ColumnType()));
-    return field;
-  }
-
-  /** Adds the fields that a shape declares. Where no document has a value, its kind counts if it has only one. */
-  declare(shape: Shape): void {
-    const declared = new Set(shape.map(({ kind }) => (kind === 'integer' ? 'number' : kind)));
-    for (const kind of ['null', 'absent'] as const) declared.delete(kind);
-    const [only = 'any'] = declared;
-    if (this.#kinds.size === 0 && declared.size === 1 && only !== 'any') this.#kinds.add(only);
-    for (const name of declaredNames(shape)) this.field(name).declare(fieldShape(shape, name));
-    for (const kind of ['list', 'set'] as const)
-      if (declared.has(kind)) (this.#items[kind] ??= new ColumnType()).declare(itemShape(shape));
-  }
-
-  /** Returns the paths that have values of several kinds. */
-  mixedPaths(path: string): readonly string[] {
-    if (this.#kinds.size > 1) return [path];
-    if (this.#inexact.size > 0) return [];
-    return [
-      ...Object.values(this.#items).flatMap((items) => items.mixedPaths(`${path}[]`)),
-      ...[...this.fields].flatMap(([name, field]) => field.mixedPaths(`${path}.${name}`)),
-    ];
-  }
-
-  /** Values of several kinds become a UNION, since DuckDB compares JSON and VARIANT values after casts that round. */
-  conversion(depth: number = 0): Conversion {
-    const members = (Object.keys(KINDS) as Kind[])
-      .filter((kind) => this.#kinds.has(kind))
-      .map((kind) => ({
-        kind,
-        ...(this.#inexact.has(kind) ? AS_JSON : this.#conversionOf(kind, depth + 1)),
-      }));
-    if (members.length < 2) return members[0] ?? { type: '"NULL"', read: 'JSON', convert: () => 'NULL' };
-    const type = `UNION(${members.map((member) => `"${member.kind}" ${member.type}`).join()})`;
-    const convert = (json: string): string => {
-      const cases = members.map(({ kind, ...member }) => {
-        const value = convertJson(json, member, `m${depth}`);
-        return `WHEN ${KINDS[kind](json)} THEN union_value("${kind}" := ${value})::${type}`;
-      });
-      return `CASE ${cases.join(' ')} END`;
-    };
-    return { type, read: 'JSON', convert };
-  }
-
-  #conversionOf(kind: Kind, depth: number): Conversion {
-    switch (kind) {
-      case 'number':
-        if (this.#numbers !== 'any') return asType(this.#numbers === 'integers' ? 'BIGINT' : 'DOUBLE');
-        return {
-          ...AS_JSON,
-          type: 'DOUBLE',
-          convert: (json) => `coalesce(${json}->>'/$number', ${json}->>'$')::DOUBLE`,
-        };
-      // Unlike HUGEINT, which is also the type of a sum of integers, this type tells a result that it is a bigint.
-      case 'bigint':
-        return tagged('$bigint', {
-          ...asType('VARCHAR'),
-          type: 'DECIMAL(38, 0)',
-          convert: (text) => `${text}::DECIMAL(38, 0)`,
-        });
-      case 'text':
-        return asType('VARCHAR');
-      case 'boolean':
-        return asType('BOOLEAN');
-      case 'date':
-        return tagged('$date', {
-          type: 'TIMESTAMPTZ',
-          read: 'VARCHAR',
-          convert: (text) => `ltrim(${text}, '+')::TIMESTAMPTZ`,
-        });
-      case 'bytes':
-        return tagged('$bytes', { type: 'BLOB', read: 'VARCHAR', convert: (text) => `from_base64(${text})` });
-      case 'list':
-        return asList(this.#items.list, depth);
-      case 'set':
-        return tagged('$set', asList(this.#items.set, depth));
-      case 'map':
-        return AS_JSON;
-      case 'object':
-        return this.fields.size === 0 || unusableNames(this.fields).size > 0
-          ? AS_JSON
-          : asStruct(this.fields, depth);
-    }
-  }
-
-  /** Returns false if the kind's SQL type cannot hold the value. */
-  #addObject(kind: ShapeKind, object: JsonObject): boolean {
-    if (kind === 'object') {
-      this.addFields(object);
-      // A single field `$object` is an escape, and DuckDB's binding loses a field `__proto__`.
-      return (
-        this.fields.size <= STRUCT_FIELDS_MAX && !this.fields.has('$object') && !this.fields.has('__proto__')
-      );
-    }
-    const content = object[`$${kind}`];
-    if (kind === 'number') this.#numbers = 'any';
-    if (kind === 'set' && Array.isArray(content)) {
-      this.#addItems('set', content);
-      return true;
-    }
-    if (typeof content !== 'string' || CONTENTS[kind as Kind]?.test(content) !== true) return false;
-    return kind === 'bytes'
-      ? content.length % 4 === 0
-      : kind !== 'date' || !Number.isNaN(parseDate(content).getTime());
-  }
-
-  #addItems(kind: 'list' | 'set', values: readonly unknown[]): void {
-    const items = (this.#items[kind] ??= new ColumnType());
-    for (const value of values) items.add(value);
-  }
+/** Returns the SQL that recognizes a kind in JSON. That of `object` is also true for tagged values, so it must come last. */
+export function testKind(json: string, kind: Kind): string {
+  const plain: Partial<Record<Kind, string>> = {
+    text: 'VARCHAR',
+    boolean: 'BOOLEAN',
+    list: 'ARRAY',
+    object: 'OBJECT',
+  };
+  if (kind in plain) return `json_type(${json}) = '${plain[kind]}'`;
+  const isTagged = `json_keys(${json}) = ['$${kind}']`;
+  return kind === 'number'
+    ? `json_type(${json}) IN ('BIGINT', 'UBIGINT', 'DOUBLE') OR ${isTagged}`
+    : isTagged;
 }
 
 /** Returns the names that SQL cannot use: it ignores case, and has no name that is empty or contains NUL. */
@@ -212,39 +122,56 @@ export function convertJson(json: string, { read, convert }: Conversion, variabl
     : `list_transform([${parsed}], lambda ${variable}: ${convert(variable)})[1]`;
 }
 
+export function widthOf(parts: NonNullable<Conversion['parts']>): number {
+  return parts.reduce((sum, [, { width }]) => sum + width, 1);
+}
+
+export function asStruct(parts: NonNullable<Conversion['parts']>): Conversion {
+  const pack = (struct: string): string => {
+    const packed = parts.map(
+      ([name, { convert = String }]) => `${quoteName(name)}: ${convert(`${struct}.${quoteName(name)}`)}`,
+    );
+    return `CASE WHEN ${struct} IS NOT NULL THEN {${packed.join()}} END`;
+  };
+  return {
+    type: `STRUCT(${parts.map(([name, { type }]) => `${quoteName(name)} ${type}`).join()})`,
+    read: Object.fromEntries(parts.map(([name, { read }]) => [name, read])),
+    ...(parts.some(([, { convert }]) => convert !== undefined) && { convert: pack }),
+    width: widthOf(parts),
+    parts,
+    fields: new Map(parts.map(([name, part]) => [name.toLowerCase(), part])),
+  };
+}
+
 function asType(type: string): Conversion {
-  return { type, read: type };
+  return { type, read: type, width: 1 };
 }
 
-function tagged(tag: string, { type, read, convert = String }: Conversion): Conversion {
-  return { type, read: { [tag]: read }, convert: (value) => convert(`${value}."${tag}"`) };
+function asNumber(values: ValueSurvey): Conversion {
+  if (!values.has('not finite')) return asType(values.has('fraction') ? 'DOUBLE' : 'BIGINT');
+  return {
+    ...AS_JSON,
+    type: 'DOUBLE',
+    convert: (json) => `coalesce(${json}->>'/$number', ${json}->>'$')::DOUBLE`,
+  };
 }
 
-function asList(items: ColumnType | undefined, depth: number): Conversion {
-  const { type, read, convert } = (items ?? new ColumnType()).conversion(depth);
+function fromText(tag: string, type: string, convert: (text: string) => string): Conversion {
+  return tagged(tag, { ...asType('VARCHAR'), type, convert });
+}
+
+function tagged(tag: string, { read, convert = String, ...rest }: Conversion): Conversion {
+  return { ...rest, read: { [tag]: read }, convert: (value) => convert(`${value}."${tag}"`) };
+}
+
+function asList(items: Conversion, depth: number): Conversion {
+  const { type, read, convert, width } = items;
   const item = `i${depth}`;
   return {
     type: `${type}[]`,
     read: [read],
     ...(convert && { convert: (list) => `list_transform(${list}, lambda ${item}: ${convert(item)})` }),
+    width: width + 1,
+    items,
   };
-}
-
-function asStruct(fields: ReadonlyMap<string, ColumnType>, depth: number): Conversion {
-  const all = Array.from(fields, ([name, field]) => ({ name, ...field.conversion(depth) }));
-  const pack = (struct: string): string => {
-    const packed = all.map(
-      ({ name, convert = String }) => `${quoteName(name)}: ${convert(`${struct}.${quoteName(name)}`)}`,
-    );
-    return `CASE WHEN ${struct} IS NOT NULL THEN {${packed.join()}} END`;
-  };
-  return {
-    type: `STRUCT(${all.map(({ name, type }) => `${quoteName(name)} ${type}`).join()})`,
-    read: Object.fromEntries(all.map(({ name, read }) => [name, read])),
-    ...(all.some(({ convert }) => convert !== undefined) && { convert: pack }),
-  };
-}
-
-function isTagged(json: string, tag: string): string {
-  return `json_keys(${json}) = ['${tag}']`;
 }

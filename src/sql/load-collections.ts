@@ -1,11 +1,12 @@
 import type { Client } from '../client/client.ts';
-import type { SnapshotPart } from '../client/collection/live/read-snapshot.ts';
+import type { HeldSnapshot, SnapshotPart } from '../client/collection/live/read-snapshot.ts';
 import type { Shape } from '../core/machine/features/collection/collection-types.ts';
-import { StoreError } from '../lib/base/errors.ts';
+import { type ErrorCode, StoreError } from '../lib/base/errors.ts';
+import { SerialTasks } from './serial-tasks.ts';
 import { invalidSql } from './statement.ts';
 
 /** The rows of a result, each in the order of `columns`. */
-export interface SqlTable {
+export interface SqlTable extends LoadedCollections {
   readonly columns: readonly string[];
   readonly rows: readonly (readonly unknown[])[];
   /** Whether the result has more rows than were read. */
@@ -18,8 +19,10 @@ export interface SqlDatabase {
   collectionsOf(statement: string): Promise<readonly string[]>;
   /** Returns the number of documents in the part if it is a page. */
   add(part: SnapshotPart): Promise<number>;
-  /** Converts the parts of a collection. Returns the paths that have values of several kinds. */
-  createTable(collection: string, shape: Shape): Promise<readonly string[]>;
+  /** Applies the added parts and the shapes of all collections, or nothing. */
+  commit(revision: number, shapes: ReadonlyMap<string, Shape>): Promise<LoadedCollections>;
+  /** Discards the parts since the last commit. */
+  rollback(): Promise<void>;
 }
 
 /** How far the collections are loaded. */
@@ -41,15 +44,71 @@ export interface LoadedCollections {
   readonly mixedFields: readonly string[];
 }
 
-/**
- * Copies collections at one revision into tables.
- *
- * @throws StoreError COLLECTION_UNKNOWN, DENIED, NO_SPACE
- */
-export async function loadCollections(
+/** After these errors, changes cannot bring a snapshot up to date. */
+const RELOAD_CODES: ReadonlySet<ErrorCode> = new Set([
+  'REVISION_COMPACTED',
+  'REVISION_FUTURE',
+  'COLLECTION_UNKNOWN',
+]);
+/** The errors that one collection can cause. */
+const COLLECTION_CODES: ReadonlySet<ErrorCode> = new Set([
+  'COLLECTION_UNKNOWN',
+  'DENIED',
+  'NO_SPACE',
+  'VALUE_TOO_LARGE',
+  'BAD_REQUEST',
+]);
+
+/** Keeps collections in a database at one revision. */
+export class CollectionLoader {
+  names: readonly string[] = [];
+  loaded: LoadedCollections = { revision: 0, mixedFields: [] };
+  readonly #database: SqlDatabase;
+  readonly #client: Pick<Client, 'collections'>;
+  readonly #tasks = new SerialTasks();
+
+  constructor(database: SqlDatabase, client: Pick<Client, 'collections'>) {
+    this.#database = database;
+    this.#client = client;
+  }
+
+  /**
+   * Catches up with the store, and adds the collections that are missing. After an error, the database is unchanged.
+   *
+   * @throws StoreError COLLECTION_UNKNOWN, DENIED, NO_SPACE
+   */
+  load(wanted: readonly string[], options: LoadOptions): Promise<void> {
+    return this.#tasks.run(async () => {
+      const names = [...new Set([...this.names, ...wanted])];
+      const load = (held?: HeldSnapshot): Promise<LoadedCollections> =>
+        loadCollections(this.#database, this.#client, names, held, options).finally(() =>
+          this.#database.rollback(),
+        );
+      const held =
+        this.names.length === 0 ? undefined : { names: this.names, revision: this.loaded.revision };
+      this.loaded = await load(held).catch((error: unknown) => {
+        if (held !== undefined && error instanceof StoreError && RELOAD_CODES.has(error.code)) return load();
+        throw error;
+      });
+      this.names = names;
+    });
+  }
+
+  /** Whether a collection besides the wanted ones may have caused an error of `load`, so that a new database may succeed. */
+  mayFailForOthers(error: unknown, wanted: readonly string[]): boolean {
+    return (
+      error instanceof StoreError &&
+      COLLECTION_CODES.has(error.code) &&
+      this.names.some((name) => !wanted.includes(name))
+    );
+  }
+}
+
+async function loadCollections(
   database: SqlDatabase,
   { collections }: Pick<Client, 'collections'>,
   names: readonly string[],
+  held: HeldSnapshot | undefined,
   { signal, onProgress }: LoadOptions,
 ): Promise<LoadedCollections> {
   if (names.length === 0) return { revision: 0, mixedFields: [] };
@@ -71,15 +130,14 @@ export async function loadCollections(
         `the names ${JSON.stringify(name)} and ${JSON.stringify(twin)} differ only in case, which SQL ignores`,
         'Spell a collection as it is named. Two such collections need separate snapshots.',
       );
-    total += status.documents;
+    if (held?.names.includes(name) !== true) total += status.documents;
   }
   const add = async (part: SnapshotPart): Promise<void> => {
     documents += await database.add(part);
-    onProgress?.({ documents, total });
+    if (part.kind === 'page') onProgress?.({ documents, total });
   };
-  const revision = await collections.readSnapshot(names, add, call);
-  const mixedFields = [];
-  for (const name of names)
-    mixedFields.push(...(await database.createTable(name, await collections.shapeOf(name, call))));
-  return { revision, mixedFields };
+  const revision = await collections.readSnapshot(names, add, call, held);
+  const shapes = new Map<string, Shape>();
+  for (const name of names) shapes.set(name, await collections.shapeOf(name, call));
+  return database.commit(revision, shapes);
 }

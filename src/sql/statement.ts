@@ -2,21 +2,7 @@
 
 import { StoreError } from '../lib/base/errors.ts';
 import { isObject } from '../lib/base/is-object.ts';
-
-/** The result of DuckDB's `json_serialize_sql`. */
-export interface SyntaxTree {
-  readonly error_type?: string;
-  readonly error_message?: string;
-  readonly statements?: readonly unknown[];
-}
-
-interface SyntaxNode {
-  readonly type?: unknown;
-  readonly show_type?: string;
-  readonly cte_name?: string;
-  readonly cte_map?: { readonly map: readonly { readonly key: string; readonly value: unknown }[] };
-  readonly qualified_name?: { readonly path: readonly string[] };
-}
+import type { SyntaxNode, SyntaxTree } from './syntax-tree.ts';
 
 const RESERVED_SCHEMAS = /^(?:main|memory|system|temp|information_schema|pg_catalog)$/i;
 /** Comments, texts and names in quotes, each also without its end; or a semicolon. */

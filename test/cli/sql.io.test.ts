@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
 import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { store } from '../sql/documents.ts';
+import { until } from '../support/until.ts';
 import { runAtTerminal, TERMINAL } from './at-terminal.ts';
 import { PROGRAM, run } from './run-cli.ts';
 
@@ -83,4 +84,32 @@ test('in a terminal, SIGINT ends a statement after the input has ended', async (
   child.kill('SIGINT');
   expect(await once(child, 'close')).toEqual([130, null]);
   expect(stderr).not.toContain('error');
+});
+
+test('in a terminal, .refresh catches up, also after a collection was dropped', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  const endpoints = [cluster.address(1)];
+  await using client = connect(endpoints);
+  for (const name of ['a', 'b']) await store(client, name, [{ id: 1 }]);
+  const child = spawn(process.execPath, [
+    '--import',
+    TERMINAL,
+    PROGRAM,
+    'sql',
+    '--endpoints',
+    endpoints.join(),
+  ]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let stdout = '';
+  child.stdout.on('data', (data) => (stdout += data));
+  const count = (before: string, from: string): Promise<string> => {
+    stdout = '';
+    child.stdin.write(`${before}\nSELECT 'n=' || count(*) AS n FROM ${from};\n`);
+    return until('the result', () => /n=(\d)/.exec(stdout)?.[1]);
+  };
+  expect(await count('', 'a, b')).toBe('1');
+  await store(client, 'a', [{ id: 2 }]);
+  expect([await count('', 'a'), await count('.refresh', 'a')]).toEqual(['1', '2']);
+  await client.collections.drop('b');
+  expect(await count('.refresh', 'a')).toBe('2');
 });

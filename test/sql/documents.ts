@@ -2,6 +2,9 @@ import fc from 'fast-check';
 import { z } from 'zod';
 import type { Client } from '../../src/client/client.ts';
 import { defineCollection } from '../../src/client/collection/define-collection.ts';
+import type { StoreError } from '../../src/lib/base/errors.ts';
+import { toTypedJson } from '../../src/lib/codec/typed-json.ts';
+import type { SqlSnapshot } from '../../src/sql/sql.ts';
 
 export type Document = { id: string | number } & Record<string, unknown>;
 
@@ -47,3 +50,12 @@ export const anyValue: fc.Arbitrary<unknown> = fc.letrec((tie) => ({
     fc.array(fc.nat(9), { maxLength: 2 }).map((keys) => new Map(keys.map((key) => [key, new Date(key)]))),
   ),
 })).value;
+
+export function manyKeys(count: number, prefix: string = 'k'): Record<string, number> {
+  return Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, at]));
+}
+
+/** Returns a statement's result as text, in which the order of rows and fields counts; or the code of its error. */
+export function outcomeOf(snapshot: SqlSnapshot, statement: string): Promise<string> {
+  return snapshot.query(statement).then(toTypedJson, (error: StoreError) => error.code);
+}

@@ -20,11 +20,11 @@ export interface DashboardLimits {
   readonly pagesMax: number;
   /** Time in ms after a user's last page closes until that user's `ClusterView` is closed. */
   readonly idleMs: number;
-  /** Maximum number of SQL statements that run at once. */
+  /** Maximum number of SQL statements that run at once, and of the copies that are kept for them. */
   readonly sqlStatementsMax: number;
   /** Time in ms after which a SQL statement is stopped, including the time to load its collections. */
   readonly sqlTimeoutMs: number;
-  /** Memory limit of DuckDB for one statement. */
+  /** Memory limit of one copy and its statement. */
   readonly sqlMemoryBytesMax: number;
   /** Maximum number of rows that the SQL page shows. */
   readonly sqlRowsMax: number;

@@ -127,7 +127,7 @@ export class Dashboard {
     const access = await this.#viewers.admit(request);
     const { statement } = await readSqlRequest(request);
     const { view, leave } = this.#viewers.enter(access);
-    await sql.respond(view.client, statement, response).finally(leave);
+    await sql.respond(view, statement, response).finally(leave);
   }
 
   async #stream(access: ViewerAccess, request: IncomingMessage, response: HttpResponse): Promise<void> {

@@ -1,8 +1,10 @@
+import type { ChildProcess } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { expect, onTestFinished, test } from 'vitest';
 import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.ts';
 import type { DashboardLimits } from '../../../src/apps/dashboard/dashboard-limits.ts';
 import { serveDashboard } from '../../../src/apps/dashboard/serve-dashboard.ts';
-import { connect } from '../../../src/client/client.ts';
+import { connect, type Client } from '../../../src/client/client.ts';
 import { GuardedCluster, headersOf, tokenOf } from '../../node/guarded-cluster.ts';
 import { store } from '../../sql/documents.ts';
 import { until } from '../../support/until.ts';
@@ -14,7 +16,7 @@ async function start(limits: Partial<DashboardLimits>) {
     reader: [{ machine: 'kvorum-collection', may: 'read', from: 'notes', to: 'notes\0' }],
   });
   const address = guarded.cluster.address(1);
-  await using root = connect(address, { token: tokenOf('root') });
+  const root = connect(address, { token: tokenOf('root') });
   for (const name of ['notes', 'secrets'])
     await store(root, name, [{ id: 1, text: '<b>' }, { id: 2 }, { id: 3 }]);
   const { url, close } = await serveDashboard({
@@ -24,6 +26,7 @@ async function start(limits: Partial<DashboardLimits>) {
     limits,
   });
   onTestFinished(() => close().then(() => guarded[Symbol.asyncDispose]()));
+  onTestFinished(() => root.close());
   const own = {
     'content-type': 'application/json',
     'x-kvorum-act': '1',
@@ -39,10 +42,18 @@ async function start(limits: Partial<DashboardLimits>) {
     });
   const last = async (statement: string, headers = {}) =>
     JSON.parse((await (await post(statement, headers)).text()).trim().split('\n').at(-1)!);
-  return { post, last };
+  /** Counts the notes, and reports whether that loaded them. */
+  const count = async (user = 'reader') => {
+    const text = await (await post('SELECT count(*) FROM notes', headersOf(user))).text();
+    return [
+      /"text":"(\d+)"|DENIED/.exec(text)?.findLast(Boolean),
+      text.includes('"progress"') ? 'loaded' : 'kept',
+    ].join(' ');
+  };
+  return { post, last, count, root };
 }
 
-test("a statement runs with its user's permissions, on a snapshot of its own", async () => {
+test("a statement runs with its user's permissions, on a copy of its own", async () => {
   const { post, last } = await start({ sqlRowsMax: 2 });
   expect(await last('FROM secrets', headersOf('root'))).toMatchObject({ kind: 'result' });
   expect(await last('FROM secrets')).toMatchObject({
@@ -91,4 +102,35 @@ test('a statement stops at the time limit', async () => {
     kind: 'failure',
     text: expect.stringContaining('longer than 0.5 s'),
   });
+});
+
+test('a copy is refreshed for each statement, yields to another user, and ends with an erasure or a refusal', async () => {
+  const { count, last, root } = await start({ sqlStatementsMax: 1, idleMs: 600_000, pollMs: 600_000 });
+  expect(await count()).toBe('3 loaded');
+  await store(root, 'notes', [{ id: 4 }]);
+  await last('SELECT mistyped FROM notes');
+  expect([await count(), await count('root')]).toEqual(['4 kept', '4 loaded']);
+  await last('FROM secrets', headersOf('root'));
+  await root.collections.drop('secrets');
+  expect([await count('root'), await count()]).toEqual(['4 loaded', '4 loaded']);
+  await last('FROM secrets');
+  expect(await count()).toBe('4 loaded');
+  await root.past.erase();
+  expect(await count()).toBe('4 loaded');
+});
+
+test.each([
+  ['a sign-out', 1, () => Promise.resolve()],
+  ['an erasure', 600_000, (root: Client) => root.past.erase()],
+  ['the loss of a permission', 600_000, (root: Client) => root.auth.setRole('reader', {})],
+])('the process of an idle copy exits after %s', async (_, idleMs, cause) => {
+  const { count, root } = await start({ idleMs, pollMs: 100 });
+  const children: ChildProcess[] = [];
+  const onChild = (message: unknown): void =>
+    void children.push((message as { process: ChildProcess }).process);
+  subscribe('child_process', onChild);
+  onTestFinished(() => void unsubscribe('child_process', onChild));
+  expect(await count()).toBe('3 loaded');
+  await cause(root);
+  await until('the process to exit', () => children.some(({ signalCode }) => signalCode === 'SIGKILL'));
 });

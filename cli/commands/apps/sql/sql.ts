@@ -17,10 +17,10 @@ Each collection is a table, and each field a column. The statement runs in DuckD
 names, and needs permission to read only those. Install the engine with npm install @duckdb/node-api.
 
 Without a statement, the command reads statements that end with a semicolon, from the terminal or from stdin. They share one
-snapshot. In a terminal, a statement that names a further collection takes a new one, and so does the next one after .refresh.
+snapshot. In a terminal, it catches up with changes after .refresh, and when a statement names a further collection.
 Ctrl-C cancels a statement, and Ctrl-D quits.`;
 
-const USAGE = 'End a statement with a semicolon. .refresh discards the snapshot, and Ctrl-D quits.';
+const USAGE = 'End a statement with a semicolon. .refresh catches up with changes, and Ctrl-D quits.';
 
 /** Adds `kvorum sql`. */
 export function addSqlCommand(parent: Command): void {
@@ -76,7 +76,7 @@ async function interact(session: SqlSession, flags: SqlFlags, signal: AbortSigna
     // A pasted statement has left the prompts of its first lines.
     context().stderr.write('\r\u001b[K');
     const isCommand = /^(?:[.\\]|help$)/i.test(word);
-    if (word === '.refresh') await session.refresh();
+    if (word === '.refresh') session.refresh();
     else if (isCommand) note(USAGE);
     const { statements, rest } = splitStatements(isCommand ? '' : `${pending}${line}\n`);
     pending = rest;

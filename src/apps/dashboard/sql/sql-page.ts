@@ -1,20 +1,22 @@
-import type { Client } from '../../../client/client.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { Deadline } from '../../../lib/process/deadline.ts';
 import { eitherSignal } from '../../../lib/process/either-signal.ts';
-import { loadCollections } from '../../../sql/load-collections.ts';
+import type { LoadOptions } from '../../../sql/load-collections.ts';
 import { mixedFieldsText } from '../../../sql/result-text.ts';
 import type { HttpResponse } from '../../shared/http-exchange.ts';
 import { PAGE_HEADERS } from '../../shared/page-responses.ts';
 import { Refusal } from '../../shared/refusal.ts';
 import type { DashboardLimits } from '../dashboard-limits.ts';
+import type { ClusterView } from '../view/cluster-view.ts';
+import { SqlCopy } from './sql-copy.ts';
 import type { SqlEvent } from './sql-messages.ts';
-import { SqlProcess } from './sql-process.ts';
 
-/** Runs the statements of the SQL page, each in a process and on a snapshot of its own. */
+/** Runs the statements of the SQL page, each on a copy that belongs to its sign-in. */
 export class SqlPage {
   readonly #limits: DashboardLimits;
   readonly #running = new Set<AbortController>();
+  /** The least recently used is first. */
+  readonly #copies = new Set<SqlCopy>();
 
   constructor(limits: DashboardLimits) {
     this.#limits = limits;
@@ -25,7 +27,7 @@ export class SqlPage {
    *
    * @throws Refusal if too many statements are running
    */
-  async respond(client: Client, statement: string, response: HttpResponse): Promise<void> {
+  async respond(view: ClusterView, statement: string, response: HttpResponse): Promise<void> {
     const { sqlStatementsMax, sqlTimeoutMs } = this.#limits;
     if (this.#running.size >= sqlStatementsMax)
       throw new Refusal(
@@ -46,7 +48,7 @@ export class SqlPage {
       if (!response.destroyed) response.write(`${JSON.stringify(event)}\n`);
     };
     try {
-      await this.#run(client, statement, send, eitherSignal([stop.signal, deadline.signal]));
+      await this.#run(view, statement, send, eitherSignal([stop.signal, deadline.signal]));
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       const late = `The statement took longer than ${sqlTimeoutMs / 1_000} s. Run it with \`npx kvorum sql\`.`;
@@ -64,25 +66,68 @@ export class SqlPage {
 
   close(): void {
     for (const stop of this.#running) stop.abort();
+    for (const copy of this.#copies) copy.close();
   }
 
   async #run(
-    client: Client,
+    view: ClusterView,
     statement: string,
     send: (event: SqlEvent) => void,
     signal: AbortSignal,
   ): Promise<void> {
-    using database = new SqlProcess(this.#limits.sqlMemoryBytesMax, signal);
-    const { revision, mixedFields } = await loadCollections(
-      database,
-      client,
-      await database.collectionsOf(statement),
-      {
-        signal,
-        onProgress: (progress) => send({ kind: 'progress', ...progress }),
-      },
-    );
-    const rows = await database.rows(statement, this.#limits.sqlRowsMax);
-    send({ kind: 'result', revision, note: mixedFieldsText(mixedFields), ...rows });
+    const copy = this.#take(view);
+    const close = (): void => copy.close();
+    signal.addEventListener('abort', close);
+    try {
+      if (
+        await refreshCopy(copy, statement, {
+          signal,
+          onProgress: (progress) => send({ kind: 'progress', ...progress }),
+        })
+      ) {
+        const { mixedFields, ...result } = await copy.database.rows(statement, this.#limits.sqlRowsMax);
+        return send({ kind: 'result', note: mixedFieldsText(mixedFields), ...result });
+      }
+    } catch (error) {
+      // Only an error in the statement keeps the copy.
+      if (!(error instanceof StoreError && error.code === 'BAD_REQUEST')) close();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', close);
+      copy.isBusy = false;
+    }
+    close();
+    if (signal.aborted) throw new StoreError('ABORTED', 'the statement was aborted');
+    return this.#run(view, statement, send, signal);
+  }
+
+  /** Returns an idle copy of the sign-in, or a new one, for which that of another may have to close. */
+  #take(view: ClusterView): SqlCopy {
+    for (const copy of this.#copies) if (copy.isClosed) this.#copies.delete(copy);
+    const idle = [...this.#copies].filter(({ isBusy }) => !isBusy);
+    const own = idle.findLast((copy) => copy.view === view);
+    if (own === undefined && this.#copies.size >= this.#limits.sqlStatementsMax) idle[0]?.close();
+    const copy = own ?? new SqlCopy(view, this.#limits);
+    copy.isBusy = true;
+    this.#copies.delete(copy);
+    this.#copies.add(copy);
+    return copy;
+  }
+}
+
+/** Returns false if the statement needs a new copy. */
+async function refreshCopy(
+  copy: SqlCopy,
+  statement: string,
+  options: LoadOptions & { readonly signal: AbortSignal },
+): Promise<boolean> {
+  const names = await copy.database.collectionsOf(statement);
+  if (await copy.isErased({ signal: options.signal })) return false;
+  try {
+    await copy.loader.load(names, options);
+    return true;
+  } catch (error) {
+    if (copy.loader.mayFailForOthers(error, names)) return false;
+    throw error;
   }
 }

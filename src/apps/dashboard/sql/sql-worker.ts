@@ -1,13 +1,13 @@
-/** The child process that runs one statement of the SQL page. It has no credentials: its parent sends it the documents. */
+/** The child process that runs the statements of one sign-in on the SQL page. It has no credentials: its parent sends it the documents. */
 
 import { type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
-import type { SqlDatabase } from '../../../sql/load-collections.ts';
+import type { LoadedCollections, SqlDatabase } from '../../../sql/load-collections.ts';
 import { cellText, isNumeric } from '../../../sql/result-text.ts';
 import { SqlEngine } from '../../../sql/sql-engine.ts';
 import type { SqlCell, SqlRows } from './sql-messages.ts';
 
 export interface SqlMethods extends SqlDatabase {
-  rows(statement: string, rowsMax: number): Promise<SqlRows>;
+  rows(statement: string, rowsMax: number): Promise<SqlRows & LoadedCollections>;
 }
 
 export interface WorkerCall {
@@ -52,8 +52,12 @@ async function respond({ method, values }: WorkerCall): Promise<WorkerReply> {
   }
 }
 
-async function readRows(engine: SqlEngine, statement: string, rowsMax: number): Promise<SqlRows> {
-  const { columns, rows: all, isTruncated } = await engine.query(statement, [], rowsMax);
+async function readRows(
+  engine: SqlEngine,
+  statement: string,
+  rowsMax: number,
+): Promise<SqlRows & LoadedCollections> {
+  const { columns, rows: all, isTruncated, ...loaded } = await engine.query(statement, [], rowsMax);
   const rows: SqlCell[][] = [];
   let length = 0;
   for (const row of all) {
@@ -62,7 +66,7 @@ async function readRows(engine: SqlEngine, statement: string, rowsMax: number): 
     if (length > RESULT_LENGTH_MAX) break;
     rows.push(cells);
   }
-  return { columns, rows, isTruncated: isTruncated || rows.length < all.length };
+  return { ...loaded, columns, rows, isTruncated: isTruncated || rows.length < all.length };
 }
 
 function cellOf(value: unknown): SqlCell {

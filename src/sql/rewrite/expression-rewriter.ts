@@ -1,0 +1,237 @@
+import { isObject } from '../../lib/base/is-object.ts';
+import type { Layout } from '../column-type.ts';
+import { invalidSql } from '../statement.ts';
+import {
+  callNode,
+  constantText,
+  isExtraction,
+  nodesIn,
+  operandsOf,
+  replaceNode,
+  type SyntaxNode,
+} from '../syntax-tree.ts';
+import { findField, type JsonPaths, mergeLayouts, type Value } from './json-paths.ts';
+import { type Columns, findColumn, innerScope, type Scope } from './scope.ts';
+
+/** Functions whose first operand is JSON, and those of them that look up a key. */
+const READS_JSON = /^(?:->>|to_json|from_json\w*|json|json_(?!object|array$|group_)\w+)$/;
+const READS_KEY = /^(?:->>|json_extract\w*|json_exists|json_value|json_type)$/;
+/** Functions that return values of their first operand, one of its items, or a list of them. */
+const RETURNS_SAME =
+  /^(?:any_value|arbitrary|first|last|min|max|mode|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last|nth)_value|lag|lead|nullif|filter|(?:list|array)_(?:filter|slice|sort|reverse|distinct))$/;
+const RETURNS_ITEM = /^(?:unnest|unlist|flatten|list_(?:first|last|any_value|element))$/;
+const RETURNS_LIST = /^(?:list|array_agg)$/;
+/** DuckDB divides decimals, and so bigints, as DOUBLE. `typeof` is constant, so the chosen field decides the type. */
+const BIGINT_AS_INTEGER = `struct_extract({'true': TRY_CAST(v AS HUGEINT), 'false': v}, (typeof([v]) = 'DECIMAL(38,0)[]')::VARCHAR)`;
+
+/** Rewrites expressions in their tree, and follows the layout of values through them. */
+export class ExpressionRewriter {
+  readonly #paths: JsonPaths;
+  readonly #values: readonly unknown[];
+  readonly #query: (node: SyntaxNode, scope: Scope) => Columns;
+
+  /** @param query - rewrites a subquery */
+  constructor(
+    paths: JsonPaths,
+    values: readonly unknown[],
+    query: (node: SyntaxNode, scope: Scope) => Columns,
+  ) {
+    this.#paths = paths;
+    this.#values = values;
+    this.#query = query;
+  }
+
+  rewrite(node: SyntaxNode, scope: Scope): Layout | undefined {
+    const value = this.#paths.finish(this.#resolve(node, scope));
+    replaceNode(node, value.node);
+    return value.layout;
+  }
+
+  /** Rewrites the expressions and queries within any part of a tree. */
+  rewriteWithin(part: object, scope: Scope): void {
+    for (const inner of Object.values(part)) {
+      if (!isObject(inner)) continue;
+      if ('class' in inner) this.rewrite(inner, scope);
+      else if ('cte_map' in inner) this.#query(inner, scope);
+      else this.rewriteWithin(inner, scope);
+    }
+  }
+
+  #resolve(node: SyntaxNode, scope: Scope): Value {
+    const { column_names: path, lhs, child, subquery } = node;
+    const [first, second] = operandsOf(node);
+    if (path !== undefined) return this.#column(path, scope);
+    if (isExtraction(node) && first && second) return this.#extraction(node, first, second, scope);
+    if (node.function_name !== undefined) return this.#call(this.#withReceiver(node, scope), scope);
+    if (node.syntax_type === 'SINGLE_ARROW' && lhs && node.expr)
+      return this.#arrow(node, lhs, node.expr, scope);
+    if (node.subquery_type === 'SCALAR' && subquery)
+      return { node, layout: this.#query(subquery.node, scope)[0]?.[1] };
+    if (node.type === 'OPERATOR_COALESCE') return { node, layout: this.#anyOf(operandsOf(node), scope) };
+    if (node.type === 'ARRAY_SLICE')
+      return { node, layout: operandsOf(node).map((each) => this.rewrite(each, scope))[0] };
+    if (node.case_checks && node.else_expr) {
+      for (const check of node.case_checks) this.rewrite(check.when_expr, scope);
+      return {
+        node,
+        layout: this.#anyOf([...node.case_checks.map((check) => check.then_expr), node.else_expr], scope),
+      };
+    }
+    if (child && node.type_expr?.type_name?.toUpperCase() === 'JSON') this.#asJson(child, undefined, scope);
+    else this.rewriteWithin(node, scope);
+    return { node };
+  }
+
+  #column(path: readonly string[], scope: Scope): Value {
+    const { length, layout } = findColumn(scope, path);
+    let value: Value = { node: columnNode(path.slice(0, length)), layout };
+    for (const key of path.slice(length))
+      value = this.#paths.field(value, key) ?? {
+        node: fieldNode(value.node, key),
+        layout: value.layout?.fields?.get(key.toLowerCase()),
+      };
+    return value;
+  }
+
+  #extraction(node: SyntaxNode, parent: SyntaxNode, index: SyntaxNode, scope: Scope): Value {
+    const value = this.#resolve(parent, scope);
+    const key = constantText(index);
+    const field = key === undefined ? undefined : this.#paths.field(value, key);
+    if (field !== undefined) return field;
+    this.rewrite(index, scope);
+    if (key !== undefined) {
+      replaceNode(parent, value.node);
+      return { node, layout: value.layout?.fields?.get(key.toLowerCase()) };
+    }
+    const list = this.#paths.list(value);
+    replaceNode(parent, list?.node ?? this.#paths.withMapKeys(value));
+    return { node, layout: (list ?? value).layout?.items, isPending: list !== undefined };
+  }
+
+  #arrow(node: SyntaxNode, parent: SyntaxNode, key: SyntaxNode, scope: Scope): Value {
+    const [first, last] = operandsOf(key);
+    // DuckDB parses `a->'b'->>'c'` from the right, and regroups it later.
+    if (key.function_name === '->>' && first && last)
+      return this.#call(
+        { ...key, arguments: [{ expression: { ...node, alias: '', expr: first } }, { expression: last }] },
+        scope,
+      );
+    this.rewrite(key, scope);
+    return { node, layout: this.#asJson(parent, key, scope) };
+  }
+
+  /** Keeps the operand of a JSON function as it is stored. Returns the layout of a map that `key` selects in it. */
+  #asJson(operand: SyntaxNode, key: SyntaxNode | undefined, scope: Scope): Layout | undefined {
+    const value = this.#resolve(operand, scope);
+    const text = constantText(key) ?? '';
+    const node = key === undefined || /^\$$|\$map/.test(text) ? value.node : this.#paths.withMapKeys(value);
+    replaceNode(operand, value.layout?.wasJson === true ? callNode('to_json', node) : node);
+    const found = findField(value, text)?.layout ?? value.layout?.fields?.get(text.toLowerCase());
+    return found?.json?.values.has('map') === true ? found : undefined;
+  }
+
+  #anyOf(nodes: readonly SyntaxNode[], scope: Scope): Layout | undefined {
+    // Neither NULL nor an empty object adds a path.
+    const others = nodes.filter(
+      (each) => each.literal?.kind !== 'NULL_LITERAL' && constantText(each) !== '{}',
+    );
+    return mergeLayouts(others.map((each) => this.rewrite(each, scope)));
+  }
+
+  /** Turns `path.f()` into `f(path)`. */
+  #withReceiver(node: SyntaxNode, scope: Scope): SyntaxNode {
+    const path = node.qualified_name?.path.slice(0, -1) ?? [];
+    if (path.length === 0 || findColumn(scope, path).layout === undefined) return node;
+    const unqualified = {
+      ...node,
+      qualified_name: { path: [node.function_name ?? ''] },
+      schema: '',
+      catalog: '',
+    };
+    return { ...unqualified, arguments: [{ expression: columnNode(path) }, ...(node.arguments ?? [])] };
+  }
+
+  #call(node: SyntaxNode, scope: Scope): Value {
+    const name = node.function_name?.toLowerCase() ?? '';
+    const operands = operandsOf(node);
+    const [first, ...others] = operands;
+    this.rewriteWithin({ ...node, arguments: [], children: [] }, scope);
+    if (first === undefined) return { node };
+    if (READS_JSON.test(name)) {
+      this.#asJson(first, READS_KEY.test(name) ? others[0] : undefined, scope);
+      this.rewriteWithin(others, scope);
+      return { node };
+    }
+    if (name === '//') {
+      for (const operand of operands) this.#asDivisible(operand, scope);
+      return { node, layout: { type: 'quotient' } };
+    }
+    if (name === 'list_value') return { node, layout: { items: this.#anyOf(operands, scope) } };
+    if (/^(?:list|array)_(?:concat|cat)$/.test(name)) return { node, layout: this.#anyOf(operands, scope) };
+    const layout = this.rewrite(first, scope);
+    const layouts = [layout, ...others.map((each) => this.#operand(each, layout?.items, scope))];
+    if (name === 'unnest') refuseUnnest(layout);
+    return { node, layout: resultLayout(name, operands, layouts) };
+  }
+
+  /** @param item - the first parameter, if the operand is a lambda */
+  #operand(node: SyntaxNode, item: Layout | undefined, scope: Scope): Layout | undefined {
+    if (node.syntax_type !== 'LAMBDA_KEYWORD' || !node.expr) return this.rewrite(node, scope);
+    const names = nodesIn(node.lhs).flatMap((each) => each.column_names ?? []);
+    return this.rewrite(
+      node.expr,
+      innerScope(
+        scope,
+        names.map((name, at) => [name.toLowerCase(), at === 0 ? item : undefined]),
+      ),
+    );
+  }
+
+  #asDivisible(operand: SyntaxNode, scope: Scope): void {
+    const { type = 'DECIMAL' } = this.rewrite(operand, scope) ?? {};
+    const isPlain =
+      operand.class === 'PARAMETER'
+        ? !this.#values.some((value) => typeof value === 'bigint')
+        : operand.class === 'CONSTANT';
+    if (!isPlain && type.startsWith('DECIMAL'))
+      replaceNode(operand, this.#paths.callOnce(BIGINT_AS_INTEGER, operand));
+  }
+}
+
+/** @throws StoreError BAD_REQUEST if the value is an object or a map that stayed JSON */
+export function refuseUnnest(layout: Layout | undefined): void {
+  const { values, kind } = layout?.json ?? {};
+  if (values === undefined || (kind !== 'object' && kind !== 'map')) return;
+  throw invalidSql(
+    `${values.path} cannot become columns: it is JSON, as maps and objects with too many or ambiguous keys are`,
+    'Name the fields that you need, as in `field.name`, or get a row for each key with `FROM collection, json_each(field)`.',
+  );
+}
+
+function resultLayout(
+  name: string,
+  operands: readonly SyntaxNode[],
+  layouts: readonly (Layout | undefined)[],
+): Layout | undefined {
+  const [first, second] = layouts;
+  // A further operand makes these return a list, or a default.
+  if (/^(?:min|max)$/.test(name) ? layouts.length > 1 : /^arg|_by$/.test(name) && layouts.length > 2)
+    return { items: first };
+  if (/^(?:lag|lead)$/.test(name) && layouts.length > 2) return mergeLayouts([first, layouts[2]]);
+  if (RETURNS_SAME.test(name)) return first;
+  if (RETURNS_ITEM.test(name)) return first?.items;
+  if (RETURNS_LIST.test(name)) return { items: first };
+  if (/^(?:(?:list|array)_(?:transform|apply)|apply)$/.test(name)) return { items: second };
+  if (name !== 'struct_pack') return undefined;
+  return { fields: new Map(operands.map(({ alias = '' }, at) => [alias.toLowerCase(), layouts[at]])) };
+}
+
+function columnNode(path: readonly string[]): SyntaxNode {
+  return { class: 'COLUMN_REF', type: 'COLUMN_REF', column_names: path };
+}
+
+function fieldNode(parent: SyntaxNode, text: string): SyntaxNode {
+  if (parent.column_names !== undefined) return columnNode([...parent.column_names, text]);
+  const key = { class: 'CONSTANT', type: 'VALUE_CONSTANT', literal: { kind: 'STRING', text } };
+  return { class: 'OPERATOR', type: 'STRUCT_EXTRACT', children: [parent, key] };
+}

@@ -1,0 +1,137 @@
+import { conversionOf, conversionOfKind, convertJson, type Layout, testKind } from '../column-type.ts';
+import { quoteText } from '../statement.ts';
+import { callNode, type SyntaxNode } from '../syntax-tree.ts';
+import { type Kind, ValueSurvey } from '../value-survey.ts';
+
+/** An expression, and what is known of its value. */
+export interface Value {
+  readonly node: SyntaxNode;
+  readonly layout?: (Layout & { readonly wasJson?: true }) | undefined;
+  /** Whether it is a path into JSON, whose type is applied where the path ends. */
+  readonly isPending?: boolean;
+}
+
+const MAP_AS_OBJECT = `CASE WHEN ${testKind('v', 'map')} THEN to_json(map_from_entries(
+  [(e->>0, json_extract(e, 1)) FOR e IN json_extract(v, '$."$map"[*]') IF json_type(e, '/0') = 'VARCHAR'])) ELSE v END`;
+
+/** Builds the expressions that follow a path into JSON, and convert its end. They call macros with one parameter, `x`. */
+export class JsonPaths {
+  /** The name of each macro, by its body. */
+  readonly macros: Map<string, string> = new Map();
+  readonly mixedFields: Set<string> = new Set();
+  readonly #widthMax: number;
+
+  constructor(widthMax: number) {
+    this.#widthMax = widthMax;
+  }
+
+  call(body: string, operand: SyntaxNode): SyntaxNode {
+    const name = this.macros.get(body) ?? `convert_${this.macros.size}`;
+    this.macros.set(body, name);
+    return callNode(name, operand);
+  }
+
+  /** Like `call`, for a body that uses its operand `v` several times. */
+  callOnce(body: string, operand: SyntaxNode): SyntaxNode {
+    return this.call(`list_transform([x], lambda v: ${body})[1]`, operand);
+  }
+
+  /** Follows a key of a value that is JSON. Returns undefined if no stored value has it. */
+  field(value: Value, key: string): Value | undefined {
+    const { values } = value.layout?.json ?? {};
+    if (values === undefined) return undefined;
+    const kinds = kindsOf(value);
+    const kind = kinds.length > 1 ? kinds.find((each) => each === key.toLowerCase()) : undefined;
+    if (kind !== undefined) {
+      this.mixedFields.add(values.path);
+      const cases = kinds.map((each) => `WHEN ${testKind('v', each)} THEN ${each === kind ? 'v' : 'NULL'}`);
+      return pending(this.callOnce(`CASE ${cases.join(' ')} END`, value.node), { json: { values, kind } });
+    }
+    const found = findField(value, key);
+    if (found === undefined) return undefined;
+    const pointer = `/${found.name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
+    return pending(
+      this.call(`json_extract(x, ${quoteText(pointer)})`, this.withMapKeys(value)),
+      found.layout,
+    );
+  }
+
+  /** Returns a value that is a list in JSON as a list of JSON; undefined for any other. */
+  list(value: Value): Value | undefined {
+    const [kind, other] = kindsOf(value);
+    const { values } = value.layout?.json ?? {};
+    if (values === undefined || other !== undefined || (kind !== 'list' && kind !== 'set')) return undefined;
+    const node = this.callOnce(
+      `CASE WHEN json_type(v) <> 'NULL' THEN json_extract(v, '$${kind === 'set' ? '."$set"' : ''}[*]') END`,
+      value.node,
+    );
+    return { node, layout: { items: { json: { values: values.innerOf(kind) } } } };
+  }
+
+  /** Returns JSON in which the text keys of a map are fields. */
+  withMapKeys(value: Value): SyntaxNode {
+    return kindsOf(value).includes('map') ? this.callOnce(MAP_AS_OBJECT, value.node) : value.node;
+  }
+
+  /** Gives the end of a path the type of its values. */
+  finish(value: Value): Value {
+    const { values, kind } = value.layout?.json ?? {};
+    const isDeepList = kind === 'list' || kind === 'set';
+    if (values === undefined || (value.isPending !== true && !isDeepList)) return value;
+    if (kind === undefined) for (const path of values.mixedPaths()) this.mixedFields.add(path);
+    const conversion =
+      kind === undefined
+        ? conversionOf(values, this.#widthMax)
+        : conversionOfKind(values, kind, this.#widthMax);
+    return {
+      node: this.call(convertJson('x', conversion, 'v'), value.node),
+      layout: { ...conversion, wasJson: true },
+    };
+  }
+}
+
+/** Finds a key of a value that is JSON. As in a STRUCT, case is ignored, unless it distinguishes keys. */
+export function findField(
+  value: Value,
+  key: string,
+): { readonly name: string; readonly layout: Layout | undefined } | undefined {
+  const { values } = value.layout?.json ?? {};
+  const similar = kindsOf(value)
+    .flatMap((kind) => [
+      ...((kind === 'map' ? values?.inner.map : kind === 'object' ? values : undefined)?.fields ?? []),
+    ])
+    .filter(([name]) => name.toLowerCase() === key.toLowerCase());
+  const name = similar.length === 1 ? (similar[0]?.[0] ?? key) : key;
+  const layouts = similar.flatMap(([each, field]) => (each === name ? { json: { values: field } } : []));
+  return layouts.length === 0 ? undefined : { name, layout: mergeLayouts(layouts) };
+}
+
+/** Returns the layout of an expression that has the values of several. */
+export function mergeLayouts(layouts: readonly (Layout | undefined)[]): Layout | undefined {
+  const [first] = layouts;
+  if (layouts.every((each) => each === first)) return first;
+  if (first?.items !== undefined) return { items: mergeLayouts(layouts.map((each) => each?.items)) };
+  if (first?.fields !== undefined && layouts.every((each) => each?.fields !== undefined)) {
+    const merge = (name: string): Layout | undefined =>
+      mergeLayouts(layouts.map((each) => each?.fields?.get(name)));
+    return { fields: new Map(Array.from(first.fields.keys(), (name) => [name, merge(name)])) };
+  }
+  const sources = layouts.flatMap((each) => each?.json ?? []);
+  if (first?.json === undefined || sources.length < layouts.length) return undefined;
+  const values = sources.reduce(
+    (all, each) => all.include(each.values),
+    new ValueSurvey(first.json.values.path),
+  );
+  return {
+    json: sources.every(({ kind }) => kind === first.json?.kind) ? { ...first.json, values } : { values },
+  };
+}
+
+function kindsOf({ layout }: Value): readonly Kind[] {
+  const { values, kind } = layout?.json ?? {};
+  return kind === undefined ? (values?.kinds ?? []) : [kind];
+}
+
+function pending(node: SyntaxNode, layout: Layout | undefined): Value {
+  return { node, layout, isPending: true };
+}
