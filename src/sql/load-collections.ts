@@ -80,10 +80,13 @@ export class CollectionLoader {
   load(wanted: readonly string[], options: LoadOptions): Promise<void> {
     return this.#tasks.run(async () => {
       const names = [...new Set([...this.names, ...wanted])];
-      const load = (held?: HeldSnapshot): Promise<LoadedCollections> =>
-        loadCollections(this.#database, this.#client, names, held, options).finally(() =>
-          this.#database.rollback(),
-        );
+      const load = async (held?: HeldSnapshot): Promise<LoadedCollections> => {
+        try {
+          return await loadCollections(this.#database, this.#client, names, held, options);
+        } finally {
+          await this.#database.rollback();
+        }
+      };
       const held =
         this.names.length === 0 ? undefined : { names: this.names, revision: this.loaded.revision };
       this.loaded = await load(held).catch((error: unknown) => {

@@ -22,6 +22,7 @@ export interface SyntaxNode {
   readonly aliases?: readonly string[];
   readonly select_list?: readonly SyntaxNode[];
   readonly from_table?: SyntaxNode;
+  readonly modifiers?: readonly { readonly orders?: readonly { readonly expression: SyntaxNode }[] }[];
   readonly setop_type?: string;
 
   readonly table_name?: string;
@@ -106,4 +107,13 @@ export function replaceNode(node: SyntaxNode, by: SyntaxNode): void {
   const next = { ...by, alias: node.alias ?? '' };
   for (const name of Object.keys(node)) Reflect.deleteProperty(node, name);
   Object.assign(node, next);
+}
+
+export function isSameExpression(one: SyntaxNode, other: SyntaxNode): boolean {
+  const [first, second] = [one, other].map((node) =>
+    JSON.stringify(node, (name, value: unknown) =>
+      /^(?:alias|query_location)/.test(name) ? undefined : value,
+    ),
+  );
+  return first === second;
 }

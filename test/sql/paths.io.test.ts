@@ -23,6 +23,7 @@ const STATEMENTS = [
   "SELECT id FROM t WHERE a.x > 10 AND a.c LIKE 'r%' OR 'b' IN a.tags",
   'SELECT a.tags[1], a.tags[-1], a.tags[1:1], len(a.tags), a.u, a.u.number, union_tag(a.u) FROM t',
   'SELECT year(a.o.d), a.c, count(*) FROM t GROUP BY year(a.o.d), a.c HAVING max(a.x) > 0 ORDER BY a.c',
+  'SELECT #1, a.x + 1 FROM t UNION SELECT 9, 9 ORDER BY a.x + 1',
   'SELECT DISTINCT a.o.d FROM t ORDER BY a.o.d',
   'SELECT a.u, sum(a.x) FILTER (a.x > 10) FROM t GROUP BY ALL ORDER BY ALL',
   'SELECT sum(a.x) OVER (ORDER BY a.x), lag(a) OVER (ORDER BY id).x FROM t ORDER BY id',
@@ -43,27 +44,28 @@ const STATEMENTS = [
   "FROM (SELECT a.c, a.x FROM t) PIVOT (max(x) FOR c IN ('red', 'blue'))",
 ];
 
+const load = async (wrap: (fields: object) => unknown) => {
+  const client = open();
+  const documents = [9.5, 10.4, 100].map((x, id) => {
+    const o = wrap({ p: id * 5, d: new Date(id * 1e11) });
+    const a = wrap({
+      x,
+      o,
+      c: id === 0 ? 'blue' : 'red',
+      n: 2n ** 70n,
+      tags: ['a', 'b'],
+      u: id || 'none',
+    });
+    return { id, a, l: [a] };
+  });
+  await store(client, 't', [...documents, { id: 3 }]);
+  await store(client, 'other', documents);
+  return openSnapshot(client, ['t', 'other']);
+};
+
 test.each(Object.entries(SIBLINGS))(
   'paths keep their types and names in every clause: %s',
   async (_, change) => {
-    const load = async (wrap: (fields: object) => unknown) => {
-      const client = open();
-      const documents = [9.5, 10.4, 100].map((x, id) => {
-        const o = wrap({ p: id * 5, d: new Date(id * 1e11) });
-        const a = wrap({
-          x,
-          o,
-          c: id === 0 ? 'blue' : 'red',
-          n: 2n ** 70n,
-          tags: ['a', 'b'],
-          u: id || 'none',
-        });
-        return { id, a, l: [a] };
-      });
-      await store(client, 't', [...documents, { id: 3 }]);
-      await store(client, 'other', documents);
-      return openSnapshot(client, ['t', 'other']);
-    };
     await using plain = await load((fields) => fields);
     await using changed = await load(change);
     for (const statement of STATEMENTS) {

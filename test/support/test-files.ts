@@ -79,6 +79,8 @@ export const DAILY: readonly string[] = [
   'test/operations/backup/plan-property.io.test.ts',
   'test/operations/backup/rollback.io.test.ts',
   'test/service/grpc.io.test.ts',
+  'test/sql/paths.io.test.ts',
+  'test/sql/refresh.io.test.ts',
   'test/sql/sql.io.test.ts',
   'test/sql/transfers.io.test.ts',
   'test/stress/fuzz/fuzz.io.test.ts',

@@ -3,7 +3,14 @@
  * to convert each path into them that it names. A value whose origin cannot be followed stays JSON. The same pass makes `//` exact.
  */
 
-import { nodesIn, operandsOf, type SyntaxNode, type SyntaxTree } from '../syntax-tree.ts';
+import {
+  nodesIn,
+  operandsOf,
+  type SyntaxNode,
+  type SyntaxTree,
+  isSameExpression,
+  replaceNode,
+} from '../syntax-tree.ts';
 import { ExpressionRewriter, refuseUnnest } from './expression-rewriter.ts';
 import { type JsonPaths, mergeLayouts } from './json-paths.ts';
 import {
@@ -51,7 +58,7 @@ export async function rewriteStatement(
       from_table: { type: 'EMPTY' },
       aggregate_handling: 'STANDARD_HANDLING',
     };
-    if (item.column_names === undefined)
+    if (item.class !== 'COLUMN_REF' && item.class !== 'POSITIONAL_REFERENCE')
       item.alias =
         original.column_names?.at(-1) ??
         (await print({ ...tree, statements: [{ node }] })).slice('SELECT '.length);
@@ -85,6 +92,11 @@ function rewriteSetOperation(
   sources: Map<string, Columns>,
 ): Columns {
   const branches: Columns[] = [];
+  // ORDER BY may repeat an expression that a branch selects, and must still equal it afterwards.
+  const items = query.children?.flatMap((branch) => branch.select_list ?? []) ?? [];
+  const orders = (query.modifiers ?? [])
+    .flatMap((modifier) => modifier.orders ?? [])
+    .map(({ expression }) => [expression, items.find((item) => isSameExpression(item, expression))] as const);
   for (const branch of [query.left, query.right, ...(query.children ?? [])]) {
     if (!branch) continue;
     const columns = rewriteQuery(rewrite, branch, scope);
@@ -99,6 +111,7 @@ function rewriteSetOperation(
         ),
       );
   }
+  for (const [order, item] of orders) if (item !== undefined) replaceNode(order, item);
   const [first] = branches;
   if (first === undefined || !branches.every(isComplete)) return UNKNOWN_COLUMNS;
   if (query.setop_type === 'UNION_BY_NAME') return mergeColumns(branches.flat());
