@@ -2,14 +2,16 @@ import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Client } from '../../client/client.ts';
-import type { ServiceInstance } from '../../core/machine/features/registry/registry-types.ts';
+import type { RegistryEvent } from '../../client/registry-client.ts';
 import { stopOnSignals } from '../../lib/process/stop-signals.ts';
 import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import { AdvertisedAddress } from '../../service/registry/advertised-address.ts';
 import type { HostPort } from '../../service/registry/reachable-address.ts';
 import { Agent } from './agent/agent.ts';
+import { isCheckFailing } from './agent/is-check-failing.ts';
 import { Catalog } from './catalog/catalog.ts';
 import { followCatalog } from './catalog/follow-catalog.ts';
+import { LeaderContact } from './catalog/leader-contact.ts';
 import { ReachableTargets } from './checks/reachable-targets.ts';
 import { Recursors } from './dns/recursors.ts';
 import { type DnsServer, serveDns } from './dns/serve-dns.ts';
@@ -18,6 +20,7 @@ import { CallerPermissions } from './http/caller-permissions.ts';
 import { openConsulServer } from './http/consul-server.ts';
 import type { ConsulDependencies } from './http/endpoint.ts';
 import { ENDPOINTS } from './http/endpoints.ts';
+import { Scopes, type SharedScopes } from './http/scopes.ts';
 import { KeyStore } from './keys/key-store.ts';
 import { Sessions } from './keys/sessions.ts';
 import { UserEvents } from './keys/user-events.ts';
@@ -54,6 +57,8 @@ export interface ConsulOptions {
   readonly checkable?: readonly string[];
   /** Host names under which callers reach the agent, besides `localhost`. */
   readonly names?: readonly string[];
+  /** Namespaces and partitions that share the data with the recorded ones. */
+  readonly sharedScopes?: SharedScopes;
   readonly version?: string;
   /** Whether a signal stops the agent and then the process. Defaults to true. */
   readonly signals?: boolean;
@@ -79,45 +84,30 @@ export interface ConsulServer {
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
 export async function serveConsul(options: ConsulOptions): Promise<ConsulServer> {
-  const { client, connect, http, node, directory, runsScripts = false, checkable = [], names = [] } = options;
-  const { version = '0', signals = true, onNote = () => undefined, onBug = () => undefined } = options;
+  const { client, http, node, names = [], signals = true, onBug = () => undefined } = options;
   const stopping = new AbortController();
-  const wildcard = { address: '0.0.0.0', port: http.port };
-  const advertised = new AdvertisedAddress(wildcard, options.address, () => client.endpoints);
-  const address = (): string => {
-    void advertised.refresh().catch(() => undefined);
-    return advertised.place.address;
-  };
-  await advertised.refresh();
-  const catalog = new Catalog();
-  const callers = new CallerPermissions({ own: client, connect });
-  const agent = new Agent({
-    client,
-    node,
-    address,
-    directory,
-    rules: { targets: new ReachableTargets(checkable), runsScripts },
-    shown: ({ service, id }) => catalog.instanceOf(service, id),
-    onNote,
-  });
-  const sessions = new Sessions(client, (check) => agent.isFailing(check));
-  const keys = new KeyStore(client);
-  const events = new UserEvents(client);
-  const parts = { catalog, client, callers, agent, sessions, keys, events, address, version };
+  const parts = await createParts(options);
+  const { agent, callers, catalog, contact, keys, scopes, sessions, onNote } = parts;
   let server: Server | undefined;
   let dns: DnsServer | undefined;
   const shut = async (): Promise<void> => {
+    // Stopping the checks must not count as their failure.
+    sessions.close();
     await agent.stop();
     stopping.abort();
-    sessions.close();
     server?.close();
     server?.closeAllConnections();
-    await Promise.all([dns?.close(), callers.close()]);
+    await Promise.all([dns?.close(), callers.close(), scopes.close()]);
   };
   try {
-    const onDeregistered = (instance: ServiceInstance): void =>
-      void agent.onDeregistered(instance).catch(() => undefined);
-    await keepProcessAlive(followCatalog(client, catalog, stopping.signal, onDeregistered));
+    const onEvent = ({ reason, instance }: RegistryEvent): void => {
+      sessions.review();
+      if (reason === 'requested') void agent.onDeregistered(instance).catch(() => undefined);
+    };
+    await keepProcessAlive(
+      scopes.start().then(() => followCatalog(client, catalog, stopping.signal, onEvent)),
+    );
+    contact.follow(client, stopping.signal);
     server = await openConsulServer({
       host: http.address,
       port: http.port,
@@ -131,6 +121,7 @@ export async function serveConsul(options: ConsulOptions): Promise<ConsulServer>
     if (options.dns !== undefined) dns = await openDns(options.dns, parts, onBug);
     await agent.start();
     await sessions.resume(node);
+    sessions.destroyAbandoned(stopping.signal);
     keys.releaseOrphanedLocks(stopping.signal);
     const close = async (): Promise<void> => {
       forget();
@@ -144,6 +135,49 @@ export async function serveConsul(options: ConsulOptions): Promise<ConsulServer>
     await shut();
     throw error;
   }
+}
+
+async function createParts(options: ConsulOptions): Promise<ConsulDependencies> {
+  const { client, connect, http, node, directory, runsScripts = false, checkable = [] } = options;
+  const { version = '0', onNote = () => undefined } = options;
+  const wildcard = { address: '0.0.0.0', port: http.port };
+  const advertised = new AdvertisedAddress(wildcard, options.address, () => client.endpoints);
+  const address = (): string => {
+    void advertised.refresh().catch(() => undefined);
+    return advertised.place.address;
+  };
+  await advertised.refresh();
+  const catalog = new Catalog();
+  const callers = new CallerPermissions({ own: client, connect });
+  const agent: Agent = new Agent({
+    client,
+    node,
+    address,
+    directory,
+    rules: { targets: new ReachableTargets(checkable), runsScripts },
+    shown: ({ service, id }) => catalog.instanceOf(service, id),
+    onNote,
+    onCheckChange: () => sessions.review(),
+  });
+  const sessions = new Sessions(client, (host, check) => isCheckFailing(agent, catalog, host, check));
+  const keys = new KeyStore(client);
+  const events = new UserEvents(client);
+  const scopes = new Scopes(client, options.sharedScopes ?? {});
+  const contact = new LeaderContact();
+  return {
+    catalog,
+    client,
+    callers,
+    agent,
+    sessions,
+    keys,
+    events,
+    scopes,
+    contact,
+    address,
+    version,
+    onNote,
+  };
 }
 
 /** Keeps the process alive while `work` waits for the cluster, because the agent may start before the host's node. */

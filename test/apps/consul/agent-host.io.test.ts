@@ -97,6 +97,7 @@ test("a service's address follows a change of its host's address", async () => {
       hostMaintenance: nothing,
       onCriticalTooLong: nothing,
       onReplaced: nothing,
+      onCheckChange: () => undefined,
       onError: nothing,
     },
   );

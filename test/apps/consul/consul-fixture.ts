@@ -57,8 +57,11 @@ export class ConsulFixture {
   }
 
   /** Starts a cluster with authentication enabled. Agents use the token of `root`. */
-  static async guarded(users: Readonly<Record<string, readonly Permission[]>>): Promise<ConsulFixture> {
-    const { cluster } = await GuardedCluster.start(1, users);
+  static async guarded(
+    users: Readonly<Record<string, readonly Permission[]>>,
+    nodes = 1,
+  ): Promise<ConsulFixture> {
+    const { cluster } = await GuardedCluster.start(nodes, users);
     const token = tokenOf('root');
     return new ConsulFixture(cluster, connect(cluster.address(1), { token }), token);
   }

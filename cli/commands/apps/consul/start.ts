@@ -26,6 +26,8 @@ interface StartFlags extends DataFlags {
   readonly address?: string;
   readonly enableScriptChecks?: boolean;
   readonly allowCheck?: readonly string[];
+  readonly allowNamespace?: readonly string[];
+  readonly allowPartition?: readonly string[];
   readonly allowHost?: readonly string[];
 }
 
@@ -70,6 +72,12 @@ export function addConsulStartCommand(parent: Command): void {
     )
     .option('--allow-check <address>', 'link-local address that checks may reach', collect)
     .option('--allow-host <name>', 'host name at which clients reach this agent, besides localhost', collect)
+    .option('--allow-namespace <name>', 'further namespace, which shares all data with the others', collect)
+    .option(
+      '--allow-partition <name>',
+      'further admin partition, which shares all data with the others',
+      collect,
+    )
     .action(start);
   bindEnvironmentVariables(command, 'KVORUM_CONSUL_');
 }
@@ -134,6 +142,7 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
     directory,
     runsScripts: enableScriptChecks === true,
     ...withoutUndefined({ checkable: allowCheck, names: allowHost }),
+    sharedScopes: { namespace: flags.allowNamespace, partition: flags.allowPartition },
     version: readRelease(),
     onNote: note,
     onBug: (error) => note(`a request failed: ${error instanceof Error ? error.stack : String(error)}`),

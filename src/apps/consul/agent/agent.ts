@@ -37,6 +37,8 @@ export interface AgentOptions {
   readonly shown: (instance: ServiceInstance) => ServiceInstance | undefined;
   /** Called with each message that an operator should read. */
   readonly onNote: (message: string) => void;
+  /** Called when a check changes its status. */
+  readonly onCheckChange: () => void;
 }
 
 const RETRY_DELAY_MS = 1_000;
@@ -132,8 +134,8 @@ export class Agent {
   }
 
   /** @throws ConsulError 404 */
-  requireService(id: string): LocalService {
-    const service = this.service(id);
+  requireService(id: string, node: string = this.node): LocalService {
+    const service = this.service(id, node);
     if (service !== undefined) return service;
     throw new ConsulError(
       404,
@@ -227,6 +229,11 @@ export class Agent {
     );
   }
 
+  /** Returns a check of a host, if this agent holds it. */
+  checkOn(node: string, id: string): RunningCheck | undefined {
+    return this.#checkOwners.get(hostScopedKey({ node, id }))?.check(id);
+  }
+
   /** Whether a check is critical, or does not exist. */
   isFailing(id: string): boolean {
     return [...this.#services.values(), this.#presence].every(
@@ -235,9 +242,9 @@ export class Agent {
   }
 
   /** Adds a check to a service, or to this host if `service` is empty. */
-  async addCheck(check: CheckDefinition, service: string): Promise<void> {
+  async addCheck(check: CheckDefinition, service: string, node: string = this.node): Promise<void> {
     this.#requireAllowed([check]);
-    const owner = service === '' ? this.#presence : this.requireService(service);
+    const owner = service === '' ? this.#presence : this.requireService(service, node);
     await this.#releaseChecks({ node: owner.definition.node, checks: [check] }, owner);
     await waitBriefly(owner.addCheck(check));
   }
@@ -287,7 +294,7 @@ export class Agent {
   }
 
   #createService(persisted: PersistedService, directory = this.#directory): LocalService {
-    const { client, address, rules, onNote } = this.#options;
+    const { client, address, rules, onNote, onCheckChange } = this.#options;
     const service: LocalService = new LocalService(persisted, {
       client,
       directory,
@@ -310,6 +317,7 @@ export class Agent {
         );
         void this.#drop(service);
       },
+      onCheckChange,
       onError: (message) => this.#retrier.note(message),
     });
     return service;

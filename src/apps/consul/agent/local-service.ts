@@ -44,6 +44,8 @@ export interface LocalServiceDependencies {
   readonly onCriticalTooLong: (check: string) => void;
   /** Called when another agent has taken over the service's registration. */
   readonly onReplaced: () => void;
+  /** Called when a check changes its status. */
+  readonly onCheckChange: () => void;
   readonly onError: (message: string) => void;
 }
 
@@ -200,6 +202,7 @@ export class LocalService {
       onStatus: () => {
         void this.publish().catch(() => undefined);
         hostChecks.changed(node, check);
+        this.#dependencies.onCheckChange();
       },
       onCriticalTooLong: () => onCriticalTooLong(definition.id),
     };

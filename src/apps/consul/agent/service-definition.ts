@@ -5,6 +5,7 @@ import type {
   InstanceCheck,
   InstanceWeights,
 } from '../../../core/machine/features/registry/registry-types.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';
 import type { ExternalHost, HostNote, TaggedAddress } from '../catalog/host-note.ts';
 import { checksIn, type CheckDefinition, noteOfCheck } from '../checks/check-definition.ts';
@@ -13,7 +14,7 @@ import { inLowerCase } from '../http/consul-request.ts';
 import { type LowerFields, numberIn, objectIn, textIn, textsIn } from '../http/lower-fields.ts';
 
 /** A service as it was registered with this agent. */
-export interface ServiceDefinition {
+export interface ServiceDefinition extends Pick<HostNote, 'socketPath' | 'locality'> {
   /** Id of the service, unique within this agent. */
   readonly id: string;
   readonly name: string;
@@ -64,6 +65,10 @@ export function readService(fields: LowerFields, node: string): ServiceDefinitio
   if (!Number.isInteger(port) || port < 0 || port > 65_535)
     throw new ConsulError(400, `Invalid port ${port}`);
   const id = textIn(fields, 'id') || name;
+  const socketPath = textIn(fields, 'socketpath');
+  const [Region = '', Zone = ''] = ['region', 'zone'].map((part) =>
+    textIn(objectIn(fields, 'locality'), part),
+  );
   return {
     id,
     name: requireName(name),
@@ -79,6 +84,8 @@ export function readService(fields: LowerFields, node: string): ServiceDefinitio
     checks: checksIn(fields, { id, name }),
     taggedAddresses: taggedAddressesIn(fields, port),
     enableTagOverride: fields['enabletagoverride'] === true,
+    ...(socketPath !== '' && { socketPath }),
+    ...(Region + Zone !== '' && { locality: { Region, Zone } }),
   };
 }
 
@@ -169,10 +176,10 @@ export function describeInstance(
 /** Serializes the `HostNote`: the Consul attributes without a registry field. Returns undefined if there are none. */
 function writeNote(definition: ServiceDefinition, ownAddress: string): string | undefined {
   const { address, external, taggedAddresses = {}, enableTagOverride = false, checks } = definition;
-  const { hostAddress = ownAddress } = definition;
+  const { hostAddress = ownAddress, socketPath, locality } = definition;
   const note: HostNote = {
     ...(address !== '' && address !== hostAddress && { address: hostAddress }),
-    ...(external !== undefined && { external }),
+    ...withoutUndefined({ external, socketPath, locality }),
     ...(Object.keys(taggedAddresses).length > 0 && { taggedAddresses }),
     ...(enableTagOverride && { enableTagOverride }),
     ...(checks.length > 0 && {

@@ -7,6 +7,8 @@ import { noteOf } from './host-note.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
+/** Id of Consul's built-in check for the health of the agent itself. It is not among the registered checks. */
+export const AGENT_CHECK = 'serfHealth';
 /** Id prefix of the check that puts an instance into maintenance mode. */
 export const SERVICE_MAINTENANCE = '_service_maintenance:';
 /** Id of the check that puts a whole host into maintenance mode. */
@@ -17,7 +19,7 @@ export function hostChecksOf(instance: ServiceInstance): readonly Json[] {
   const { status, checks = [] } = instance;
   const isLost = status === 'critical' && !checks.some((check) => check.status === 'critical');
   const presence: InstanceCheck = {
-    id: 'serfHealth',
+    id: AGENT_CHECK,
     name: 'Serf Health Status',
     status: isLost ? 'critical' : 'passing',
     output: isLost ? 'Agent not live or unreachable' : 'Agent alive and reachable',
@@ -91,8 +93,11 @@ export function checkShape(
   { ofHost = isOfHost(id, instance) }: { readonly ofHost?: boolean } = {},
 ): Json {
   const isMaintenance = isMaintenanceCheck(id);
-  const { type = isMaintenance ? 'maintenance' : '', notes = isMaintenance ? output : '' } =
-    noteOf(instance).checks?.[id] ?? {};
+  const {
+    type = isMaintenance ? 'maintenance' : '',
+    notes = isMaintenance ? output : '',
+    definition = {},
+  } = noteOf(instance).checks?.[id] ?? {};
   return {
     Node: nodeOf(instance),
     CheckID: id,
@@ -107,7 +112,7 @@ export function checkShape(
     Interval: '',
     Timeout: '',
     ExposedPort: 0,
-    Definition: {},
+    Definition: definition,
     CreateIndex: instance.registerRevision,
     ModifyIndex: instance.modRevision,
   };

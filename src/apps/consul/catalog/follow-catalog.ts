@@ -1,6 +1,5 @@
 import type { Client } from '../../../client/client.ts';
 import type { RegistryEvent } from '../../../client/registry-client.ts';
-import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 import { readInstances } from '../../../service/registry/instance-feed.ts';
 import { watchWithRetry } from '../../../service/watch-with-retry.ts';
 import type { Catalog, CatalogChange } from './catalog.ts';
@@ -9,13 +8,13 @@ import type { Catalog, CatalogChange } from './catalog.ts';
  * Keeps a catalog in sync with the registry until the signal is aborted. While the store is unavailable, the catalog
  * retains the last known instances. Resolves once the catalog is first filled.
  *
- * @param onDeregistered - called with each instance that was deregistered explicitly, rather than by expiry
+ * @param onEvent - called with each event once the catalog has it
  */
 export function followCatalog(
   client: Client,
   catalog: Catalog,
   signal: AbortSignal,
-  onDeregistered: (instance: ServiceInstance) => void,
+  onEvent: (event: RegistryEvent) => void,
 ): Promise<void> {
   return new Promise((resolve) => {
     void watchWithRetry(signal, async () => {
@@ -27,7 +26,7 @@ export function followCatalog(
       resolve();
       for await (const event of events) {
         catalog.applyChange(changeOf(event));
-        if (event.reason === 'requested') onDeregistered(event.instance);
+        onEvent(event);
       }
     });
   });

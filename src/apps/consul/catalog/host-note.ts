@@ -9,6 +9,7 @@ export interface TaggedAddress {
 
 /** A host without an agent, as registered through the catalog API. */
 export interface ExternalHost {
+  readonly id?: string;
   readonly taggedAddresses?: Readonly<Record<string, string>>;
   readonly meta?: Readonly<Record<string, string>>;
 }
@@ -17,6 +18,8 @@ export interface CheckNote {
   /** Type of the check, such as `http`. Absent for checks whose status is reported externally. */
   readonly type?: string;
   readonly notes?: string;
+  /** The `Definition` that came through the catalog API. No agent runs it. */
+  readonly definition?: object;
   /** Whether the check applies to the host rather than to one service. */
   readonly isOfHost?: true;
 }
@@ -31,6 +34,8 @@ export interface HostNote {
   readonly external?: ExternalHost;
   readonly taggedAddresses?: Readonly<Record<string, TaggedAddress>>;
   readonly enableTagOverride?: true;
+  readonly socketPath?: string;
+  readonly locality?: { readonly Region: string; readonly Zone: string };
   /** Extra Consul attributes of each check, by check id. */
   readonly checks?: Readonly<Record<string, CheckNote>>;
 }

@@ -38,7 +38,7 @@ export function nodeShape(instance: ServiceInstance): Json {
   const address = hostAddressOf(instance);
   const own = { lan: address, wan: address, ...byFamily(address, address) };
   return {
-    ID: external === undefined ? nodeId(name) : '',
+    ID: external === undefined ? nodeId(name) : (external.id ?? ''),
     Node: name,
     Address: address,
     Datacenter: DATACENTER,
@@ -80,7 +80,8 @@ export function catalogShape(instance: ServiceInstance): Json {
     ServiceWeights: weightsOf(instance),
     ServiceMeta: instance.meta,
     ServicePort: instance.port,
-    ServiceSocketPath: '',
+    ServiceSocketPath: noteOf(instance).socketPath ?? '',
+    ServiceLocality: noteOf(instance).locality,
     ServiceEnableTagOverride: noteOf(instance).enableTagOverride === true,
     ServiceProxy: GATEWAY_FIELDS,
     ServiceConnect: {},
@@ -99,6 +100,8 @@ export function serviceShape(instance: ServiceInstance): Json {
     TaggedAddresses: taggedAddresses(instance),
     Meta: instance.meta,
     Port: instance.port,
+    SocketPath: noteOf(instance).socketPath,
+    Locality: noteOf(instance).locality,
     Weights: weightsOf(instance),
     EnableTagOverride: noteOf(instance).enableTagOverride === true,
     Proxy: GATEWAY_FIELDS,

@@ -9,7 +9,7 @@ export type CheckStatus = InstanceCheck['status'];
 /** How a health check determines whether an instance is healthy. */
 export type CheckWork =
   /** The status is given in the request that registered the check. */
-  | { readonly kind: 'told' }
+  | { readonly kind: 'told'; readonly output?: string; readonly definition?: object }
   /** The service reports its own status, at least once per TTL. */
   | { readonly kind: 'ttl'; readonly ttlMs: number }
   | {
@@ -215,12 +215,17 @@ function countIn(fields: LowerFields, name: string): number {
 export function readStaticCheck(fields: LowerFields, fallback: string): CheckDefinition {
   const id = textIn(fields, 'checkid') || textIn(fields, 'name') || fallback;
   const status = textIn(fields, 'status') || 'passing';
+  const definition = objectIn(fields, 'definition');
   if (!isStatus(status)) throw new ConsulError(400, `Bad check status: ${quoted(status)}`);
   return {
     id,
     name: textIn(fields, 'name') || id,
     notes: textIn(fields, 'notes'),
-    work: { kind: 'told' },
+    work: {
+      kind: 'told',
+      output: textIn(fields, 'output'),
+      ...(Object.keys(definition).length > 0 && { definition }),
+    },
     intervalMs: 0,
     timeoutMs: 0,
     successesMin: 0,
@@ -235,7 +240,7 @@ export function readStaticCheck(fields: LowerFields, fallback: string): CheckDef
 /** Returns the attributes of a check for which the registry has no field. */
 export function noteOfCheck({ notes, work, isOfHost = false }: CheckDefinition): CheckNote {
   return {
-    ...(work.kind !== 'told' && { type: work.kind }),
+    ...(work.kind === 'told' ? work.definition && { definition: work.definition } : { type: work.kind }),
     ...(notes !== '' && { notes: notes.slice(0, NOTES_LENGTH_MAX).toWellFormed() }),
     ...(isOfHost && { isOfHost }),
   };

@@ -40,10 +40,10 @@ export class RunningCheck {
     this.definition = definition;
     this.#rules = rules;
     this.#listener = listener;
-    this.#last = last ?? outcome(definition.firstStatus, '');
+    const { work } = definition;
+    this.#last = last ?? outcome(definition.firstStatus, work.kind === 'told' ? (work.output ?? '') : '');
     this.#isTried = last !== undefined;
     this.#resetDeregisterTimer();
-    const { work } = definition;
     if (work.kind === 'ttl') {
       if (this.#last.status !== 'critical') this.#resetTtlTimer(work.ttlMs);
     } else if (work.kind !== 'told') this.#timer = new LongTimer(firstMs, () => void this.#run());

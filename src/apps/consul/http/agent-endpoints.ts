@@ -18,8 +18,10 @@ import {
   requireRead,
   requireWrite,
 } from './endpoint.ts';
-import { CHECK_FIELDS, SERVICE_FIELDS } from './filter-fields.ts';
+import { CHECK_FIELDS, SERVICE_FIELDS, MEMBER_FIELDS } from './filter-fields.ts';
 import { textIn } from './lower-fields.ts';
+import { warnOfMesh } from './mesh-warning.ts';
+import { chooseCatalog } from './read-source.ts';
 
 const GET = ['GET'];
 const PUT = ['PUT', 'POST'];
@@ -32,10 +34,13 @@ export const AGENT_ENDPOINTS: readonly Endpoint[] = [
     methods: PUT,
     path: '/v1/agent/service/register',
     handle: async (request, parts) => {
-      const definition = readService(request.fields, parts.agent.node);
+      const { fields } = request;
+      const definition = readService(fields, parts.agent.node);
       await requireWrite(request, parts, definition.name);
+      await parts.scopes.admit('put', request, fields);
+      const headers = warnOfMesh(fields, definition, parts);
       await parts.agent.register(definition, { replacesChecks: request.isOn('replace-existing-checks') });
-      return EMPTY;
+      return { ...EMPTY, headers };
     },
   },
   {
@@ -44,6 +49,7 @@ export const AGENT_ENDPOINTS: readonly Endpoint[] = [
     handle: async (request, parts) => {
       const { definition } = parts.agent.requireService(request.part('id'));
       await requireWrite(request, parts, definition.name);
+      await parts.scopes.admit('delete', request);
       await parts.agent.deregister(definition.id);
       return EMPTY;
     },
@@ -114,7 +120,9 @@ export const AGENT_ENDPOINTS: readonly Endpoint[] = [
       const service = textIn(fields, 'serviceid');
       const name = service === '' ? AGENT_SERVICE : parts.agent.requireService(service).definition.name;
       await requireWrite(request, parts, name);
-      await parts.agent.addCheck(readCheck(fields, ''), service);
+      const check = readCheck(fields, '');
+      await parts.scopes.admit('put', request, fields);
+      await parts.agent.addCheck(check, service);
       return EMPTY;
     },
   },
@@ -124,6 +132,7 @@ export const AGENT_ENDPOINTS: readonly Endpoint[] = [
     handle: async (request, parts) => {
       const { service, check } = parts.agent.findCheck(request.part('id'));
       await requireWrite(request, parts, service.definition.name);
+      await parts.scopes.admit('delete', request);
       await waitBriefly(service.removeCheck(check.definition.id));
       return EMPTY;
     },
@@ -193,9 +202,13 @@ export const AGENT_ENDPOINTS: readonly Endpoint[] = [
     methods: GET,
     path: '/v1/agent/members',
     differs: 'lists the agents in the service registry',
-    handle: async ({ token }, { catalog, callers }) => {
-      const agents = (await callers.mayRead(token, AGENT_SERVICE)) ? catalog.instancesOf(AGENT_SERVICE) : [];
-      return { body: agents.map((each) => memberShape(each.host ?? each.address, each.address)) };
+    handle: async (request, parts) => {
+      const catalog = await chooseCatalog(request, parts, AGENT_SERVICE);
+      const agents = (await parts.callers.mayRead(request.token, AGENT_SERVICE))
+        ? catalog.instancesOf(AGENT_SERVICE)
+        : [];
+      const members = agents.map((each) => memberShape(each.host ?? each.address, each.address));
+      return { body: filtered(request, members, MEMBER_FIELDS) };
     },
   },
   {

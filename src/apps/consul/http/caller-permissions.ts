@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../../client/client.ts';
+import type { ReadOptions } from '../../../client/options.ts';
 import { op } from '../../../client/txn/operations.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 
@@ -13,6 +14,7 @@ export interface CallerPermissionsOptions {
   readonly connect: (token: string | undefined) => Client;
 }
 
+const STALE: ReadOptions = { consistency: 'stale' };
 const CACHE_TTL_MS = 5_000;
 /** Maximum wait in ms for a fresh authorization decision before the expired cached one is used. */
 const REFRESH_WAIT_MS = 200;
@@ -25,6 +27,7 @@ export class CallerPermissions {
   readonly #clients = new Map<string, Client>();
   readonly #decisions = new Map<string, CachedDecision>();
   readonly #authEnabled = new CachedDecision();
+  #wasAuthEnabled = false;
 
   constructor(options: CallerPermissionsOptions) {
     this.#options = options;
@@ -47,7 +50,7 @@ export class CallerPermissions {
 
   /** Whether a caller may see the instances of a service. */
   async mayRead(token: string | undefined, service: string): Promise<boolean> {
-    if (!(await this.#isAuthEnabled())) return true;
+    if (!(await this.#isAuthEnabled(STALE))) return true;
     return (await this.#mayLookUp(token, '')) || this.#mayLookUp(token, service);
   }
 
@@ -65,8 +68,13 @@ export class CallerPermissions {
     token: string | undefined,
     permission: 'read' | 'write',
     range: { readonly key: string } | { readonly prefix: string },
+    read: ReadOptions = {},
   ): Promise<boolean> {
-    if (!(await this.#isAuthEnabled())) return true;
+    if (!(await this.#isAuthEnabled(read))) return true;
+    if (permission === 'read' && read.consistency === 'stale')
+      return this.#authorize(['stale', range], token, ({ kv }) =>
+        'key' in range ? kv.get(range.key, read) : kv.range(range, { ...read, limit: 1 }),
+      );
     return this.#authorize([permission, range], token, (client) =>
       probeKeyPermission(client, permission, range),
     );
@@ -74,7 +82,7 @@ export class CallerPermissions {
 
   /** Filters the given services down to those that a caller may see. */
   async visible(token: string | undefined, services: readonly string[]): Promise<readonly string[]> {
-    if (!(await this.#isAuthEnabled()) || (await this.#mayLookUp(token, ''))) return services;
+    if (!(await this.#isAuthEnabled(STALE)) || (await this.#mayLookUp(token, ''))) return services;
     const seen = await Promise.all(services.map((service) => this.#mayLookUp(token, service)));
     return services.filter((_, at) => seen[at]);
   }
@@ -87,7 +95,7 @@ export class CallerPermissions {
   #mayLookUp(token: string | undefined, service: string): Promise<boolean> {
     const query = service === '' ? { kind: 'services', limit: 1 } : { kind: 'lookup', service, limit: 1 };
     return this.#authorize(['see', service], token, (client) =>
-      client.machine('registry').query(query, { consistency: 'stale' }),
+      client.machine('registry').query(query, STALE),
     );
   }
 
@@ -112,10 +120,13 @@ export class CallerPermissions {
     });
   }
 
-  #isAuthEnabled(): Promise<boolean> {
+  #isAuthEnabled(read: ReadOptions = {}): Promise<boolean> {
     return this.#authEnabled.read(async () => {
       try {
-        return (await this.#options.own.auth.mode()) === 'on';
+        const isOn = (await this.#options.own.auth.mode(read)) === 'on';
+        // A node that lags behind must not turn the checks off.
+        this.#wasAuthEnabled = isOn || (this.#wasAuthEnabled && read.consistency === 'stale');
+        return this.#wasAuthEnabled;
       } catch (error) {
         // A cluster on an earlier release has no access control.
         if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED') return false;

@@ -1,14 +1,28 @@
-import { metaIn, readService } from '../agent/service-definition.ts';
+import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import type { LocalService } from '../agent/local-service.ts';
+import {
+  metaIn,
+  readService,
+  instanceId,
+  type ServiceDefinition,
+  withChecksOf,
+} from '../agent/service-definition.ts';
+import { waitBriefly } from '../agent/wait-briefly.ts';
 import { AGENT_SERVICE, serviceIdOf } from '../catalog/catalog.ts';
-import type { ExternalHost } from '../catalog/host-note.ts';
-import { givenChecks, readStaticCheck } from '../checks/check-definition.ts';
+import { checkShape } from '../catalog/check-shapes.ts';
+import { type ExternalHost, hostAddressOf, noteOf } from '../catalog/host-note.ts';
+import { givenChecks, readStaticCheck, type CheckDefinition } from '../checks/check-definition.ts';
 import { ConsulError } from './consul-error.ts';
-import { type ConsulResponse, type Endpoint, requireWrite } from './endpoint.ts';
+import { type ConsulRequest, inLowerCase } from './consul-request.ts';
+import { type ConsulResponse, type Endpoint, requireWrite, type ConsulDependencies } from './endpoint.ts';
 import { type LowerFields, objectIn, textIn } from './lower-fields.ts';
+import { warnOfMesh } from './mesh-warning.ts';
+import { requireLocal } from './scopes.ts';
 
 function hostIn(fields: LowerFields): ExternalHost {
   const has = (name: string): boolean => Object.keys(objectIn(fields, name)).length > 0;
   return {
+    ...(textIn(fields, 'id') !== '' && { id: textIn(fields, 'id') }),
     ...(has('taggedaddresses') && { taggedAddresses: metaIn(fields, 'taggedaddresses') }),
     ...(has('nodemeta') && { meta: metaIn(fields, 'nodemeta') }),
   };
@@ -23,51 +37,116 @@ export const CATALOG_ENDPOINTS: readonly Endpoint[] = [
     path: '/v1/catalog/register',
     differs:
       'requires a service, which lasts as long as the agent that received it, or until it is deregistered',
-    handle: async (request, parts) => {
-      const { fields } = request;
-      const node = textIn(fields, 'node');
-      const address = textIn(fields, 'address');
-      if (node === '' || address === '') throw new ConsulError(400, 'Must provide node and address');
-      const service = objectIn(fields, 'service');
-      if (Object.keys(service).length === 0)
-        throw new ConsulError(400, 'Must provide a service: a host is listed only through its services');
-      const definition = readService(
-        { ...service, address: textIn(service, 'address') || address, check: {}, checks: [] },
-        node,
-      );
-      const isExternal =
-        node !== parts.agent.node &&
-        !parts.catalog.instancesOn(node).some((each) => each.service === AGENT_SERVICE);
-      await requireWrite(request, parts, definition.name);
-      await parts.agent.register({
-        ...definition,
-        hostAddress: address,
-        ...(isExternal && { external: hostIn(fields) }),
-        checks: givenChecks(fields).map((check, at) =>
-          readStaticCheck(check, `service:${definition.id}:${at + 1}`),
-        ),
-      });
-      return DONE;
-    },
+    handle: register,
   },
-  {
-    methods: ['PUT', 'POST'],
-    path: '/v1/catalog/deregister',
-    handle: async (request, parts) => {
-      const { fields } = request;
-      const { agent, catalog, client } = parts;
-      const node = textIn(fields, 'node');
-      if (node === '') throw new ConsulError(400, 'Must provide node');
-      const id = textIn(fields, 'serviceid');
-      const check = textIn(fields, 'checkid');
-      const instances = catalog.instancesOn(node).filter((each) => id === '' || serviceIdOf(each) === id);
-      for (const instance of instances) {
-        await requireWrite(request, parts, instance.service);
-        if (check !== '') await agent.service(serviceIdOf(instance), node)?.removeCheck(check);
-        else if (!(await agent.deregister(serviceIdOf(instance), node)))
-          await client.registry.deregister(instance.service, instance.id);
-      }
-      return DONE;
-    },
-  },
+  { methods: ['PUT', 'POST'], path: '/v1/catalog/deregister', handle: deregister },
 ];
+
+async function register(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
+  const { fields } = request;
+  const { agent, catalog, scopes } = parts;
+  const service = objectIn(fields, 'service');
+  requireLocal({ ...fields, peername: fields['peername'] || service['peername'] });
+  const node = textIn(fields, 'node');
+  const instances = catalog.instancesOn(node);
+  const presence = instances.find((each) => each.service === AGENT_SERVICE);
+  const kept = fields['skipnodeupdate'] === true ? (presence ?? instances[0]) : undefined;
+  const address = kept === undefined ? textIn(fields, 'address') : hostAddressOf(kept);
+  if (node === '' || address === '') throw new ConsulError(400, 'Must provide node and address');
+  if (Object.keys(service).length === 0)
+    throw new ConsulError(400, 'Must provide a service: a host is listed only through its services');
+  const definition = readService(
+    { ...service, address: textIn(service, 'address') || address, check: {}, checks: [] },
+    node,
+  );
+  await requireWrite(request, parts, definition.name);
+  const checks = givenChecks(fields).map((check, at) => ({
+    check: readStaticCheck(check, `service:${definition.id}:${at + 1}`),
+    other: otherServiceOf(check, definition, parts),
+  }));
+  for (const { other } of checks) if (other !== undefined) await requireWrite(request, parts, other.name);
+  const inherited = await checksToTakeOver(definition, parts);
+  await scopes.admit('put', request, fields);
+  const headers = warnOfMesh(service, definition, parts);
+  const external = kept === undefined ? hostIn(fields) : noteOf(kept).external;
+  const wanted = {
+    ...definition,
+    hostAddress: address,
+    ...(node !== agent.node && presence === undefined && external !== undefined && { external }),
+    checks: checks.flatMap(({ check, other }) => (other === undefined ? check : [])),
+  };
+  await agent.register(withChecksOf({ ...definition, checks: inherited }, wanted));
+  for (const { check, other } of checks) if (other !== undefined) await agent.addCheck(check, other.id, node);
+  return { ...DONE, headers };
+}
+
+/** Returns the service of a check, unless that is the registered one or none. */
+function otherServiceOf(
+  check: LowerFields,
+  { id, node }: ServiceDefinition,
+  { agent, catalog }: ConsulDependencies,
+): ServiceDefinition | undefined {
+  const wanted = textIn(check, 'serviceid');
+  if (wanted === '' || wanted === id) return undefined;
+  const other = agent.service(wanted, node);
+  if (other !== undefined) return other.definition;
+  if (catalog.instancesOn(node).some((each) => serviceIdOf(each) === wanted))
+    throw heldElsewhere(wanted, node);
+  throw new ConsulError(
+    400,
+    `Missing service registration: a check has the unknown ServiceID ${JSON.stringify(wanted)}`,
+  );
+}
+
+/**
+ * Returns the checks of a service that moves here from another agent.
+ *
+ * @throws ConsulError 409 if that agent runs one of them, or holds the service in maintenance mode
+ */
+async function checksToTakeOver(
+  { id, node, name }: ServiceDefinition,
+  { agent, catalog, client, contact }: ConsulDependencies,
+): Promise<readonly CheckDefinition[]> {
+  if (node === agent.node || agent.service(id, node) !== undefined) return [];
+  // The agent accepts registrations while the cluster is unavailable.
+  const current = contact.isKnown ? await client.registry.lookup(name).catch(() => undefined) : undefined;
+  const known = (current ?? catalog.instancesOf(name)).find((each) => each.id === instanceId(node, id));
+  const checks = known?.checks?.map((check) => checkShape(check, known)) ?? [];
+  if (checks.some((check) => check['Type'] !== '')) throw heldElsewhere(id, node);
+  return checks.map((check) => readStaticCheck(inLowerCase(check), ''));
+}
+
+async function deregister(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
+  const { fields } = request;
+  const { agent, catalog, client, scopes, sessions } = parts;
+  requireLocal(fields);
+  const node = textIn(fields, 'node');
+  if (node === '') throw new ConsulError(400, 'Must provide node');
+  const id = textIn(fields, 'serviceid');
+  const check = textIn(fields, 'checkid');
+  const instances = catalog.instancesOn(node).filter((each) => id === '' || serviceIdOf(each) === id);
+  for (const instance of instances) await requireWrite(request, parts, instance.service);
+  await scopes.admit('delete', request, fields);
+  const localOf = (instance: ServiceInstance): LocalService | undefined =>
+    instance.service === AGENT_SERVICE && node === agent.node
+      ? agent.presence
+      : agent.service(serviceIdOf(instance), node);
+  const foreign = instances.find(
+    (each) => localOf(each) === undefined && each.checks?.some((held) => held.id === check),
+  );
+  if (foreign !== undefined && agent.checkOn(node, check) === undefined)
+    throw heldElsewhere(serviceIdOf(foreign), node);
+  for (const instance of instances)
+    if (check !== '') await localOf(instance)?.removeCheck(check);
+    else if (!(await agent.deregister(serviceIdOf(instance), node)))
+      await client.registry.deregister(instance.service, instance.id);
+  if (id === '' && check === '' && instances.length > 0) await waitBriefly(sessions.destroyOn(node));
+  return DONE;
+}
+
+function heldElsewhere(id: string, node: string): ConsulError {
+  return new ConsulError(
+    409,
+    `another agent holds the checks of ${JSON.stringify(id)} on ${JSON.stringify(node)}: send this request to the agent that registered it`,
+  );
+}

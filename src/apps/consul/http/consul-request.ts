@@ -1,14 +1,24 @@
+import type { ReadOptions } from '../../../client/options.ts';
 import { errorMessage } from '../../../lib/base/errors.ts';
 import { isObject, isRecord } from '../../../lib/base/is-object.ts';
 import { decodeText } from '../../../lib/text/decode-text.ts';
 import { readDuration } from '../../../lib/text/duration.ts';
 import { ConsulError } from './consul-error.ts';
+import type { LowerFields } from './lower-fields.ts';
 
 const WAIT_MS = 300_000;
 const WAIT_MAX_MS = 600_000;
 
 /** Consistency mode of a read. */
 export type ConsistencyMode = 'default' | 'stale' | 'consistent' | 'cached';
+
+/** Where a read got its data. */
+export interface ReadSource {
+  readonly consistency: 'leader' | 'consistent' | 'stale';
+  /** Time since a leader has confirmed the data. */
+  readonly ageMs: number;
+  readonly cache?: 'HIT' | 'MISS';
+}
 
 /** A request to Consul's HTTP API, with the parameters that all endpoints share. */
 export class ConsulRequest {
@@ -21,14 +31,26 @@ export class ConsulRequest {
   readonly accept: string;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
+  /** Value of the `Cache-Control` header; empty if there is none. */
+  readonly cacheControl: string;
+  /** The namespace and partition in the query, and in the headers. */
+  readonly scopes: readonly LowerFields[];
+  source: ReadSource | undefined;
 
-  constructor(request: Pick<ConsulRequest, 'parts' | 'query' | 'body' | 'token' | 'accept' | 'signal'>) {
+  constructor(
+    request: Pick<
+      ConsulRequest,
+      'parts' | 'query' | 'body' | 'token' | 'accept' | 'signal' | 'cacheControl' | 'scopes'
+    >,
+  ) {
     this.parts = request.parts;
     this.query = request.query;
     this.body = request.body;
     this.token = request.token;
     this.accept = request.accept;
     this.signal = request.signal;
+    this.cacheControl = request.cacheControl;
+    this.scopes = request.scopes;
   }
 
   part(name: string): string {
@@ -81,6 +103,30 @@ export class ConsulRequest {
     return isStale === true ? 'stale' : 'default';
   }
 
+  /** The weakest read from the nodes that the caller accepts. */
+  get allowedRead(): ReadOptions {
+    const isStale = this.freshness !== 'consistent' && (this.has('stale') || this.staleMsMax < Infinity);
+    return isStale ? { consistency: 'stale' } : {};
+  }
+
+  get staleMsMax(): number {
+    const staleMs = readDuration(this.text('max_stale') ?? '0s');
+    if (staleMs === undefined)
+      throw new ConsulError(400, `Invalid max_stale value ${JSON.stringify(this.text('max_stale'))}`);
+    return staleMs > 0 ? staleMs : Infinity;
+  }
+
+  /** The ages that `Cache-Control` allows for `?cached`: in general, and if no current data can be read. */
+  get cacheLimits(): { readonly ageMsMax: number; readonly afterErrorMsMax: number } {
+    const text = this.freshness === 'cached' ? this.cacheControl.toLowerCase() : '';
+    return {
+      ageMsMax: text.includes('must-revalidate')
+        ? 0
+        : 1_000 * Number(/max-age=(\d+)/.exec(text)?.[1] ?? Infinity),
+      afterErrorMsMax: 1_000 * Number(/stale-if-error=(\d+)/.exec(text)?.[1] ?? 0),
+    };
+  }
+
   /** Whether the caller wants a health status as plain text instead of JSON. */
   get wantsText(): boolean {
     return this.accept.startsWith('text/plain') || this.text('format') === 'text';
@@ -121,7 +167,7 @@ const YES = /^(?:1|t|T|true|True|TRUE)$/;
 const NO = /^(?:0|f|F|false|False|FALSE)$/;
 const DEPTH_MAX = 32;
 
-const USER_KEYED_FIELDS: readonly string[] = ['meta', 'nodemeta', 'header', 'taggedaddresses'];
+const USER_KEYED_FIELDS: readonly string[] = ['meta', 'nodemeta', 'header', 'taggedaddresses', 'definition'];
 
 /**
  * Normalizes all field names to lower case without underscores, so that `ServiceID`, `service_id` and `serviceid` are

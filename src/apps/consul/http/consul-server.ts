@@ -5,11 +5,12 @@ import { openServer } from '../../shared/open-server.ts';
 import { Problem } from '../../shared/problem.ts';
 import { readBytes } from '../../shared/read-body.ts';
 import { SERVER_LIMITS, type ServerLimits } from '../../shared/server-limits.ts';
-import { DATACENTER } from '../catalog/shapes.ts';
 import { ConsulError } from './consul-error.ts';
-import { ConsulRequest } from './consul-request.ts';
+import { ConsulRequest, type ReadSource } from './consul-request.ts';
 import { EndpointTable } from './endpoint-table.ts';
 import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
+import { queryMetaOf } from './read-source.ts';
+import { requireLocal } from './scopes.ts';
 
 export interface ConsulServerOptions {
   readonly host: string;
@@ -21,6 +22,8 @@ export interface ConsulServerOptions {
   readonly onWait?: (message: string) => void;
   readonly onBug: (error: unknown) => void;
 }
+
+type SourcedResponse = ConsulResponse & { readonly source?: ReadSource | undefined };
 
 /** Limits of the server. Consul accepts values and transactions of 512 KiB. */
 const LIMITS: ServerLimits = { ...SERVER_LIMITS, bodyBytesMax: 2 * 1_024 * 1_024, requestMs: 60_000 };
@@ -67,14 +70,13 @@ async function dispatch(
   table: EndpointTable,
   parts: ConsulDependencies,
   names: readonly string[],
-): Promise<ConsulResponse> {
+): Promise<SourcedResponse> {
   const { method = 'GET', url = '/' } = request;
   const [path = '', text = ''] = url.split(/\?(.*)/s);
   const query = new URLSearchParams(text);
   refuseCrossSite(request, names);
   const { endpoint, open } = table.find(method, path);
-  const datacenter = query.get('dc') || DATACENTER;
-  if (datacenter !== DATACENTER) throw new ConsulError(500, 'No path to datacenter');
+  requireLocal({ datacenter: query.get('dc') || query.get('datacenter'), peername: query.get('peer') });
   const left = new AbortController();
   response.once('close', () => left.abort());
   const asked = new ConsulRequest({
@@ -84,8 +86,14 @@ async function dispatch(
     token: tokenOf(request, query),
     accept: request.headers.accept ?? '',
     signal: left.signal,
+    cacheControl: request.headers['cache-control'] ?? '',
+    scopes: [
+      { namespace: query.get('ns'), partition: query.get('partition') },
+      { namespace: request.headers['x-consul-namespace'], partition: request.headers['x-consul-partition'] },
+    ],
   });
-  return endpoint.handle(asked, parts);
+  parts.scopes.check(asked);
+  return { ...(await endpoint.handle(asked, parts)), source: asked.source };
 }
 
 /** Extracts the token from `X-Consul-Token`, a bearer `Authorization` header or the `token` parameter, in that order. */
@@ -110,20 +118,19 @@ function refusalOf(error: unknown, onBug: (error: unknown) => void): ConsulRespo
 function send(
   request: IncomingMessage,
   response: ServerResponse,
-  { status = 200, body, json, raw, index, headers = {} }: ConsulResponse,
-  { catalog }: ConsulDependencies,
+  { status = 200, body, json, raw, index, headers = {}, source }: SourcedResponse,
+  { catalog, contact }: ConsulDependencies,
 ): void {
   if (response.destroyed) return;
   response.setHeader('vary', 'accept-encoding');
   response.setHeader('x-consul-default-acl-policy', 'allow');
-  response.setHeader('x-consul-effective-consistency', 'leader');
-  response.setHeader('x-consul-knownleader', 'true');
-  response.setHeader('x-consul-lastcontact', '0');
+  const { KnownLeader, LastContact } = queryMetaOf(source, contact);
+  if (source !== undefined) response.setHeader('x-consul-effective-consistency', source.consistency);
+  response.setHeader('x-consul-knownleader', String(KnownLeader));
+  response.setHeader('x-consul-lastcontact', LastContact);
   response.setHeader('x-consul-index', String(index ?? Math.max(1, catalog.revision)));
-  if (request.url?.includes('cached') === true) {
-    response.setHeader('x-cache', 'HIT');
-    response.setHeader('age', '0');
-  }
+  if (source?.cache !== undefined) response.setHeader('x-cache', source.cache);
+  if (source?.cache === 'HIT') response.setHeader('age', Math.floor(source.ageMs / 1_000));
   const isText = raw !== undefined;
   const type = typeof raw === 'string' ? 'text/plain; charset=utf-8' : 'application/octet-stream';
   response.setHeader('content-type', isText ? type : 'application/json');

@@ -1,6 +1,7 @@
 import type { Client } from '../../../client/client.ts';
 import type { Agent } from '../agent/agent.ts';
 import type { Catalog, Topic } from '../catalog/catalog.ts';
+import type { LeaderContact } from '../catalog/leader-contact.ts';
 import type { KeyStore } from '../keys/key-store.ts';
 import type { Sessions } from '../keys/sessions.ts';
 import type { UserEvents } from '../keys/user-events.ts';
@@ -9,6 +10,8 @@ import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
 import type { FilterFields } from './filter-fields.ts';
 import { compileFilter } from './filter.ts';
+import { chooseCatalog } from './read-source.ts';
+import type { Scopes } from './scopes.ts';
 
 /** The agent's components, which are passed to every endpoint handler. */
 export interface ConsulDependencies {
@@ -20,6 +23,10 @@ export interface ConsulDependencies {
   readonly keys: KeyStore;
   readonly sessions: Sessions;
   readonly events: UserEvents;
+  readonly scopes: Scopes;
+  readonly contact: LeaderContact;
+  /** Logs a message that an operator should read. */
+  readonly onNote: (message: string) => void;
   /** Address of this host. */
   readonly address: () => string;
   /** Version of Kvorum. */
@@ -62,11 +69,12 @@ const CATCH_UP_WAIT_MS = 1_000;
  */
 export async function blockingQuery(
   request: ConsulRequest,
-  { catalog }: ConsulDependencies,
+  parts: ConsulDependencies,
   topic: Topic,
-  read: () => unknown,
+  read: (catalog: Catalog) => unknown,
 ): Promise<ConsulResponse> {
   const { index, waitMs, signal } = request;
+  const { catalog } = parts;
   // The getter throws on conflicting consistency parameters. Its value is not needed here.
   void request.freshness;
   if (index !== undefined) {
@@ -78,7 +86,12 @@ export async function blockingQuery(
   // The caller's index may come from another agent and exceed the topic's index here. Return the larger one,
   // because a decreasing index would make the caller start over.
   const seen = index !== undefined && index <= catalog.revision ? index : 1;
-  return { body: await read(), index: Math.max(seen, catalog.indexOf(topic)) };
+  // An index from after the read could cover a change that the body lacks.
+  const latest = Math.max(seen, catalog.indexOf(topic));
+  return {
+    body: await read(await chooseCatalog(request, parts, /^service\/(.*)/s.exec(topic)?.[1])),
+    index: latest,
+  };
 }
 
 /** Resolves at the next change of a topic, on timeout, or when the caller disconnects. */

@@ -11,6 +11,7 @@ import { type Endpoint, requireRead } from './endpoint.ts';
 import { EVENT_ENDPOINTS } from './event-endpoints.ts';
 import { KV_ENDPOINTS } from './kv-endpoints.ts';
 import { READ_ENDPOINTS } from './read-endpoints.ts';
+import { chooseCatalog } from './read-source.ts';
 import { SESSION_ENDPOINTS } from './session-endpoints.ts';
 import { TXN_ENDPOINTS } from './txn-endpoint.ts';
 
@@ -59,7 +60,8 @@ const PROMETHEUS_ENDPOINTS: readonly Endpoint[] = [
     path: '/sd/prometheus',
     isOwn: true,
     handle: async (request, parts) => {
-      const { catalog, callers } = parts;
+      const { callers } = parts;
+      const catalog = await chooseCatalog(request, parts);
       const wanted = request.query.getAll('service').filter((name) => name !== '');
       for (const name of wanted) await requireRead(request, parts, name);
       const names = wanted.length > 0 ? wanted : await callers.visible(request.token, catalog.services);

@@ -3,9 +3,11 @@ import { eventKey } from '../keys/internal-keys.ts';
 import { indexOfEvent, type StoredUserEvent, type UserEvent } from '../keys/user-events.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
-import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
+import { type ConsulResponse, type ConsulDependencies, type Endpoint, filterIn } from './endpoint.ts';
+import { EVENT_FIELDS } from './filter-fields.ts';
 import { plainPattern } from './filter.ts';
 import { requireKeys } from './kv-endpoints.ts';
+import { chooseNode } from './read-source.ts';
 
 /** Maximum size in bytes of an event's payload. Consul's own limit is below 512 bytes. */
 const PAYLOAD_BYTES_MAX = 4_096;
@@ -18,7 +20,7 @@ export const EVENT_ENDPOINTS: readonly Endpoint[] = [
     methods: ['PUT', 'POST'],
     path: '/v1/event/fire/{name}',
     handle: async (request, parts) => {
-      await requireKeys(request.token, parts, 'write', { prefix: eventKey('') });
+      await requireKeys(request, parts, 'write', { prefix: eventKey('') });
       const [node = '', service = '', tag = ''] = ['node', 'service', 'tag'].map((name) =>
         request.text(name),
       );
@@ -37,15 +39,19 @@ export const EVENT_ENDPOINTS: readonly Endpoint[] = [
 
 /** Lists the events for this host, and blocks until the next one if the caller has seen the latest. */
 async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
-  await requireKeys(request.token, parts, 'read', { prefix: eventKey('') });
+  await requireKeys(request, parts, 'read', { prefix: eventKey('') });
   const { signal } = request;
   const name = request.text('name');
+  const isSelected = filterIn(request, EVENT_FIELDS) ?? (() => true);
   const seen = request.text('index');
   const endMs = performance.now() + request.waitMs;
   for (;;) {
-    const { events, revision } = await parts.events.list();
+    const { events, revision } = await parts.events.list(await chooseNode(request, parts));
     const wanted = events.filter(
-      (event) => (name === undefined || event.name === name) && isFor(event, parts.agent),
+      (event) =>
+        (name === undefined || event.name === name) &&
+        isFor(event, parts.agent) &&
+        isSelected(eventShape(event, event.revision)),
     );
     const last = wanted.at(-1);
     const index = last === undefined ? NO_INDEX : indexOfEvent(last);
@@ -54,7 +60,7 @@ async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<
     if (
       seen !== index ||
       waitMs <= 0 ||
-      (await parts.keys.isUnchanged({ prefix }, revision, { waitMs, signal }))
+      (await parts.keys.isUnchanged({ prefix }, revision, { waitMs, signal }, request.allowedRead))
     )
       return {
         body: wanted.map((event) => eventShape(event, event.revision)),

@@ -61,3 +61,19 @@ export const CATALOG_FIELDS: FilterFields = {
   ServiceProxy: 'names',
   ServiceConnect: 'names',
 };
+
+export const EVENT_FIELDS: FilterFields = values(
+  'ID',
+  'Name',
+  'NodeFilter',
+  'ServiceFilter',
+  'TagFilter',
+  'Version',
+  'LTime',
+);
+
+export const MEMBER_FIELDS: FilterFields = {
+  ...values('Name', 'Addr', 'Port', 'Status'),
+  ...values('ProtocolMin', 'ProtocolMax', 'ProtocolCur', 'DelegateMin', 'DelegateMax', 'DelegateCur'),
+  Tags: 'names',
+};

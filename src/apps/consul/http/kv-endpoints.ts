@@ -5,6 +5,7 @@ import { type KeyStep, applyKeyStep } from '../keys/key-steps.ts';
 import { ConsulError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
 import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
+import { chooseNode } from './read-source.ts';
 
 const PATH = '/v1/kv/{key*}';
 
@@ -51,7 +52,8 @@ export const KV_ENDPOINTS: readonly Endpoint[] = [
           cas: casIn(request),
         });
       const prefix = request.part('key');
-      await requireKeys(request.token, parts, 'write', { prefix });
+      await requireKeys(request, parts, 'write', { prefix });
+      await parts.scopes.admit('delete', request);
       await parts.keys.deleteAll(prefix);
       return { body: true };
     },
@@ -62,13 +64,18 @@ async function read(request: ConsulRequest, parts: ConsulDependencies): Promise<
   const { keys } = parts;
   const isTree = request.has('recurse') || request.has('keys');
   const name = isTree ? request.part('key') : requireKey(request.part('key'));
-  await requireKeys(request.token, parts, 'read', isTree ? { prefix: name } : { key: name });
-  void request.freshness;
+  await requireKeys(request, parts, 'read', isTree ? { prefix: name } : { key: name });
   const { index, waitMs, signal } = request;
   const isSame =
     index !== undefined &&
-    (await keys.isUnchanged(isTree ? { prefix: name } : { key: name }, index, { waitMs, signal }));
-  const { states, revision } = isTree ? await keys.readAll(name) : await keys.readOne(name);
+    (await keys.isUnchanged(
+      isTree ? { prefix: name } : { key: name },
+      index,
+      { waitMs, signal },
+      request.allowedRead,
+    ));
+  const options = await chooseNode(request, parts);
+  const { states, revision } = isTree ? await keys.readAll(name, options) : await keys.readOne(name, options);
   const own = isTree ? revision : (states[0]?.entry?.modRevision ?? revision);
   const headers = { index: Math.max(1, isSame ? index : own) };
   if (states.length === 0 && !(request.has('keys') && name === ''))
@@ -106,7 +113,8 @@ async function change(
   parts: ConsulDependencies,
   step: KeyStep,
 ): Promise<ConsulResponse> {
-  await requireKeys(request.token, parts, 'write', { key: step.key });
+  await requireKeys(request, parts, 'write', { key: step.key });
+  await parts.scopes.admit(step.kind === 'set' ? 'put' : 'delete', request);
   const refusal = await parts.keys.change((tx) => applyKeyStep(tx, step));
   return { body: refusal === undefined };
 }
@@ -125,12 +133,20 @@ function refuseBoth({ query }: ConsulRequest, flags: readonly string[]): void {
 
 /** Throws Consul's permission error unless the caller may access the keys. */
 export async function requireKeys(
-  token: string | undefined,
+  request: ConsulRequest,
   { callers }: ConsulDependencies,
   permission: 'read' | 'write',
   range: { readonly key: string } | { readonly prefix: string },
 ): Promise<void> {
-  if (await callers.mayUseKeys(token, permission, range)) return;
+  if (
+    await callers.mayUseKeys(
+      request.token,
+      permission,
+      range,
+      permission === 'read' ? request.allowedRead : {},
+    )
+  )
+    return;
   const name = 'key' in range ? range.key : range.prefix;
   throw new ConsulError(403, `Permission denied: token lacks permission 'key:${permission}' on "${name}"`);
 }

@@ -1,5 +1,5 @@
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
-import { nodeOf, serviceIdOf, tagsOf } from '../catalog/catalog.ts';
+import { nodeOf, serviceIdOf, tagsOf, type Catalog } from '../catalog/catalog.ts';
 import { byHostAndId, checksOn, serviceChecksOf } from '../catalog/check-shapes.ts';
 import { noteOf } from '../catalog/host-note.ts';
 import { catalogShape, DATACENTER, healthShape, nodeShape, serviceShape } from '../catalog/shapes.ts';
@@ -20,6 +20,7 @@ import {
   NODE_FIELDS,
   SERVICE_FIELDS,
 } from './filter-fields.ts';
+import { chooseNode } from './read-source.ts';
 
 const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
@@ -29,10 +30,10 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/catalog/nodes',
     handle: (request, parts) =>
-      blockingQuery(request, parts, 'nodes', async () =>
+      blockingQuery(request, parts, 'nodes', async (catalog) =>
         filtered(
           request,
-          (await visibleNodes(request, parts)).map(([first]) => nodeShape(first)),
+          (await visibleNodes(request, { ...parts, catalog })).map(([first]) => nodeShape(first)),
           NODE_FIELDS,
         ),
       ),
@@ -40,8 +41,8 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/catalog/services',
     handle: (request, parts) =>
-      blockingQuery(request, parts, 'services', async () => {
-        const { catalog, callers } = parts;
+      blockingQuery(request, parts, 'services', async (catalog) => {
+        const { callers } = parts;
         const names = await callers.visible(request.token, catalog.services);
         const isSelected = filterIn(request, CATALOG_FIELDS);
         const found = names.map((name) => {
@@ -96,7 +97,12 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
     path: '/v1/health/checks/{service}',
     handle: (request, parts) =>
       ofService(request, parts, CHECK_FIELDS, (instances) =>
-        instances.flatMap(serviceChecksOf).toSorted(byHostAndId),
+        nearestFirst(
+          request,
+          parts.agent,
+          instances.flatMap(serviceChecksOf).toSorted(byHostAndId),
+          (check) => check['Node'],
+        ),
       ),
   },
   {
@@ -107,24 +113,24 @@ const READS: readonly Omit<Endpoint, 'methods'>[] = [
   {
     path: '/v1/health/state/{state}',
     handle: (request, parts) =>
-      blockingQuery(request, parts, 'all', async () => {
+      blockingQuery(request, parts, 'all', async (catalog) => {
         const state = request.part('state');
-        const checks = (await visibleNodes(request, parts)).flatMap(checksOn);
+        const checks = (await visibleNodes(request, { ...parts, catalog })).flatMap(checksOn);
         const wanted = checks.filter((check) => state === 'any' || check['Status'] === state);
         return filtered(request, wanted, CHECK_FIELDS);
       }),
   },
   {
     path: '/v1/status/leader',
-    handle: async (_, { client }) => {
-      const { leader, members } = await client.members.list();
+    handle: async (request, parts) => {
+      const { leader, members } = await parts.client.members.list(await chooseNode(request, parts));
       return { body: members.find(({ id }) => id === leader)?.address ?? '' };
     },
   },
   {
     path: '/v1/status/peers',
-    handle: async (_, { client }) => {
-      const { members } = await client.members.list();
+    handle: async (request, parts) => {
+      const { members } = await parts.client.members.list(await chooseNode(request, parts));
       return { body: members.filter(({ role }) => role === 'voter').map(({ address }) => address) };
     },
   },
@@ -144,15 +150,14 @@ function ofService(
   shape: (instances: readonly ServiceInstance[]) => readonly unknown[],
 ): ReturnType<typeof blockingQuery> {
   const service = request.part('service');
-  return blockingQuery(request, parts, `service/${service}`, async () => {
+  return blockingQuery(request, parts, `service/${service}`, async (catalog) => {
     await requireRead(request, parts, service);
-    const isFresh = request.freshness === 'consistent';
-    const all = isFresh ? await parts.client.registry.lookup(service) : parts.catalog.instancesOf(service);
+    const all = catalog.instancesOf(service);
     const tags = request.query.getAll('tag').filter((tag) => tag !== '');
     const wanted = all
       .filter((each) => tags.every((tag) => each.tags.includes(tag)))
       .filter((each) => isOnNode(request, each));
-    return filtered(request, shape(wanted), fields);
+    return filtered(request, shape(nearestFirst(request, parts.agent, wanted, nodeOf)), fields);
   });
 }
 
@@ -161,22 +166,44 @@ function ofNode(
   parts: ConsulDependencies,
   shape: (instances: readonly ServiceInstance[]) => unknown,
 ): ReturnType<typeof blockingQuery> {
-  const node = request.part('node');
-  return blockingQuery(request, parts, `node/${node}`, async () => {
-    const { catalog, callers } = parts;
+  const node = nodeNamed(parts.catalog, request.part('node'));
+  return blockingQuery(request, parts, `node/${node}`, async (catalog) => {
+    const { callers } = parts;
     const found = catalog.instancesOn(node);
     const names = await callers.visible(request.token, [...new Set(found.map(({ service }) => service))]);
     return shape(found.filter(({ service }) => names.includes(service)));
   });
 }
 
+/** Returns the name of the host that has this name or id. */
+function nodeNamed(catalog: Catalog, text: string): string {
+  if (!/^[\da-f-]{36}$/.test(text) || catalog.instancesOn(text).length > 0) return text;
+  return (
+    catalog.nodes.find((node) => catalog.instancesOn(node).some((each) => nodeShape(each)['ID'] === text)) ??
+    text
+  );
+}
+
+/** Moves the items on the host of the `near` parameter to the front. Other distances are unknown. */
+function nearestFirst<Item>(
+  request: ConsulRequest,
+  agent: { readonly node: string },
+  items: readonly Item[],
+  hostOf: (item: Item) => unknown,
+): readonly Item[] {
+  const near = request.text('near') === '_agent' ? agent.node : request.text('near');
+  return near === undefined
+    ? items
+    : items.toSorted((a, b) => Number(hostOf(b) === near) - Number(hostOf(a) === near));
+}
+
 /** Returns the instances that the caller may see, grouped by host. */
 async function visibleNodes(
   request: ConsulRequest,
-  { catalog, callers }: ConsulDependencies,
+  { agent, catalog, callers }: ConsulDependencies,
 ): Promise<readonly (readonly [ServiceInstance, ...ServiceInstance[]])[]> {
   const names = new Set(await callers.visible(request.token, catalog.services));
-  return catalog.nodes.flatMap((node) => {
+  return nearestFirst(request, agent, catalog.nodes, String).flatMap((node) => {
     const [first, ...others] = catalog
       .instancesOn(node)
       .filter((each) => names.has(each.service) && isOnNode(request, each));

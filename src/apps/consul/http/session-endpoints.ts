@@ -1,4 +1,6 @@
 import { isObject } from '../../../lib/base/is-object.ts';
+import { isCheckFailing } from '../agent/is-check-failing.ts';
+import { AGENT_CHECK } from '../catalog/check-shapes.ts';
 import { durationIn } from '../checks/check-definition.ts';
 import { sessionKey } from '../keys/internal-keys.ts';
 import type { StoredSession } from '../keys/sessions.ts';
@@ -7,13 +9,12 @@ import type { ConsulRequest } from './consul-request.ts';
 import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
 import { requireKeys } from './kv-endpoints.ts';
 import { type LowerFields, textIn, textsIn } from './lower-fields.ts';
+import { chooseNode } from './read-source.ts';
 
 const TTL_MIN_MS = 10_000;
 const TTL_MAX_MS = 86_400_000;
 const LOCK_DELAY_MS = 15_000;
 const LOCK_DELAY_MAX_MS = 60_000;
-/** Id of Consul's built-in check for the health of the agent itself. It is not among the registered checks. */
-const AGENT_CHECK = 'serfHealth';
 
 const NO_WAIT = 'responds immediately, even with `index`';
 
@@ -25,15 +26,16 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
     handle: async (request, parts) => {
       await requireSessions(request, parts, 'write');
       const fields = request.body.length === 0 ? {} : request.fields;
+      parts.scopes.check(request, fields);
       const node = textIn(fields, 'node') || parts.agent.node;
       if (node !== parts.agent.node && !parts.catalog.nodes.includes(node))
         throw new ConsulError(500, 'Missing node registration');
       const behavior = textIn(fields, 'behavior') || 'release';
       if (behavior !== 'release' && behavior !== 'delete')
         throw new ConsulError(500, `Invalid Behavior setting '${behavior.slice(0, 100)}'`);
-      const checks = checksIn(fields).filter((check) => check !== AGENT_CHECK);
+      const checks = [...nodeChecksIn(fields), ...serviceChecksIn(fields)];
       for (const check of checks)
-        if (parts.agent.isFailing(check))
+        if (isCheckFailing(parts.agent, parts.catalog, node, check))
           throw new ConsulError(500, `Check '${check.slice(0, 100)}' is in critical state, or missing`);
       const id = await parts.sessions.create({
         name: textIn(fields, 'name'),
@@ -42,7 +44,10 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
         ttlMs: ttlIn(fields),
         lockDelayMs: lockDelayIn(fields),
         behavior,
-        checks,
+        checks: checks.filter((check) => check !== AGENT_CHECK),
+        serviceChecks: serviceChecksIn(fields),
+        hasAgentCheck: checks.includes(AGENT_CHECK),
+        agent: parts.agent.node,
       });
       return { body: { ID: id } };
     },
@@ -73,7 +78,7 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
     differs: NO_WAIT,
     handle: async (request, parts) => {
       await requireSessions(request, parts, 'read');
-      const session = await parts.sessions.read(request.part('id'));
+      const session = await parts.sessions.read(request.part('id'), await chooseNode(request, parts));
       return { body: session === undefined ? [] : [sessionShape(session)] };
     },
   },
@@ -83,26 +88,30 @@ export const SESSION_ENDPOINTS: readonly Endpoint[] = [
 
 /** Throws unless the caller may read or write the keys in which sessions are stored. */
 function requireSessions(
-  { token }: ConsulRequest,
+  request: ConsulRequest,
   parts: ConsulDependencies,
   permission: 'read' | 'write',
 ): Promise<void> {
-  return requireKeys(token, parts, permission, { prefix: sessionKey('') });
+  return requireKeys(request, parts, permission, { prefix: sessionKey('') });
 }
 
 async function list(request: ConsulRequest, parts: ConsulDependencies): Promise<ConsulResponse> {
   await requireSessions(request, parts, 'read');
   const node = request.part('node');
-  const found = await parts.sessions.list();
+  const found = await parts.sessions.list(await chooseNode(request, parts));
   return { body: found.filter((each) => node === '' || each.node === node).map(sessionShape) };
 }
 
-function checksIn(fields: LowerFields): readonly string[] {
+function nodeChecksIn(fields: LowerFields): readonly string[] {
+  const isGiven = (fields['checks'] ?? fields['nodechecks'] ?? undefined) !== undefined;
+  return isGiven ? [...textsIn(fields, 'checks'), ...textsIn(fields, 'nodechecks')] : [AGENT_CHECK];
+}
+
+function serviceChecksIn(fields: LowerFields): readonly string[] {
   const ofServices = fields['servicechecks'];
-  const ids = Array.isArray(ofServices)
+  return Array.isArray(ofServices)
     ? ofServices.map((each: unknown) => textIn(isObject(each) ? each : {}, 'id'))
     : [];
-  return [...textsIn(fields, 'checks'), ...textsIn(fields, 'nodechecks'), ...ids];
 }
 
 /** @returns time to live in ms; 0 if the session has none */
@@ -123,6 +132,7 @@ function lockDelayIn(fields: LowerFields): number {
 }
 
 function sessionShape(session: StoredSession): Readonly<Record<string, unknown>> {
+  const { hasAgentCheck = true, checks, serviceChecks = [] } = session;
   return {
     ID: session.id,
     Name: session.name,
@@ -130,8 +140,11 @@ function sessionShape(session: StoredSession): Readonly<Record<string, unknown>>
     LockDelay: session.lockDelayMs * 1e6,
     Behavior: session.behavior,
     TTL: session.ttl,
-    NodeChecks: [AGENT_CHECK, ...session.checks],
-    ServiceChecks: null,
+    NodeChecks: [
+      ...(hasAgentCheck ? [AGENT_CHECK] : []),
+      ...checks.filter((id) => !serviceChecks.includes(id)),
+    ],
+    ServiceChecks: serviceChecks.length === 0 ? null : serviceChecks.map((ID) => ({ ID, Namespace: '' })),
     CreateIndex: session.createRevision,
     ModifyIndex: session.modRevision,
   };

@@ -1,14 +1,16 @@
 import type { Transaction } from '../../../client/txn/transact.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
-import { requireKey } from '../keys/internal-keys.ts';
+import { requireKey, INTERNAL_PREFIX } from '../keys/internal-keys.ts';
 import { keyJson, readFlags } from '../keys/key-json.ts';
 import { type KeyState, readState } from '../keys/key-state.ts';
 import { applyKeyStep } from '../keys/key-steps.ts';
+import type { KeyReader } from '../keys/key-store.ts';
 import { ConsulError } from './consul-error.ts';
-import { inLowerCase } from './consul-request.ts';
+import { inLowerCase, type ConsulRequest } from './consul-request.ts';
 import type { ConsulResponse, ConsulDependencies, Endpoint } from './endpoint.ts';
 import { requireKeys } from './kv-endpoints.ts';
 import { bytesIn, type LowerFields, numberIn, objectIn, textIn } from './lower-fields.ts';
+import { chooseNode, queryMetaOf } from './read-source.ts';
 
 /** Maximum number of operations per transaction, as in Consul since 1.14. */
 const OPERATIONS_MAX = 128;
@@ -17,6 +19,7 @@ const OPERATIONS_MAX = 128;
 type OperationResults = readonly { readonly state: KeyState; readonly showsValue: boolean }[];
 
 interface Operation {
+  readonly fields: LowerFields;
   readonly verb: string;
   readonly key: string;
   readonly value: Uint8Array;
@@ -46,31 +49,55 @@ export const TXN_ENDPOINTS: readonly Endpoint[] = [
       const operations = readOperations(request.json);
       for (const { verb, key } of operations)
         await requireKeys(
-          request.token,
+          request,
           parts,
           READS.has(verb) ? 'read' : 'write',
           verb.endsWith('-tree') ? { prefix: key } : { key },
         );
-      return commit(parts, operations);
+      await admitScopes(request, parts, operations);
+      return commit(request, parts, operations);
     },
   },
 ];
 
+async function admitScopes(
+  request: ConsulRequest,
+  { scopes }: ConsulDependencies,
+  operations: readonly Operation[],
+): Promise<void> {
+  const bodies = operations.map(({ fields }) => fields);
+  scopes.check(request, ...bodies);
+  const writes = operations.filter(({ verb }) => !READS.has(verb));
+  // A put must not record the name for a delete beside it.
+  for (const kind of ['delete', 'put'] as const) {
+    const some = writes.filter(({ verb }) => verb.startsWith('delete') === (kind === 'delete'));
+    if (some.length > 0) await scopes.admit(kind, request, ...some.map(({ fields }) => fields));
+  }
+}
+
 async function commit(
-  { keys }: ConsulDependencies,
+  request: ConsulRequest,
+  parts: ConsulDependencies,
   operations: readonly Operation[],
 ): Promise<ConsulResponse> {
+  const { keys, contact } = parts;
+  const read = operations.every(({ verb }) => READS.has(verb)) ? await chooseNode(request, parts) : undefined;
+  const { LastContact, KnownLeader } = queryMetaOf(request.source, contact);
+  // A read-only transaction has these fields too. Go writes durations in nanoseconds.
+  const facts = read && { Index: 0, LastContact: LastContact * 1e6, KnownLeader, ConsistencyLevel: '' };
+  const applyAll = async <Keys>(
+    source: Keys,
+    apply: (source: Keys, operation: Operation, at: number) => Promise<OperationResults>,
+  ) => {
+    const found: OperationResults[] = [];
+    for (const [at, operation] of operations.entries()) found.push(await apply(source, operation, at));
+    return { source, shown: found.flat() };
+  };
   try {
-    let tx: Transaction | undefined;
-    const shown = await keys.change(async (attempt) => {
-      tx = attempt;
-      const found: OperationResults[] = [];
-      for (const [at, operation] of operations.entries())
-        found.push(await applyOperation(attempt, operation, at));
-      return found.flat();
-    });
-    const revision = tx?.revision ?? 0;
-    const facts = queryMetaOf(operations);
+    const { source, shown } = await (read?.consistency === 'stale'
+      ? applyAll(await keys.snapshot(read), applyRead)
+      : keys.change((tx) => applyAll(tx, applyOperation)));
+    const revision = source.revision ?? 0;
     const results = shown.map(
       ({ state, showsValue }) => `{"KV":${keyJson(state, { showsValue, revision })}}`,
     );
@@ -79,14 +106,8 @@ async function commit(
   } catch (error) {
     if (!(error instanceof OperationRefused)) throw error;
     const Errors = [{ OpIndex: error.at, What: error.message }];
-    return { status: 409, body: { Results: null, Errors, ...queryMetaOf(operations) } };
+    return { status: 409, body: { Results: null, Errors, ...facts } };
   }
-}
-
-/** Returns the extra response fields of a read-only transaction, with the values that Consul sends. */
-function queryMetaOf(operations: readonly Operation[]): object {
-  const isRead = operations.every(({ verb }) => READS.has(verb));
-  return isRead ? { Index: 0, LastContact: 0, KnownLeader: true, ConsistencyLevel: '' } : {};
 }
 
 /** Maps a transaction verb to the word that Consul's error message uses for it, where the two differ. */
@@ -136,17 +157,23 @@ async function applyOperation(tx: Transaction, operation: Operation, at: number)
       await step({ kind: 'delete', key, cas: index });
       return [];
     case 'delete-tree':
-      for (const entry of await tx.range({ prefix: key })) await step({ kind: 'delete', key: entry.key });
+      for (const each of await keysUnder(tx, key)) await step({ kind: 'delete', key: each });
       return [];
-    case 'get-tree': {
-      const entries = await tx.range({ prefix: key });
-      return Promise.all(
-        entries.map(async (entry) => ({ state: await readState(tx, entry.key), showsValue: true })),
-      );
-    }
     default:
-      return evaluateRead(await readState(tx, key), operation, at);
+      return applyRead(tx, operation, at);
   }
+}
+
+async function applyRead(keys: KeyReader, operation: Operation, at: number): Promise<OperationResults> {
+  if (operation.verb !== 'get-tree') return evaluateRead(await readState(keys, operation.key), operation, at);
+  const found = await keysUnder(keys, operation.key);
+  return Promise.all(found.map(async (key) => ({ state: await readState(keys, key), showsValue: true })));
+}
+
+async function keysUnder(keys: KeyReader, prefix: string): Promise<readonly string[]> {
+  return (await keys.range({ prefix }))
+    .map(({ key }) => key)
+    .filter((key) => !key.startsWith(INTERNAL_PREFIX));
 }
 
 function evaluateRead(
@@ -208,6 +235,7 @@ function readOperation(fields: LowerFields): Operation {
   );
   if (flags === undefined) throw new ConsulError(400, 'Invalid flags: must be a 64-bit integer');
   return {
+    fields,
     verb,
     key: verb.endsWith('-tree') ? key : requireKey(key),
     value: bytesIn(fields, 'value'),

@@ -12,6 +12,10 @@ export const lockKey = (key: string): string => `${INTERNAL_PREFIX}lock/${key}`;
 export const lockDelayKey = (key: string): string => `${INTERNAL_PREFIX}delay/${key}`;
 /** Returns the key of a user event. */
 export const eventKey = (id: string): string => `${INTERNAL_PREFIX}event/${id}`;
+/** Returns the key that records the name of the namespace or the partition. */
+export const scopeKey = (kind: string): string => `${INTERNAL_PREFIX}scope/${kind}`;
+/** Returns the key that exists while the agent of a session renews its `agentLease`. */
+export const aliveKey = (id: string): string => `${INTERNAL_PREFIX}alive/${id}`;
 export const sessionKey = (id: string): string => `${INTERNAL_PREFIX}session/${id}`;
 
 /** @throws ConsulError 400 */

@@ -1,5 +1,6 @@
 import type { Client } from '../../../client/client.ts';
 import type { KeyRange } from '../../../client/kv/key-types.ts';
+import type { ReadOptions } from '../../../client/options.ts';
 import { op } from '../../../client/txn/operations.ts';
 import type { Transaction } from '../../../client/txn/transact.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
@@ -13,6 +14,9 @@ import { OrphanedLockError } from './key-steps.ts';
  * Timeout in ms for a write. It matches Consul's 7 s timeout without a leader, which Consul clients are prepared to wait.
  */
 const CHANGE_TIMEOUT_MS = 7_000;
+
+/** Reads that all see one revision. */
+export type KeyReader = Pick<Transaction, 'get' | 'range'>;
 
 /** Consul's key-value store, implemented on top of the cluster's keys. */
 export class KeyStore {
@@ -41,8 +45,27 @@ export class KeyStore {
     return this.#client.transact(async (tx) => releaseOrphanedLock(tx, await readState(tx, key)));
   }
 
+  /** Returns a reader of the current revision. It never writes, so it may show a lock that is about to be released. */
+  async snapshot(options: ReadOptions): Promise<KeyReader & { readonly revision: number }> {
+    const read = { ...options, revision: await this.#revision(options) };
+    return {
+      revision: read.revision,
+      get: (key) => this.#client.kv.get(key, read),
+      range: async (range) => {
+        const found: Found[] = [];
+        for await (const entry of this.#client.kv.scan(range, read)) found.push(entry);
+        return found;
+      },
+    };
+  }
+
   /** Reads a key and its lock atomically. `states` is empty if the key does not exist. */
-  async readOne(key: string): Promise<ReadKeys> {
+  async readOne(key: string, options: ReadOptions = {}): Promise<ReadKeys> {
+    if (options.consistency === 'stale') {
+      const snapshot = await this.snapshot(options);
+      const state = await readState(snapshot, key);
+      return { states: state.entry === undefined ? [] : [state], revision: snapshot.revision };
+    }
     for (;;) {
       const found = await this.#client
         .txn()
@@ -57,28 +80,29 @@ export class KeyStore {
   }
 
   /** Reads all keys with a prefix, sorted, at one revision. */
-  async readAll(prefix: string): Promise<ReadKeys> {
+  async readAll(prefix: string, options: ReadOptions = {}): Promise<ReadKeys> {
     for (;;) {
-      const found = await this.#readAll(prefix);
+      const found = await this.#readAll(prefix, options);
       const left = found.states.filter(({ isOrphaned }) => isOrphaned);
-      if (left.length === 0) return found;
+      if (left.length === 0 || options.consistency === 'stale') return found;
       for (const { key } of left) await this.release(key);
     }
   }
 
-  async #readAll(prefix: string): Promise<ReadKeys> {
-    const revision = await this.#revision();
-    const read = async (place: string): Promise<ReadonlyMap<string, Found>> => {
-      const found = new Map<string, Found>();
-      for await (const entry of this.#client.kv.scan({ prefix: `${place}${prefix}` }, { revision }))
-        found.set(entry.key.slice(place.length), entry);
-      return found;
-    };
+  async #readAll(prefix: string, options: ReadOptions): Promise<ReadKeys> {
+    const snapshot = await this.snapshot(options);
+    const read = async (place: string): Promise<ReadonlyMap<string, Found>> =>
+      new Map(
+        (await snapshot.range({ prefix: `${place}${prefix}` })).map((entry) => [
+          entry.key.slice(place.length),
+          entry,
+        ]),
+      );
     const [entries, notes, locks] = await Promise.all(['', metadataKey(''), lockKey('')].map(read));
     const states = [...(entries ?? [])]
       .filter(([key]) => !key.startsWith(INTERNAL_PREFIX))
       .map(([key, entry]) => joinState(key, entry, notes?.get(key), locks?.get(key)));
-    return { states, revision };
+    return { states, revision: snapshot.revision };
   }
 
   /**
@@ -90,9 +114,10 @@ export class KeyStore {
     keys: { readonly key: string } | { readonly prefix: string },
     revision: number,
     { waitMs, signal }: { readonly waitMs: number; readonly signal: AbortSignal },
+    options: ReadOptions,
   ): Promise<boolean> {
     // Report a change if the caller's revision is ahead of the store's: it dates from before a restore from backup.
-    if (revision > (await this.#revision())) return false;
+    if (revision > (await this.#revision(options))) return false;
     const over = new AbortController();
     const end = (): void => over.abort();
     const timer = setTimeout(end, waitMs);
@@ -129,8 +154,10 @@ export class KeyStore {
     if (done.kind === 'refused') throw new ConsulError(413, `${done.message}; delete fewer keys at a time`);
   }
 
-  async #revision(): Promise<number> {
-    return (await this.#client.kv.range({ prefix: INTERNAL_PREFIX }, { limit: 1, keysOnly: true })).revision;
+  async #revision(options: ReadOptions): Promise<number> {
+    return (
+      await this.#client.kv.range({ prefix: INTERNAL_PREFIX }, { ...options, limit: 1, keysOnly: true })
+    ).revision;
   }
 
   /** Changes keys in a transaction. Keys still locked by an invalidated session are released first. */

@@ -1,10 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { Client } from '../../../client/client.ts';
 import { fromLeaseId } from '../../../client/lease/lease-id.ts';
+import type { ReadOptions } from '../../../client/options.ts';
 import type { Transaction } from '../../../client/txn/transact.ts';
 import type { LeaseResult } from '../../../core/machine/store/keys/lease-requests.ts';
+import { watchWithRetry } from '../../../service/watch-with-retry.ts';
+import { AGENT_CHECK } from '../catalog/check-shapes.ts';
 import { ConsulError } from '../http/consul-error.ts';
-import { sessionKey } from './internal-keys.ts';
+import { sessionKey, aliveKey } from './internal-keys.ts';
 
 /** A Consul session: a cluster lease plus metadata. */
 export interface Session {
@@ -19,7 +22,16 @@ export interface Session {
   readonly ttl: string;
   readonly lockDelayMs: number;
   readonly behavior: 'release' | 'delete';
+  /** All checks except `serfHealth`. */
   readonly checks: readonly string[];
+  /** Those of `checks` that were given as `ServiceChecks`. Sessions of 0.15 and earlier lack this field and the following. */
+  readonly serviceChecks?: readonly string[];
+  /** Whether it has the check `serfHealth`. */
+  readonly hasAgentCheck?: boolean;
+  /** Name of the agent that supervises it. */
+  readonly agent?: string;
+  /** With a TTL and `serfHealth`: the id of a second lease, which that agent renews. */
+  readonly agentLease?: string;
 }
 
 export type StoredSession = Session & { readonly createRevision: number; readonly modRevision: number };
@@ -40,13 +52,15 @@ export async function readSession(tx: Pick<Transaction, 'get'>, id: string): Pro
 /** Creates, reads and destroys Consul sessions. Also supervises this agent's sessions that have checks or no TTL. */
 export class Sessions {
   readonly #client: Client;
-  readonly #isFailing: (check: string) => boolean;
+  readonly #isFailing: (node: string, check: string) => boolean;
   /** Sessions that this agent renews, or whose checks it monitors, by id. */
   readonly #local = new Map<string, Session>();
+  /** Local sessions that must be destroyed, even if their check passes again. */
+  readonly #failed = new Set<string>();
   readonly #timer: NodeJS.Timeout;
 
-  /** @param isFailing - returns whether a check of this agent is critical or missing */
-  constructor(client: Client, isFailing: (check: string) => boolean) {
+  /** @param isFailing - returns whether a check of a host is critical or missing */
+  constructor(client: Client, isFailing: (node: string, check: string) => boolean) {
     this.#client = client;
     this.#isFailing = isFailing;
     this.#timer = setInterval(() => {
@@ -57,34 +71,70 @@ export class Sessions {
 
   /** Resumes monitoring of the sessions that this host created before a restart. */
   async resume(node: string): Promise<void> {
-    for (const session of await this.list()) if (session.node === node) this.#local.set(session.id, session);
+    for (const session of await this.list())
+      if ((session.agent ?? session.node) === node) this.#local.set(session.id, session);
+  }
+
+  /** Destroys the sessions of dead agents until the signal is aborted. Every agent runs this; repeats have no effect. */
+  destroyAbandoned(signal: AbortSignal): void {
+    const prefix = aliveKey('');
+    void watchWithRetry(signal, async () => {
+      await using events = this.#client.watch({ prefix, signal });
+      for (const { id, agentLease } of await this.list({ signal }))
+        if (agentLease !== undefined && (await this.#client.kv.get(aliveKey(id))) === undefined)
+          await this.destroy(id);
+      for await (const { kind, key } of events)
+        if (kind === 'delete') await this.destroy(key.slice(prefix.length));
+    });
+  }
+
+  /** Destroys the local sessions that have a critical check now. */
+  review(): void {
+    for (const session of this.#local.values())
+      if (!this.#failed.has(session.id) && this.#hasFailed(session))
+        void this.#supervise(session).catch(() => undefined);
   }
 
   async create(wanted: Omit<Session, 'id' | 'lease'>): Promise<string> {
-    const ttlMs = wanted.ttlMs === 0 ? AGENT_TTL_MS : wanted.ttlMs * TTL_MULTIPLIER;
+    const id = randomUUID();
+    const agentLease =
+      wanted.hasAgentCheck === true && wanted.ttlMs > 0 ? await this.#grant(AGENT_TTL_MS) : undefined;
+    const lease = await this.#grant(wanted.ttlMs === 0 ? AGENT_TTL_MS : wanted.ttlMs * TTL_MULTIPLIER);
+    const session: Session = {
+      ...wanted,
+      id,
+      lease: String(lease),
+      ...(agentLease !== undefined && { agentLease: String(agentLease) }),
+    };
+    await this.#client.transact(async (tx) => {
+      if (agentLease !== undefined) tx.put(aliveKey(id), '', { lease: agentLease });
+      tx.put(sessionKey(id), JSON.stringify(session), { lease });
+    });
+    if (wanted.ttlMs === 0 || wanted.checks.length > 0 || agentLease !== undefined)
+      this.#local.set(id, session);
+    return id;
+  }
+
+  async #grant(ttlMs: number): Promise<bigint> {
     // Send the raw command: `leases.grant` would keep renewing the lease after the caller has died.
     const granted = (await this.#client.machine('kvorum-lease').command({ kind: 'grant', ttlMs })) as {
       readonly result: LeaseResult;
     };
     if (granted.result.kind !== 'granted')
       throw new ConsulError(500, 'the cluster has reached its session limit');
-    const lease = fromLeaseId(granted.result.id);
-    const session: Session = { ...wanted, id: randomUUID(), lease: String(lease) };
-    await this.#client.kv.put(sessionKey(session.id), JSON.stringify(session), { lease });
-    if (wanted.ttlMs === 0 || wanted.checks.length > 0) this.#local.set(session.id, session);
-    return session.id;
+    return fromLeaseId(granted.result.id);
   }
 
-  async read(id: string): Promise<StoredSession | undefined> {
-    const found = await this.#client.kv.get(sessionKey(id));
+  async read(id: string, options: ReadOptions = {}): Promise<StoredSession | undefined> {
+    const found = await this.#client.kv.get(sessionKey(id), options);
     if (found === undefined) return undefined;
     const { createRevision, modRevision } = found;
     return { ...(JSON.parse(found.text()) as Session), createRevision, modRevision };
   }
 
-  async list(): Promise<readonly StoredSession[]> {
+  async list(options: ReadOptions = {}): Promise<readonly StoredSession[]> {
     const found: StoredSession[] = [];
-    for await (const entry of this.#client.kv.scan({ prefix: sessionKey('') })) {
+    for await (const entry of this.#client.kv.scan({ prefix: sessionKey('') }, options)) {
       const { createRevision, modRevision } = entry;
       found.push({ ...(JSON.parse(entry.text()) as Session), createRevision, modRevision });
     }
@@ -101,18 +151,35 @@ export class Sessions {
 
   async destroy(id: string): Promise<void> {
     const session = await this.read(id);
+    for (const lease of [session?.lease, session?.agentLease])
+      if (lease !== undefined) await this.#client.leases.revoke(BigInt(lease));
     this.#local.delete(id);
-    if (session !== undefined) await this.#client.leases.revoke(BigInt(session.lease));
+    this.#failed.delete(id);
   }
 
-  /** Renews a session without a TTL, and destroys a session whose check has failed. */
-  async #supervise({ id, ttlMs, lease, checks }: Session): Promise<void> {
-    if (checks.some(this.#isFailing)) return this.destroy(id);
-    const left = ttlMs === 0 ? await this.#client.leases.keepAlive(BigInt(lease)) : ttlMs;
-    if (left === undefined) this.#local.delete(id);
+  async destroyOn(node: string): Promise<void> {
+    for (const session of await this.list()) if (session.node === node) await this.destroy(session.id);
+  }
+
+  /** Renews the lease that depends on this agent, and destroys a session whose check has failed. */
+  async #supervise(session: Session): Promise<void> {
+    const { id, ttlMs, lease, agentLease } = session;
+    if (this.#hasFailed(session)) this.#failed.add(id);
+    if (this.#failed.has(id) || (ttlMs > 0 && (await this.read(id)) === undefined)) return this.destroy(id);
+    const own = ttlMs === 0 ? lease : agentLease;
+    if (own !== undefined && (await this.#client.leases.keepAlive(BigInt(own))) === undefined)
+      await this.destroy(id);
+  }
+
+  #hasFailed({ node, checks, hasAgentCheck = false }: Session): boolean {
+    return (
+      checks.some((check) => this.#isFailing(node, check)) ||
+      (hasAgentCheck && this.#isFailing(node, AGENT_CHECK))
+    );
   }
 
   close(): void {
     clearInterval(this.#timer);
+    this.#local.clear();
   }
 }

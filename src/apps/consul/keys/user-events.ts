@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Client } from '../../../client/client.ts';
+import type { ReadOptions } from '../../../client/options.ts';
 import { eventKey } from './internal-keys.ts';
 
 /** A user event, such as a deployment, that applications on any host can wait for. */
@@ -36,10 +37,12 @@ export class UserEvents {
   }
 
   /** Returns the events, oldest first, and the revision at which they were read. */
-  async list(): Promise<{ readonly events: readonly StoredUserEvent[]; readonly revision: number }> {
+  async list(
+    options: ReadOptions = {},
+  ): Promise<{ readonly events: readonly StoredUserEvent[]; readonly revision: number }> {
     const { entries, revision } = await this.#client.kv.range(
       { prefix: eventKey('') },
-      { limit: EVENTS_MAX * 2 },
+      { ...options, limit: EVENTS_MAX * 2 },
     );
     const events = entries.map((entry): StoredUserEvent => ({
       ...(JSON.parse(entry.text()) as UserEvent),
