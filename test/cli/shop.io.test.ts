@@ -79,6 +79,11 @@ test('a product can be added, ordered, paid and confirmed by commands', async ()
   expect(await json('order', 'pay', orderId, '--reference', 'x1')).toMatchObject({ state: 'paid' });
   expect(await status('order', 'pay', orderId)).toBe(6);
   expect(await json('order', 'confirm', orderId)).toMatchObject({ state: 'confirmed' });
+  await client.shop.orders.refund(Number(orderId), { amountMinor: 1 });
+  expect((await run(['shop', 'order', 'receipt', orderId], { endpoints })).stdout).toContain(
+    'received, partly refunded',
+  );
+  expect(await status('order', 'receipt', orderId)).toBe(6);
   expect(await json('order', 'list', userId)).toMatchObject({ orders: [{ state: 'confirmed' }] });
   expect(await json('product', 'list')).toMatchObject({ products: [{ sold: 1, stock: 0 }] });
   expect(await status('order', 'show', '999')).toBe(1);

@@ -182,6 +182,12 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemInfo>> = {
     advice: 'Only its address can change: send that alone, by PATCH.',
   },
   'not-paid': { status: 409, title: 'The order is not paid', advice: 'Record its payment first.' },
+  'not-confirmed': {
+    status: 409,
+    title: 'The order is not confirmed',
+    advice: 'Confirm receipt after staff have confirmed the order.',
+  },
+  'already-received': { status: 409, title: 'The receipt is confirmed', advice: 'No action is needed.' },
   'already-confirmed': { status: 409, title: 'The order is confirmed', advice: READ_AGAIN },
   'already-cancelled': { status: 409, title: 'The order is cancelled', advice: 'Make a new order.' },
   'password-changed': { status: 409, title: 'The password has changed', advice: 'Log in again.' },

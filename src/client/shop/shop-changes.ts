@@ -4,6 +4,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import type { ClusterChannel } from '../cluster-channel.ts';
 import { builtInMachineClient, expectKind } from '../machine-client.ts';
 import type { CallOptions } from '../options.ts';
+import { withDerivedFields } from './shop-channel.ts';
 
 export interface ShopChangesOptions extends CallOptions {
   /** Approximate maximum number of events. A page never splits a revision. */
@@ -45,7 +46,7 @@ export async function readShopChanges(
   // The cast is safe, since the store fills in the default limit.
   const query = { kind: 'list-events', after, ...(limit !== undefined && { limit }) } as ShopQuery;
   const { result, revision } = await builtInMachineClient(channel, SHOP_REQUESTS).query(query, options);
-  const { events, more, compactedRevision } = expectKind(result, 'events');
+  const { events, more, compactedRevision } = expectKind(withDerivedFields(result), 'events');
   const current = channel.clusterId ?? '';
   if (clusterId !== current || after < compactedRevision || after > revision)
     return { reset: true, events: [], cursor: `${revision}@${current}`, more: true };

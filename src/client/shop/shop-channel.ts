@@ -1,3 +1,4 @@
+import { withRefunded } from '../../core/machine/features/shop/money.ts';
 import { SHOP_REQUESTS } from '../../core/machine/features/shop/shop-requests.ts';
 import type {
   Conditional,
@@ -64,7 +65,7 @@ export class ShopChannel {
     // The cast is safe, since the store fills in defaults for the omitted fields.
     const { result, revision } = await this.#machine.command(body as ShopCommand, options);
     return {
-      ...expectKind<ShopResult, Kind | 'refused'>(result, kind, 'refused'),
+      ...expectKind<ShopResult, Kind | 'refused'>(withDerivedFields(result), kind, 'refused'),
       revision,
     } as ShopReply<Kind>;
   }
@@ -76,8 +77,23 @@ export class ShopChannel {
     { actor: _, ...options }: ReadOptions & OnBehalf,
   ): Promise<OfKind<ShopQueryResult, Kind>> {
     const { result } = await this.#machine.query(query as ShopQuery, options);
-    return expectKind(result, kind);
+    return expectKind(withDerivedFields(result), kind);
   }
+}
+
+/** Adds to each order of a result what the store does not keep, so that orders of every release have it. */
+export function withDerivedFields<Result extends ShopResult | ShopQueryResult>(given: Result): Result {
+  const result: ShopResult | ShopQueryResult = given;
+  if (result.kind === 'order' && result.order !== undefined)
+    return { ...given, order: withRefunded(result.order) };
+  if (result.kind === 'orders') return { ...given, orders: result.orders.map(withRefunded) };
+  if (result.kind !== 'events') return given;
+  const events = result.events.map((event) =>
+    event.value !== undefined && 'orderId' in event.value
+      ? { ...event, value: withRefunded(event.value) }
+      : event,
+  );
+  return { ...given, events };
 }
 
 /**

@@ -135,6 +135,11 @@ export class ShopOrders {
     return this.#shop.command('order', { kind: 'confirm-order', orderId }, options);
   }
 
+  /** Records that the customer has received a confirmed order, once. It needs all members on release 0.16. */
+  confirmReceipt(orderId: number, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
+    return this.#shop.command('order', { kind: 'confirm-receipt', orderId }, options);
+  }
+
   /** Cancels an order and returns its items to stock. Any payment becomes due for a refund. */
   cancel(
     orderId: number,

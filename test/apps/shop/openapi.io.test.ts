@@ -45,6 +45,7 @@ POST /v1/orders/{id}/refunds
 PATCH /v1/orders/{id}/refunds/{refundId}
 POST /v1/orders/{id}/confirm
 POST /v1/orders/{id}/cancel
+POST /v1/orders/{id}/receipt
 GET /v1/events
 `;
 

@@ -380,3 +380,31 @@ test("an archived order gets 410, which does not reveal whether another user's o
     status: 404,
   });
 });
+
+test('only staff set the reservation, only the customer confirms receipt, and a refund shows', async () => {
+  const [{ token }, other] = [await shop.user('receiver'), await shop.user('neighbour')];
+  await shop.product('parcel', 1, 100);
+  const { id } = (
+    await shop.request('POST /v1/orders', { token, body: { lines: [{ sku: 'parcel', quantity: 1 }] } })
+  ).body;
+  const post = async (step: string, as: string, more = {}) =>
+    (await shop.request(`POST /v1/orders/${id}/${step}`, { token: as, ...more })).body;
+  const body = { reserveMs: 86_400_000 };
+  expect(await post('checkout', token, { body })).toMatchObject({ code: 'not-allowed' });
+  const { createdAt, expiresAt } = await post('checkout', SERVICE_KEY, { body });
+  expect(Date.parse(expiresAt) - Date.parse(createdAt)).toBe(body.reserveMs);
+  expect(await post('checkout', token, { body: {} })).toMatchObject({ expiresAt });
+  await pay(id, 100, 'parcel');
+  expect(await post('receipt', token)).toMatchObject({ code: 'not-confirmed' });
+  await post('confirm', SERVICE_KEY);
+  expect(await post('receipt', other.token)).toMatchObject({ code: 'unknown-order' });
+  expect(await post('receipt', SERVICE_KEY)).toMatchObject({ code: 'not-allowed' });
+  const headers = { 'idempotency-key': 'arrived' };
+  const received = await post('receipt', token, { headers });
+  expect(received).toMatchObject({ state: 'confirmed', receivedAt: expect.any(String) });
+  expect(await post('receipt', token, { headers })).toEqual(received);
+  expect(await post('receipt', token)).toMatchObject({ code: 'already-received' });
+  expect(await post('refunds', SERVICE_KEY, { headers, body: { amount: euros(100) } })).toMatchObject({
+    refunded: 'fully',
+  });
+});

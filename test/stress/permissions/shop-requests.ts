@@ -55,6 +55,7 @@ export const SHOP_COMMANDS: RequestGenerators<ShopCommand['kind']> = {
   'delete-product': fixedRequest(needs('write', 'products'), { productId: 1 }),
   'create-order': fixedRequest(needs('write', 'orders'), { ...user, ...line }),
   'pay-order': fixedRequest(changes('orders'), order),
+  'confirm-receipt': fixedRequest(changes('orders'), order),
   'confirm-order': fixedRequest(changes('orders'), order),
   'cancel-order': fixedRequest(changes('orders'), order),
   'open-cart': fixedRequest(needs('write', 'orders'), { ...user, lines: [line] }),

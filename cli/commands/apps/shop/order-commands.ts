@@ -20,6 +20,7 @@ export function addOrderCommands(shop: Command): void {
   addPlaceOrderCommand(order);
   addPaymentCommands(order);
   addConfirmOrderCommand(order);
+  addReceiptCommand(order);
   addCancelOrderCommand(order);
   addShowOrderCommand(order);
   addListOrdersCommand(order);
@@ -75,6 +76,19 @@ function addConfirmOrderCommand(parent: Command): void {
   onCluster(command, async (work, id: string, flags: DataFlags) => {
     const { client, call } = work;
     await printOrder(accepted(await client.shop.orders.confirm(parseId(id), call)).order, flags, work);
+  });
+}
+
+function addReceiptCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'receipt <order-id>',
+    'Record that the customer has received a confirmed order',
+    ['npx kvorum shop order receipt 31'],
+  );
+  onCluster(command, async (work, id: string, flags: DataFlags) => {
+    const { client, call } = work;
+    await printOrder(accepted(await client.shop.orders.confirmReceipt(parseId(id), call)).order, flags, work);
   });
 }
 

@@ -7,6 +7,8 @@ const EXIT_STATUS: Readonly<Record<ShopRefusal, ExitStatus>> = {
   'unknown-product': EXIT.notFoundOrFalse,
   'unknown-order': EXIT.notFoundOrFalse,
   'out-of-stock': EXIT.notFoundOrFalse,
+  'not-confirmed': EXIT.notFoundOrFalse,
+  'already-received': EXIT.conflict,
   'not-paid': EXIT.notFoundOrFalse,
   'name-taken': EXIT.conflict,
   'email-taken': EXIT.conflict,

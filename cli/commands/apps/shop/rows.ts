@@ -40,10 +40,21 @@ export async function printProduct(product: Product, flags: DataFlags, work: Cli
 export async function printOrders(orders: readonly Order[], work: CliContext): Promise<void> {
   const style = await priceStyle(work);
   const total = `TOTAL${style.unit}`;
+  const hasNotes = orders.some((order) => noteOf(order) !== '');
   const { headings, rows } = fitColumns(
     {
-      headings: ['ORDER', 'USER', 'PRODUCT', 'NAME', 'QUANTITY', total, 'STATE', 'CREATED'],
-      rows: orders.map((order) => orderRow(order, style)),
+      headings: [
+        'ORDER',
+        'USER',
+        'PRODUCT',
+        'NAME',
+        'QUANTITY',
+        total,
+        'STATE',
+        'CREATED',
+        ...(hasNotes ? ['NOTE'] : []),
+      ],
+      rows: orders.map((order) => [...orderRow(order, style), ...(hasNotes ? [noteOf(order) || '-'] : [])]),
     },
     ['PRODUCT'],
     context().stdout.columns,
@@ -88,4 +99,11 @@ function orderRow(order: Order, { format }: PriceStyle): readonly string[] {
     state,
     formatTimestamp(createdWallMs),
   ];
+}
+
+function noteOf({ receivedWallMs, refunded }: Order): string {
+  return [
+    ...(receivedWallMs === undefined ? [] : ['received']),
+    ...(refunded === undefined ? [] : [`${refunded} refunded`]),
+  ].join(', ');
 }

@@ -1,6 +1,6 @@
-import type { OrderState } from '../../../core/machine/features/shop/order-types.ts';
+import type { Order, OrderState } from '../../../core/machine/features/shop/order-types.ts';
 
-export interface OrderRow {
+export interface OrderRow extends Pick<Order, 'refunded'> {
   readonly orderId: number;
   readonly userId: number;
   readonly state: OrderState;

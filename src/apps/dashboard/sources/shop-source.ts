@@ -143,6 +143,7 @@ function orderRow(order: Order): OrderRow {
     orderId,
     userId,
     state,
+    ...(order.refunded !== undefined && { refunded: order.refunded }),
     totalMinor,
     createdMs: createdWallMs,
     lines: [...named, ...(more > 0 ? [`${more} more`] : [])].join(', '),

@@ -3,6 +3,8 @@ import type { CallOptions } from '../../../client/options.ts';
 import {
   ADDRESS_FIELDS_MAX,
   ADDRESS_TEXT_LENGTH_MAX,
+  RESERVE_MS_MAX,
+  RESERVE_MS_MIN,
 } from '../../../core/machine/features/shop/shop-limits.ts';
 import type { CheckoutDetails } from '../../../core/machine/features/shop/shop-types.ts';
 import { invalidBodyField } from '../../shared/input-validator.ts';
@@ -23,6 +25,13 @@ const DETAILS = {
   expectTotal: Type.Optional(MONEY),
   shipping: Type.Optional(PRICE),
   tax: Type.Optional(PRICE),
+  reserveMs: Type.Optional(
+    Type.Integer({
+      minimum: RESERVE_MS_MIN,
+      maximum: RESERVE_MS_MAX,
+      description: 'Lets staff set how long the stock is reserved',
+    }),
+  ),
 };
 const DETAILS_OBJECT = Type.Object(DETAILS, STRICT);
 
@@ -138,13 +147,15 @@ function ownerOf({ isStaff, user }: Caller, wanted: number | undefined): number 
 
 async function detailsOf(
   { currency }: ShopDependencies,
-  { address, expectTotal, shipping, tax }: Static<typeof DETAILS_OBJECT>,
+  { address, expectTotal, shipping, tax, reserveMs }: Static<typeof DETAILS_OBJECT>,
   { isStaff }: Caller,
   call: CallOptions,
 ): Promise<CheckoutDetails> {
   if (!isStaff && (shipping !== undefined || tax !== undefined))
     throw new Problem('not-allowed', 'only staff may set shipping and tax');
+  if (!isStaff && reserveMs !== undefined) throw new Problem('not-allowed', 'only staff may set reserveMs');
   return {
+    ...(reserveMs !== undefined && { reserveMs }),
     ...(address !== undefined && { address }),
     ...(expectTotal !== undefined && {
       expectTotalMinor: await currency.toMinorUnits(expectTotal, '/expectTotal', call),

@@ -79,7 +79,7 @@ export function orderRoutes(shop: ShopDependencies): readonly Route[] {
   ];
 }
 
-/** Routes that edit a cart or cancel an order. */
+/** Routes that edit a cart, cancel an order, or confirm its receipt. */
 export function cartRoutes(shop: ShopDependencies): readonly Route[] {
   const { client, gates } = shop;
   const { orders } = client.shop;
@@ -142,7 +142,29 @@ export function cartRoutes(shop: ShopDependencies): readonly Route[] {
         );
       },
     }),
+    receiptRoute(shop),
   ];
+}
+
+function receiptRoute(shop: ShopDependencies): Route {
+  return route({
+    method: 'POST',
+    path: '/v1/orders/{id}/receipt',
+    summary: 'Confirm, as its customer, that a confirmed order has arrived',
+    gate: shop.gates.known,
+    parameters: { id: ID },
+    headers: CHANGE_HEADERS,
+    answers: { 200: ORDER },
+    problems: [...NO_ORDER, 'not-allowed', 'not-confirmed', 'already-received', 'key-reused', 'changed'],
+    handle: async ({ path, ...request }) => {
+      const { userId } = await findOrder(shop, path.id, request.caller, request.call);
+      if (userId !== request.caller.user?.userId)
+        throw new Problem('not-allowed', 'only the customer of an order may confirm its receipt');
+      return changeOrder(shop, path.id, request, (options) =>
+        shop.client.shop.orders.confirmReceipt(path.id, options),
+      );
+    },
+  });
 }
 
 /** Returns the user whose orders to list; undefined to list the orders of all users. */

@@ -1,4 +1,5 @@
 import { type Static, type TSchema, Type } from 'typebox';
+import { withRefunded } from '../../../core/machine/features/shop/money.ts';
 import type { Order, OrderLine, Payment, Refund } from '../../../core/machine/features/shop/shop-types.ts';
 import { ID, MONEY, PRICE, STRICT, TIME } from '../field-schemas.ts';
 
@@ -55,9 +56,15 @@ const order = Type.Object(
     ),
     paidAt: Type.Optional(TIME),
     closedAt: Type.Optional(TIME),
+    receivedAt: Type.Optional(TIME),
     cancelledBy: Type.Optional(Type.Enum(['customer', 'staff', 'expiry'])),
     payments: Type.Array(payment),
     refunds: Type.Array(refund),
+    refunded: Type.Optional(
+      Type.Enum(['partly', 'fully'], {
+        description: 'Pending refunds count; a returned excess payment does not',
+      }),
+    ),
     refundDue: Type.Optional(MONEY),
   },
   { ...STRICT, title: 'Order' },
@@ -69,6 +76,7 @@ export const ORDER: TSchema = order;
 export function orderBody(found: Order, currency: string): object {
   const { orderId, userId, state, totalMinor, address, cancelledBy, createdWallMs } = found;
   const { shippingMinor, taxMinor, refundDueMinor, expiresWallMs, paidWallMs, closedWallMs } = found;
+  const { receivedWallMs, refunded } = withRefunded(found);
   const money = (amountMinor: number): Static<typeof MONEY> => ({ amountMinor, currency });
   return {
     id: orderId,
@@ -83,9 +91,11 @@ export function orderBody(found: Order, currency: string): object {
     ...(expiresWallMs !== undefined && { expiresAt: timeOf(expiresWallMs) }),
     ...(paidWallMs !== undefined && { paidAt: timeOf(paidWallMs) }),
     ...(closedWallMs !== undefined && { closedAt: timeOf(closedWallMs) }),
+    ...(receivedWallMs !== undefined && { receivedAt: timeOf(receivedWallMs) }),
     ...(cancelledBy !== undefined && { cancelledBy }),
     payments: (found.payments ?? []).map((each) => paymentBody(each, currency)),
     refunds: (found.refunds ?? []).map((each) => refundBody(each, currency)),
+    ...(refunded !== undefined && { refunded }),
     ...(refundDueMinor !== undefined && { refundDue: money(refundDueMinor) }),
   } satisfies Static<typeof order>;
 }

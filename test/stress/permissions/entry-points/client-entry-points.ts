@@ -177,6 +177,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   'shop.orders.recordPayment': ({ shop }) => shop.orders.recordPayment(1, payment),
   'shop.orders.refund': ({ shop }) => shop.orders.refund(1, { amountMinor: 1 }),
   'shop.orders.settleRefund': ({ shop }) => shop.orders.settleRefund(1, 1, true),
+  'shop.orders.confirmReceipt': ({ shop }) => shop.orders.confirmReceipt(1),
   'shop.orders.confirm': ({ shop }) => shop.orders.confirm(1),
   'shop.orders.cancel': ({ shop }) => shop.orders.cancel(1),
   'shop.orders.get': ({ shop }) => shop.orders.get(1),

@@ -121,7 +121,11 @@ function Orders({ counts, orders, place, filter, money }: OrdersProps): JSX.Elem
         keyOf={({ orderId }) => String(orderId)}
         columns={[
           { title: 'Order', cellOf: ({ orderId }) => orderId },
-          { title: 'State', cellOf: ({ state }) => state },
+          {
+            title: 'State',
+            cellOf: ({ state, refunded }) =>
+              refunded === undefined ? state : `${state}, ${refunded} refunded`,
+          },
           { title: 'Total', kind: 'number', cellOf: ({ totalMinor }) => money(totalMinor) },
           { title: 'Created', kind: 'optional', cellOf: ({ createdMs }) => timeText(createdMs) },
           { title: 'Products', kind: 'optional long', cellOf: ({ lines }) => lines },

@@ -90,7 +90,9 @@ export function checkout(
   if (isRefused(today)) return today;
   const isNew = order.state === 'cart';
   const lines = isNew || at.clusterVersion < SINCE.heldPrices ? today : linesOf(order);
-  const priced = withReservationTimeout(withLines(withDetails(order, details), lines), details, at);
+  const detailed = withLines(withDetails(order, details), lines);
+  const isKept = keepsReservation(order, details, at);
+  const priced = isKept ? detailed : withReservationTimeout(detailed, details, at);
   const refusal = refusalOf(priced, details);
   if (refusal !== undefined) return refusal;
   const stock = isNew ? reserve(records, lines, at) : [];
@@ -170,6 +172,16 @@ function refusalOf(order: Order, { expectTotalMinor }: CheckoutDetails): Refused
   const { totalMinor } = order;
   if (expectTotalMinor === undefined || expectTotalMinor === totalMinor) return undefined;
   return refuse('price-changed', `the order costs ${totalMinor}, not ${expectTotalMinor}`);
+}
+
+/** Whether a checkout would shorten a reservation without asking for it. The deadline of a cart is no reservation. */
+function keepsReservation(
+  { state, deadlineMs = Infinity }: Order,
+  { reserveMs }: CheckoutDetails,
+  at: At,
+): boolean {
+  if (at.clusterVersion < SINCE.keptReservations) return false;
+  return state === 'created' && reserveMs === undefined && deadlineMs > at.timeMs + RESERVE_MS;
 }
 
 function withReservationTimeout(order: Order, { reserveMs = RESERVE_MS }: CheckoutDetails, at: At): Order {

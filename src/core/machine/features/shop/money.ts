@@ -76,3 +76,11 @@ export function withPaymentStatus(order: Order, { wallMs, clusterVersion }: At):
 export function withoutDeadline({ deadlineMs: _, expiresWallMs: __, ...order }: Order): Order {
   return order;
 }
+
+/** Returns the order with `refunded`, for a reader. Returning an excess payment refunds nothing of the order. */
+export function withRefunded(order: Order): Order {
+  if (order.refunds?.some(({ state, amountMinor }) => state !== 'failed' && amountMinor > 0) !== true)
+    return order;
+  const held = heldMinor(order);
+  return held >= order.totalMinor ? order : { ...order, refunded: held === 0 ? 'fully' : 'partly' };
+}

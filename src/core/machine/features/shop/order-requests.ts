@@ -59,6 +59,11 @@ export const ORDER_COMMANDS: RequestDeclarations<OrderCommand> = {
     fields: { orderId: id, address },
     needs: writes('orders', 'orders'),
   },
+  'confirm-receipt': {
+    since: SINCE.orderReceipts,
+    fields: { orderId: id },
+    needs: writes('orders', 'orders'),
+  },
   'place-order': {
     since: SINCE.carts,
     fields: { userId: id, lines, ...details },

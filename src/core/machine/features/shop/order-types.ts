@@ -72,6 +72,8 @@ export interface Order {
   readonly paidWallMs?: number;
   /** Wall-clock time at which the order was confirmed or cancelled, in ms since 1970. */
   readonly closedWallMs?: number;
+  /** Wall-clock time at which the customer confirmed receipt, in ms since 1970. */
+  readonly receivedWallMs?: number;
   /**
    * All lines of the order. Absent in results from before cluster version 6: such an order has only one line, which
    * its top-level product fields describe.
@@ -90,6 +92,11 @@ export interface Order {
   readonly cancelledBy?: 'customer' | 'staff' | 'expiry';
   readonly payments?: readonly Payment[];
   readonly refunds?: readonly Refund[];
+  /**
+   * Whether refunds, including pending ones, have left nothing of the payments (`fully`), or less than the total (`partly`).
+   * `client.shop` derives it from `payments` and `refunds`; it is not stored.
+   */
+  readonly refunded?: 'partly' | 'fully';
   /** Amount that the shop owes the customer and has not refunded yet. Absent if there is none. */
   readonly refundDueMinor?: number;
   /** Position of the command that moved the order to its current state, in the sequence of ids. */
@@ -115,7 +122,7 @@ export interface CheckoutDetails {
   readonly taxMinor?: number;
   /** Total that the customer saw. The command is rejected as `price-changed` if the actual total differs. */
   readonly expectTotalMinor?: number;
-  /** Time in ms for which the stock is reserved; 15 minutes by default. */
+  /** Time in ms for which the stock is reserved; 15 minutes by default. Without it, a further checkout never shortens the reservation. */
   readonly reserveMs?: number;
 }
 
@@ -162,6 +169,8 @@ export type OrderCommand =
   | ({ readonly kind: 'checkout'; readonly orderId: number } & CheckoutDetails)
   /** Corrects the delivery address of an order that is not confirmed yet. */
   | { readonly kind: 'change-address'; readonly orderId: number; readonly address: DeliveryAddress }
+  /** Records that the customer has received a confirmed order. */
+  | { readonly kind: 'confirm-receipt'; readonly orderId: number }
   /** Opens a cart and checks it out in one step. */
   | ({ readonly kind: 'place-order' } & NewOrderOfLines)
   /**

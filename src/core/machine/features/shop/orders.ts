@@ -44,6 +44,8 @@ function applyToOrder(records: Records, command: Step, at: At): Applied<ShopResu
       return setLine(records, order, command, at);
     case 'change-address':
       return changeAddress(records, order, command, at);
+    case 'confirm-receipt':
+      return confirmReceipt(records, order, at);
     case 'record-payment':
       return recordPayment(records, order, command, at);
     case 'refund-order':
@@ -76,6 +78,19 @@ function changeAddress(
     cancelled: 'already-cancelled',
   } as const;
   return refuse(reasons[state], `order ${orderId} is ${state}`);
+}
+
+function confirmReceipt(records: Records, order: Order, at: At): Applied<ShopResult> {
+  const { orderId, state, receivedWallMs } = order;
+  if (state !== 'confirmed') return refuse('not-confirmed', `order ${orderId} is ${state}`);
+  if (receivedWallMs !== undefined)
+    return refuse('already-received', `order ${orderId} was received already`);
+  return applyOrderChange(
+    records,
+    'order-updated',
+    { before: order, after: { ...order, receivedWallMs: at.wallMs } },
+    at,
+  );
 }
 
 /** Performs a state transition, if it is valid. */

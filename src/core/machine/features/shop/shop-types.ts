@@ -96,6 +96,8 @@ export type ShopRefusal =
   | 'product-in-use'
   | 'already-paid'
   | 'not-paid'
+  | 'not-confirmed'
+  | 'already-received'
   | 'already-confirmed'
   | 'already-cancelled'
   /** The idempotency key was used for another command. */

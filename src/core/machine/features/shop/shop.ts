@@ -53,6 +53,7 @@ const RESERVE_COMMANDS: readonly ShopCommand['kind'][] = [
   'record-payment',
   'change-address',
   'confirm-order',
+  'confirm-receipt',
   'refund-order',
   'settle-refund',
   'update-product',

@@ -31,11 +31,17 @@ export class ReservationsExpire implements ShopRule {
       claimAt(endMs > step.timeMs, step, () => `order ${orderId} holds its pieces beyond its time`);
   }
 
-  #reserve({ asked, first, timeMs }: ShopStep): void {
+  #reserve({ asked, first, timeMs, version, orders }: ShopStep): void {
     if (asked === undefined || first !== undefined) return;
     const { command, result } = asked;
     if (result.kind !== 'order' || result.order.state !== 'created') return;
     if (command.kind !== 'checkout' && command.kind !== 'place-order') return;
-    this.#expiries.set(result.order.orderId, timeMs + (command.reserveMs ?? RESERVE_MS));
+    const { orderId } = result.order;
+    const wasReserved = orders.some(
+      ({ before }) => before?.orderId === orderId && before.state === 'created',
+    );
+    const isKept = wasReserved && command.reserveMs === undefined && version >= SINCE.keptReservations;
+    const earliestMs = isKept ? (this.#expiries.get(orderId) ?? Infinity) : 0;
+    this.#expiries.set(orderId, Math.max(earliestMs, timeMs + (command.reserveMs ?? RESERVE_MS)));
   }
 }

@@ -228,3 +228,23 @@ test('before cluster version 11, a free order had to be marked as paid', () => {
   shop.raise(PROTOCOL_11);
   expect(shop.order({ kind: 'pay-order', orderId: order.orderId }).state).toBe('paid');
 });
+
+test.each([
+  [15, [15, 15, 15, 1]],
+  [16, [1_440, 15, undefined, 1]],
+])('at cluster version %i, a second checkout leaves these minutes: %j', (version, expected) => {
+  const shop = new ShopStore(version);
+  const [userId, productId] = [shop.register('ada'), shop.add('mug', 9)];
+  const place = (reserveMs: number) =>
+    shop.order({ kind: 'place-order', userId, lines: [{ productId, quantity: 1 }], reserveMs });
+  const minutesAfter = ({ orderId }: { orderId: number }, details = {}) => {
+    const { deadlineMs } = shop.order({ kind: 'checkout', orderId, ...details });
+    return deadlineMs && Math.round((deadlineMs - shop.timeMs) / 60_000);
+  };
+  expect([
+    minutesAfter(place(86_400_000)),
+    minutesAfter(place(60_000)),
+    minutesAfter(shop.order({ kind: 'create-order', userId, productId, quantity: 1 })),
+    minutesAfter(place(86_400_000), { reserveMs: 60_000 }),
+  ]).toEqual(expected);
+});
