@@ -8,7 +8,7 @@ export interface SqlReport {
   /** CPU time of the whole process, including its start. */
   readonly cpuMicros: number;
   readonly clientPeakMib: number;
-  /** Time of the statement on the loaded snapshot. */
+  /** Time of the statement on the loaded snapshot, which converts the columns that it names. */
   readonly statementMs: number;
   readonly totalMs: number;
 }

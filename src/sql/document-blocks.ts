@@ -13,7 +13,7 @@ interface Block {
 }
 
 /** A change parses and rewrites one block. */
-const BLOCK_DOCUMENTS_MAX = 32;
+const BLOCK_DOCUMENTS_MAX = 16;
 /** DuckDB holds the text of one conversion in parsed form, so this bounds its memory. */
 const LIST_BYTES = 1_024 * 1_024;
 
@@ -118,5 +118,8 @@ export class DocumentBlocks {
 /** Orders keys as the store does. */
 export function compareKeys(one: DocumentKey, other: DocumentKey): number {
   if (typeof one === 'number' && typeof other === 'number') return one - other;
+  // Below the surrogates, UTF-16 sorts as UTF-8 does.
+  if (typeof one === 'string' && typeof other === 'string' && !/[\ud800-\uffff]/.test(one))
+    return byteOrder(one, other);
   return byteOrder(encodeKey(one), encodeKey(other));
 }

@@ -11,6 +11,8 @@ import { StoredCollection } from './stored-collection.ts';
 
 /** A commit reports a lack of memory under its own kind of error. */
 const OUT_OF_MEMORY = /^Out of Memory Error:|Failed to commit: (?:could not|failed to) (?:allocate|pin)/;
+/** Changing DuckDB's memory limit takes milliseconds, so it moves in these steps. */
+const LIMIT_STEP_BYTES = 1_024 * 1_024;
 
 /** The collections of a snapshot. Parts take effect together, in `commit`. Its methods must not overlap. */
 export class SnapshotTables {
@@ -18,6 +20,7 @@ export class SnapshotTables {
   /** The only connection that writes. */
   readonly #db: DuckDBConnection;
   readonly #memoryBytesMax: number;
+  #engineBytesMax = 0;
   readonly #tables = new Map<string, CollectionTable>();
   readonly #added = new Map<string, StoredCollection>();
   readonly #writes = new Map<string, Map<DocumentKey, string | undefined>>();
@@ -53,8 +56,7 @@ export class SnapshotTables {
     try {
       for (const [name, shape] of shapes)
         undos.push(this.#storedOf(name).update(this.#writes.get(name) ?? new Map(), shape));
-      const limit = `SET memory_limit = '${this.#checkLimits()}B'`;
-      await this.withMemory(() => this.#db.run(limit));
+      await this.#limitEngine(this.#checkLimits());
     } catch (error) {
       for (const undo of undos) undo();
       throw error;
@@ -116,6 +118,13 @@ export class SnapshotTables {
     this.rollback();
     this.#tables.clear();
     this.#db.closeSync();
+  }
+
+  async #limitEngine(freeBytes: number): Promise<void> {
+    const bytes = freeBytes - (freeBytes % LIMIT_STEP_BYTES) || freeBytes;
+    if (bytes !== this.#engineBytesMax)
+      await this.withMemory(() => this.#db.run(`SET memory_limit = '${bytes}B'`));
+    this.#engineBytesMax = bytes;
   }
 
   /** Returns the memory that the text of the documents leaves to DuckDB. */
