@@ -1,7 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { isIP } from 'node:net';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { openServer } from '../../shared/open-server.ts';
+import { hostNameOf, isAllowedHost } from '../../shared/origin-checks.ts';
 import { Problem } from '../../shared/problem.ts';
 import { readBytes } from '../../shared/read-body.ts';
 import { SERVER_LIMITS, type ServerLimits } from '../../shared/server-limits.ts';
@@ -166,18 +166,14 @@ export function indentJson(json: string): string {
  */
 function refuseCrossSite({ headers }: Pick<IncomingMessage, 'headers'>, names: readonly string[]): void {
   const { host = '', origin } = headers;
-  const name = nameIn(host);
-  if (isIP(name) === 0 && name !== 'localhost' && !names.includes(name) && host !== '')
+  const name = hostNameOf(host);
+  if (!isAllowedHost(host, names))
     throw new ConsulError(
       403,
       `the host ${JSON.stringify(name)} is not a name of this agent; allow it with --allow-host`,
     );
-  if (origin === undefined || origin === 'null' || nameIn(origin.replace(/^\w+:\/\//, '')) === name) {
+  if (origin === undefined || origin === 'null' || hostNameOf(origin.replace(/^\w+:\/\//, '')) === name) {
     if (origin !== 'null') return;
   }
   throw new ConsulError(403, 'requests from web pages are refused');
-}
-
-function nameIn(host: string): string {
-  return (/^\[([^\]]+)\]/.exec(host)?.[1] ?? host.replace(/:\d+$/, '')).toLowerCase();
 }
