@@ -5,6 +5,7 @@ import { connect } from '../../../src/client/client.ts';
 import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { RESULT_TTL_MS } from '../../../src/core/machine/features/queue/queue-limits.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { collectGarbage } from '../../support/garbage.ts';
 import { until } from '../../support/until.ts';
 import { open } from '../collection/fixture.ts';
@@ -49,6 +50,69 @@ test("a queue's own budget holds back new runs and plain messages until results 
   expect(await heldAfter(1_000)).toBe(0);
   expect((await queue.summary()).counts.ready).toBe(0);
 });
+
+test.each([
+  ['after', ['failed', 'large', 'held']],
+  ['before', ['failed', 'waiting', 'held', 'large']],
+])('a dead letter that is cancelled %s a new run of its group is held back is undone', async (_, ids) => {
+  captureWarnings();
+  const store = open();
+  const [flow, queue] = [store.workflow(report), store.queue('report')];
+  await queue.configure({ bytesMax: 15_000 });
+  for (const id of ids) await flow.start({}, { id, ...(id !== 'large' && { group: 'ann' }) });
+  flow.work(async (__, run) => {
+    if (run.customId === 'waiting') return run.waitFor('go');
+    if (run.customId !== 'failed') return 'x'.repeat(20_000);
+    await run.step('charge', () => {}, { undo: (___, { tx }) => tx.put('refunded', 'yes') });
+    throw new Error('down');
+  }, ALONE);
+  await store.runDueJobs();
+  await queue.pause();
+  for await (const { id, customId } of queue.list()) if (customId === 'waiting') await queue.remove(id);
+  await flow.cancel('failed');
+  await queue.resume();
+  await store.runDueJobs();
+  expect((await store.kv.get('refunded'))?.text()).toBe('yes');
+  expect((await flow.getRun('held'))?.state).toBe('delayed');
+  store.advance(RESULT_TTL_MS + 1_000);
+  await store.runDueJobs();
+  expect((await flow.getRun('held'))?.state).toBe('completed');
+});
+
+test('held runs continue although the first of them is cancelled as the budget frees up', async () => {
+  const store = open();
+  const [flow, queue] = [store.workflow(report), store.queue('report')];
+  await queue.configure({ bytesMax: 15_000 });
+  for (const id of ['large', 'first', 'second']) await flow.start({}, { id });
+  flow.work(() => 'x'.repeat(20_000), ALONE);
+  await store.runDueJobs();
+  await queue.forgetRun('large');
+  await flow.cancel('first');
+  store.advance(1_000);
+  await store.runDueJobs();
+  expect((await flow.getRun('second'))?.state).toBe('completed');
+});
+
+test.each([
+  [false, { held: 1, skippedRuns: 2 }],
+  [true, { held: 3, skippedRuns: undefined }],
+])(
+  'each scheduled time is held or counted while results use up the budget (overlap: %s)',
+  async (overlap, expected) => {
+    const store = open();
+    const flow = store.workflow(defineWorkflow('report', { everyMs: 60_000, overlap }));
+    await store.queue('report').configure({ bytesMax: 15_000 });
+    flow.work(() => 'x'.repeat(20_000), ALONE);
+    await store.runDueJobs();
+    for (let minute = 0; minute < 4; minute++) {
+      store.advance(60_000);
+      await store.runDueJobs();
+    }
+    const { counts, skippedRuns } = await store.queue('report').summary();
+    expect({ held: counts.delayed, skippedRuns }).toEqual(expected);
+    await expect(flow.start({})).rejects.toThrow('results expire');
+  },
+);
 
 test('a worker keeps the values of waiting runs up to a size, and none of runs that have ended', async () => {
   await using cluster = await InProcessCluster.start(1);

@@ -37,6 +37,21 @@ export function* messagesOfGroup(
   }
 }
 
+/**
+ * Returns the head of a group: the message that blocks the others. The head need not be the oldest message, because
+ * an operator may have requeued older ones.
+ */
+export function getGroupHead(
+  records: ReadRecords,
+  queue: string,
+  group: string | undefined,
+): MessageRecord | undefined {
+  if (group === undefined) return undefined;
+  for (const message of messagesOfGroup(records, queue, group))
+    if (message.state !== 'behind') return message;
+  return undefined;
+}
+
 /** Whether a group has no message that would block a new one. */
 export function isGroupFree(records: ReadRecords, queue: string, group: string): boolean {
   const [first] = messagesOfGroup(records, queue, group);

@@ -12,7 +12,7 @@ import { allResultBytes, resultBytes } from '../../store/keys/job-results.ts';
 import { isOfWorkflow } from './job-steps.ts';
 import { getQueueMetadata } from './queue-metadata.ts';
 import { getMessage, messageBytes, sizeOfMessage, storedBytes } from './queue-records.ts';
-import type { QueueCommand } from './queue-types.ts';
+import type { QueueCommand, QueueSend } from './queue-types.ts';
 import { historyBytes } from './run-history.ts';
 import { getResultLimit, type LimitRunResults } from './workflow/hold-new-runs.ts';
 import { runResultBytes } from './workflow/run-results.ts';
@@ -42,20 +42,25 @@ function budgetedBytes(records: RecordSpace): number {
 /** Returns an error message if the command would grow a queue that has exceeded its budget; otherwise undefined. */
 export function overBudget(
   records: RecordSpace,
-  { kind, queue }: QueueCommand,
+  command: QueueCommand,
   stateBytesMax: number,
 ): string | undefined {
-  if (kind === 'send') return refuseSend(records, queue, stateBytesMax);
-  return kind === 'receive' ? refuseReceive(records, queue, stateBytesMax) : undefined;
+  if (command.kind === 'send') return refuseSend(records, command, stateBytesMax);
+  return command.kind === 'receive' ? refuseReceive(records, command.queue, stateBytesMax) : undefined;
 }
 
-function refuseSend(records: RecordSpace, queue: string, stateBytesMax: number): string | undefined {
+function refuseSend(
+  records: RecordSpace,
+  { queue, schedule }: QueueSend,
+  stateBytesMax: number,
+): string | undefined {
   const { bytesMax } = getQueueMetadata(records, queue);
   const isShort = messagesShare(records, stateBytesMax) > 1;
   if (!isShort && bytesMax === undefined) return undefined;
-  const bytes = queueBytes(records, queue);
+  // A refused time would be lost uncounted, so results only hold a scheduled run back.
+  const bytes = queueBytes(records, queue) - (schedule === undefined ? 0 : runResultBytes(records, queue));
   if (bytesMax !== undefined && bytes >= bytesMax)
-    return `${nameOf(queue)} has used up its budget of ${sizeText(bytesMax)}. Let workers process its messages, or raise the budget with \`npx kvorum queue configure\``;
+    return `${nameOf(queue)} has used up its budget of ${sizeText(bytesMax)}. Let workers process its messages, wait until its results expire, or raise the budget with \`npx kvorum queue configure\``;
   const isSmall = bytes <= SMALL_QUEUE_SHARE * stateBytesMax;
   if (!isShort || (isSmall && budgetedBytes(records) <= MESSAGES_SHARE * stateBytesMax)) return undefined;
   return (

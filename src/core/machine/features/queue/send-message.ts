@@ -2,7 +2,7 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { putCustomId, resolveId } from './custom-ids.ts';
-import { findByDeduplicationKey, messagesOfGroup, isGroupFree } from './find-messages.ts';
+import { findByDeduplicationKey, getGroupHead, isGroupFree } from './find-messages.ts';
 import { setKeyLimit } from './limit-keys.ts';
 import { makeReady, stateAt } from './message-states.ts';
 import { ATTEMPTS_DEFAULT, FAILING_RUN_MS_MAX } from './queue-limits.ts';
@@ -175,17 +175,6 @@ function cancelBackoff(
   }
   const isLast = at.wallMs - message.sentWallMs >= FAILING_RUN_MS_MAX;
   return makeReady(records, message, isLast ? { ...ready, attemptsMax: message.attempts + 1 } : ready, at);
-}
-
-/**
- * Returns the head of a group: the message that blocks the others. The head need not be the oldest message, because
- * an operator may have requeued older ones.
- */
-function getGroupHead(records: Records, queue: string, group: string | undefined): MessageRecord | undefined {
-  if (group === undefined) return undefined;
-  for (const message of messagesOfGroup(records, queue, group))
-    if (message.state !== 'behind') return message;
-  return undefined;
 }
 
 function notesOf({

@@ -3,10 +3,11 @@
 import { orderedKey } from '../../../../../lib/base/binary-string.ts';
 import { SINCE } from '../../../../../lib/base/version.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
-import { finish, nack, requeue } from '../message-states.ts';
+import { finish, nack, requeue, makeReady } from '../message-states.ts';
 import { changeMessage } from '../queue-records.ts';
 import type { RunOutcome } from '../run-types.ts';
 import { leftovers } from './describe-run.ts';
+import { findHeldInGroup, resumeNewRuns } from './hold-new-runs.ts';
 import type { ParentCall, RunChanges } from './run-changes.ts';
 import { putResult } from './run-results.ts';
 import type { Ending, StoredWorkflow } from './stored-workflow.ts';
@@ -78,9 +79,14 @@ export function beginEnding(
 
 /** Takes a run out of the dead-letter queue. */
 export function resumeRun(changes: RunChanges, run: StoredWorkflow): void {
+  const { records, at } = changes;
   const { message } = run;
   const { reason, failure, ...notes } = message.notes ?? {};
-  changes.emit(requeue(run.records, { ...message, notes }, changes.at));
+  changes.emit(requeue(records, { ...message, notes }, at));
+  // A held run lets this one pass when it is next in line, see `holdNewRun`.
+  const held = findHeldInGroup(records, message, at);
+  if (held !== undefined)
+    changes.emit(makeReady(records, held, { ...held, state: 'ready', dueMs: at.timeMs }, at));
   reportToParent(changes, run, { isActive: true });
 }
 
@@ -106,6 +112,8 @@ export function endRun(
     putResult(records, run, { state, reason: run.head.ending?.reason ?? state }, at);
   changes.emit(finish(records, run.message, at, { isDeleted: state === 'deleted', result, run }));
   run.delete();
+  // This may be the run whose delivery was to release the held ones.
+  if (run.head.turns === 0) resumeNewRuns(records, run.queue, at);
   announceOutcome(changes, run);
 }
 

@@ -10,12 +10,13 @@ import { SINCE } from '../../../../../lib/base/version.ts';
 import type { RecordTree } from '../../../../records/record-tree.ts';
 import type { ReadRecords, Records } from '../../../../records/records.ts';
 import type { At } from '../../../framework/machine.ts';
-import { heldRuns } from '../find-messages.ts';
+import { heldRuns, getGroupHead, messagesOfGroup } from '../find-messages.ts';
 import { getQueueMetadata, type QueueMetadata } from '../queue-metadata.ts';
-import { changeMessage, type MessageRecord } from '../queue-records.ts';
+import { changeMessage, type MessageRecord, HELD_MS } from '../queue-records.ts';
 import { QUEUES } from '../queue-requests.ts';
 import { scheduleRecheck } from '../queue-waiters.ts';
 import { queuesWithRunResults, runResultBytes } from './run-results.ts';
+import { isWorkflowRun } from './stored-workflow.ts';
 
 /** The internal command that sets the limit, in bytes. 0 removes it. */
 export interface LimitRunResults {
@@ -52,11 +53,44 @@ export function isNewRun({ notes = {} }: MessageRecord): boolean {
     : workflowVersion === 0 && cancelReason === undefined;
 }
 
+/** Holds back a ready run. If a former dead letter that has begun waits behind it, the two change places instead. */
+export function holdNewRun(records: Records, run: MessageRecord): void {
+  const begun = findBegunInGroup(records, run);
+  if (begun === undefined) return changeMessage(records, run, { ...run, state: 'delayed', dueMs: HELD_MS });
+  changeMessage(records, run, { ...run, state: 'behind' });
+  changeMessage(records, begun, { ...begun, state: 'ready' });
+}
+
+function findBegunInGroup(records: ReadRecords, { queue, group }: MessageRecord): MessageRecord | undefined {
+  if (group === undefined) return undefined;
+  for (const message of messagesOfGroup(records, queue, group)) {
+    // A group is delivered in order, so no run has begun after one that was never delivered.
+    if (message.notes?.hasSteps !== true) break;
+    if (isWorkflowRun(message) && !isNewRun(message)) return message;
+  }
+  return undefined;
+}
+
+/** Returns the held new run that blocks the group of a message; undefined if there is none. */
+export function findHeldInGroup(
+  records: ReadRecords,
+  { queue, group }: MessageRecord,
+  at: At,
+): MessageRecord | undefined {
+  const head = firstHeldRun(records, queue, at) && getGroupHead(records, queue, group);
+  return head?.dueMs === HELD_MS && isNewRun(head) ? head : undefined;
+}
+
 /** Makes the first held run ready if the budget allows that again. The worker that asks for it releases the next ones. */
 export function resumeNewRuns(records: Records, queue: string, at: At): void {
-  if (at.clusterVersion < SINCE.runResults) return;
-  const [first] = heldRuns(records, queue, { from: 0, upTo: 0 }, 1);
+  const first = firstHeldRun(records, queue, at);
   if (first === undefined || holdsNewRuns(records, queue, getQueueMetadata(records, queue))) return;
   changeMessage(records, first, { ...first, state: 'ready', dueMs: at.timeMs });
   scheduleRecheck(records, queue, { timeMs: at.timeMs + 1, wakesAll: false });
+}
+
+function firstHeldRun(records: ReadRecords, queue: string, at: At): MessageRecord | undefined {
+  return at.clusterVersion < SINCE.runResults
+    ? undefined
+    : heldRuns(records, queue, { from: 0, upTo: 0 }, 1)[0];
 }
