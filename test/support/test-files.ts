@@ -53,6 +53,7 @@ export const DAILY: readonly string[] = [
   'test/client/jobs/workflow-replay.io.test.ts',
   'test/client/programs/programs.io.test.ts',
   'test/client/workflows/fan-out.io.test.ts',
+  'test/client/workflows/memory.io.test.ts',
   'test/client/workflows/programs.io.test.ts',
   'test/client/workflows/scenarios.io.test.ts',
   'test/client/write-options.io.test.ts',

@@ -35,16 +35,14 @@ function subjectsOf({ path }: ApiRoute, definitions: Definitions): readonly Subj
   if (path.includes('{job}'))
     return definitions.all('job').map((job) => ({ names: { job: job.name }, shapes: shapesOf(job) }));
   if (!path.includes('{workflow}')) return [{ names: {}, shapes: {} }];
-  return definitions
-    .all('workflow')
-    .flatMap(({ name: workflow, job, signals }): readonly Subject[] =>
-      path.includes('{name}')
-        ? Array.from(signals, ([name, data]) => ({
-            names: { workflow, name },
-            shapes: { Data: sideOf(data, 'input') },
-          }))
-        : [{ names: { workflow }, shapes: shapesOf(job) }],
-    );
+  return definitions.all('workflow').flatMap(({ name: workflow, job, signals }): readonly Subject[] =>
+    path.includes('{name}')
+      ? Array.from(signals, ([name, data]) => ({
+          names: { workflow, name },
+          shapes: { Data: sideOf(data, 'input') },
+        }))
+      : [{ names: { workflow }, shapes: shapesOf(job) }],
+  );
 }
 
 function shapesOf({ input, output, hasResult }: DefinedJob<unknown, unknown>): Subject['shapes'] {
