@@ -21,6 +21,9 @@ const REFUSALS: { readonly [Code in ErrorCode]?: ProblemCode } = {
   FRAME_TOO_LARGE: 'body-too-large',
 };
 
+const SCHEMA_ADVICE =
+  'Correct the fields that `errors` names. Dates, bigints and bytes are written like {"$date":"2030-01-31T12:00:00Z"}, {"$bigint":"1"} and {"$bytes":"AP8="}.';
+
 interface FailureContext {
   /** Whether a write may have been sent to the cluster. */
   readonly changes: boolean;
@@ -53,7 +56,7 @@ function refusalOf(error: unknown, { changes, locate = pointerTo }: FailureConte
     pointer: locate(Array.from(path, (each) => (typeof each === 'object' ? each.key : each))),
     detail,
   }));
-  const own = errors === undefined && code !== 'revision-gone' ? { advice } : {};
+  const own = code === 'revision-gone' ? {} : { advice: errors === undefined ? advice : SCHEMA_ADVICE };
   return (
     code && new Problem(code, message, { cause: error, ...own, ...withoutUndefined({ errors, indexName }) })
   );

@@ -21,7 +21,9 @@ export type Payload =
 /** Keyword of a schema that stands for an application's. */
 export const PAYLOAD_KEYWORD = 'x-payload';
 
-export const BYTES: TUnsafe<Bytes> = Type.Unsafe<Bytes>(Type.Union([Type.String(), tagged('$bytes')]));
+export const BYTES: TUnsafe<Bytes> = Type.Unsafe<Bytes>(
+  Type.Union([Type.String(), tagged('$bytes')], { description: 'a text, or {"$bytes":"BASE64"}' }),
+);
 export const DOCUMENT_KEY: TUnsafe<string | number> = Type.Unsafe<string | number>({
   type: ['string', 'number'],
 });

@@ -112,6 +112,12 @@ function fieldErrors(error: TLocalizedValidationError, schema: TSchema): readonl
   const { keyword, instancePath, params } = error;
   // Skips this summary error, since the validator also reports each unknown field separately.
   if (keyword === 'additionalProperties') return [];
+  // The description of a union says more than the errors of its alternatives.
+  const [union = '', alternative] = error.schemaPath.split('/anyOf/');
+  const { description } = schemaAt(schema, union);
+  if (typeof description === 'string' && alternative !== undefined) return [];
+  if (typeof description === 'string' && keyword === 'anyOf')
+    return [fieldError(instancePath, `must be ${description}`)];
   if (keyword === 'required')
     return params.requiredProperties.map((name) =>
       fieldError(instancePath + pointerTo([name]), 'is missing'),

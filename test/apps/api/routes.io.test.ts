@@ -200,6 +200,22 @@ test('a small request cannot make the server read a large document without limit
   });
 });
 
+test('a value of the wrong kind gets one error, which says what is allowed', async () => {
+  expect((await request('PUT /v1/keys/a', { value: { a: 1 } })).body.detail).toBe(
+    'value must be a text, or {"$bytes":"BASE64"}',
+  );
+});
+
+test('a TTL can be removed', async () => {
+  const operations = [
+    ...['kept', 'lost'].map((id) => ({ op: 'insert', collection: 'items', document: { id }, ttlMs: 1 })),
+    { op: 'update', collection: 'items', key: 'kept', ttlMs: 'never' },
+  ];
+  await request('POST /v1/transactions', { operations });
+  await expect.poll(() => statusOf(`GET ${ITEMS}/lost`)).toBe(404);
+  expect(await statusOf(`GET ${ITEMS}/kept`)).toBe(200);
+});
+
 test('the pages of a list are at one revision', async () => {
   for (const key of ['page/1', 'page/2']) await client.kv.put(key, 'old');
   const { cursor, revision } = (await request('GET /v1/keys?prefix=page/&limit=1')).body;
@@ -264,7 +280,7 @@ test('a signal needs an open run, or its start in the same transaction', async (
 test('a watch has one event for each revision, resumes, is limited, and ends with its server', async () => {
   await using own = await startApi(cluster.address(1), { limits: { eventStreamsMax: 1 } });
   const operations = [
-    { op: 'putKey', key: 'w/a', value: 'x' },
+    { op: 'putKey', key: 'w/a', value: 'Å\u2028' },
     { op: 'putKey', key: 'w/b', value: Uint8Array.of(255) },
   ];
   const { revision } = (
@@ -273,15 +289,16 @@ test('a watch has one event for each revision, resumes, is limited, and ends wit
   const response = await fetch(`${own.server.url}/v1/watch?after=0`, {
     headers: { 'last-event-id': String(revision - 1) },
   });
+  expect(response.headers.get('content-type')).toBe('text/event-stream; charset=utf-8');
   let text = '';
   const ended = response
     .body!.pipeThrough(new TextDecoderStream())
     .pipeTo(new WritableStream({ write: (piece) => void (text += piece) }));
   const changes = [
-    { kind: 'put', key: 'w/a', value: 'x' },
+    { kind: 'put', key: 'w/a', value: 'Å\u2028' },
     { kind: 'put', key: 'w/b', value: { $bytes: '/w==' } },
   ];
-  expect(JSON.parse(await until('an event', () => /^data: (.*)\n/m.exec(text)?.[1]))).toEqual({
+  expect(JSON.parse(await until('an event', () => /^data: (.*)\nid: /m.exec(text)?.[1]))).toEqual({
     revision,
     changes,
   });

@@ -104,7 +104,11 @@ export const DATA_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
         }),
       ),
       increment: Type.Optional(Type.Unsafe<Record<string, number>>(numbers('Amounts to add, by path'))),
-      ttlMs: TTL,
+      ttlMs: Type.Optional(
+        Type.Union([TTL, Type.Literal('never')], {
+          description: 'a time in ms after which it expires, or "never"',
+        }),
+      ),
     },
     result: { ...WRITTEN, sums: Type.Optional(numbers('Values after the increments, by path')) },
     problems: ['not-found', ...REFUSALS],
@@ -125,7 +129,7 @@ export const DATA_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
       } as const;
       const defined = attempt.definitions.get('collection', fields.collection);
       const updated = nextDocument(defined, stored as Fieldset, change);
-      documents.replaceChecked(key, updated, { ttlMs });
+      documents.replaceChecked(key, updated, { ttlMs: ttlMs === 'never' ? Infinity : ttlMs });
       const sums = change.sums.map((path) => {
         const sum = valueIn(updated, path.split('.'));
         if (typeof sum === 'number' && shapeAt(defined.shape.stored, path).length > 0) return [path, sum];

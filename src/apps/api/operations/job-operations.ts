@@ -40,9 +40,7 @@ const START = {
     }),
   ),
   at: Type.Optional(
-    Type.Unsafe<string | Date>(
-      Type.Union([Type.String(), tagged('$date')], { description: `Earliest start: ${TIME_RULE}` }),
-    ),
+    Type.Unsafe<string | Date>(Type.Union([Type.String(), tagged('$date')], { description: TIME_RULE })),
   ),
   delayMs: optionalInteger('Minimum time in ms until the start', 0),
   group: Type.Optional(BYTES),

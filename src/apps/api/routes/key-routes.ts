@@ -122,7 +122,7 @@ function watchRoute(): ApiRoute {
             throw new Problem('too-many-streams', `this server has ${streams} watches (eventStreamsMax)`);
           const signal = waitSignal();
           await using watch = client.watch({ prefix, fromRevision: after + 1, progress: true, signal });
-          const stream = new EventStream(response, limits.slowReaderMs);
+          const stream = new EventStream(response, { drainMs: limits.slowReaderMs, isReadByLine: true });
           streams++;
           await sendChanges(watch, stream, { prefix, after, heartbeatMs: limits.heartbeatMs }).catch(
             async (error: unknown) => {
