@@ -31,6 +31,11 @@ export interface Conversion extends Layout {
 const DEPTH_MAX = 24;
 /** A list or a union counts as this many levels, since DuckDB's cost multiplies with each nested lambda. */
 const LAMBDA_DEPTH = 4;
+/**
+ * A nested list of several kinds with more levels stays JSON as a whole. DuckDB cannot cast JSON to a UNION, so copies of it at different
+ * depths need the same type.
+ */
+const MIXED_LEVELS_MAX = 18;
 
 const AS_JSON: Conversion = asType('JSON');
 const SCALARS = {
@@ -76,7 +81,9 @@ export function conversionOfKind(
   if (kind !== 'list' && kind !== 'set' && kind !== 'object') return SCALARS[kind];
   if (depth >= DEPTH_MAX) return json;
   if (kind !== 'object') {
-    const list = asList(conversionOf(values.innerOf(kind), widthMax, depth + LAMBDA_DEPTH), depth);
+    const items = values.innerOf(kind);
+    if (depth > 0 && items.kinds.length > 1 && isDeeper(items, MIXED_LEVELS_MAX - LAMBDA_DEPTH)) return json;
+    const list = asList(conversionOf(items, widthMax, depth + LAMBDA_DEPTH), depth);
     return kind === 'set' ? tagged('$set', list) : list;
   }
   const { fields } = values;
@@ -141,6 +148,21 @@ export function asStruct(parts: NonNullable<Conversion['parts']>): Conversion {
     parts,
     fields: new Map(parts.map(([name, part]) => [name.toLowerCase(), part])),
   };
+}
+
+/** Whether the full type of the values has more than this many levels. */
+function isDeeper(values: ValueSurvey, levels: number): boolean {
+  const { kinds, fields } = values;
+  const left = kinds.length > 1 ? levels - LAMBDA_DEPTH : levels;
+  if (left < 0) return true;
+  return kinds.some((kind) => {
+    if (kind === 'list' || kind === 'set') return isDeeper(values.innerOf(kind), left - LAMBDA_DEPTH);
+    return (
+      kind === 'object' &&
+      values.isExact(kind) &&
+      [...fields.values()].some((field) => isDeeper(field, left - 1))
+    );
+  });
 }
 
 function asType(type: string): Conversion {

@@ -22,7 +22,12 @@ export interface SyntaxNode {
   readonly aliases?: readonly string[];
   readonly select_list?: readonly SyntaxNode[];
   readonly from_table?: SyntaxNode;
-  readonly modifiers?: readonly { readonly orders?: readonly { readonly expression: SyntaxNode }[] }[];
+  readonly modifiers?: readonly {
+    readonly orders?: readonly { readonly expression: SyntaxNode }[];
+    readonly distinct_on_targets?: readonly SyntaxNode[];
+  }[];
+  readonly group_expressions?: readonly SyntaxNode[];
+  readonly having?: SyntaxNode | null;
   readonly setop_type?: string;
 
   readonly table_name?: string;
@@ -32,6 +37,7 @@ export interface SyntaxNode {
   readonly function?: SyntaxNode;
   readonly with_ordinality?: string;
   readonly source?: SyntaxNode;
+  readonly aggregates?: readonly SyntaxNode[];
   readonly left?: SyntaxNode;
   readonly right?: SyntaxNode;
   readonly ref_type?: string;

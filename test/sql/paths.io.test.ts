@@ -24,12 +24,17 @@ const STATEMENTS = [
   'SELECT a.tags[1], a.tags[-1], a.tags[1:1], len(a.tags), a.u, a.u.number, union_tag(a.u) FROM t',
   'SELECT year(a.o.d), a.c, count(*) FROM t GROUP BY year(a.o.d), a.c HAVING max(a.x) > 0 ORDER BY a.c',
   'SELECT #1, a.x + 1 FROM t UNION SELECT 9, 9 ORDER BY a.x + 1',
+  'SELECT a.x FROM (SELECT a, -id AS x FROM t) ORDER BY x',
+  'SELECT a.x, x, count(*) FROM (SELECT a, -id AS x FROM t) GROUP BY ALL ORDER BY x',
+  'SELECT DISTINCT ON (c) a.c FROM (SELECT a, id::TEXT AS c FROM t) ORDER BY c COLLATE nocase DESC',
+  'FROM (SELECT id, a FROM t) PIVOT (max((a).x), min((a).c) FOR id IN (1, 2))',
   'SELECT DISTINCT a.o.d FROM t ORDER BY a.o.d',
   'SELECT a.u, sum(a.x) FILTER (a.x > 10) FROM t GROUP BY ALL ORDER BY ALL',
   'SELECT sum(a.x) OVER (ORDER BY a.x), lag(a) OVER (ORDER BY id).x FROM t ORDER BY id',
   'WITH c(k, b) AS (SELECT id, a FROM t) SELECT max(b.x), max(c.b.o.p) FROM c',
   'SELECT max(b.x) FROM (SELECT * EXCLUDE (id) RENAME (a AS b) FROM t)',
   'SELECT max(a.x) FROM (SELECT a FROM t UNION ALL SELECT a FROM other)',
+  'SELECT max(a.x) FROM (SELECT a FROM t UNION ALL SELECT l[1] FROM t)',
   'SELECT max(i.x) FROM t, unnest(l) i',
   'SELECT max(u.i.x) FROM t, unnest(l) WITH ORDINALITY u(i, n)',
   'SELECT max(i.x) FROM (SELECT unnest(l) AS i FROM t)',
@@ -135,11 +140,16 @@ test('whole values, JSON functions and absent keys read what is stored', async (
     "a['c' || '']": 'red',
     "m->>'k'": 'x',
     "m->>'/$map/0/1'": 'x',
+    "m->>('/$map/' || 0 || '/1')": 'x',
     'json_keys(m)': ['$map'],
     '(SELECT json_type(c) FROM (SELECT a.c))': 'VARCHAR',
   };
   const { rows } = await snapshot.query(`SELECT ${Object.keys(expected).join()} FROM t WHERE id = 1`);
   expect(Object.values(rows[0]!)).toEqual(Object.values(expected));
+  for (const key of ['a.c', '1', 'colour']) {
+    const grouped = `SELECT a.c AS colour, json_type(a.c) AS kind FROM t WHERE id = 1 GROUP BY ${key}`;
+    expect((await snapshot.query(grouped)).rows).toEqual([{ colour: 'red', kind: 'VARCHAR' }]);
+  }
   for (const statement of ['SELECT unnest(a) FROM t', 'SELECT a.* FROM t'])
     await expect(snapshot.query(statement)).rejects.toMatchObject({
       advice: expect.stringContaining('json_each'),

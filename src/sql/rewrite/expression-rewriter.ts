@@ -5,6 +5,7 @@ import {
   callNode,
   constantText,
   isExtraction,
+  isSameExpression,
   nodesIn,
   operandsOf,
   replaceNode,
@@ -27,6 +28,8 @@ const BIGINT_AS_INTEGER = `struct_extract({'true': TRY_CAST(v AS HUGEINT), 'fals
 /** Rewrites expressions in their tree, and follows the layout of values through them. */
 export class ExpressionRewriter {
   readonly #paths: JsonPaths;
+  /** The paths into JSON that a JSON function reads as they are stored. */
+  readonly #unconverted = new Set<SyntaxNode>();
   readonly #values: readonly unknown[];
   readonly #query: (node: SyntaxNode, scope: Scope) => Columns;
 
@@ -55,6 +58,14 @@ export class ExpressionRewriter {
       else if ('cte_map' in inner) this.#query(inner, scope);
       else this.rewriteWithin(inner, scope);
     }
+  }
+
+  /** Returns the stored form of a converted path, if a JSON function within `part` reads that. */
+  storedFormIn(part: object, converted: SyntaxNode): SyntaxNode | undefined {
+    const [stored] = operandsOf(converted);
+    if (stored === undefined || ![...this.#paths.macros.values()].includes(converted.function_name ?? ''))
+      return undefined;
+    return nodesIn(part).find((node) => this.#unconverted.has(node) && isSameExpression(node, stored));
   }
 
   #resolve(node: SyntaxNode, scope: Scope): Value {
@@ -124,8 +135,10 @@ export class ExpressionRewriter {
   #asJson(operand: SyntaxNode, key: SyntaxNode | undefined, scope: Scope): Layout | undefined {
     const value = this.#resolve(operand, scope);
     const text = constantText(key) ?? '';
-    const node = key === undefined || /^\$$|\$map/.test(text) ? value.node : this.#paths.withMapKeys(value);
+    const readsEncoding = text === '$' || nodesIn(key).some((part) => constantText(part)?.includes('$map'));
+    const node = key === undefined || readsEncoding ? value.node : this.#paths.withMapKeys(value);
     replaceNode(operand, value.layout?.wasJson === true ? callNode('to_json', node) : node);
+    if (value.isPending === true) this.#unconverted.add(operand);
     const found = findField(value, text)?.layout ?? value.layout?.fields?.get(text.toLowerCase());
     return found?.json?.values.has('map') === true ? found : undefined;
   }

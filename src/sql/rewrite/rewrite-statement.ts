@@ -82,7 +82,60 @@ function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Column
   const inner = innerScope(innerScope(scope, selected), columns, tables);
   for (const item of items) selected.push(...rewriteSelected(rewrite, item, inner));
   rewrite.expressions.rewriteWithin(clauses, inner);
+  keepSortColumns(rewrite, query, columns, selected);
+  keepGroupsReadable(rewrite, query, columns);
   return selected;
+}
+
+/** A converted `a.x` gets the alias `x`, which ORDER BY and DISTINCT ON prefer to the column `x`, except within an expression. */
+function keepSortColumns(
+  { unnamed }: Rewrite,
+  { select_list: items = [], modifiers = [] }: SyntaxNode,
+  columns: Columns,
+  selected: Columns,
+): void {
+  const added = new Set(
+    items
+      .filter((item) => item.class !== 'COLUMN_REF')
+      .map((item) => unnamed.get(item)?.column_names?.at(-1)?.toLowerCase()),
+  );
+  for (const { alias } of items) added.delete(alias?.toLowerCase());
+  const keys = modifiers.flatMap(({ orders = [], distinct_on_targets: targets = [] }) => [
+    ...orders.map(({ expression }) => expression),
+    ...targets,
+  ]);
+  for (const key of keys) {
+    const node = key.class === 'COLLATE' ? (key.child ?? key) : key;
+    const name = bareName(node);
+    if (!added.has(name) || !columns.some(([column]) => column === name)) continue;
+    // GROUP BY ALL accepts no further expression, but a position.
+    const position = 1 + items.findIndex((item) => bareName(item) === name);
+    replaceNode(
+      node,
+      position > 0 && isComplete(selected) && selected.length === items.length
+        ? { class: 'CONSTANT', type: 'VALUE_CONSTANT', literal: { kind: 'INTEGER', text: String(position) } }
+        : { class: 'OPERATOR', type: 'OPERATOR_COALESCE', children: [{ ...node }] },
+    );
+  }
+}
+
+/** Groups by the stored form of a path that a JSON function reads, since the converted form follows from it. */
+function keepGroupsReadable({ expressions }: Rewrite, query: SyntaxNode, columns: Columns): void {
+  const { select_list: items = [], group_expressions: groups = [], having, modifiers } = query;
+  for (const group of groups) {
+    const name = bareName(group);
+    if (columns.some(([column]) => column === name)) continue;
+    const item =
+      name === undefined
+        ? items[Number(group.literal?.text) - 1]
+        : items.find(({ alias }) => alias?.toLowerCase() === name);
+    const stored = expressions.storedFormIn([items, having, modifiers], item ?? group);
+    if (stored !== undefined) replaceNode(group, stored);
+  }
+}
+
+function bareName({ column_names: path }: SyntaxNode): string | undefined {
+  return path?.length === 1 ? path[0]?.toLowerCase() : undefined;
 }
 
 function rewriteSetOperation(
@@ -157,6 +210,10 @@ function rewriteSource(rewrite: Rewrite, table: SyntaxNode, scope: Scope): Colum
     return scope.sources.get(table.qualified_name?.path.join('.').toLowerCase() ?? '') ?? UNKNOWN_COLUMNS;
   if (subquery !== undefined) return rewriteQuery(rewrite, subquery.node, scope);
   if (call === undefined) {
+    // The columns of a PIVOT are named after its aggregates, if it has several.
+    const { aggregates = [] } = table;
+    for (const each of aggregates)
+      if (aggregates.length > 1 && !each.alias) rewrite.unnamed.set(each, structuredClone(each));
     rewrite.expressions.rewriteWithin(
       rest,
       source === undefined ? scope : rewriteTable(rewrite, source, scope),
