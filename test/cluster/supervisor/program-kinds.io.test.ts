@@ -14,6 +14,7 @@ test('processes are stopped before the processes that they depend on', async () 
     'backups',
     'consul',
     'etcd',
+    'api',
     'node',
   ]);
 });
