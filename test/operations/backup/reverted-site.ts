@@ -8,6 +8,8 @@ import type { RecoveryTarget } from '../../../src/node/backup/log-replay.ts';
 import type { RunningNode } from '../../../src/node/running-node.ts';
 import { replayToPoint } from '../../../src/operations/backup/log/replay-to-point.ts';
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
+import { PipeTarget } from '../../../src/operations/backup/plan/pipe-target.ts';
+import { UserCommand } from '../../../src/operations/backup/plan/user-command.ts';
 import { Disks } from '../../node/disks.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
@@ -69,6 +71,11 @@ export class RevertedSite implements AsyncDisposable {
   ship(): void {
     const folder = folderTarget(this.client, this.folder, this.#recipients);
     const { place, recipients, fingerprint, inventory } = folder;
+    const log = join(this.folder, 'log');
+    const command = `sh -c 'mkdir -p ${log} && cat > ${log}/draft && mv ${log}/draft ${log}/$KVORUM_BACKUP_FILE'`;
+    const segments = this.#isBlind
+      ? new PipeTarget(new UserCommand('--pipe', command, process.env), recipients)
+      : folder;
     const target: BackupTarget = {
       place,
       recipients,
@@ -76,7 +83,7 @@ export class RevertedSite implements AsyncDisposable {
       ...(!this.#isBlind && { inventory }),
       // A pipe gets no labels.
       store: (task) => folder.store(this.#isBlind ? { ...task, isBase: false } : task),
-      storeSegment: (task) => folder.storeSegment(task).then(() => this.#onStored?.()),
+      storeSegment: (task) => segments.storeSegment(task).then(() => this.#onStored?.()),
     };
     this.shipping = new Shipping(this.client, target, { last: 99 }, this.#clock);
   }

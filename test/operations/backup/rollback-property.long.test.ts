@@ -39,14 +39,14 @@ const steps = fc.array(fc.tuple(fc.constantFrom('write', ...Object.keys(ACTIONS)
   maxLength: 12,
 });
 
-/** After the revert, a pipe's new segments get the names of the lost ones, which come before the newest full backup. */
-const OVERWRITTEN: [{ size: 1; isEncrypted: boolean; isBlind: boolean }, [string, number][]] = [
-  { size: 1, isEncrypted: false, isBlind: true },
-  ['copy', 'back up', 'back up', 'crash', 'write', 'write', 'back up', 'write', 'revert'].map((kind) => [
-    kind,
-    0,
-  ]),
-];
+/** After these reverts, a pipe's new segments have the indexes of some of the lost ones, or of all. */
+const SAME_INDEXES = [
+  ['copy', 'back up', 'back up', 'crash', 'write', 'write', 'back up', 'write', 'revert'],
+  ['write', 'write', 'revert', 'write', 'write', 'back up'],
+].map((kinds, at): [{ size: 1; isEncrypted: boolean; isBlind: boolean }, [string, number][]] => [
+  { size: 1, isEncrypted: at === 1, isBlind: true },
+  kinds.map((kind, pick) => [kind, kind === 'revert' ? 0 : pick]),
+]);
 
 test(
   'a restore gives one history or refuses, and only a rollback needs an operator',
@@ -66,6 +66,6 @@ test(
       expect(await site.restore({ revision })).toEqual(keys);
       for (const [, pick] of plan) await expectExactOrRefused(site, pick);
     });
-    await fc.assert(property, { numRuns: cases(30), endOnFailure: true, examples: [OVERWRITTEN] });
+    await fc.assert(property, { numRuns: cases(30), endOnFailure: true, examples: SAME_INDEXES });
   },
 );

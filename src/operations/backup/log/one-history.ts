@@ -3,22 +3,15 @@
 import type { Entry } from '../../../core/raft/entry.ts';
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
-import { groupBy } from '../../../lib/base/group-by.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import type { BackupHeader } from '../../../node/backup/backup-file.ts';
 import { digestInChunk, digestsDiffer } from '../../../node/backup/command-digest.ts';
 import { firstCommandWallMs } from '../../../node/backup/describe-entries.ts';
 import type { LogChunk } from '../../../node/backup/log-chunk.ts';
 import type { LogReplay } from '../../../node/backup/log-replay.ts';
-import type { BackupReading } from '../backup-input.ts';
 import type { FullBackup } from '../lineage/histories.ts';
 import type { SegmentFile } from './segment-names.ts';
-import { SegmentReader } from './segment-reader.ts';
-
-const STATS_AT_ONCE = 50;
-const PROGRESS_SEGMENTS = 5_000;
-/** Time in ms by which a storage's clock may be behind the cluster's. S3 refuses requests beyond that. */
-const FILE_TIME_ERROR_MS = 900_000;
+import type { SegmentReader } from './segment-reader.ts';
 
 /** The first entries of two segments that differ. */
 interface Conflict {
@@ -89,65 +82,6 @@ export async function requireMatchingSegments(
     if (!isBeforeBase || base.takenMs < Math.max(...conflict.wallMs))
       throw twoHistories([one.path, other.path], conflict.index);
   }
-}
-
-/**
- * Checks that no segment before a full backup was overwritten by a later history. A `--pipe` destination is never compared,
- * so after a rollback, new segments may replace those of the same names, and leave no overlap.
- *
- * @param untilMs - the moment to restore; a history that began after it does not count
- * @throws OperationError AMBIGUOUS_HISTORY
- */
-export async function requireNoLaterHistory(
-  base: FullBackup,
-  untilMs: number,
-  segments: readonly SegmentFile[],
-  options: BackupReading,
-): Promise<void> {
-  const reader = new SegmentReader(options);
-  const earlier = segments.filter(({ lastIndex }) => lastIndex <= base.position.index);
-  const suspects = await storedSince(earlier, base.takenMs, options);
-  const following = groupBy(segments, ({ afterIndex }) => afterIndex);
-  let hasBegun = false;
-  for (const [at, segment] of suspects.entries()) {
-    if (at % PROGRESS_SEGMENTS === PROGRESS_SEGMENTS - 1)
-      options.onProgress(`reading earlier segments: ${at + 1} of ${suspects.length}`);
-    const chunks = (await reader.tryRead(segment, (count) => suspects.slice(at + 1, at + 1 + count))) ?? [];
-    const entries = chunks.flatMap((chunk) => [...chunk.entries()]);
-    const [last, wallMs = 0] = [chunks.at(-1), firstCommandWallMs(entries.toReversed(), 0)];
-    // Times only select the segments to compare, since clocks may be wrong.
-    hasBegun ||= wallMs > base.takenMs && (firstCommandWallMs(entries, 0) ?? 0) <= untilMs;
-    if (last === undefined || !hasBegun) continue;
-    requireSameHistory(base, last, [segment.path, base.path]);
-    for (const next of following.get(segment.lastIndex) ?? []) {
-      const [first] = (await reader.tryRead(next)) ?? [];
-      if (digestsDiffer(digestInChunk(last), first?.header.commandDigest))
-        throw twoHistories([segment.path, next.path], segment.lastIndex);
-    }
-  }
-  if (hasBegun)
-    options.notify(
-      `earlier log entries have later times than ${base.path}: a clock was wrong, or the cluster was rolled back since`,
-    );
-}
-
-/** Returns the segments that were stored or copied after a time. The others cannot have later entries. */
-async function storedSince(
-  segments: readonly SegmentFile[],
-  wallMs: number,
-  { storage, onProgress }: BackupReading,
-): Promise<readonly SegmentFile[]> {
-  const found: SegmentFile[] = [];
-  for (let at = 0; at < segments.length; at += STATS_AT_ONCE) {
-    if (at > 0 && at % PROGRESS_SEGMENTS === 0)
-      onProgress(`checking earlier segments: ${at} of ${segments.length}`);
-    const batch = segments.slice(at, at + STATS_AT_ONCE);
-    const files = await Promise.all(batch.map(({ path }) => storage.stat(path).catch(() => undefined)));
-    found.push(
-      ...batch.filter((_, each) => (files[each]?.modifiedMs ?? Infinity) > wallMs - FILE_TIME_ERROR_MS),
-    );
-  }
-  return found;
 }
 
 /** @param segments - ordered by their first entry */

@@ -13,12 +13,7 @@ import { hasFileName, ownGeneration } from '../lineage/lineage.ts';
 import { Inventory } from '../plan/inventory.ts';
 import type { ListedBackup } from '../read-backup-header.ts';
 import { accessFailure, childPath, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
-import {
-  requireMatchingBackups,
-  requireMatchingSegments,
-  requireSameHistory,
-  requireNoLaterHistory,
-} from './one-history.ts';
+import { requireMatchingBackups, requireMatchingSegments, requireSameHistory } from './one-history.ts';
 import { indexInName, listSegments, LOG_DIRECTORY, type SegmentFile } from './segment-names.ts';
 import { SegmentReader } from './segment-reader.ts';
 
@@ -123,10 +118,6 @@ export async function loadBase(
       (each) => precedes(each, before) && each.takenMs > loaded.replay.header.takenMs,
     );
     await requireMatchingBackups(later, history.segments, new SegmentReader(options));
-    const base = history.backups.find(({ path }) => path === loaded.base);
-    // Only a destination that the shipper can compare has labels.
-    if (base && (await new Inventory(storage, source).readLabel(basename(base.path))) === undefined)
-      await requireNoLaterHistory(base, target.wallMs, history.segments, options);
     return { ...loaded, segments: history.segments, skipped: [...unread, ...loaded.skipped] };
   }
   const loaded = await loadFirstIntact([source], start, point, options);

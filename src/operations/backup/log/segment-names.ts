@@ -15,15 +15,21 @@ export interface SegmentFile {
 /** Subdirectory of `--to` that holds the segments. */
 export const LOG_DIRECTORY = 'log';
 
-const NAME = /^(kvorum-.+-[0-9a-f]{8}-)(\d{16})-(\d{16})\.log(?:\.age)?$/;
+const NAME = /^(kvorum-.+-[0-9a-f]{8}-)(\d{16})-(\d{16})(?:-[0-9a-f]{12})?\.log(?:\.age)?$/;
 
-/** Returns a segment's file name, which ends with the indexes of its first and last entry. Names sort in log order. */
+/**
+ * Returns a segment's file name, which has the indexes of its first and last entry. Names sort in log order.
+ *
+ * @param digest - hexadecimal digits that tell it from another segment with the same indexes
+ */
 export function segmentName(
   { files, afterIndex, lastIndex }: Omit<SegmentFile, 'path'>,
   recipients: Recipients,
+  digest?: string,
 ): string {
+  const tag = digest === undefined ? '' : `-${digest.slice(0, 12)}`;
   const suffix = recipients.length === 0 ? '' : AGE_SUFFIX;
-  return `${files}${indexInName(afterIndex + 1)}-${indexInName(lastIndex)}.log${suffix}`;
+  return `${files}${indexInName(afterIndex + 1)}-${indexInName(lastIndex)}${tag}.log${suffix}`;
 }
 
 export function indexInName(index: Index): string {

@@ -45,9 +45,9 @@ export class SegmentReader {
   }
 
   /** Like `read`, but resolves to undefined if the segment is damaged, or cannot be read or decrypted. */
-  async tryRead(...given: Parameters<SegmentReader['read']>): Promise<readonly LogChunk[] | undefined> {
+  async tryRead(segment: SegmentFile): Promise<readonly LogChunk[] | undefined> {
     try {
-      return [...(await this.read(...given))];
+      return [...(await this.read(segment))];
     } catch (error) {
       if (isDamage(error) || isAccessFailure(error) || lacksIdentity(error)) return undefined;
       throw error;

@@ -1,3 +1,4 @@
+import { createHmac, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { PIPE_PLACE } from '../../../core/machine/features/backup/backup-requests.ts';
 import { TrialNode } from '../../../node/backup/trial-node.ts';
@@ -20,6 +21,8 @@ export class PipeTarget implements BackupTarget {
   readonly recipients: Recipients;
   readonly fingerprint: string;
   readonly #command: UserCommand;
+  /** Keeps the name of an encrypted segment from revealing anything about its content. */
+  readonly #digestKey = randomBytes(32);
 
   constructor(command: UserCommand, recipients: Recipients = []) {
     this.recipients = recipients;
@@ -57,9 +60,13 @@ export class PipeTarget implements BackupTarget {
     });
   }
 
+  /** A rolled-back cluster repeats its indexes, and a pipe cannot be inspected. So only a retry may overwrite a segment. */
   storeSegment(task: SegmentTask): Promise<void> {
     const { chunks, isCompressed, signal } = task;
-    return this.#command.pipe(segmentName(task, this.recipients), signal, async (running) => {
+    const digest = chunks
+      .reduce((sum, chunk) => sum.update(chunk), createHmac('sha256', this.#digestKey))
+      .digest('hex');
+    return this.#command.pipe(segmentName(task, this.recipients, digest), signal, async (running) => {
       const { bytes } = await encodeStream(Readable.from(chunks), {
         recipients: this.recipients,
         isCompressed,
