@@ -29,6 +29,9 @@ const CHANGES: readonly Change[] = [
   },
 ];
 
+/** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */
+const RACES = join(ROOT, 'test/system/releases/previous-tests.patch');
+
 const FILES = [
   'test/cli/',
   ...['code', 'samples', 'tutorial', 'integrations'].map((name) => `test/system/manual/${name}.io`),
@@ -51,6 +54,7 @@ test("the last release's tests pass with this build, apart from the listed chang
   );
   await runIn(checkout, 'git', ['clone', '--quiet', '--shared', '--no-checkout', ROOT, '.']);
   await runIn(checkout, 'git', ['checkout', '--quiet', RELEASES.at(-1)!.commit]);
+  await runIn(checkout, 'git', ['apply', '--allow-empty', RACES]);
   await runIn(checkout, 'npm', ['run', 'setup'], { env });
   rmSync(join(checkout, 'dist/package'), { recursive: true });
   cpSync(join(ROOT, 'dist/package'), join(checkout, 'dist/package'), { recursive: true });

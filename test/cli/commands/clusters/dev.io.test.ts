@@ -230,8 +230,10 @@ test('a copy of a running project has its own node, and a subdirectory uses that
   expect(await run(['get', 'count'], { cwd: copied.cwd })).toMatchObject({ status: 2 });
   await run(['cluster', 'stop'], { cwd: copied.cwd });
   expect(original.cluster().living).toEqual([1]);
-  for (const expected of [2, 3])
-    expect((await copied.dev(...count).ended).stdout).toBe(`count ${expected}\n`);
+  for (const expected of [2, 3]) {
+    const { stdout, stderr } = await copied.dev(...count).ended;
+    expect(stdout, stderr).toBe(`count ${expected}\n`);
+  }
   expect(await inSubdirectory()).toBe('count 2\n');
 });
 

@@ -69,13 +69,17 @@ test('the instances of one host are replaced one at a time, until one fails', as
 });
 
 test('a request runs once and alone, and a crash after the first health check fails it', async () => {
-  const { client, host, release, restart } = await startHost('address: 127.0.0.1', 1);
+  const script = `while [ -s blocked ]; do sleep 0.1; done; exec ${COMMAND}`;
+  const { client, cwd, host, release, restart } = await startHost('address: 127.0.0.1', 1, script);
+  // The first restart must not end before the second command has started.
+  writeFileSync(join(cwd, 'blocked'), 'yes');
   const key = requestKey('search');
   const requests = client.watch({ key, fromRevision: (await client.kv.put('a', '')).revision });
   const first = restart('search');
   let request = '';
   for await (const { entry } of requests) if ((request = entry?.text() ?? '').includes('nonce')) break;
   expect(await restart('search')).toMatchObject({ status: 6 });
+  writeFileSync(join(cwd, 'blocked'), '');
   expect(await first).toMatchObject({ status: 0 });
   // The same request again, as after a restore. The host handles it before the next command's.
   const lease = await client.leases.grant({ ttlMs: 60_000 });
