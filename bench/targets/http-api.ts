@@ -1,41 +1,28 @@
 import { programPath } from '../../cluster/spawn-process.ts';
 import { PROGRAM_KINDS } from '../../cluster/supervisor/program-kinds.ts';
 import { waitUntil } from '../../cluster/wait-until.ts';
-import type { KvorumTarget } from './kvorum.ts';
+import { API_READY_MS, ApiTarget } from './api-target.ts';
 import { pidsOf, ServerProcess } from './server-process.ts';
-import type { Target } from './target.ts';
-
-const READY_MS = 60_000;
 
 /** Three Kvorum nodes, and one process of the HTTP API as `kvorum up` starts it. */
-export class HttpApiTarget implements Target {
-  readonly name = 'kvorum';
-  readonly #store: KvorumTarget;
+export class HttpApiTarget extends ApiTarget {
   readonly #servers: ServerProcess[] = [];
   #url = '';
 
-  constructor(store: KvorumTarget) {
-    this.#store = store;
-  }
-
-  get directory(): string {
-    return this.#store.directory;
-  }
-
   get pids(): readonly number[] {
-    return [...this.#store.pids, ...pidsOf(this.#servers)];
+    return [...this.store.pids, ...pidsOf(this.#servers)];
   }
 
   async start(): Promise<void> {
-    await this.#store.start();
-    const { client } = this.#store;
+    await this.store.start();
+    const { client } = this.store;
     const { heapFlags = [], words } = PROGRAM_KINDS.api;
     const flags = ['--port', '0', '--endpoints', client.endpoints.join(',')];
     this.#servers.push(
       new ServerProcess(process.execPath, [...heapFlags, programPath(), ...words, ...flags]),
     );
     const { port } = await waitUntil(
-      { what: 'the HTTP API', timeoutMs: READY_MS },
+      { what: 'the HTTP API', timeoutMs: API_READY_MS },
       async () => (await client.registry.lookup('kvorum-api'))[0],
     );
     this.#url = `http://127.0.0.1:${port}`;
@@ -46,20 +33,8 @@ export class HttpApiTarget implements Target {
     return this.#url;
   }
 
-  async revision(): Promise<number> {
-    return (await this.#store.client.kv.read('bench')).revision;
-  }
-
-  put(key: string, value: Uint8Array): Promise<void> {
-    return this.#store.put(key, value);
-  }
-
-  get(key: string): Promise<void> {
-    return this.#store.get(key);
-  }
-
   async stop(): Promise<void> {
     await Promise.all(this.#servers.map((server) => server.kill()));
-    await this.#store.stop();
+    await this.store.stop();
   }
 }
