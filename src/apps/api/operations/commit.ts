@@ -54,18 +54,18 @@ export async function commit(api: ApiCall, plan: Plan): Promise<Committed> {
   const record = recordAddressOf(api);
   const steps: Step[] = [];
   let last: CountedAttempt | undefined;
-  const attempt = async (tx: Transaction) => {
+  const attempt = async (tx: Transaction): Promise<Committed> => {
     last = { tx, client, definitions, call, bytesLeft: limits.readBytesMax, started: [], counts: [] };
     const entry = record && (await tx.get(record.key));
     if (record && entry) return replay(record, entry);
     const results = await runSteps(last, plan, steps);
     if (record)
       tx.put(record.key, `${record.fingerprint} ${JSON.stringify(results)}`, { ttlMs: limits.idempotencyMs });
-    return { results, tx };
+    return { results, revision: undefined, isReplay: false };
   };
   try {
     const done = await client.transact(attempt, call);
-    return 'tx' in done ? { results: done.results, revision: done.tx.revision, isReplay: false } : done;
+    return done.isReplay ? done : { ...done, revision: last?.tx.revision };
   } catch (error) {
     const { refusedAt = Infinity } = last?.tx.operations ?? {};
     const at = last?.counts.findIndex((count) => count > refusedAt) ?? -1;
