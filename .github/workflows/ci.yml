@@ -31,7 +31,7 @@ jobs:
 
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 180
     needs: static
     strategy:
       fail-fast: false
