@@ -232,7 +232,7 @@ test('a copy of a running project has its own node, and a subdirectory uses that
   expect(original.cluster().living).toEqual([1]);
   for (const expected of [2, 3]) {
     const { stdout, stderr } = await copied.dev(...count).ended;
-    expect(stdout, stderr).toBe(`count ${expected}\n`);
+    expect({ stdout, stderr }).toEqual({ stdout: `count ${expected}\n`, stderr });
   }
   expect(await inSubdirectory()).toBe('count 2\n');
 });
