@@ -10,7 +10,8 @@ export async function packInto(folder: string): Promise<void> {
   await shell('tar', '-xzf', packed, '-C', folder);
   rmSync(packed);
   const files = join(folder, 'package');
-  const list = await shell('npm', 'ls', '--prefix', ROOT, '--omit=dev', '--all', '--parseable');
+  const scope = ['--prefix', ROOT, '--workspaces=false', '--omit=dev'];
+  const list = await shell('npm', 'ls', ...scope, '--all', '--parseable');
   for (const path of list.trim().split('\n').slice(1))
     cpSync(path, join(files, relative(ROOT, path)), { recursive: true });
   const about = JSON.parse(readFileSync(join(files, 'package.json'), 'utf8')) as {
