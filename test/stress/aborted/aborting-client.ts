@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import type { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
+import { resetSocket } from '../faults/reset-socket.ts';
 import { SILENT_PATH } from './instance.ts';
 import { type LoadRequest, type LoadConnection, writeHttp1, writeHttp2 } from './load-connection.ts';
 
@@ -64,7 +65,7 @@ export class AbortingClient {
     const isRude = random.chance(0.5);
     return new Promise((resolve) => {
       const socket = connect({ host: this.#url.hostname, port: Number(this.#url.port) });
-      const go = (): void => void (isRude ? socket.resetAndDestroy() : socket.destroy());
+      const go = (): void => void (isRude ? resetSocket(socket) : socket.destroy());
       socket.on('error', () => undefined);
       socket.on('close', () => resolve());
       if (moment === 'answer')

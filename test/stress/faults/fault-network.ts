@@ -5,6 +5,7 @@ import type { Random } from '../../../src/lib/base/random.ts';
 import { FaultyPipe } from './faulty-pipe.ts';
 import { noCounts, NO_FAULT, worstOf } from './link-fault.ts';
 import type { LinkFault, LinkFaultCounts } from './link-fault.ts';
+import { resetSocket } from './reset-socket.ts';
 
 /** The side that opened a connection: a node, or a client. */
 export type Origin = NodeId | 'client';
@@ -149,7 +150,7 @@ export class FaultNetwork {
   #connect(link: Link, listen: string, near: Socket, head: Buffer): void {
     if (this.#faultOf(link).cut === true) {
       this.#total.cuts++;
-      near.resetAndDestroy();
+      resetSocket(near);
       return;
     }
     const far = createConnection(split(listen));
@@ -168,8 +169,8 @@ export class FaultNetwork {
 
 /** Resets both sides of a connection, as a host does after a crash. */
 function cutNow({ near, far }: Connection): void {
-  near.resetAndDestroy();
-  far.resetAndDestroy();
+  resetSocket(near);
+  resetSocket(far);
 }
 
 /** Whether the start of a connection has arrived: its first line, or its first TLS record. */

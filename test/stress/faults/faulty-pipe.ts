@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Random } from '../../../src/lib/base/random.ts';
 import type { LinkFault, LinkFaultCounts } from './link-fault.ts';
+import { resetSocket } from './reset-socket.ts';
 
 /** Maximum number of bytes buffered. Further data waits in the sender's socket, as with a slow network. */
 const HELD_BYTES_MAX = 256 * 1024;
@@ -75,7 +76,7 @@ export class FaultyPipe {
     const { delayMs = 0, jitterMs = 0, resetChance = 0 } = fault();
     if (random.chance(resetChance)) {
       counts.resets++;
-      from.resetAndDestroy();
+      resetSocket(from);
       return;
     }
     const lateMs = delayMs + (jitterMs > 0 ? random.integer(0, Math.round(jitterMs)) : 0);
