@@ -23,6 +23,7 @@ const RELEASED = [
   { commit: '159d9b45', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '96b59f8d', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '2b928a96', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
+  { commit: '62c0d778', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
 ];
 
 function examplesIn(commit: string, pages: string): readonly string[] {

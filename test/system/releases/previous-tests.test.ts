@@ -21,13 +21,7 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [
-  // The message now also says where the endpoints come from.
-  {
-    test: 'an unreachable cluster gives status 3, and a put without a reply gives status 4',
-    failure: 'test/cli/keys.io.test.ts:151:',
-  },
-];
+const CHANGES: readonly Change[] = [];
 
 /** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */
 const RACES = join(ROOT, 'test/system/releases/previous-tests.patch');

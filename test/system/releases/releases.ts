@@ -6,6 +6,7 @@ import {
   PROTOCOL_13,
   PROTOCOL_14,
   PROTOCOL_15,
+  PROTOCOL_16,
 } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
 
@@ -29,6 +30,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '159d9b45', number: '0.13.0', protocol: PROTOCOL_13 },
   { commit: '96b59f8d', number: '0.14.0', protocol: PROTOCOL_14 },
   { commit: '2b928a96', number: '0.15.0', protocol: PROTOCOL_15 },
+  { commit: '62c0d778', number: '0.16.0', protocol: PROTOCOL_16 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */
