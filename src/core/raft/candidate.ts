@@ -1,6 +1,6 @@
 import type { NodeId, Term } from '../../lib/base/flavor.ts';
 import { becomeLeader } from './leader.ts';
-import type { PreVoteResponse, VoteResponse } from './message.ts';
+import type { PreVoteRequest, PreVoteResponse, VoteResponse } from './message.ts';
 import type { Campaigning, RaftState } from './state.ts';
 
 /**
@@ -21,14 +21,37 @@ import type { Campaigning, RaftState } from './state.ts';
 export function campaign(state: RaftState): void {
   if (state.part.kind === 'leader') return;
   state.follow(undefined);
+  startPreVote(state);
+}
+
+/** Makes a follower without a leader a pre-candidate, if it may campaign. The election timer keeps running. */
+export function startPreVote(state: RaftState): void {
   if (!state.mayCampaign) return;
   const part: Campaigning = { kind: 'pre-candidate', votes: new Map() };
   state.part = part;
-  for (const to of state.membership.votersBut(state.id)) {
-    const term = state.term + 1;
-    state.outbox.send({ kind: 'pre-vote-request', ...state.envelope(to), term, last: state.log.last });
-  }
+  for (const to of state.membership.votersBut(state.id)) requestPreVote(state, to);
   countVote(state, part, state.id, { granted: true });
+}
+
+function requestPreVote(state: RaftState, to: NodeId): void {
+  const term = state.term + 1;
+  state.outbox.send({ kind: 'pre-vote-request', ...state.envelope(to), term, last: state.log.last });
+}
+
+/**
+ * Decides between this pre-candidate and another, which would split the vote if both continued. The more up-to-date log
+ * takes precedence, and then the lower id.
+ *
+ * The node with precedence repeats its request, which the other has ignored if it still believed the leader to be alive.
+ * The other withdraws, but only once per election, because the first may be unable to reach a majority.
+ */
+export function onCompetingPreVote(state: RaftState, { from, term, last }: PreVoteRequest): void {
+  if (!state.membership.isVoter(from)) return;
+  const hasPrecedence = !state.isNoNewerThan(last) || (state.log.has(last) && state.id < from);
+  if (hasPrecedence) return requestPreVote(state, from);
+  if (term !== state.term + 1 || state.hasWithdrawn) return;
+  state.hasWithdrawn = true;
+  state.part = { kind: 'follower', leader: undefined };
 }
 
 /** Counts a pre-vote response. A grant for a term other than the requested one is ignored. */

@@ -1,5 +1,6 @@
 import { assert } from '../../lib/base/assert.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
+import { onCompetingPreVote, startPreVote } from './candidate.ts';
 import type { Configuration } from './configuration.ts';
 import type { Entry, Position } from './entry.ts';
 import type {
@@ -23,9 +24,23 @@ import type { RaftState } from './state.ts';
 export function onLeaderContact(state: RaftState, leader: NodeId): void {
   assert(state.part.kind !== 'leader', 'a term has one leader');
   assert(state.leader === undefined || state.leader === leader, 'a term has one leader');
-  state.voteLock.renew(state.clock.nowMs);
+  state.voteLock.dropHeld();
+  state.transit.completed();
+  state.hasWithdrawn = false;
   if (state.leader === leader) state.restartElectionTimer();
   else state.follow(leader);
+}
+
+/**
+ * Handles a part of a message from a peer. Heartbeats wait behind a large message, so the leader's message counts as contact
+ * while it arrives. The follower reports that for the leader's quorum check, in a message that confirms no read or lease.
+ */
+export function onPeerSending(state: RaftState, peer: NodeId): void {
+  if (state.part.kind !== 'follower' || state.leader !== peer) return;
+  state.transit.continued();
+  if (state.transit.isExceeded) return;
+  state.restartElectionTimer();
+  state.applying.heartbeatReceived(peer);
 }
 
 /**
@@ -49,6 +64,19 @@ export function onPeerLost(state: RaftState, peer: NodeId): void {
 }
 
 /**
+ * Handles a failed attempt to restore a broken connection. If the peer was the leader, this node starts a pre-vote at once,
+ * unless it has promised not to vote. The pre-vote fails while a majority still hears from the leader.
+ */
+export function onPeerUnreachable(state: RaftState, peer: NodeId): void {
+  if (state.part.kind !== 'follower' || state.leader !== peer) return;
+  // A last message from the leader may have restored the normal timeout.
+  onPeerLost(state, peer);
+  if (state.voteLock.isHeld(state.clock.nowMs)) return;
+  state.part = { kind: 'follower', leader: undefined };
+  startPreVote(state);
+}
+
+/**
  * Leader stickiness: whether this node believes that a leader is alive. If so, the node ignores campaigns, so that a
  * partitioned node cannot disrupt the cluster (thesis, sections 4.2.3 and 9.6). This cannot block elections forever,
  * because a leader that has lost its quorum steps down (check quorum).
@@ -59,7 +87,7 @@ export function isLeaderAlive(state: RaftState): boolean {
 }
 
 /**
- * Responds to a pre-vote with whether the candidate would get this node's vote. No state changes, so the response need
+ * Responds to a pre-vote with whether the candidate would get this node's vote. Nothing is stored, so the response need
  * not wait for the disk (thesis, section 9.6).
  */
 export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): void {
@@ -67,6 +95,7 @@ export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): voi
   const granted = isFree && state.isNoNewerThan(request.last);
   const term = granted ? request.term : state.term;
   state.outbox.send({ kind: 'pre-vote-response', ...state.envelope(request.from), term, granted });
+  if (state.part.kind === 'pre-candidate') onCompetingPreVote(state, request);
 }
 
 /**
@@ -160,12 +189,14 @@ export function onHeartbeatRequest(state: RaftState, request: HeartbeatRequest):
 }
 
 /**
- * Responds to a heartbeat. For the leader lease, the response promises not to vote for `promiseMs`. Such a response
+ * Responds to a heartbeat. If the leader asks, the response promises not to vote for `promiseMs`. Such a response
  * waits until the current term is on disk, because a node that restarted without the term would forget its promise.
  */
 function respondToHeartbeat(state: RaftState, { from, readRound, sentMs }: HeartbeatRequest): void {
   const { id, term } = state;
-  const { promiseMs } = state.voteLock;
+  const isAsked = sentMs > 0 || state.config.leaseIdleMs === Infinity;
+  if (isAsked) state.voteLock.renew(state.clock.nowMs);
+  const promiseMs = isAsked ? state.voteLock.promiseMs : 0;
   const clockMs = Math.floor(state.clock.nowMs);
   const promised = { readRound, sentMs, clockMs, promiseMs };
   const response = { kind: 'heartbeat-response', from: id, to: from, term, ...promised } as const;

@@ -55,6 +55,7 @@ export function tickLeader(state: RaftState, leading: Leading): void {
   leading.ticksSinceHeartbeat += 1;
   leading.ticksSinceQuorumCheck += 1;
   leading.isCommitNoticeDue = true;
+  if (state.commitIndex < state.log.lastIndex) state.transit.continued();
   if (leading.ticksSinceQuorumCheck >= state.config.electionTicksMin) {
     const isHeard = state.membership.isMajority((id) => id === state.id || leading.heard.has(id));
     if (!isHeard) {
@@ -90,6 +91,7 @@ export function advanceCommit(state: RaftState, leading: Leading): void {
   if (reached <= state.commitIndex || state.log.termAt(reached) !== state.term) return;
   leading.uncommittedBytes -= bytesBetween(state, state.commitIndex, reached);
   state.commitTo(reached);
+  state.transit.completed();
   afterCommit(state, leading);
 }
 
@@ -98,11 +100,11 @@ export function broadcastHeartbeats(state: RaftState, leading: Leading): void {
   if (!leading.isHeartbeatDue) return;
   leading.isHeartbeatDue = false;
   leading.ticksSinceHeartbeat = 0;
+  const sentMs = leading.lease.isWanted(state.clock.nowMs) ? Math.floor(state.clock.nowMs) : 0;
   for (const [id, progress] of leading.followers) {
     // Cap the commit index at the follower's match index, because its later entries may differ from the leader's.
     const commitIndex = Math.min(state.commitIndex, progress.matchIndex);
     const readRound = leading.reads.asked;
-    const sentMs = Math.floor(state.clock.nowMs);
     const { id: from, term } = state;
     state.outbox.send({ kind: 'heartbeat-request', from, to: id, term, commitIndex, readRound, sentMs });
   }

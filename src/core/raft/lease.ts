@@ -17,6 +17,8 @@ export interface ClockReading {
 
 /** Allowance for readings that are rounded to whole ms. */
 const ROUNDING_MS = 2;
+/** Default of `RaftConfig.leaseIdleMs`. */
+const LEASE_IDLE_MS = 60_000;
 
 /**
  * The leader lease (thesis, section 6.4.1). While a majority has promised to elect no other node, this leader knows
@@ -25,6 +27,8 @@ const ROUNDING_MS = 2;
  * A heartbeat carries its send time by the leader's monotonic clock. A voter that responds promises not to vote for
  * `promiseMs` after the heartbeat arrived, by the voter's own clock. By the leader's clock, the promise lasts at least until
  * `sentMs + promiseMs * (1 - clockDriftMax)`.
+ *
+ * Promises delay a failover, so the leader asks for them only while there are lease reads. The first one uses ReadIndex.
  *
  * This assumes bounded clock drift: a voter's clock runs at most 1 / (1 - clockDriftMax) times as fast as the leader's, and
  * neither clock stops. CLOCK_MONOTONIC continues while a process is stopped, but not while a virtual machine is suspended.
@@ -36,18 +40,21 @@ const ROUNDING_MS = 2;
 export class Lease {
   readonly #driftMax: number;
   readonly #pauseMs: number;
+  readonly #idleMs: number;
   readonly #rates: ClockRates;
   /** Time until which each voter will not vote, by the leader's clock. */
   readonly #promisedUntilMs = new Map<NodeId, number>();
   /** Responses to heartbeats sent before this time do not extend the lease. In whole ms, like the times in messages. */
   #sinceMs: number;
   #lastTurnMs: number;
+  #lastReadMs = -Infinity;
   #isRelinquished = false;
 
   constructor(config: RaftConfig, nowMs: number) {
     const { clockDriftMax, electionTicksMin, heartbeatTicks, tickMs } = config;
     this.#driftMax = clockDriftMax;
     this.#pauseMs = Math.min(electionTicksMin, 2 * heartbeatTicks + 2) * tickMs;
+    this.#idleMs = config.leaseIdleMs ?? LEASE_IDLE_MS;
     this.#rates = new ClockRates(clockDriftMax, electionTicksMin * tickMs);
     this.#sinceMs = Math.floor(nowMs);
     this.#lastTurnMs = nowMs;
@@ -65,9 +72,19 @@ export class Lease {
     this.#lastTurnMs = nowMs;
   }
 
+  /** Records that a lease read has arrived. */
+  requested(nowMs: number): void {
+    this.#lastReadMs = nowMs;
+  }
+
+  /** Whether heartbeats should ask for promises. */
+  isWanted(nowMs: number): boolean {
+    return nowMs - this.#lastReadMs <= this.#idleMs;
+  }
+
   /** Extends the lease with a heartbeat response of this term: records until when the voter promises not to vote. */
   answered(response: HeartbeatResponse, nowMs: number): void {
-    if (this.#driftMax === 0) return;
+    if (this.#driftMax === 0 || response.sentMs === 0) return;
     const { from, sentMs, clockMs, promiseMs } = response;
     this.#rates.observe(from, { afterMs: sentMs, beforeMs: nowMs, theirsMs: clockMs });
     if (sentMs < this.#sinceMs) return;

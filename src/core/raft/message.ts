@@ -80,7 +80,10 @@ export interface HeartbeatRequest extends Envelope {
   readonly commitIndex: Index;
   /** Newest ReadIndex round. The response confirms this round and all earlier ones. 0 if no read is waiting. */
   readonly readRound: number;
-  /** Send time by the leader's clock, rounded down to whole ms. The response echoes it. */
+  /**
+   * Send time by the leader's clock, rounded down to whole ms. The response echoes it. 0 if the leader needs no lease,
+   * and so asks for no promise.
+   */
   readonly sentMs: number;
 }
 
@@ -280,3 +283,23 @@ export type Message =
   | RepairResponse
   | SnapshotRequest
   | SnapshotResponse;
+
+/** Approximate size of a message on the wire without its data. */
+const MESSAGE_OVERHEAD_BYTES = 64;
+/** Approximate size of an entry on the wire without its data. */
+const ENTRY_OVERHEAD_BYTES = 16;
+
+/** Returns the approximate size of a message on the wire, in bytes. */
+export function messageSize(message: Message): number {
+  switch (message.kind) {
+    case 'append-request':
+      return message.entries.reduce(
+        (bytes, entry) => bytes + entry.data.length + ENTRY_OVERHEAD_BYTES,
+        MESSAGE_OVERHEAD_BYTES,
+      );
+    case 'snapshot-request':
+      return message.data.length + MESSAGE_OVERHEAD_BYTES;
+    default:
+      return MESSAGE_OVERHEAD_BYTES;
+  }
+}

@@ -20,6 +20,11 @@ export interface RaftConfig {
    */
   readonly clockDriftMax: number;
   /**
+   * Time in ms after a lease read for which a leader keeps renewing its lease; a minute by default. With `Infinity`, a
+   * node always asks for promises not to vote, and always gives them, as before protocol 17.
+   */
+  readonly leaseIdleMs?: number | undefined;
+  /**
    * Whether the leader may delay notifying followers of a new commit index. If true, followers get it with the next entries,
    * by the next tick, or after `Raft.sendCommitNotice`. If false, the leader sends it immediately in a separate request.
    */
@@ -74,6 +79,7 @@ export type RaftLimits = Omit<
   | 'heartbeatTicks'
   | 'tickMs'
   | 'clockDriftMax'
+  | 'leaseIdleMs'
   | 'holdsCommitNotice'
   | 'diskStallTicks'
 >;

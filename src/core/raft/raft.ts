@@ -7,7 +7,14 @@ import { renewApplied } from './catch-up.ts';
 import { type Configuration, type ConfigurationChange, isJoint } from './configuration.ts';
 import { type Contradiction, contradictionOf } from './contradiction.ts';
 import type { Entry, HardState, Position } from './entry.ts';
-import { forgetLeader, discardState, installSnapshot, onPeerLost } from './follower.ts';
+import {
+  forgetLeader,
+  discardState,
+  installSnapshot,
+  onPeerLost,
+  onPeerSending,
+  onPeerUnreachable,
+} from './follower.ts';
 import { Inspection, type RaftInspection, type Role } from './inspection.ts';
 import { appendAsLeader } from './leader-entries.ts';
 import { advanceCommit, hasCapacityFor, tickLeader } from './leader.ts';
@@ -200,6 +207,7 @@ export class Raft {
     state.clock.tick();
     state.watchDisk();
     state.applying.tick();
+    state.transit.tick();
     state.abortedReads.push(...state.forwardedReads.tick());
     if (state.part.kind === 'leader') {
       tickLeader(state, state.part);
@@ -331,11 +339,23 @@ export class Raft {
     renewApplied(this.#state, peer);
   }
 
+  /** Reports that the connection to a peer broke, and that the attempt to restore it has failed. */
+  peerUnreachable(peer: NodeId): void {
+    onPeerUnreachable(this.#state, peer);
+  }
+
+  /** Reports that further bytes of an incomplete message have arrived from a peer. */
+  peerSending(peer: NodeId): void {
+    onPeerSending(this.#state, peer);
+  }
+
   /** Reports that a peer has connected, and whether it and this node exchange `AppliedReports`. */
   peerStarted(peer: NodeId, { reportsApplied }: { readonly reportsApplied: boolean }): void {
     const { peers } = this.#state.applying;
     if (reportsApplied) peers.add(peer);
     else peers.delete(peer);
+    // The peer has missed the heartbeats while it was disconnected, so its election timeout may be about to expire.
+    if (this.#state.part.kind === 'leader') this.#state.part.isHeartbeatDue = true;
     renewApplied(this.#state, peer);
   }
 

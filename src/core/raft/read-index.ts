@@ -98,6 +98,7 @@ function acceptRead(
   requester: NodeId | undefined,
   { lease }: { readonly lease: boolean },
 ): boolean {
+  if (lease) leading.lease.requested(state.clock.nowMs);
   if (lease && holdsLease(state, leading, state.clock.nowMs)) {
     releaseRead(state, { id, asker: requester, index: state.commitIndex });
     return true;

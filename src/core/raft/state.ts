@@ -16,6 +16,7 @@ import { Outbox } from './outbox.ts';
 import type { Progress } from './progress.ts';
 import type { RaftConfig } from './raft-config.ts';
 import type { ReadRounds, ReadyRead } from './read-rounds.ts';
+import { TransitLimit } from './transit-limit.ts';
 import { VoteLock } from './vote-lock.ts';
 
 /** A node that accepts what the leader sends, or waits for a leader. */
@@ -108,6 +109,7 @@ export class RaftState {
   readonly outbox: Outbox = new Outbox();
   readonly clock: Clock;
   readonly voteLock: VoteLock;
+  readonly transit: TransitLimit;
   readonly forwardedReads: ForwardedReads;
   readonly applying: AppliedReports;
 
@@ -134,6 +136,8 @@ export class RaftState {
   ticksWaited = 0;
   /** Ticks that a follower waits before it campaigns. */
   electionTicks = 0;
+  /** Whether this node has withdrawn from a pre-vote since it last entered a term or heard from a leader. */
+  hasWithdrawn = false;
 
   /** The last configuration that was returned in a Ready. */
   announcedConfiguration: Configuration;
@@ -170,6 +174,7 @@ export class RaftState {
     // Ticks advance the clock only if leader leases are enabled, since nothing else uses the time.
     this.clock = new Clock(config.clockDriftMax > 0 ? config.tickMs : 0);
     this.voteLock = new VoteLock(config, { isFresh: restored.hardState.term === 0 });
+    this.transit = new TransitLimit(config.electionTicksMin);
     this.forwardedReads = new ForwardedReads({
       retryTicks: 2 * config.heartbeatTicks,
       ticksMax: config.readTicksMax,
@@ -318,6 +323,8 @@ export class RaftState {
     assert(term > this.term, 'terms never go back');
     this.outbox.forgetPromises();
     this.#setHardState({ term, vote });
+    this.transit.termEnded();
+    this.hasWithdrawn = false;
   }
 
   /** Votes once in a term, for the first candidate that asks (Raft paper, section 5.2). */

@@ -6,8 +6,9 @@ import type { RaftConfig } from './raft-config.ts';
 export type AnyVoteRequest = PreVoteRequest | VoteRequest;
 
 /**
- * The promise not to vote, on which a leader lease depends (thesis, section 6.4.1). A node that has responded to a leader
- * grants no vote, not even to itself, for one election timeout by its own monotonic clock.
+ * The promise not to vote, on which a leader lease depends (thesis, section 6.4.1). A node whose leader has asked for it
+ * grants no vote, not even to itself, for one election timeout by its own monotonic clock. A broken or refused connection
+ * does not release it, since the leader may still be serving reads.
  *
  * The promise remains valid when the node forgets the leader or the term, and when its process restarts. So a restarted node
  * grants no vote at first, as if it had just heard from a leader. Only a node that has never been in a term has promised
@@ -31,9 +32,13 @@ export class VoteLock {
     return nowMs < this.#untilMs;
   }
 
-  /** Renews the promise, because this node has heard from a leader and is about to respond. */
+  /** Renews the promise, because this node is about to send it to the leader. */
   renew(nowMs: number): void {
     this.#untilMs = nowMs + this.promiseMs;
+  }
+
+  /** Drops the held requests, because this node has heard from a leader. */
+  dropHeld(): void {
     if (this.#held.size > 0) this.#held.clear();
   }
 

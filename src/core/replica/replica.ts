@@ -369,6 +369,10 @@ export class Replica {
       case 'peer-lost':
         this.#maintenance.rollout.changed(input.peer);
         return this.#raft.peerLost(input.peer);
+      case 'peer-unreachable':
+        return this.#raft.peerUnreachable(input.peer);
+      case 'peer-sending':
+        return this.#raft.peerSending(input.peer);
       case 'commit-notice':
         return this.#raft.sendCommitNotice();
       case 'prefetched':

@@ -6,7 +6,7 @@ import {
   NO_CONFIGURATION,
 } from '../../core/raft/configuration.ts';
 import type { Message } from '../../core/raft/message.ts';
-import type { PeerLost, PeerMessage, PeerVersion } from '../../core/replica/shared/input.ts';
+import type { PeerLinkEvent, PeerMessage, PeerVersion } from '../../core/replica/shared/input.ts';
 import type { Contradicted } from '../../core/replica/shared/output.ts';
 import { type ErrorCode, StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
@@ -39,8 +39,8 @@ export interface PeerGroupOptions {
   readonly authorization: () => string | undefined;
   /** Protocol version that the cluster uses, as far as this node knows. */
   readonly clusterVersion: () => number;
-  /** Receives the peers' messages and protocol versions, and a notification when a peer's connection is lost. */
-  readonly onInput: (input: PeerMessage | PeerVersion | PeerLost) => void;
+  /** Receives the peers' messages and protocol versions, and the events of their connections. */
+  readonly onInput: (input: PeerMessage | PeerVersion | PeerLinkEvent) => void;
   /** Called when this node has completed a handshake with every founding member, so that the cluster can be formed. */
   readonly onMet: () => void;
   /** Called when the members or their addresses may have changed. */
@@ -339,6 +339,8 @@ export class PeerGroup {
         onInput({ kind: 'peer-lost', peer });
         if (!this.#closed) log.warn('peer down', { peer, reason });
       },
+      onUnreachable: (peer) => onInput({ kind: 'peer-unreachable', peer }),
+      onSending: (peer) => onInput({ kind: 'peer-sending', peer }),
       onRefused: (peer: NodeId | undefined, code: ErrorCode, message: string) =>
         quiet.warn('peer refused', { peer, code, message }),
       onAmnesia: (message) => onFailure(new StoreError('AMNESIA', message)),

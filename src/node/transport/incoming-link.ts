@@ -9,6 +9,11 @@ import { Liveness } from './liveness.ts';
 import type { PeerLimits } from './peer-limits.ts';
 import { decodePing } from './round-trips.ts';
 
+/** Maximum size of a WebSocket control frame, such as a ping, with its header (RFC 6455, section 5.5). */
+const CONTROL_FRAME_BYTES_MAX = 131;
+/** Minimum time between two reports of an incomplete message. */
+const SENDING_REPORT_MS = 20;
+
 /** Receives the events of an incoming link. */
 export interface IncomingHandler {
   /**
@@ -20,6 +25,8 @@ export interface IncomingHandler {
     hello: PeerHelloFrame,
   ): { readonly answer: PeerFrame | undefined; readonly accepted: boolean };
   onMessages(messages: readonly Message[]): void;
+  /** See `PeerEvents.onSending`. */
+  onSending(peer: NodeId): void;
   onViolation(link: IncomingLink, error: StoreError): void;
   onClose(link: IncomingLink): void;
 }
@@ -54,6 +61,9 @@ export class IncomingLink {
     this.#receipts = new PongHeartbeat(socket, wire, limits.pingMs);
     socket.on('message', (data: Buffer) => this.#onMessage(data));
     socket.on('ping', (data) => (this.majorityMs = decodePing(data)?.majorityMs));
+    watchIncompleteMessages(socket, wire, () => {
+      if (this.peer !== undefined && !this.#closed) handler.onSending(this.peer);
+    });
     socket.on('error', () => this.terminate());
     socket.on('close', () => this.#onClose());
   }
@@ -130,6 +140,22 @@ export class IncomingLink {
     this.#receipts.stop();
     this.#handler.onClose(this);
   }
+}
+
+/** Calls `onProgress` while the bytes of a message arrive slowly. Pings never count, since any running node sends them. */
+function watchIncompleteMessages(socket: WebSocket, wire: Socket, onProgress: () => void): void {
+  let hasFrameEnded = false;
+  let bytes = 0;
+  let reportedMs = 0;
+  for (const event of ['message', 'ping', 'pong']) socket.on(event, () => (hasFrameEnded = true));
+  // The WebSocket's own listener runs first, so it has already emitted the frames that end in this chunk.
+  wire.on('data', ({ length }: Buffer) => {
+    bytes = hasFrameEnded ? 0 : bytes + length;
+    hasFrameEnded = false;
+    if (bytes <= CONTROL_FRAME_BYTES_MAX || performance.now() - reportedMs < SENDING_REPORT_MS) return;
+    reportedMs = performance.now();
+    onProgress();
+  });
 }
 
 /**

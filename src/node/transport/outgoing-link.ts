@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
-import type { Message } from '../../core/raft/message.ts';
+import { type Message, messageSize } from '../../core/raft/message.ts';
 import { present } from '../../lib/base/assert.ts';
 import { batchesOf } from '../../lib/base/batches.ts';
 import { type BufferAllocator, BufferPool } from '../../lib/base/buffer-pool.ts';
@@ -29,6 +29,7 @@ const POOL_BYTES_MAX = 8 * 1024 * 1024;
 interface Attempt {
   readonly socket: WebSocket;
   readonly timer: NodeJS.Timeout;
+  readonly startedMs: number;
   /** The WebSocket's underlying socket; undefined until the peer has accepted the upgrade. */
   wire: Socket | undefined;
   liveness: Liveness | undefined;
@@ -40,15 +41,10 @@ interface Attempt {
 
 const REFUSAL_BYTES_MAX = 16 * 1024;
 
-/** Approximate size of a message on the wire without its data. */
-const MESSAGE_OVERHEAD_BYTES = 64;
-/** Approximate size of an entry on the wire without its data. */
-const ENTRY_OVERHEAD_BYTES = 16;
-
 /**
  * The outbound connection on which this node sends to one other member. When the connection is lost, the link
- * reconnects indefinitely, with retry backoff (see `Backoff`), and rotates through the peer's addresses. Messages are
- * dropped while the link is down or the peer reads too slowly.
+ * redials at once, and then indefinitely with retry backoff (see `Backoff`), rotating through the peer's addresses.
+ * Messages are dropped while the link is down or the peer reads too slowly.
  */
 export class OutgoingLink {
   readonly peer: NodeId;
@@ -65,6 +61,8 @@ export class OutgoingLink {
   #redial: NodeJS.Timeout | undefined;
   readonly #backoff: Backoff;
   #stopped = true;
+  /** How the previous attempt ended; undefined before the first has ended. */
+  #lastEnd: 'lost' | 'failed' | undefined;
   #refusal = '';
   readonly #majorityMs: () => number | undefined;
   readonly #security: PeerSecurity | undefined;
@@ -106,6 +104,11 @@ export class OutgoingLink {
 
   get up(): boolean {
     return this.#attempt?.up ?? false;
+  }
+
+  /** Whether the link is down, and the last attempt to connect has failed. */
+  get isUnreachable(): boolean {
+    return !this.up && this.#lastEnd === 'failed';
   }
 
   /**
@@ -167,6 +170,7 @@ export class OutgoingLink {
     const attempt: Attempt = {
       socket,
       timer,
+      startedMs: performance.now(),
       wire: undefined,
       liveness: undefined,
       writer: undefined,
@@ -283,9 +287,12 @@ export class OutgoingLink {
     if (attempt !== this.#attempt) return;
     this.#attempt = undefined;
     if (!attempt.up) this.#address = this.#nextAddress();
-    if (!this.#stopped) this.#redialLater();
+    if (!this.#stopped) this.#redial = setTimeout(() => this.#dial(), this.#redialMs(attempt));
     this.failures++;
+    const wasRestoring = this.#lastEnd === 'lost' && !this.#stopped;
+    this.#lastEnd = attempt.up ? 'lost' : 'failed';
     if (attempt.up) this.#events.onDown(this.peer, attempt.reason);
+    else if (wasRestoring) this.#events.onUnreachable(this.peer);
   }
 
   #nextAddress(): string {
@@ -293,9 +300,14 @@ export class OutgoingLink {
     return present(this.#addresses[next], 'a peer has an address');
   }
 
-  /** Schedules a reconnect after 50 to 100% of the backoff. The jitter keeps nodes from dialling in lockstep. */
-  #redialLater(): void {
-    this.#redial = setTimeout(() => this.#dial(), this.#backoff.nextMs());
+  /**
+   * Returns the delay before the next attempt. A lost connection skips the backoff, since a failover waits for the outcome,
+   * but a peer that keeps accepting and closing is dialled only once per `redialMsMin`.
+   */
+  #redialMs({ up, startedMs }: Attempt): number {
+    return up
+      ? Math.max(0, startedMs + this.#limits.redialMsMin - performance.now())
+      : this.#backoff.nextMs();
   }
 }
 
@@ -329,18 +341,4 @@ export function messageBatches(
   bytesMax: number,
 ): readonly (readonly Message[])[] {
   return batchesOf(messages, messageSize, { bytesMax, itemsMax: Infinity });
-}
-
-function messageSize(message: Message): number {
-  switch (message.kind) {
-    case 'append-request':
-      return message.entries.reduce(
-        (bytes, entry) => bytes + entry.data.length + ENTRY_OVERHEAD_BYTES,
-        MESSAGE_OVERHEAD_BYTES,
-      );
-    case 'snapshot-request':
-      return message.data.length + MESSAGE_OVERHEAD_BYTES;
-    default:
-      return MESSAGE_OVERHEAD_BYTES;
-  }
 }

@@ -36,6 +36,10 @@ export interface PeerEvents {
   onUp(peer: NodeId, address: string): void;
   /** The outbound link to the peer is down. */
   onDown(peer: NodeId, reason: string): void;
+  /** The outbound link to the peer went down, and the first attempt to restore it ended without the peer's hello. */
+  onUnreachable(peer: NodeId): void;
+  /** Further bytes of an incomplete message have arrived from the peer. */
+  onSending(peer: NodeId): void;
   /** One side rejected the other, during the handshake or later. An outbound link reports the same reason only once. */
   onRefused(peer: NodeId | undefined, code: ErrorCode, message: string): void;
   /** A node at a member's address has a different incarnation (data directory id) on record for this node. */

@@ -205,6 +205,7 @@ export class PeerLinks {
     return {
       onHello: (link, hello) => this.#onHello(link, hello),
       onMessages: (messages) => this.#events.onMessages(messages),
+      onSending: (peer) => this.#events.onSending(peer),
       onViolation: (link, error) => {
         const sender = link.peer === undefined ? `${link.remoteAddress}: ` : '';
         this.#events.onRefused(link.peer, error.code, `${sender}${error.message}`);
@@ -229,7 +230,10 @@ export class PeerLinks {
     this.#incoming.delete(link);
     const { peer } = link;
     const isLast = peer !== undefined && [...this.#incoming].every((other) => other.peer !== peer);
-    if (isLast && !this.#closed) this.#events.onCallerLost(peer);
+    if (!isLast || this.#closed) return;
+    // The last messages of a crashed peer may arrive after the first report, and suggest that it is alive.
+    if (this.#outgoing.get(peer)?.isUnreachable === true) this.#events.onUnreachable(peer);
+    this.#events.onCallerLost(peer);
   }
 
   #onHello(link: IncomingLink, hello: PeerHelloFrame): { answer: PeerFrame | undefined; accepted: boolean } {

@@ -91,6 +91,8 @@ export class FaultInjector {
       const to = random.integer(0, this.#cluster.members.length);
       raft.transferLeadership(to === 0 ? undefined : to);
     }
+    if (random.chance(0.01)) raft.peerUnreachable(random.integer(1, this.#cluster.members.length));
+    if (random.chance(0.01)) raft.peerSending(random.integer(1, this.#cluster.members.length));
     if (random.chance(0.02)) raft.readIndex(this.#witness.readRequested());
     if (random.chance(0.02)) raft.snapshotFailed(random.integer(1, this.#cluster.members.length));
     if (random.chance(0.01) && !this.#isAnyDamaged(member))

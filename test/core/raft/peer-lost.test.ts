@@ -1,5 +1,6 @@
 /** Behaviour of a node when the connection to a peer breaks. */
 
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
@@ -43,4 +44,103 @@ test('losing a connection to a follower starts no election', () => {
   play.raft(2).peerLost(3);
   play.tick(20);
   expect(play.raft(1).role).toBe('leader');
+});
+
+/** Leases on demand, which a leader keeps for 30 ticks after a lease read. */
+const ON_DEMAND = { clockDriftMax: 0.2, leaseIdleMs: 300 };
+
+function notice(play: ScriptedCluster, ids: readonly number[]): void {
+  for (const id of ids) play.raft(id).peerUnreachable(1);
+  play.settle();
+}
+
+function leaseRead(play: ScriptedCluster): void {
+  play.raft(1).readIndex(1, { lease: true });
+  play.settle();
+}
+
+test('whatever their logs, and in whatever order they notice a crash, the voters hold one election without a tick', () => {
+  const cases = fc.constantFrom([2, 3], [2, 3, 4], [2, 3, 4, 5]).chain((ids) =>
+    fc.record({
+      order: fc.shuffledSubarray(ids, { minLength: ids.length }),
+      behind: fc.subarray(ids),
+      pausesAfter: fc.subarray(ids),
+    }),
+  );
+  fc.assert(
+    fc.property(cases, ({ order, behind, pausesAfter }) => {
+      const play = ScriptedCluster.withLeader(order.length + 1, ON_DEMAND);
+      play.tick(3);
+      for (const id of behind) play.cut(1, id);
+      play.propose(1);
+      play.crash(1);
+      for (const id of order) {
+        play.raft(id).peerUnreachable(1);
+        if (pausesAfter.includes(id)) play.settle();
+      }
+      play.settle();
+      expect(play.leader.term).toBe(2);
+    }),
+    { numRuns: 300 },
+  );
+});
+
+test('one follower that cannot reach the leader does not depose it', () => {
+  const play = ScriptedCluster.withLeader(3, ON_DEMAND);
+  notice(play, [2]);
+  play.tick(30);
+  expect(play.stateOf(2)).toMatchObject({ role: 'follower', leader: 1, term: 1 });
+});
+
+test('if the immediate pre-vote fails, the shortened timeout repeats it', () => {
+  const play = ScriptedCluster.withLeader(3, { ...ON_DEMAND, electionTicksMax: 42 });
+  play.crash(1);
+  notice(play, [2]);
+  expect(ticksUntilElected(play)).toBe(11);
+});
+
+test('a leader sends a heartbeat as soon as a peer has reconnected', () => {
+  const play = ScriptedCluster.withLeader(3, ON_DEMAND);
+  notice(play, [2]);
+  play.raft(1).peerStarted(2, { reportsApplied: false });
+  play.settle();
+  expect(play.raft(2).leader).toBe(1);
+});
+
+test('a pre-candidate that cannot win does not starve one that can', () => {
+  const play = ScriptedCluster.withLeader(5, ON_DEMAND);
+  play.crash(1);
+  for (const id of [4, 5]) play.cut(2, id);
+  for (const id of [3, 4, 5]) play.tick(10, [id]);
+  for (const role of ['follower', 'leader']) {
+    for (const id of [2, 3]) play.raft(id).campaign();
+    play.settle();
+    expect(play.raft(3).role).toBe(role);
+  }
+});
+
+test('a refused connection releases no promise', () => {
+  const play = ScriptedCluster.withLeader(3, ON_DEMAND);
+  play.tick(3);
+  leaseRead(play);
+  play.isolate(1);
+  notice(play, [2, 3]);
+  expect(play.stateOf(1).holdsLease).toBe(true);
+  expect(ticksUntilElected(play)).toBe(11);
+});
+
+test('a leader holds a lease only from a lease read until `leaseIdleMs` after the last one', () => {
+  const play = ScriptedCluster.withLeader(3, ON_DEMAND);
+  play.tick(3);
+  expect(play.stateOf(1).holdsLease).toBe(false);
+  for (let read = 0; read < 2; read++) {
+    leaseRead(play);
+    play.tick(30);
+    expect(play.stateOf(1).holdsLease).toBe(true);
+  }
+  play.tick(10);
+  expect(play.stateOf(1).holdsLease).toBe(false);
+  play.crash(1);
+  notice(play, [2, 3]);
+  expect(play.raft(2).role).toBe('leader');
 });

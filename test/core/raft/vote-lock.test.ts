@@ -51,7 +51,7 @@ test('while a node has promised not to vote, it keeps only the newest request of
 test('waiting vote requests are dropped if the leader sends a message', () => {
   const lock = new VoteLock(config, { isFresh: false });
   lock.hold(question(2, 5));
-  lock.renew(0);
+  lock.dropHeld();
   expect(lock.takeHeld(10 * PROMISE_MS)).toEqual([]);
   lock.release();
   expect(lock.isHeld(0)).toBe(false);

@@ -1,11 +1,13 @@
+import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { WebSocketServer } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import type { Message } from '../../../src/core/raft/message.ts';
 import { DEFAULT_LIMITS } from '../../../src/node/config.ts';
 import type { PeerHandshake, PeerDecision } from '../../../src/node/transport/peer-handshake.ts';
 import { PeerLinks } from '../../../src/node/transport/peer-links.ts';
+import { encodePeerFrames } from '../../../src/wire/peer-codec.ts';
 import { until } from '../../support/until.ts';
 
 /** One end of a link, with its own port. */
@@ -18,6 +20,8 @@ class End implements AsyncDisposable {
   readonly #server: Server = createServer();
   readonly #sockets = new WebSocketServer({ noServer: true, perMessageDeflate: false });
   #links: PeerLinks | undefined;
+  handshake!: PeerHandshake;
+  limits = { redialMsMin: 10, redialMsMax: 50, pingMs: 50, handshakeMs: 500 };
 
   constructor(id: number) {
     this.id = id;
@@ -33,7 +37,7 @@ class End implements AsyncDisposable {
   }
 
   connect(members: readonly { readonly id: number; readonly address: string }[]): void {
-    const handshake: PeerHandshake = {
+    this.handshake = {
       helloTo: (to) => ({
         kind: 'peer-hello',
         clusterId: 'c',
@@ -55,12 +59,14 @@ class End implements AsyncDisposable {
       peers: members
         .filter(({ id }) => id !== this.id)
         .map(({ id, address }) => ({ id, addresses: [address] })),
-      handshake,
-      limits: { ...DEFAULT_LIMITS, redialMsMin: 10, redialMsMax: 50, pingMs: 50, handshakeMs: 500 },
+      handshake: this.handshake,
+      limits: { ...DEFAULT_LIMITS, ...this.limits },
       events: {
         onMessages: (messages) => this.got.push(...messages),
         onUp: (peer) => this.reported.push(`up ${peer}`),
         onDown: (peer) => this.reported.push(`down ${peer}`),
+        onUnreachable: (peer) => this.reported.push(`unreachable ${peer}`),
+        onSending: (peer) => this.reported.push(`sending ${peer}`),
         onRefused: (_, code) => this.reported.push(`refused ${code}`),
         onAmnesia: () => this.reported.push('amnesia'),
         onRemoved: () => this.reported.push('removed'),
@@ -237,4 +243,41 @@ test('a silent peer is disconnected and dialled again', async () => {
   await until('it dials again', () => dialled >= 2 || undefined);
   silent.closeAllConnections();
   silent.close();
+});
+
+test('a peer is unreachable if it accepts the next connection, but sends no hello', async () => {
+  const [first, second] = await pair();
+  await using one = first;
+  await using two = second;
+  await Promise.all([one.until('up 2'), two.until('up 1')]);
+  two.links.setCut({ to: [], from: [1] });
+  await one.until('unreachable 2');
+
+  // The report is repeated after the last of the peer's own messages.
+  one.reported.length = 0;
+  two.links.close();
+  await one.until('unreachable 2');
+});
+
+test('the parts of a message are reported, and those of pings are not', async () => {
+  await using one = new End(1);
+  one.limits = { ...one.limits, pingMs: 60_000, handshakeMs: 60_000 };
+  one.connect([{ id: 1, address: await one.listen() }]);
+  const socket = new WebSocket(`ws://${one.address}/peer`);
+  const [[{ socket: wire }]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
+  socket.send(encodePeerFrames([{ ...one.handshake.helloTo(1), nodeId: 2 }]));
+  await once(socket, 'message');
+
+  const ping = Buffer.concat([Buffer.of(0x89, 0x80 | 125), Buffer.alloc(4 + 125)]);
+  for (let count = 0; count < 5; count++) {
+    wire.write(ping.subarray(0, -1));
+    await new Promise(setImmediate);
+    wire.write(ping.subarray(-1));
+    await once(socket, 'pong');
+  }
+  expect(one.reported).not.toContain('sending 2');
+
+  socket.send(Buffer.alloc(1000), { fin: false });
+  await one.until('sending 2');
+  socket.terminate();
 });

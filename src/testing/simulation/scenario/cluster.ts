@@ -24,6 +24,7 @@ export const RAFT_CONFIG: Omit<RaftConfig, 'id'> = {
   heartbeatTicks: 1,
   tickMs: 10,
   clockDriftMax: 0,
+  leaseIdleMs: Infinity,
   holdsCommitNotice: false,
   loneBytesMax: 0,
   appendEntriesMax: 100,
