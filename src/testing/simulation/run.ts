@@ -28,7 +28,9 @@ import { driveJobRunners } from './clients/drive-job-runners.ts';
 import { driveGuardedWatches } from './clients/guarded-watch.ts';
 import { driveHistoryReads } from './clients/history-reads.ts';
 import { driveMirrors } from './clients/simulated-mirror.ts';
+import { failoverSubject, loadSubject } from './election-runs.ts';
 import { drawFault } from './faults/actions.ts';
+import { withDistance, withTraffic } from './faults/conditions.ts';
 import { driveErasures, settleErasures } from './faults/erasures.ts';
 import { drawSwarm, FAULT_KINDS, type FaultKind, type Swarm } from './faults/swarm.ts';
 import { settle } from './monitors/liveness.ts';
@@ -114,6 +116,7 @@ const PREFERRED_LEADERS_SHARE = 0.15;
 const ERASURES_SHARE = 0.2;
 const COLLECTIONS_SHARE = 0.15;
 const WORKFLOWS_SHARE = 0.25;
+const ELECTION_RUNS_SHARE = 0.08;
 
 function names(machines: readonly AnyMachine[]): readonly string[] {
   return machines.map(({ name }) => name);
@@ -160,12 +163,19 @@ export function runSeed(
   subjectOf: (swarm: Swarm, seed: number) => Subject = builtInSubject,
 ): RunResult {
   const random = new SeededRandom(options.seed);
-  const drawn = drawSwarm(random, { nodes: options.nodes, faults: options.faults ?? FAULT_KINDS });
+  const conditions = new SeededRandom(options.seed + 2 ** 41);
+  const isBuiltInRun = subjectOf === builtInSubject;
+  const { nodes, faults = FAULT_KINDS, canary = false } = options;
+  const placed = withDistance(drawSwarm(random, { nodes, faults }), conditions);
+  const drawn = isBuiltInRun ? withTraffic(placed, conditions) : placed;
   // With `canary`, the disk acknowledges writes before they are durable. Nodes must process inputs without delay
   // (`turnDelayUs: 0`), or a fast disk would finish each write before the node acts on the acknowledgement.
-  const swarm =
-    options.canary === true ? { ...drawn, turnDelayUs: 0, disk: { ...drawn.disk, lies: true } } : drawn;
-  const subject = subjectOf(swarm, options.seed);
+  const swarm = canary ? { ...drawn, turnDelayUs: 0, disk: { ...drawn.disk, lies: true } } : drawn;
+  const isElectionRun =
+    isBuiltInRun && options.faults === undefined && !canary && conditions.chance(ELECTION_RUNS_SHARE);
+  const subject = isElectionRun
+    ? conditions.pick([loadSubject, failoverSubject])(conditions)
+    : subjectOf(swarm, options.seed);
   return execute(options, subject.adapt?.(swarm) ?? swarm, subject, (world) => {
     driveFaults(world, random.fork());
     driveClients(world, subject, random.fork());

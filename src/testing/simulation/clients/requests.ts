@@ -91,9 +91,18 @@ export class Requests {
         return;
       }
       this.#pending.set(caller, { call, node, life: node.life, askedUs: events.nowUs, answer });
-      const input = makeInput(caller);
+      const input = this.#confineLeaseRead(makeInput(caller));
       if (!node.give(this.#dependencies.plant.asked?.(input) ?? input)) this.#pending.delete(caller);
     });
+  }
+
+  /** Turns a lease read outside the run's bursts into a linearizable read. */
+  #confineLeaseRead(input: Input): Input {
+    if (input.kind !== 'query' || input.consistency !== 'lease') return input;
+    const { events, swarm } = this.#dependencies;
+    const { leaseBurstMs = Infinity } = swarm.clients;
+    const isInBurst = leaseBurstMs > 0 && (events.nowUs / 1000) % (3 * leaseBurstMs) < leaseBurstMs;
+    return isInBurst ? input : { ...input, consistency: 'linearizable' };
   }
 
   /** Checks a node's reply and delivers it to the client. */

@@ -274,9 +274,11 @@ export class Nemesis {
   }
 
   /** Notifies the reachable nodes that `peer` has crashed, as its operating system would by closing its connections. */
-  #breakConnections(peer: NodeId): void {
+  #breakConnections(peer: SimulatedNode): void {
     const { nodes, network } = this.#dependencies;
-    for (const node of nodes) if (!network.isCut(peer, node.id)) node.give({ kind: 'peer-lost', peer });
+    network.distant?.disconnect(peer.id);
+    for (const { id, up } of nodes)
+      if (up && !network.isCut(peer.id, id)) network.reset(id, peer.id, () => peer.up);
   }
 
   #crash(
@@ -301,7 +303,7 @@ export class Nemesis {
       marks.count('stored state lost');
     }
     for (const reader of readers) reader.nodeDown(node.id);
-    this.#breakConnections(node.id);
+    this.#breakConnections(node);
     const { life } = node;
     events.after(downMs * 1000, () => {
       if (!node.up && node.life === life) node.start();

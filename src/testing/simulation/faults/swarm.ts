@@ -37,7 +37,7 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
  */
 export interface Swarm extends Pick<
   RaftConfig,
-  'tickMs' | 'electionTicksMin' | 'electionTicksMax' | 'heartbeatTicks'
+  'tickMs' | 'electionTicksMin' | 'electionTicksMax' | 'heartbeatTicks' | 'leaseIdleMs'
 > {
   readonly nodes: number;
   /** Probability that some nodes start with an earlier release, and are upgraded when they restart. */
@@ -85,7 +85,24 @@ export interface NetworkSwarm {
   readonly damageChance: number;
   /** Whether the messages of a link arrive in the order of sending. */
   readonly inOrder: boolean;
+  /** If set, each pair of nodes has its own round trip of up to this time, and the latencies apply only to clients. */
+  readonly roundTripMaxUs?: number | undefined;
+  /** If set with `roundTripMaxUs`, each link has its own rate of one to four times this, and messages queue on it. */
+  readonly bytesPerSecondMin?: number | undefined;
+  /** Whether a partition resets and refuses connections, so that nodes notice it like a crash. */
+  readonly resetsConnections?: boolean;
 }
+
+/** Links that neither drop, duplicate, delay, corrupt nor throttle messages. */
+export const RELIABLE_NETWORK: Partial<NetworkSwarm> = {
+  dropChance: 0,
+  largeDropChance: 0,
+  duplicateChance: 0,
+  tailChance: 0,
+  corruptChance: 0,
+  damageChance: 0,
+  bytesPerSecondMin: undefined,
+};
 
 export interface DiskSwarm {
   readonly writeMinUs: number;
@@ -120,6 +137,8 @@ export interface ClientSwarm {
   readonly operationsPerSecond: number;
   readonly keys: number;
   readonly readShare: number;
+  /** If set, lease reads occur only in bursts of this length, with twice as long between them; with 0, never. */
+  readonly leaseBurstMs?: number | undefined;
   readonly watches: number;
   readonly timeoutMs: number;
   /** Session TTL in ms: a client loses its session after this time without a command. */

@@ -1,3 +1,4 @@
+import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SimulatedCall } from '../calls.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
@@ -76,15 +77,7 @@ export class ProgressChecker {
   }
 
   #probe(): void {
-    for (const { id, up } of this.#world.nodes) {
-      if (up)
-        this.#world.requests.ask(
-          id,
-          PROBE,
-          (caller) => ({ kind: 'command', caller, command: COMMAND }),
-          ignore,
-        );
-    }
+    for (const { id, up } of this.#world.nodes) if (up) sendProbe(this.#world, id, ignore);
   }
 
   #isQuorumIntact(): boolean {
@@ -126,6 +119,11 @@ export class ProgressChecker {
     );
     return !isBehind && !raft.isStateLost && replica.status().damagedTo === undefined;
   }
+}
+
+/** Sends a node a small write that needs no session. */
+export function sendProbe(world: World, id: NodeId, onReply: (reply: ReplicaReply) => void): void {
+  world.requests.ask(id, PROBE, (caller) => ({ kind: 'command', caller, command: COMMAND }), onReply);
 }
 
 const ignore = (): void => undefined;

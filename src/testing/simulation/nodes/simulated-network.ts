@@ -1,4 +1,5 @@
 import type { Message } from '../../../core/raft/message.ts';
+import type { PeerLinkEvent, PeerMessage } from '../../../core/replica/shared/input.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { Random } from '../../../lib/base/random.ts';
@@ -6,8 +7,9 @@ import { msgpackCodec } from '../../../lib/codec/msgpack-codec.ts';
 import { decodePeerFrames, encodePeerFrames } from '../../../wire/peer-codec.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { withDamage } from '../faults/snapshot-damage.ts';
-import type { NetworkSwarm } from '../faults/swarm.ts';
+import { type NetworkSwarm, RELIABLE_NETWORK } from '../faults/swarm.ts';
 import type { CoverageMarks } from '../reports/coverage-marks.ts';
+import { DistantLinks } from './distant-links.ts';
 
 const LARGE: ReadonlySet<Message['kind']> = new Set(['snapshot-request', 'snapshot-response']);
 
@@ -17,7 +19,9 @@ export class SimulatedNetwork {
   readonly #events: EventQueue;
   readonly #random: Random;
   readonly #marks: CoverageMarks;
-  readonly #deliver: (message: Message) => void;
+  readonly #give: (to: NodeId, input: PeerMessage | PeerLinkEvent) => void;
+  /** Undefined if the links have no distance. */
+  readonly distant: DistantLinks | undefined;
   /**
    * Called with each sent message and its arrival time. The callback returns a function, which is called on arrival
    * and decides whether and when to deliver the message.
@@ -34,13 +38,16 @@ export class SimulatedNetwork {
     events: EventQueue,
     random: Random,
     marks: CoverageMarks,
-    deliver: (message: Message) => void,
+    give: (to: NodeId, input: PeerMessage | PeerLinkEvent) => void,
   ) {
     this.#settings = settings;
     this.#events = events;
     this.#random = random;
     this.#marks = marks;
-    this.#deliver = deliver;
+    this.#give = give;
+    const { roundTripMaxUs } = settings;
+    this.distant =
+      roundTripMaxUs === undefined ? undefined : new DistantLinks(roundTripMaxUs, events, random);
   }
 
   send(message: Message): void {
@@ -83,6 +90,7 @@ export class SimulatedNetwork {
   cut(from: NodeId, to: NodeId): void {
     const key = link(from, to);
     this.#cut.set(key, (this.#cut.get(key) ?? 0) + 1);
+    if (this.#settings.resetsConnections === true) this.reset(from, to, () => !this.isCut(from, to));
   }
 
   join(from: NodeId, to: NodeId): void {
@@ -92,23 +100,24 @@ export class SimulatedNetwork {
     else this.#cut.delete(key);
   }
 
+  /** Resets the connection from a node to its peer. The node dials again, which fails unless `accepts` returns true. */
+  reset(id: NodeId, peer: NodeId, accepts: () => boolean): void {
+    const roundTripUs = this.distant?.roundTripUs(id, peer) ?? 2 * this.#settings.latencyMaxUs;
+    this.#events.after(roundTripUs / 2, () => this.#give(id, { kind: 'peer-lost', peer }));
+    this.#events.after(1.5 * roundTripUs, () => {
+      if (!accepts()) this.#give(id, { kind: 'peer-unreachable', peer });
+    });
+  }
+
   /** Changes how the links treat messages that are sent from now on. */
   change(settings: Partial<NetworkSwarm>): void {
     this.#settings = { ...this.#settings, ...settings };
   }
 
-  /** Restores all links. From now on, no message is dropped, duplicated or delayed. */
+  /** Restores all links. From now on, no message is dropped, duplicated, delayed or throttled. */
   calm(): void {
     this.#cut.clear();
-    this.#settings = {
-      ...this.#settings,
-      dropChance: 0,
-      largeDropChance: 0,
-      duplicateChance: 0,
-      tailChance: 0,
-      corruptChance: 0,
-      damageChance: 0,
-    };
+    this.change(RELIABLE_NETWORK);
   }
 
   /** Returns the message, sometimes with one flipped bit in a snapshot's records, as if no checksum had caught it. */
@@ -124,8 +133,20 @@ export class SimulatedNetwork {
   }
 
   #schedule(message: Message): void {
-    const { latencyMinUs, latencyMaxUs, tailChance, tailMaxUs, inOrder } = this.#settings;
-    let delayUs = this.#random.integer(latencyMinUs, latencyMaxUs);
+    const { latencyMinUs, latencyMaxUs, bytesPerSecondMin = Infinity } = this.#settings;
+    if (this.distant === undefined)
+      return this.#deliverAfter(message, this.#random.integer(latencyMinUs, latencyMaxUs));
+    const onPart = (): void => this.#give(message.to, { kind: 'peer-sending', peer: message.from });
+    this.distant.transmit(message, bytesPerSecondMin, onPart, () => this.#deliverAfter(message, 0));
+  }
+
+  #deliver(message: Message): void {
+    this.#give(message.to, { kind: 'message', message });
+  }
+
+  #deliverAfter(message: Message, latencyUs: number): void {
+    const { tailChance, tailMaxUs, inOrder } = this.#settings;
+    let delayUs = latencyUs;
     if (tailChance > 0 && this.#random.chance(tailChance)) {
       this.#marks.count('message delayed');
       delayUs += this.#random.integer(0, tailMaxUs);

@@ -29,6 +29,8 @@ export const SITUATIONS: readonly string[] = [
   'message doubled',
   'message delayed',
   'message cut off by a partition',
+  'leader watched under load on slow links',
+  'failover timed',
   'fault: crash',
   'fault: crash-loop',
   'fault: power-cut',

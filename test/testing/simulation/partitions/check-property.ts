@@ -3,7 +3,7 @@ import { builtInSubject, execute } from '../../../../src/testing/simulation/run.
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';
 import { type PartitionProperty, PROPERTIES } from './partition-properties.ts';
-import { runSplits, type Schedule, schedules } from './partition-schedule.ts';
+import { LINKS, runSplits, type Schedule, schedules } from './partition-schedule.ts';
 
 export interface Report {
   readonly cases: number;
@@ -51,7 +51,8 @@ export function checkProperty(check: Check, { SEED, CASES, REPLAY }: NodeJS.Proc
 
 /** Returns the number of observations. A violation throws, with the steps that led to it. */
 function runCase({ nodes, name, setup = () => (call) => call, check }: Check, schedule: Schedule): number {
-  const swarm = { ...quietSwarm({ nodes }), upgradeChance: 0 };
+  const quiet = quietSwarm({ nodes });
+  const swarm = { ...quiet, upgradeChance: 0, network: { ...quiet.network, ...LINKS[schedule.links] } };
   const steps: string[] = [];
   let world: World;
   let observed = 0;
@@ -63,5 +64,5 @@ function runCase({ nodes, name, setup = () => (call) => call, check }: Check, sc
     runSplits(world, schedule, setup(world), (line) => steps.push(line));
   });
   if (failure === undefined) return observed;
-  throw new Error([failure.detail, 'Schedule:', ...steps].join('\n'));
+  throw new Error([failure.detail, `Links: ${schedule.links}`, 'Schedule:', ...steps].join('\n'));
 }

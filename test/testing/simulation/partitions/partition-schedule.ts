@@ -3,6 +3,7 @@
 import fc from 'fast-check';
 import type { SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import { linksAcross } from '../../../../src/testing/simulation/faults/links.ts';
+import type { NetworkSwarm } from '../../../../src/testing/simulation/faults/swarm.ts';
 import { toText } from '../../../../src/testing/simulation/violation.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';
 
@@ -12,6 +13,7 @@ export type CompleteCall = (call: SimulatedCall) => SimulatedCall;
 export interface Schedule {
   /** Decides latencies and election timeouts. */
   readonly seed: number;
+  readonly links: keyof typeof LINKS;
   readonly splits: readonly Split[];
 }
 
@@ -34,6 +36,13 @@ interface Split {
 
 const DOWN_MS = 200;
 
+/** The links between the nodes. The election timeout is four of the longest round trips. */
+export const LINKS: Readonly<Record<'local' | 'distant' | 'distant and slow', Partial<NetworkSwarm>>> = {
+  local: {},
+  distant: { roundTripMaxUs: 100_000, resetsConnections: true },
+  'distant and slow': { roundTripMaxUs: 100_000, bytesPerSecondMin: 4000 },
+};
+
 /** Every schedule, however far it is shrunk, has a split with a call during it. */
 export function schedules(nodes: number, call: fc.Arbitrary<SimulatedCall>): fc.Arbitrary<Schedule> {
   const split = fc.record({
@@ -46,6 +55,7 @@ export function schedules(nodes: number, call: fc.Arbitrary<SimulatedCall>): fc.
   return fc.record({
     seed: fc.noShrink(fc.nat()),
     splits: fc.array(split, { minLength: 1, maxLength: 4 }),
+    links: fc.constantFrom('local', 'distant', 'distant and slow'),
   });
 }
 
