@@ -1,5 +1,6 @@
 /** Encodes and decodes the frames that nodes exchange. The kind numbers and the field order are part of the protocol. */
 
+import type { Message } from '../core/raft/message.ts';
 import { unreachable } from '../lib/base/assert.ts';
 import type { BufferAllocator } from '../lib/base/buffer-pool.ts';
 import { msgpackCodec, msgpackViewCodec } from '../lib/codec/msgpack-codec.ts';
@@ -106,4 +107,24 @@ function fromRow(row: FrameFields): PeerFrame {
 function readVersions(fields: FieldReader): Pick<PeerHelloFrame, 'protocolMin' | 'protocol'> {
   const protocolMin = fields.integer('protocolMin', 1);
   return { protocolMin, protocol: fields.integer('protocol', protocolMin) };
+}
+
+/** Approximate size of a message on the wire without its data. */
+const MESSAGE_OVERHEAD_BYTES = 64;
+/** Approximate size of an entry on the wire without its data. */
+const ENTRY_OVERHEAD_BYTES = 16;
+
+/** Returns the approximate size of a message on the wire, in bytes. */
+export function messageSize(message: Message): number {
+  switch (message.kind) {
+    case 'append-request':
+      return message.entries.reduce(
+        (bytes, entry) => bytes + entry.data.length + ENTRY_OVERHEAD_BYTES,
+        MESSAGE_OVERHEAD_BYTES,
+      );
+    case 'snapshot-request':
+      return message.data.length + MESSAGE_OVERHEAD_BYTES;
+    default:
+      return MESSAGE_OVERHEAD_BYTES;
+  }
 }

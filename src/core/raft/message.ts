@@ -283,23 +283,3 @@ export type Message =
   | RepairResponse
   | SnapshotRequest
   | SnapshotResponse;
-
-/** Approximate size of a message on the wire without its data. */
-const MESSAGE_OVERHEAD_BYTES = 64;
-/** Approximate size of an entry on the wire without its data. */
-const ENTRY_OVERHEAD_BYTES = 16;
-
-/** Returns the approximate size of a message on the wire, in bytes. */
-export function messageSize(message: Message): number {
-  switch (message.kind) {
-    case 'append-request':
-      return message.entries.reduce(
-        (bytes, entry) => bytes + entry.data.length + ENTRY_OVERHEAD_BYTES,
-        MESSAGE_OVERHEAD_BYTES,
-      );
-    case 'snapshot-request':
-      return message.data.length + MESSAGE_OVERHEAD_BYTES;
-    default:
-      return MESSAGE_OVERHEAD_BYTES;
-  }
-}

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
-import { type Message, messageSize } from '../../core/raft/message.ts';
+import type { Message } from '../../core/raft/message.ts';
 import { present } from '../../lib/base/assert.ts';
 import { batchesOf } from '../../lib/base/batches.ts';
 import { type BufferAllocator, BufferPool } from '../../lib/base/buffer-pool.ts';
@@ -9,7 +9,7 @@ import { ERROR_FACTS, type ErrorCode, StoreError } from '../../lib/base/errors.t
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { DurationHistogram } from '../../lib/metrics/duration-histogram.ts';
 import { Backoff } from '../../lib/process/retry.ts';
-import { decodePeerFrames, encodePeerFrames } from '../../wire/peer-codec.ts';
+import { decodePeerFrames, encodePeerFrames, messageSize } from '../../wire/peer-codec.ts';
 import type { PeerFrame } from '../../wire/peer-frames.ts';
 import { Liveness } from './liveness.ts';
 import { MessageWriter, withScratch } from './message-writer.ts';

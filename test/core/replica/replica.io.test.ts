@@ -191,6 +191,7 @@ test('after a pause longer than its lease, a leader confirms its leadership befo
   const cluster = started();
   const { leader } = cluster;
   cluster.tick(3);
+  cluster.query(leader, 'a', 'lease');
   for (const id of members) if (cluster.node(id) !== leader) cluster.cut.add(id);
   expect(cluster.query(leader, 'a', 'lease')).toMatchObject({ kind: 'result' });
   cluster.stop(95);

@@ -16,15 +16,13 @@ export function withDistance(swarm: Swarm, random: Random, share: number = DISTA
     random.pick([20_000, ROUND_TRIP_MAX_US, ROUND_TRIP_MAX_US]),
     electionMs * 250,
   );
-  return {
-    ...swarm,
-    leaseIdleMs: electionMs * random.pick([1, 5, 20, Infinity]),
-    network: {
-      ...swarm.network,
-      roundTripMaxUs: random.chance(share) ? roundTripMaxUs : undefined,
-      resetsConnections: random.chance(0.3),
-    },
-  };
+  const leaseIdleMs = electionMs * random.pick([1, 5, 20, Infinity]);
+  const isDistant = random.chance(share);
+  const network = { ...swarm.network, resetsConnections: random.chance(0.3) };
+  if (!isDistant) return { ...swarm, leaseIdleMs, network };
+  // With one entry or chunk per round trip, a distant cluster could not keep up with its clients.
+  const limits = { ...swarm.limits, inflightAppendsMax: 8, snapshotWindowChunks: 8 };
+  return { ...swarm, leaseIdleMs, network: { ...network, roundTripMaxUs }, limits };
 }
 
 /**

@@ -1,6 +1,7 @@
-import { type Message, messageSize } from '../../../core/raft/message.ts';
+import type { Message } from '../../../core/raft/message.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { Random } from '../../../lib/base/random.ts';
+import { messageSize } from '../../../wire/peer-codec.ts';
 import type { EventQueue } from '../event-queue.ts';
 
 /** One direction between two nodes. */

@@ -23,7 +23,7 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 3,
       },
       {
-        text: 'The process of node 1 is killed. The others get no heartbeat, and elect a leader for a higher term.',
+        text: 'The process of node 1 is killed. The others cannot reconnect to it, and elect a leader for a higher term.',
         actions: ['kill 1'],
         seconds: 5,
       },
@@ -33,7 +33,7 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 2,
       },
     ],
-    end: { leader: 3, answers: [] },
+    end: { leader: 2, answers: [] },
   },
   {
     name: 'majority',
@@ -158,6 +158,6 @@ export const LEADER_LESSONS: readonly Lesson[] = [
         seconds: 3,
       },
     ],
-    end: { leader: 3, answers: [] },
+    end: { leader: 2, answers: [] },
   },
 ];
