@@ -1,36 +1,14 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/client/client.ts';
-import { SeededRandom } from '../../src/lib/base/seeded-random.ts';
-import type { NodeLimits } from '../../src/node/config.ts';
-import { FaultNetwork } from '../stress/faults/fault-network.ts';
-import { freePorts } from '../support/free-ports.ts';
 import { until } from '../support/until.ts';
-import { InProcessCluster } from './in-process-cluster.ts';
+import { linksOf, proxiedCluster } from './proxied-cluster.ts';
 
 /** One value takes almost three seconds on such a link. */
 const SLOW = { bytesPerSecond: 500_000 };
 const VALUE = new Uint8Array(1_400_000);
 
-/** Creates a cluster whose nodes and clients communicate through a network that can be throttled. */
-async function create(
-  count: number,
-  limits: Partial<NodeLimits>,
-): Promise<{ cluster: InProcessCluster; network: FaultNetwork; start: (id: number) => Promise<unknown> }> {
-  const cluster = await InProcessCluster.create(count, limits);
-  const network = new FaultNetwork(new SeededRandom(1));
-  const ports = await freePorts(count);
-  const listen = ports.map((port) => `127.0.0.1:${port}`);
-  for (const { id, address } of cluster.members)
-    await network.add({ id, address, listen: listen[id - 1] ?? '' });
-  onTestFinished(async () => {
-    await cluster[Symbol.asyncDispose]();
-    await network.close();
-  });
-  return { cluster, network, start: (id) => cluster.startNode(id, { listen: listen[id - 1] ?? '' }) };
-}
-
 test('puts and gets succeed over a link that needs seconds for them', async () => {
-  const { cluster, network, start } = await create(1, { receiptMs: 250 });
+  const { cluster, network, start } = await proxiedCluster(1, { receiptMs: 250 });
   await start(1);
   const lost: string[] = [];
   const client = connect(cluster.address(1), {
@@ -52,8 +30,8 @@ test('puts and gets succeed over a link that needs seconds for them', async () =
 });
 
 test('a follower catches up over a slow link without losing its connection', async () => {
-  const { cluster, network, start } = await create(3, { pingMs: 500, missedPingsMax: 3 });
-  await Promise.all([1, 2, 3].map(start));
+  const { cluster, network, start } = await proxiedCluster(3, { pingMs: 500, missedPingsMax: 3 });
+  await Promise.all([1, 2, 3].map((id) => start(id)));
   const leader = await cluster.leader();
   const late = (leader % 3) + 1;
   await cluster.stop(late);
@@ -68,4 +46,27 @@ test('a follower catches up over a slow link without losing its connection', asy
     return cluster.nodes.get(late)!.status().appliedIndex >= lastIndex || undefined;
   });
   expect(cluster.logged('peer down')).toEqual([]);
+});
+
+test('a value that takes longer than an election timeout to replicate causes no election', async () => {
+  const { cluster, network, start } = await proxiedCluster(3);
+  await Promise.all(
+    [1, 2, 3].map((id) => start(id, { tickMs: 50, electionTicksMin: 40, electionTicksMax: 50 })),
+  );
+  const leader = await cluster.leader();
+  const { term } = cluster.nodes.get(leader)!.status();
+  await using client = connect(cluster.address(leader), { timeoutMs: 60_000 });
+  network.inject(linksOf(leader), { bytesPerSecond: 300_000, delayMs: 25 });
+  await client.kv.put('large', VALUE);
+  expect(cluster.nodes.get(leader)!.status()).toMatchObject({ role: 'leader', term });
+});
+
+test('a leader is replaced if only its own links are too slow for a value', async () => {
+  const { cluster, network, start } = await proxiedCluster(3);
+  await Promise.all([1, 2, 3].map((id) => start(id)));
+  const leader = await cluster.leader();
+  await using client = connect(cluster.address(leader), { timeoutMs: 60_000 });
+  network.inject(linksOf(leader), { bytesPerSecond: 10_000 });
+  await client.kv.put('large', VALUE);
+  expect(await cluster.leader()).not.toBe(leader);
 });

@@ -116,10 +116,13 @@ export const DAILY: readonly string[] = [
   'test/testing/simulation/workloads/shop-workload.io.test.ts',
 ];
 
-/** Run by `npm run test:partitions`: generated schedules, every shape of partition, and real processes. */
+/** Run by `npm run test:partitions`: generated schedules, every shape of partition, slow links, and real processes. */
 export const PARTITIONS: readonly string[] = [
   'test/testing/simulation/partitions/*.test.ts',
   'test/testing/simulation/partitions.long.test.ts',
+  'test/testing/simulation/election-runs.io.test.ts',
+  'test/node/failover.io.test.ts',
+  'test/node/slow-link.long.test.ts',
   'test/system/processes/minority.long.test.ts',
 ];
 

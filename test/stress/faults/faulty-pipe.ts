@@ -22,6 +22,9 @@ export interface FaultyPipeOptions {
   readonly random: Random;
 }
 
+/** A throttled link delivers steadily, not in bursts of whole chunks. */
+const PARTS_PER_SECOND = 25;
+
 /** One direction of a connection: copies data from one socket to the other, applying the link's faults. */
 export class FaultyPipe {
   readonly #options: FaultyPipeOptions;
@@ -51,6 +54,7 @@ export class FaultyPipe {
   pump(): void {
     clearTimeout(this.#timer);
     const { from, to, fault, counts } = this.#options;
+    if (to.destroyed) this.#held.length = 0;
     for (let next = this.#held[0]; next !== undefined; next = this.#held[0]) {
       if (fault().stalled === true) {
         if (!next.stalled) counts.stalls++;
@@ -81,7 +85,10 @@ export class FaultyPipe {
     }
     const lateMs = delayMs + (jitterMs > 0 ? random.integer(0, Math.round(jitterMs)) : 0);
     if (lateMs > 0) counts.delays++;
-    this.#hold(damaged(chunk, fault(), counts, random), lateMs);
+    const bytes = damaged(chunk, fault(), counts, random);
+    const partBytes = Math.ceil((fault().bytesPerSecond ?? Infinity) / PARTS_PER_SECOND);
+    for (let at = 0; at < bytes.length; at += partBytes)
+      this.#hold(bytes.subarray(at, at + partBytes), lateMs);
   }
 
   #hold(bytes: Buffer | undefined, lateMs = 0): void {
