@@ -6,7 +6,7 @@ import type { Campaigning, RaftState } from './state.ts';
 /**
  * Leader election with pre-vote (Raft paper, sections 5.2 and 5.4.1; thesis, section 9.6).
  *
- * In the pre-vote, a node asks the voters whether it would win. The pre-vote changes no state, so a node that rejoins
+ * In the pre-vote, a node asks the voters whether it would win. The pre-vote changes no term, so a node that rejoins
  * with an old term does not depose a working leader. If a majority grants the pre-vote, the node enters a new term,
  * votes for itself and requests votes.
  *
@@ -42,16 +42,20 @@ function requestPreVote(state: RaftState, to: NodeId): void {
  * Decides between this pre-candidate and another, which would split the vote if both continued. The more up-to-date log
  * takes precedence, and then the lower id.
  *
- * The node with precedence repeats its request, which the other has ignored if it still believed the leader to be alive.
+ * The node with precedence repeats its request, which voters have ignored if they still believed the leader to be alive.
  * The other withdraws, but only once per election, because the first may be unable to reach a majority.
  */
-export function onCompetingPreVote(state: RaftState, { from, term, last }: PreVoteRequest): void {
+export function onCompetingPreVote(state: RaftState, { votes }: Campaigning, request: PreVoteRequest): void {
+  const { from, term, last } = request;
   if (!state.membership.isVoter(from)) return;
   const hasPrecedence = !state.isNoNewerThan(last) || (state.log.has(last) && state.id < from);
-  if (hasPrecedence) return requestPreVote(state, from);
-  if (term !== state.term + 1 || state.hasWithdrawn) return;
-  state.hasWithdrawn = true;
-  state.part = { kind: 'follower', leader: undefined };
+  if (hasPrecedence) {
+    const voters = state.membership.votersBut(state.id);
+    for (const to of voters) if (to === from || !votes.has(to)) requestPreVote(state, to);
+  } else if (term === state.term + 1 && !state.hasWithdrawn) {
+    state.hasWithdrawn = true;
+    state.part = { kind: 'follower', leader: undefined };
+  }
 }
 
 /** Counts a pre-vote response. A grant for a term other than the requested one is ignored. */

@@ -27,6 +27,7 @@ export function onLeaderContact(state: RaftState, leader: NodeId): void {
   state.voteLock.dropHeld();
   state.transit.completed();
   state.hasWithdrawn = false;
+  state.termLeader = leader;
   if (state.leader === leader) state.restartElectionTimer();
   else state.follow(leader);
 }
@@ -36,10 +37,10 @@ export function onLeaderContact(state: RaftState, leader: NodeId): void {
  * while it arrives. The follower reports that for the leader's quorum check, in a message that confirms no read or lease.
  */
 export function onPeerSending(state: RaftState, peer: NodeId): void {
-  if (state.part.kind !== 'follower' || state.leader !== peer) return;
+  if (state.termLeader !== peer) return;
   state.transit.continued();
   if (state.transit.isExceeded) return;
-  state.restartElectionTimer();
+  state.follow(peer);
   state.applying.heartbeatReceived(peer);
 }
 
@@ -95,7 +96,7 @@ export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): voi
   const granted = isFree && state.isNoNewerThan(request.last);
   const term = granted ? request.term : state.term;
   state.outbox.send({ kind: 'pre-vote-response', ...state.envelope(request.from), term, granted });
-  if (state.part.kind === 'pre-candidate') onCompetingPreVote(state, request);
+  if (state.part.kind === 'pre-candidate') onCompetingPreVote(state, state.part, request);
 }
 
 /**

@@ -9,7 +9,7 @@ export interface Envelope {
   readonly term: Term;
 }
 
-/** Candidate to voter: would you vote for me in `term`? Changes no state at the receiver (pre-vote; thesis, section 9.6). */
+/** Candidate to voter: would you vote for me in `term`? The receiver stores nothing (pre-vote; thesis, section 9.6). */
 export interface PreVoteRequest extends Envelope {
   readonly kind: 'pre-vote-request';
   /** Position of the candidate's last entry (Raft paper, section 5.4.1). */

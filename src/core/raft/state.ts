@@ -138,6 +138,8 @@ export class RaftState {
   electionTicks = 0;
   /** Whether this node has withdrawn from a pre-vote since it last entered a term or heard from a leader. */
   hasWithdrawn = false;
+  /** The leader that this node has heard from in the current term, even if it no longer follows it. */
+  termLeader: NodeId | undefined;
 
   /** The last configuration that was returned in a Ready. */
   announcedConfiguration: Configuration;
@@ -325,6 +327,7 @@ export class RaftState {
     this.#setHardState({ term, vote });
     this.transit.termEnded();
     this.hasWithdrawn = false;
+    this.termLeader = undefined;
   }
 
   /** Votes once in a term, for the first candidate that asks (Raft paper, section 5.2). */

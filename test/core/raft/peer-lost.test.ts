@@ -144,3 +144,12 @@ test('a leader holds a lease only from a lease read until `leaseIdleMs` after th
   notice(play, [2, 3]);
   expect(play.raft(2).role).toBe('leader');
 });
+
+test('a pre-candidate for which another withdraws asks all voters again that have ignored it', () => {
+  const play = ScriptedCluster.withLeader(5, ON_DEMAND);
+  play.crash(1);
+  play.tick(19, [2]);
+  play.tick(10, [4, 5]);
+  play.tick(19, [3]);
+  expect(play.leader.term).toBe(2);
+});

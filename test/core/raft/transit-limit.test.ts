@@ -77,3 +77,10 @@ test("another node's message is no contact", () => {
   }
   expect(play.leader.term).toBe(2);
 });
+
+test("a follower that has timed out in a gap of the leader's message follows it again", () => {
+  const play = createCluster();
+  play.tick(19, [2]);
+  expect(play.raft(2).role).toBe('pre-candidate');
+  expect(survives(play, 30)).toBe(true);
+});

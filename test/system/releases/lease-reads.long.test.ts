@@ -15,7 +15,7 @@ const LEASE_READ = {
   consistency: 'lease',
 } as const;
 
-test.each(['old new new', 'old old new', 'new old old', 'new new old'])(
+test.each(['old new new', 'old old new', 'new old old', 'new new old', 'new new new'])(
   'of the nodes %s, the first serves no stale lease read under resets and partitions',
   async (releases) => {
     const previous = (await import((await builtCommit('62c0d778')).library)) as typeof current;
@@ -23,7 +23,8 @@ test.each(['old new new', 'old old new', 'new old old', 'new new old'])(
     const { members, nodes } = cluster;
     for (const [at, release] of releases.split(' ').entries()) {
       const { startNode, nodeConfig } = release === 'old' ? previous : current;
-      const settings = { id: at + 1, clusterId: 'mixed', members, listen: listen[at]! };
+      // Longer ticks make a lease outlast a premature failover, even on a slow host.
+      const settings = { id: at + 1, clusterId: 'mixed', tickMs: 30, members, listen: listen[at]! };
       nodes.set(at + 1, await startNode(nodeConfig({ ...settings, directory: temporaryDirectory() })));
     }
     await using writer = current.connect(cluster.address(2), { timeoutMs: 60_000 });
