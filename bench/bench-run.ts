@@ -1,7 +1,7 @@
 import type { Bench, WarmUpLoad } from './benchmark.ts';
 import { warmUp } from './measure/warm-up.ts';
 import { KvorumTarget } from './targets/kvorum.ts';
-import { installedPeers, type PeerName } from './targets/peers.ts';
+import { installedPeers, type Peer, type PeerName } from './targets/peers.ts';
 import type { Servers, StoreTarget } from './targets/target.ts';
 
 const FIRST_PORT = 7601;
@@ -14,6 +14,7 @@ const KEYS_QUICK = 1_000;
 export interface BenchOptions {
   readonly durationMs: number;
   readonly isQuick: boolean;
+  readonly rttMs: number;
   /** Stores to compare Kvorum with, if they are installed. */
   readonly peers: readonly PeerName[];
   readonly note: (text: string) => void;
@@ -26,7 +27,8 @@ export class BenchRun implements Bench {
   readonly isQuick: boolean;
   readonly keys: number;
   readonly note: (text: string) => void;
-  readonly #peers: readonly PeerName[];
+  readonly rttMs: number;
+  readonly peers: readonly Peer[];
   readonly #done = new Map<Servers, Set<string>>();
   /** Stores that stay running from one benchmark to the next. */
   readonly #stores = new Map<string, Promise<StoreTarget>>();
@@ -34,18 +36,19 @@ export class BenchRun implements Bench {
   readonly #running = new Set<Servers>();
   #port = FIRST_PORT - PORTS_APART;
 
-  constructor({ durationMs, isQuick, peers, note }: BenchOptions) {
+  constructor({ durationMs, isQuick, rttMs, peers, note }: BenchOptions) {
     this.durationMs = durationMs;
     this.warmUpMs = isQuick ? durationMs / 3 : Math.max(WARM_UP_MS_MIN, durationMs / 3);
     this.isQuick = isQuick;
     this.keys = isQuick ? KEYS_QUICK : KEYS;
     this.note = note;
-    this.#peers = peers;
+    this.rttMs = rttMs;
+    this.peers = installedPeers(peers);
   }
 
   stores(names: readonly PeerName[]): Promise<readonly [StoreTarget, ...StoreTarget[]]> {
-    const peers = installedPeers(names.filter((name) => this.#peers.includes(name)));
-    const own = this.#store('kvorum', (firstPort) => KvorumTarget.create({ firstPort }));
+    const peers = this.peers.filter(({ name }) => names.includes(name));
+    const own = this.#store('kvorum', (firstPort, rttMs) => KvorumTarget.create({ firstPort, rttMs }));
     return Promise.all([own, ...peers.map(({ name, create }) => this.#store(name, create))]);
   }
 
@@ -96,8 +99,9 @@ export class BenchRun implements Bench {
     await Promise.all(targets.map((target) => target.stop()));
   }
 
-  async #store(name: string, create: (firstPort: number) => Promise<StoreTarget>): Promise<StoreTarget> {
-    const started = this.#stores.get(name) ?? create(this.nextPort()).then((target) => this.start(target));
+  async #store(name: string, create: Peer['create']): Promise<StoreTarget> {
+    const started =
+      this.#stores.get(name) ?? create(this.nextPort(), this.rttMs).then((target) => this.start(target));
     this.#stores.set(name, started);
     return started;
   }

@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- --only NAME,… --peers NAME,… --rounds N --seconds S --quick --json --out DIR]` measures Kvorum's
+ * `npm run bench [-- --only NAME,… --peers NAME,… --rounds N --seconds S --rtt MS --quick --json --out DIR]` measures Kvorum's
  * performance against the peers that are installed. In one run, all stores do the same work on the same host. They take
  * turns, so a slowdown of the host affects all of them. Each threshold is evaluated against the median of the rounds.
  */
@@ -13,6 +13,7 @@ import type { Measurements, Benchmark } from './benchmark.ts';
 import { benchmarksAgainst } from './benchmarks/against.ts';
 import { BENCHMARKS } from './benchmarks/all.ts';
 import { measureInTurns } from './measure/turns.ts';
+import { parseRtt } from './network/parse-rtt.ts';
 import { onInterrupt } from './on-interrupt.ts';
 import { type BenchmarkResult, meetsThresholds, evaluateBenchmark } from './report/benchmark-result.ts';
 import { charts } from './report/charts.ts';
@@ -35,6 +36,8 @@ const flags = scriptFlags('bench', {
   /** Rounds per benchmark; by default five, or the number that the benchmark sets. */
   rounds: { type: 'string' },
   seconds: { type: 'string', default: String(SECONDS) },
+  /** Round trip between the nodes of each store, in ms. */
+  rtt: { type: 'string', default: '0' },
   quick: { type: 'boolean', default: false },
   out: { type: 'string', default: '.kvorum/bench' },
   json: { type: 'boolean', default: false },
@@ -44,14 +47,12 @@ const flags = scriptFlags('bench', {
   limit: { type: 'string' },
 });
 
-const only = flags.only?.split(',');
-const questions = await benchmarksFor(flags.against);
-const asked = questions.filter(({ name }) => only === undefined || only.includes(name));
-if (asked.length === 0)
-  refuse(`no such benchmark: ${flags.only}. Available: ${questions.map(({ name }) => name).join(', ')}`);
+const rttMs = parseRtt(flags.rtt);
+const asked = selectBenchmarks(await benchmarksFor(flags.against));
 const bench = new BenchRun({
   durationMs: flags.quick ? QUICK_MS : Number(flags.seconds) * 1000,
   isQuick: flags.quick,
+  rttMs,
   peers: PEER_NAMES.filter((name) => flags.peers.split(',').includes(name)),
   note,
 });
@@ -70,11 +71,23 @@ try {
 /** Returns the benchmarks that compare this build with other stores, or with the build of a commit. */
 async function benchmarksFor(commit: string | undefined): Promise<readonly Benchmark[]> {
   if (commit === undefined) return flags.limit === undefined ? BENCHMARKS : refuse('--limit needs --against');
+  if (rttMs > 0) refuse('--rtt cannot be combined with --against');
   const limit = Number(flags.limit ?? COST_MAX);
   if (!(limit > 0)) refuse(`--limit must be a ratio such as ${COST_MAX}`);
   note(`building ${commit}, unless it is already built`);
   const built = await builtCommit(commit).catch((error: Error) => refuse(error.message));
   return benchmarksAgainst({ name: commit, ...built }, limit);
+}
+
+/** Returns the benchmarks that `--only` names. The default is all that can run with the given `--rtt`. */
+function selectBenchmarks(all: readonly Benchmark[]): readonly Benchmark[] {
+  const available = all.filter(({ supportsRtt = false }) => supportsRtt || rttMs === 0);
+  const names = available.map(({ name }) => name);
+  const only = flags.only?.split(',') ?? names;
+  const unknown = only.find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    refuse(`no such benchmark${rttMs > 0 ? ' with --rtt' : ''}: ${unknown}. Available: ${names.join(', ')}`);
+  return available.filter(({ name }) => only.includes(name));
 }
 
 function refuse(why: string): never {
@@ -124,6 +137,7 @@ function describeHost(): string {
   const processors = cpus();
   const peers = installedPeers(PEER_NAMES).map(({ name, version }) => `${name} ${version}`);
   const own = [`${processors.length} × ${processors[0]?.model ?? 'unknown'}`, `Node ${process.version}`];
+  if (rttMs > 0) own.push(`${rttMs} ms of round trip between nodes`);
   return [...own, ...(peers.length === 0 ? ['no peer installed'] : peers)].join(', ');
 }
 

@@ -1,6 +1,6 @@
 /** Types of the benchmarks, and of the thresholds against which their results are evaluated. */
 
-import type { PeerName } from './targets/peers.ts';
+import type { Peer, PeerName } from './targets/peers.ts';
 import type { Servers, StoreTarget } from './targets/target.ts';
 
 /** Measured values by name, such as `perSecond` or `p99Ms`. */
@@ -36,6 +36,8 @@ export interface Benchmark {
   readonly rounds?: number;
   /** Number of times that each subject is measured in a round; 1 by default. */
   readonly turns?: number;
+  /** Whether all of its stores have `Bench.rttMs` between their nodes. Other benchmarks refuse `--rtt`. */
+  readonly supportsRtt?: boolean;
   /** Prepares the subjects, which are then measured in turn. The runner stops them after the last round. */
   begin(bench: Bench): Promise<readonly Subject[]>;
 }
@@ -62,6 +64,10 @@ export interface Bench {
   readonly isQuick: boolean;
   /** Number of keys that the loads use, unless a benchmark sets its own. */
   readonly keys: number;
+  /** Round trip between the nodes of each of `stores`, in ms; 0 if they connect directly. */
+  readonly rttMs: number;
+  /** The peers that are installed and selected. */
+  readonly peers: readonly Peer[];
   /**
    * Returns Kvorum, and those of the named peers that are installed and selected. Each has three nodes, and one client
    * in this process. A store is started on first use and runs until the end of the whole run.

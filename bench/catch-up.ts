@@ -1,35 +1,40 @@
 /**
- * `npm run bench -- catch-up [--mb 1024 --value-kib 8 --rate 200 --seconds 20 --limit NAME=N]` measures the impact on a
+ * `npm run bench -- catch-up [--mb 1024 --value-kib 8 --rate 200 --seconds 20 --rtt MS --limit NAME=N]` measures the impact on a
  * cluster when a node starts with an empty disk. Three nodes hold a large state. One of them is lost permanently, and a
  * new node replaces it. The leader sends it the state while a client keeps putting keys at a moderate fixed rate.
  */
 
 import { scriptFlags } from '../cluster/script-flags.ts';
 import { CatchUpMeasurement, type CatchUpResult } from './measure/catch-up.ts';
+import { parseRtt } from './network/parse-rtt.ts';
 import { onInterrupt } from './on-interrupt.ts';
 import { KvorumTarget } from './targets/kvorum.ts';
 
 const MIB = 1024 * 1024;
 const RATIO_MAX = 3;
+const DISTANT_IN_FLIGHT = 512;
 
 const flags = scriptFlags('bench -- catch-up', {
   mb: { type: 'string', default: '1024' },
   'value-kib': { type: 'string', default: '8' },
   rate: { type: 'string', default: '200' },
   seconds: { type: 'string', default: '20' },
+  rtt: { type: 'string', default: '0' },
   limit: { type: 'string', multiple: true, default: [] },
   port: { type: 'string', default: '7801' },
   json: { type: 'boolean', default: false },
 });
 const stateMib = Number(flags.mb);
 const limits = [`stateBytesMax=${4 * stateMib * MIB}`, ...flags.limit].map((limit) => `--limit=${limit}`);
-const target = await KvorumTarget.create({ firstPort: Number(flags.port), nodeFlags: limits });
+const rttMs = parseRtt(flags.rtt);
+const target = await KvorumTarget.create({ firstPort: Number(flags.port), nodeFlags: limits, rttMs });
 onInterrupt(() => target.stop());
 try {
   await target.start();
   const catchUp = new CatchUpMeasurement(target, {
     stateMib,
     valueBytes: Number(flags['value-kib']) * 1024,
+    ...(rttMs > 0 && { inFlight: DISTANT_IN_FLIGHT }),
     perSecond: Number(flags.rate),
     quietMs: Number(flags.seconds) * 1000,
   });

@@ -8,6 +8,7 @@ import { CONSUL_AGENT_BENCHMARK } from './consul-agent.ts';
 import { CONSUL_CHECKS_BENCHMARK } from './consul-checks.ts';
 import { ETCD_API_BENCHMARKS } from './etcd-api.ts';
 import { FAILOVER_BENCHMARK } from './failover.ts';
+import { FIXED_RATE_BENCHMARK } from './fixed-rate.ts';
 import { GATEWAY_CHANGES_BENCHMARK } from './gateway-changes.ts';
 import { GATEWAY_GRPC_BENCHMARK, GATEWAY_HTTP2_BENCHMARK, GATEWAY_BENCHMARK } from './gateway.ts';
 import { JOB_TENANTS_BENCHMARK, JOBS_BENCHMARK } from './jobs.ts';
@@ -48,6 +49,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   NATIVE_LOAD_BENCHMARK,
   ...ETCD_API_BENCHMARKS,
   PACED_BENCHMARK,
+  FIXED_RATE_BENCHMARK,
   LEASE_KEEP_ALIVES_BENCHMARK,
   LOCKS_BENCHMARK,
   JOBS_BENCHMARK,

@@ -36,6 +36,7 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
       { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 1.8, moonshot: 3 },
       { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
     ],
+    supportsRtt: true,
     begin: (bench) => {
       const put = {
         path: '/etcdserverpb.KV/Put',
@@ -62,6 +63,7 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
       { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 3, moonshot: 5 },
       { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
     ],
+    supportsRtt: true,
     begin: (bench) => {
       const read = { path: '/etcdserverpb.KV/Range', message: messageOf('RangeRequest', { key: KEY }) };
       return subjects(bench, (_, load) => callsPerSecond({ ...load, ...read }));
@@ -95,7 +97,7 @@ type CreateOwn = (firstPort: number) => Promise<Target & EtcdApiStore>;
 
 async function startStores(
   bench: Bench,
-  create: CreateOwn = (firstPort) => EtcdApiTarget.create(firstPort),
+  create: CreateOwn = (firstPort) => EtcdApiTarget.create(firstPort, bench.rttMs),
 ): Promise<readonly [Target & EtcdApiStore, ...EtcdApiStore[]]> {
   const own = await bench.start(await create(bench.nextPort()));
   const stores = await bench.stores(['etcd']);

@@ -1,79 +1,57 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { waitUntil } from '../../cluster/wait-until.ts';
-import type { Bench, Measurements, Benchmark, Subject } from '../benchmark.ts';
+import type { Bench, Benchmark, Subject } from '../benchmark.ts';
+import { measureFailover } from '../measure/failover.ts';
 import { KvorumTarget } from '../targets/kvorum.ts';
-import { PEER_NAMES } from '../targets/peers.ts';
 import type { StoreTarget } from '../targets/target.ts';
-import { VALUE } from './keys.ts';
 
-const PUT_EVERY_MS = 10;
-/** Deadline of each put, in both stores. It exceeds the longest election timeout. */
-const PUT_TIMEOUT_MS = 3_000;
-const SETTLE_MS = 1_000;
-const READY_MS = 60_000;
+const DISTANT_RTT_MS = 150;
 /** etcd's default election timeout: at least 1,000 ms, and at most twice that. */
 const ELECTION = ['--election-ms=1000', '--heartbeat-ms=100'];
 
 /**
- * Measures the failover time: how long no node accepts a put after the leader is killed. Both clients know all nodes,
- * have no circuit breaker, and give each put the same deadline.
+ * Measures the failover time: how long no node accepts a put after the leader fails. Both stores use pre-vote. Both
+ * clients know all nodes, have no circuit breaker, and give each put the same deadline.
  */
 export const FAILOVER_BENCHMARK: Benchmark = {
   name: 'failover',
-  asks: 'kill -9 of the leader to the next acknowledged put, same election timeout as etcd',
-  bars: [{ figure: 'pauseMs', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 }],
-  rounds: 20,
+  asks: `time to the next put after kill -9 of the leader, the same at ${DISTANT_RTT_MS} ms, and after SIGSTOP`,
+  bars: [
+    { figure: 'pauseMs', over: 'etcd', wants: 'at most', bar: 0.2, moonshot: 0.1 },
+    { figure: 'distantPauseMs', over: 'etcd', wants: 'at most', bar: 0.8, moonshot: 0.5 },
+    { figure: 'silentPauseMs', over: 'etcd', wants: 'at most', bar: 1.2, moonshot: 1 },
+  ],
+  rounds: 5,
   begin: async (bench) => {
-    const stores = await startAll(bench);
-    return stores.map((store): Subject => ({ name: store.name, measure: () => measure(store) }));
+    const createOwn = (firstPort: number, rttMs: number): Promise<KvorumTarget> =>
+      KvorumTarget.create({ firstPort, rttMs, nodeFlags: ELECTION });
+    const subjects = [await startCases(bench, createOwn)];
+    for (const peer of bench.peers) subjects.push(await startCases(bench, peer.create));
+    return [...subjects, withLeaseReads(await bench.start(await createOwn(bench.nextPort(), 0)))];
   },
 };
 
-/** Starts the stores. Kvorum gets the election timeout of etcd; the other peers keep their own. */
-async function startAll(bench: Bench): Promise<readonly StoreTarget[]> {
-  const own = await KvorumTarget.create({ firstPort: bench.nextPort(), nodeFlags: ELECTION });
-  const [, ...peers] = await bench.stores(PEER_NAMES);
-  return [await bench.start(own), ...peers];
-}
-
-/** Waits until the store accepts a put. */
-async function waitUntilWritable(store: StoreTarget): Promise<void> {
-  await waitUntil({ what: `${store.name} accepts a put`, timeoutMs: READY_MS }, async () => {
-    try {
-      await store.putWithin('failover', VALUE, PUT_TIMEOUT_MS);
-      return true;
-    } catch {
-      return undefined; // not yet
-    }
-  });
-}
-
-/**
- * Kills the leader, then starts puts at a fixed rate, whether or not earlier ones have completed. The first
- * acknowledged put ends the outage.
- */
-async function measure(store: StoreTarget): Promise<Measurements> {
-  await sleep(SETTLE_MS);
-  await waitUntilWritable(store);
-  const killedMs = await store.killLeader();
-  const acknowledged = new AbortController();
-  let pauseMs = Number.NaN;
-  const put = async (): Promise<void> => {
-    try {
-      await store.putWithin('failover', VALUE, PUT_TIMEOUT_MS);
-    } catch {
-      return; // a later put will succeed
-    }
-    if (acknowledged.signal.aborted) return;
-    pauseMs = performance.now() - killedMs;
-    acknowledged.abort();
+async function startCases(
+  bench: Bench,
+  create: (firstPort: number, rttMs: number) => Promise<StoreTarget>,
+): Promise<Subject> {
+  const local = await bench.start(await create(bench.nextPort(), 0));
+  const distant = await bench.start(await create(bench.nextPort(), DISTANT_RTT_MS));
+  return {
+    name: local.name,
+    measure: async () => ({
+      pauseMs: await measureFailover(local, 'SIGKILL'),
+      distantPauseMs: await measureFailover(distant, 'SIGKILL'),
+      silentPauseMs: await measureFailover(local, 'SIGSTOP'),
+    }),
   };
-  const puts: Promise<void>[] = [];
-  while (!acknowledged.signal.aborted) {
-    puts.push(put());
-    await sleep(PUT_EVERY_MS);
-  }
-  await Promise.all(puts);
-  await store.revive();
-  return { pauseMs };
+}
+
+/** This case has its own cluster, because a lease read keeps the leader lease in use for a minute. */
+function withLeaseReads(store: KvorumTarget): Subject {
+  return {
+    name: 'lease reads',
+    measure: async () => {
+      await store.client.kv.get('failover', { consistency: 'lease' });
+      return { pauseMs: await measureFailover(store, 'SIGKILL') };
+    },
+  };
 }

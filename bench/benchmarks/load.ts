@@ -42,6 +42,7 @@ const LOADS: readonly Load[] = [
  */
 export const LOAD_BENCHMARKS: readonly Benchmark[] = LOADS.map((load) => ({
   ...load,
+  supportsRtt: true,
   begin: (bench) => begin(bench, load),
 }));
 

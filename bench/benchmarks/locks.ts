@@ -9,6 +9,7 @@ export const LOCKS_BENCHMARK: Benchmark = {
   name: 'locks',
   asks: `locks that one Node process acquires and releases, ${IN_FLIGHT} in flight`,
   bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5, moonshot: 10 }],
+  supportsRtt: true,
   begin: async (bench) => {
     const { warmUpMs, durationMs } = bench;
     const stores = (await bench.stores(['etcd'])).filter(isLocking);

@@ -11,6 +11,8 @@ export type OverloadFactor = (typeof OVERLOAD_FACTORS)[number];
 const VALUE = new Uint8Array(32 * 1024).fill(0x61);
 const KEYS = 1_000;
 const IN_FLIGHT = 128;
+/** With distance, only a full `requestBytesAtOnce` shows the capacity. */
+const DISTANT_IN_FLIGHT = 256;
 /**
  * Maximum number of pending puts. Further puts fail, as in a service that sheds load; a client that queued every put
  * would run out of memory. With their copies, this many values take about 0.5 GiB.
@@ -30,6 +32,7 @@ export const OVERLOAD_BENCHMARK: Benchmark = {
     { figure: 'acknowledged5x', over: 'etcd', wants: 'at least', bar: 2, moonshot: 4 },
   ],
   rounds: 3,
+  supportsRtt: true,
   begin: async (bench) => {
     const stores = await bench.stores(['etcd']);
     for (const store of stores) {
@@ -55,9 +58,10 @@ function putOn(target: Pick<Target, 'put'>): Put {
 }
 
 /** Measures the store's capacity, then offers it each multiple of that. */
-async function measure(put: Put, { warmUpMs, durationMs }: Bench): Promise<Measurements> {
+async function measure(put: Put, { warmUpMs, durationMs, rttMs }: Bench): Promise<Measurements> {
   const longMs = LONG_LOADS * durationMs;
-  const { perSecond: taken } = await runLoad(put, { inFlight: IN_FLIGHT, warmUpMs, durationMs: longMs });
+  const inFlight = rttMs > 0 ? DISTANT_IN_FLIGHT : IN_FLIGHT;
+  const { perSecond: taken } = await runLoad(put, { inFlight, warmUpMs, durationMs: longMs });
   const measurements: Record<string, number> = { taken };
   for (const factor of OVERLOAD_FACTORS) {
     const load = { perSecond: factor * taken, durationMs: longMs, unansweredMax: PENDING_MAX };

@@ -12,6 +12,7 @@ export const PACED_BENCHMARK: Benchmark = {
   name: 'paced-puts',
   asks: "puts at half of etcd's peak rate, measured from when each was due",
   bars: [{ figure: 'p99Ms', over: 'etcd', wants: 'at most', bar: 0.5, moonshot: 0.25 }],
+  supportsRtt: true,
   begin: async (bench) => {
     const stores = await bench.stores(['etcd']);
     for (const store of stores) {

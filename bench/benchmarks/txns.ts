@@ -10,6 +10,7 @@ export const TXNS_BENCHMARK: Benchmark = {
   name: 'txns',
   asks: `transactions from one Node process, ${IN_FLIGHT} in flight`,
   bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5, moonshot: 10 }],
+  supportsRtt: true,
   begin: async (bench) => {
     const { keys, warmUpMs, durationMs } = bench;
     const stores = (await bench.stores(['etcd'])).filter(isTransactional);

@@ -13,6 +13,7 @@ import { type Draft, MESSAGES, type MessageName } from '../../src/apps/etcd/mess
 const run = promisify(execFile);
 const CONNECTIONS = 4;
 const PREFIX_BYTES = 5;
+const UNITS_MS: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1_000 };
 
 export interface CallLoad {
   /** Address of the server, such as `http://127.0.0.1:2379`. */
@@ -53,6 +54,11 @@ export async function putsPerSecond(load: CallLoad, readRevision: () => Promise<
   return perSecond * Math.min(1, revisions / succeeded);
 }
 
+/** Sends the same call repeatedly, and returns its mean latency in ms. */
+export async function meanLatencyMs(load: CallLoad): Promise<number> {
+  return readMeanMs((await callMany(load)).output);
+}
+
 async function callMany({
   url,
   path,
@@ -60,14 +66,15 @@ async function callMany({
   method,
   inFlight,
   durationMs,
-}: CallLoad): Promise<{ readonly perSecond: number; readonly succeeded: number }> {
+}: CallLoad): Promise<{ readonly perSecond: number; readonly succeeded: number; readonly output: string }> {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-bench-h2load-'));
   try {
     const body = join(directory, 'message');
     await writeFile(body, message);
+    const connections = Math.min(CONNECTIONS, inFlight);
     const grpc = [
-      `--clients=${CONNECTIONS}`,
-      `--max-concurrent-streams=${inFlight / CONNECTIONS}`,
+      `--clients=${connections}`,
+      `--max-concurrent-streams=${inFlight / connections}`,
       '--header=content-type: application/grpc',
       '--header=te: trailers',
     ];
@@ -86,7 +93,7 @@ async function callMany({
     ]);
     const answered = readH2load(stdout);
     if (answered === undefined || answered.failed > 0) throw new Error(`h2load: ${stdout}`);
-    return answered;
+    return { ...answered, output: stdout };
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
@@ -100,6 +107,14 @@ export function readH2load(
   const counts = /(\d+) succeeded, (\d+) failed/.exec(text);
   if (perSecond === undefined || counts === null) return undefined;
   return { perSecond: Number(perSecond), succeeded: Number(counts[1]), failed: Number(counts[2]) };
+}
+
+/** Parses the mean time of a request from h2load's summary, in ms. */
+export function readMeanMs(text: string): number {
+  const [, mean, unit = ''] = /time for request:\s+\S+\s+\S+\s+([\d.]+)(\w+)/.exec(text) ?? [];
+  const unitMs = UNITS_MS[unit];
+  if (unitMs === undefined) throw new Error(`h2load: ${text}`);
+  return Number(mean) * unitMs;
 }
 
 /** Encodes a message with its length prefix (gRPC over HTTP/2, "Length-Prefixed-Message"). */

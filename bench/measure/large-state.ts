@@ -7,6 +7,8 @@ const IN_FLIGHT = 64;
 export interface LargeState {
   readonly stateMib: number;
   readonly valueBytes: number;
+  /** Puts in flight while the state is written; 64 by default. */
+  readonly inFlight?: number;
 }
 
 /** Returns the number of keys in the state. */
@@ -28,7 +30,7 @@ export async function fillState(target: Pick<Target, 'put'>, state: LargeState):
     for (let at = next++; at < keys; at = next++)
       await target.put(stateKey(at), valueOf(at, state.valueBytes));
   };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, worker));
+  await Promise.all(Array.from({ length: state.inFlight ?? IN_FLIGHT }, worker));
   return (performance.now() - startMs) / 1000;
 }
 

@@ -27,7 +27,8 @@ export async function replaceFollower<Result>(
   const { cluster } = target;
   const { leader, follower: lost } = await target.roles();
   await cluster.stop([lost]);
-  const fresh = await joinNode(cluster, { wantsVote: true, replaces: lost, timeoutMs: JOIN_MS });
+  const place = await target.allocateAddress();
+  const fresh = await joinNode(cluster, { wantsVote: true, replaces: lost, place, timeoutMs: JOIN_MS });
   const result = await whileCatchingUp(() => hasCaughtUp(target, leader, fresh));
   const installed = readFileSync(cluster.directory.logPath(fresh), 'utf8').includes('snapshot installed');
   await untilReplaced(target, lost);

@@ -4,8 +4,8 @@ import { KvorumTarget } from './kvorum.ts';
 
 /** Three Kvorum nodes, each with an etcd-compatible server. */
 export class EtcdApiTarget extends ApiTarget {
-  static async create(firstPort: number): Promise<EtcdApiTarget> {
-    return new EtcdApiTarget(await KvorumTarget.create({ firstPort }));
+  static async create(firstPort: number, rttMs = 0): Promise<EtcdApiTarget> {
+    return new EtcdApiTarget(await KvorumTarget.create({ firstPort, rttMs }));
   }
 
   get pids(): readonly number[] {

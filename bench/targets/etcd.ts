@@ -3,9 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3, type IOptions } from 'etcd3';
 import { waitUntil } from '../../cluster/wait-until.ts';
+import { DelayingProxy } from '../network/delaying-proxy.ts';
 import { freePorts } from './free-ports.ts';
 import { pidsOf, ServerProcess } from './server-process.ts';
 import type {
+  FailureSignal,
   LeasingTarget,
   LockingTarget,
   RangedTarget,
@@ -29,33 +31,50 @@ interface Member {
   readonly name: string;
   readonly client: string;
   readonly peer: string;
+  /** URL at which the other members reach `peer`. */
+  readonly advertised: string;
 }
 
-/** Three etcd members on this host with default settings, and the npm `etcd3` client without circuit breakers. */
+/** Three etcd members on this host with default settings and pre-vote, and the npm `etcd3` client without circuit breakers. */
 export class EtcdTarget
   implements WatchableTarget, TransactionalTarget, RangedTarget, LeasingTarget, LockingTarget
 {
   readonly name = 'etcd';
   readonly directory: string;
   readonly #members: readonly Member[];
-  readonly #client: Etcd3;
+  readonly #proxy: DelayingProxy | undefined;
+  /** Sends calls to all members in turn. */
+  readonly #balancingClient: Etcd3;
+  /** With distance, this client calls only the leader, as Kvorum's does, since a follower would add a round trip. */
+  #client: Etcd3;
   #processes: ServerProcess[] = [];
   #killed: number | undefined;
 
-  private constructor(directory: string, members: readonly Member[]) {
+  private constructor(directory: string, members: readonly Member[], proxy: DelayingProxy | undefined) {
     this.directory = directory;
     this.#members = members;
-    this.#client = new Etcd3({ hosts: [...this.urls], faultHandling: NO_CIRCUIT_BREAKER });
+    this.#proxy = proxy;
+    this.#balancingClient = new Etcd3({ hosts: [...this.urls], faultHandling: NO_CIRCUIT_BREAKER });
+    this.#client = this.#balancingClient;
   }
 
-  static async create(firstPort: number): Promise<EtcdTarget> {
+  static async create(firstPort: number, rttMs = 0): Promise<EtcdTarget> {
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-bench-etcd-'));
-    const ports = await freePorts(firstPort, 2 * SIZE);
-    const members = Array.from({ length: SIZE }, (_, at): Member => {
-      const [client, peer] = ports.slice(2 * at).map((port) => `http://127.0.0.1:${port}`);
-      return { name: `m${at}`, client: client ?? '', peer: peer ?? '' };
-    });
-    return new EtcdTarget(directory, members);
+    const proxy = rttMs > 0 ? new DelayingProxy(rttMs) : undefined;
+    const portsEach = proxy === undefined ? 2 : 3;
+    const ports = await freePorts(firstPort, portsEach * SIZE);
+    const members: Member[] = [];
+    for (let at = 0; at < SIZE; at++) {
+      const [client = 0, peer = 0, advertised = peer] = ports.slice(portsEach * at, portsEach * (at + 1));
+      await proxy?.add({ port: advertised, serverPort: peer });
+      members.push({
+        name: `m${at}`,
+        client: urlOf(client),
+        peer: urlOf(peer),
+        advertised: urlOf(advertised),
+      });
+    }
+    return new EtcdTarget(directory, members, proxy);
   }
 
   get pids(): readonly number[] {
@@ -70,6 +89,8 @@ export class EtcdTarget
   async start(): Promise<void> {
     this.#processes = this.#members.map((member) => this.#spawn(member, 'new'));
     await untilWritable(this.#client);
+    if (this.#proxy === undefined) return;
+    this.#client = new Etcd3({ hosts: await this.leaderEndpoint(), faultHandling: NO_CIRCUIT_BREAKER });
   }
 
   async put(key: string, value: Uint8Array): Promise<void> {
@@ -77,7 +98,7 @@ export class EtcdTarget
   }
 
   async putWithin(key: string, value: Uint8Array, timeoutMs: number): Promise<void> {
-    await this.#client
+    await this.#balancingClient
       .put(key)
       .value(Buffer.from(value))
       .options({ deadline: Date.now() + timeoutMs });
@@ -149,12 +170,12 @@ export class EtcdTarget
     return this.#members[await this.#leader()]?.client ?? '';
   }
 
-  async killLeader(): Promise<number> {
+  async failLeader(signal: FailureSignal): Promise<number> {
     this.#killed = await this.#leader();
-    const leader = this.#processes[this.#killed];
-    if (leader === undefined) throw new Error('etcd has no leader');
+    const pid = this.#processes[this.#killed]?.pid;
+    if (pid === undefined) throw new Error('etcd has no leader');
     const killedMs = performance.now();
-    void leader.kill();
+    process.kill(pid, signal);
     return killedMs;
   }
 
@@ -174,8 +195,9 @@ export class EtcdTarget
   }
 
   async stop(): Promise<void> {
-    this.#client.close();
+    for (const client of new Set([this.#client, this.#balancingClient])) client.close();
     await Promise.all(this.#processes.map((each) => each.kill()));
+    await this.#proxy?.close();
     await rm(this.directory, { recursive: true, force: true });
   }
 
@@ -184,17 +206,18 @@ export class EtcdTarget
     return leads.indexOf(true);
   }
 
-  #spawn({ name, client, peer }: Member, state: 'new' | 'existing'): ServerProcess {
+  #spawn({ name, client, peer, advertised }: Member, state: 'new' | 'existing'): ServerProcess {
     const flags: Record<string, string> = {
       name,
       'data-dir': join(this.directory, name),
       'listen-client-urls': client,
       'advertise-client-urls': client,
       'listen-peer-urls': peer,
-      'initial-advertise-peer-urls': peer,
-      'initial-cluster': this.#members.map((member) => `${member.name}=${member.peer}`).join(','),
+      'initial-advertise-peer-urls': advertised,
+      'initial-cluster': this.#members.map((member) => `${member.name}=${member.advertised}`).join(','),
       'initial-cluster-token': this.directory,
       'initial-cluster-state': state,
+      'pre-vote': 'true',
       'log-level': 'error',
       // 8 GiB is enough for every benchmark. By default etcd retains its whole history, but only up to 2 GiB.
       'quota-backend-bytes': String(8 * 1024 ** 3),
@@ -204,6 +227,10 @@ export class EtcdTarget
       Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
     );
   }
+}
+
+function urlOf(port: number): string {
+  return `http://127.0.0.1:${port}`;
 }
 
 async function untilWritable(client: Etcd3): Promise<void> {

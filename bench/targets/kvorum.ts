@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { LocalNodeAddress } from '../../cluster/cluster-file.ts';
 import { LocalCluster } from '../../cluster/local-cluster.ts';
 import { waitUntil } from '../../cluster/wait-until.ts';
 import { type Client, connect } from '../../src/client/client.ts';
@@ -8,8 +9,11 @@ import { defineJob } from '../../src/client/jobs/define-job.ts';
 import { op } from '../../src/client/txn/operations.ts';
 import { field } from '../../src/core/machine/framework/field.ts';
 import type { NodeId } from '../../src/lib/base/flavor.ts';
+import { DelayingProxy } from '../network/delaying-proxy.ts';
 import { Connections } from './connections.ts';
+import { freePorts } from './free-ports.ts';
 import type {
+  FailureSignal,
   JobsTarget,
   JobWork,
   LeasingTarget,
@@ -36,7 +40,11 @@ export interface KvorumOptions {
   readonly connect?: typeof connect | undefined;
   /** Number of clients over which `put` spreads its calls; 1 by default. */
   readonly connections?: number;
+  /** Round trip between the nodes, in ms. By default they connect directly. */
+  readonly rttMs?: number;
 }
+
+type NodeAddress = Omit<LocalNodeAddress, 'id'>;
 
 export interface Roles {
   readonly leader: NodeId;
@@ -66,21 +74,29 @@ export class KvorumTarget
   readonly cluster: LocalCluster;
   readonly client: Client;
   readonly #connections: Connections;
+  readonly #proxy: DelayingProxy | undefined;
   #killed: NodeId | undefined;
 
-  private constructor(cluster: LocalCluster, { connect: open = connect, connections }: KvorumOptions) {
+  private constructor(
+    cluster: LocalCluster,
+    proxy: DelayingProxy | undefined,
+    { connect: open = connect, connections }: KvorumOptions,
+  ) {
     this.cluster = cluster;
+    this.#proxy = proxy;
     this.#connections = new Connections(() => open(cluster.endpoints), connections);
     [this.client] = this.#connections.all;
   }
 
   static async create(options: KvorumOptions): Promise<KvorumTarget> {
-    const { firstPort, size = 3, nodeFlags = [], environment = {}, program } = options;
+    const { firstPort, size = 3, nodeFlags = [], environment = {}, program, rttMs = 0 } = options;
     const path = await mkdtemp(join(tmpdir(), 'kvorum-bench-'));
     const nodes = { path, size, firstPort, nodeFlags, environment: () => environment };
-    const cluster = await LocalCluster.create(nodes);
+    const proxy = rttMs > 0 ? new DelayingProxy(rttMs) : undefined;
+    const places = proxy && (await proxiedNodes(proxy, firstPort, size));
+    const cluster = await LocalCluster.create({ ...nodes, ...(places && { places }) });
     cluster.program = program;
-    return new KvorumTarget(cluster, options);
+    return new KvorumTarget(cluster, proxy, options);
   }
 
   get pids(): readonly number[] {
@@ -167,13 +183,20 @@ export class KvorumTarget
     return this.cluster.directory.readProcess(id)?.pid;
   }
 
-  async killLeader(): Promise<number> {
+  /** Returns the address for an additional node, at the same distance as the others. */
+  async allocateAddress(): Promise<NodeAddress> {
+    const port = await this.cluster.freePort();
+    if (this.#proxy === undefined) return { address: `127.0.0.1:${port}` };
+    return proxiedAddress(this.#proxy, await freePorts(port, 2));
+  }
+
+  async failLeader(signal: FailureSignal): Promise<number> {
     const { leader } = await this.roles();
     const pid = this.pidOf(leader);
     if (pid === undefined) throw new TypeError('a node that leads has a process');
     this.#killed = leader;
     const killedMs = performance.now();
-    process.kill(pid, 'SIGKILL');
+    process.kill(pid, signal);
     return killedMs;
   }
 
@@ -196,7 +219,9 @@ export class KvorumTarget
 
   async stop(): Promise<void> {
     await this.#connections.close();
+    if (this.#killed !== undefined) await this.cluster.kill(this.#killed);
     await this.cluster.stop();
+    await this.#proxy?.close();
     await rm(this.directory, { recursive: true, force: true });
   }
 
@@ -212,4 +237,24 @@ export class KvorumTarget
       return undefined; // the node is not responding yet
     }
   }
+}
+
+async function proxiedNodes(
+  proxy: DelayingProxy,
+  firstPort: number,
+  size: number,
+): Promise<readonly LocalNodeAddress[]> {
+  const ports = await freePorts(firstPort, 2 * size);
+  const nodes: LocalNodeAddress[] = [];
+  for (let at = 0; at < size; at++)
+    nodes.push({ id: at + 1, ...(await proxiedAddress(proxy, ports.slice(2 * at))) });
+  return nodes;
+}
+
+async function proxiedAddress(
+  proxy: DelayingProxy,
+  [serverPort = 0, port = 0]: readonly number[],
+): Promise<NodeAddress> {
+  await proxy.add({ port, serverPort, peerPrefix: 'GET /peer' });
+  return { address: `127.0.0.1:${port}`, listen: `127.0.0.1:${serverPort}` };
 }

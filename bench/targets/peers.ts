@@ -10,14 +10,15 @@ export type PeerName = (typeof PEER_NAMES)[number];
 export interface Peer {
   readonly name: PeerName;
   readonly version: string;
-  create(firstPort: number): Promise<StoreTarget>;
+  readonly create: (firstPort: number, rttMs: number) => Promise<StoreTarget>;
 }
 
 /** Returns those of the named peers that are installed. */
 export function installedPeers(names: readonly PeerName[]): readonly Peer[] {
   return names.flatMap((name) => {
     const version = versionOf(name);
-    return version === undefined ? [] : { name, version, create: (port: number) => EtcdTarget.create(port) };
+    if (version === undefined) return [];
+    return { name, version, create: (port: number, rttMs: number) => EtcdTarget.create(port, rttMs) };
   });
 }
 

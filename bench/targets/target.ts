@@ -20,14 +20,17 @@ export interface Target extends Servers {
   get(key: string): Promise<void>;
 }
 
+/** SIGKILL closes a node's connections. SIGSTOP leaves them open, so that the node falls silent. */
+export type FailureSignal = 'SIGKILL' | 'SIGSTOP';
+
 /** A store of several nodes, one of which is the leader. */
 export interface StoreTarget extends Target {
   readonly directory: string;
   /** Puts a key, and rejects unless the store acknowledges the put within `timeoutMs`, retries included. */
   putWithin(key: string, value: Uint8Array, timeoutMs: number): Promise<void>;
-  /** Kills the leader with SIGKILL. Returns the time of the kill, by `performance.now()`. */
-  killLeader(): Promise<number>;
-  /** Restarts the killed node, and waits until it has rejoined the cluster. */
+  /** Sends the leader a signal. Returns the time of the signal, by `performance.now()`. */
+  failLeader(signal: FailureSignal): Promise<number>;
+  /** Restarts the failed node, and waits until it has rejoined the cluster. */
   revive(): Promise<void>;
 }
 

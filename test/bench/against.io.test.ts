@@ -41,6 +41,11 @@ test.each([
   [['--limit', '1.05'], '--limit needs --against'],
   [['--against', 'HEAD', '--limit', 'five'], '--limit must be a ratio such as 1.1'],
   [['--against', 'no-such-commit'], 'the history has no commit no-such-commit'],
+  [['--only', 'puts,putz'], 'no such benchmark: putz'],
+  [['--rtt', '100ms'], '--rtt must be 0, or a whole number'],
+  [['--rtt', '1'], '--rtt must be 0, or a whole number'],
+  [['--rtt', '100', '--only', 'puts,gateway'], 'no such benchmark with --rtt: gateway'],
+  [['--rtt', '100', '--against', 'HEAD'], '--rtt cannot be combined with --against'],
   [['--against=--all'], 'the history has no commit --all'],
 ])('the benchmark runner rejects %j', async (words, why) => {
   const refused = await promisify(execFile)(process.execPath, [BENCH, ...words]).catch(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readH2load } from '../../bench/measure/h2load.ts';
+import { readH2load, readMeanMs } from '../../bench/measure/h2load.ts';
 
 const SAID = `
 finished in 1.34s, 18757.00 req/s, 1.18MB/s
@@ -8,6 +8,14 @@ requests: 18757 total, 18757 started, 18757 done, 18756 succeeded, 1 failed, 1 e
 
 test('the rate and the counts are read from the output of h2load', () => {
   expect(readH2load(SAID)).toEqual({ perSecond: 18_757, succeeded: 18_756, failed: 1 });
+});
+
+test.each([
+  ['500us', 0.5],
+  ['102.31ms', 102.31],
+  ['1.50s', 1_500],
+])('a mean latency of %s is read as %d ms', (mean, ms) => {
+  expect(readMeanMs(`time for request:      211us       2.01s    ${mean}      1.20ms    80.00%`)).toBe(ms);
 });
 
 test('incomplete output of h2load gives no result', () => {

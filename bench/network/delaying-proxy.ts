@@ -1,0 +1,38 @@
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+
+/** Directory of the compiled worker. Tests import this module from the sources. */
+const BUILT = import.meta.url.endsWith('.ts') ? '../../dist/bench/network' : '.';
+
+export interface ProxyRoute {
+  /** Port of the proxy, which the node advertises. */
+  readonly port: number;
+  /** Port on which the node listens. */
+  readonly serverPort: number;
+  /** For a port that clients use too: how the first write of a peer begins. Other connections are not delayed. */
+  readonly peerPrefix?: string;
+}
+
+/**
+ * A TCP proxy on 127.0.0.1 that puts a round trip between the nodes of a store. It has neither packet loss nor slow
+ * start. It runs in a worker thread, so that the load generator cannot delay it.
+ */
+export class DelayingProxy {
+  readonly #worker: Worker;
+
+  constructor(rttMs: number) {
+    const program = new URL(`${BUILT}/delaying-proxy-worker.js`, import.meta.url);
+    this.#worker = new Worker(program, { workerData: rttMs });
+  }
+
+  /** Opens a port for a node, which need not be running yet. Await each call before the next. */
+  async add(route: ProxyRoute): Promise<void> {
+    this.#worker.postMessage(route, []);
+    await once(this.#worker, 'message');
+  }
+
+  /** Closes all ports and connections. */
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
+}
