@@ -13,6 +13,8 @@ import type { Target } from '../targets/target.ts';
 import { VALUE } from './keys.ts';
 
 const IN_FLIGHT = 256;
+/** Calls in flight per ms of `--rtt`, if that gives more than `IN_FLIGHT`. */
+const IN_FLIGHT_PER_MS = 20;
 const WARM_UP_MS = 8_000;
 /** Pause before each put of `etcd-api-events`, so that the previous one has no effect on it. */
 const IDLE_MS = 10;
@@ -31,7 +33,7 @@ interface EtcdApiStore {
 export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
   {
     name: 'etcd-api-puts',
-    asks: `puts via the etcd API from h2load, ${IN_FLIGHT} in flight`,
+    asks: `puts via the etcd API from h2load, ${IN_FLIGHT} in flight, or more with distance`,
     bars: [
       { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 1.8, moonshot: 3 },
       { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
@@ -58,7 +60,7 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
   },
   {
     name: 'etcd-api-reads',
-    asks: `linearizable reads via the etcd API from h2load, ${IN_FLIGHT} in flight`,
+    asks: `linearizable reads via the etcd API from h2load, ${IN_FLIGHT} in flight, or more with distance`,
     bars: [
       { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 3, moonshot: 5 },
       { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
@@ -149,17 +151,18 @@ async function subjects(
   const sides = await startStores(bench, create);
   const [own] = sides;
   const { durationMs } = bench;
+  const inFlight = Math.max(IN_FLIGHT, IN_FLIGHT_PER_MS * bench.rttMs);
   return sides.map((side) => ({
     name: side.name,
     measure: async (): Promise<Measurements> => {
       const { pids } = side;
       const url = await side.leaderEndpoint();
       // Cold code and cold caches would cost more than the calls.
-      const warmUp = { url, inFlight: IN_FLIGHT, durationMs: bench.isQuick ? 100 : WARM_UP_MS };
+      const warmUp = { url, inFlight, durationMs: bench.isQuick ? 100 : WARM_UP_MS };
       await bench.once(own, side.name, () => measure(side, warmUp));
       const usedSeconds = exactCpuSeconds(pids);
       const startMs = performance.now();
-      const perSecond = await measure(side, { url, inFlight: IN_FLIGHT, durationMs });
+      const perSecond = await measure(side, { url, inFlight, durationMs });
       const seconds = (performance.now() - startMs) / 1_000;
       const processorUs = ((exactCpuSeconds(pids) - usedSeconds) * 1e6) / (perSecond * seconds);
       return { perSecond, processorUs };

@@ -21,13 +21,15 @@ export const FAILOVER_BENCHMARK: Benchmark = {
   ],
   rounds: 5,
   begin: async (bench) => {
-    const createOwn = (firstPort: number, rttMs: number): Promise<KvorumTarget> =>
-      KvorumTarget.create({ firstPort, rttMs, nodeFlags: ELECTION });
     const subjects = [await startCases(bench, createOwn)];
     for (const peer of bench.peers) subjects.push(await startCases(bench, peer.create));
     return [...subjects, withLeaseReads(await bench.start(await createOwn(bench.nextPort(), 0)))];
   },
 };
+
+function createOwn(firstPort: number, rttMs: number): Promise<KvorumTarget> {
+  return KvorumTarget.create({ firstPort, rttMs, nodeFlags: ELECTION });
+}
 
 async function startCases(
   bench: Bench,

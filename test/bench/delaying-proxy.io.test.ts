@@ -39,7 +39,10 @@ async function roundTripsUntil(socket: Socket, event: string, clock: StoppedCloc
   const startMs = clock.nowMs;
   let roundTrips: number | undefined;
   socket.once(event, () => (roundTrips = (clock.nowMs - startMs) / RTT_MS));
-  return until(`the event ${event}`, () => roundTrips ?? void clock.advance(1));
+  return until(`the event ${event}`, () => {
+    clock.advance(1);
+    return roundTrips;
+  });
 }
 
 async function proxyToEcho(rttMs: number): Promise<number> {
