@@ -176,6 +176,7 @@ export class AssembledNode implements RunningNode {
       metrics: this.#metrics,
       clusterId,
       self: id,
+      roundTripMs: () => this.#peers.roundTripMs,
       welcome: () => ({
         kind: 'welcome',
         clusterId,

@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
 import { LoadGauge } from '../../src/node/clients/load-gauge.ts';
 
-const LIMITS = { requestsInFlightMax: 1_024, requestsAtOnce: 100, requestBytesAtOnce: 1_000_000 };
+const LIMITS = {
+  requestsInFlightMax: 1_024,
+  requestsAtOnce: 100,
+  requestBytesAtOnce: 1_000_000,
+  pingMs: 1_000,
+};
 
 interface Demand {
   /** Requests that each client would like to have in flight. */

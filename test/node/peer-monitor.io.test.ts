@@ -51,6 +51,12 @@ test('the alarm for a lost learner advises removing it', () => {
   expect(alarm).toContain('npx kvorum member remove 3');
 });
 
+test('a learner knows its round trip to the voters, but reports none to its peers', () => {
+  const watch = new PeerMonitor(LIMITS);
+  pollFor(watch, 1, { 2: [100], 3: [104] }, { ...THREE, voters: [2, 3], learners: [1] });
+  expect([watch.roundTripMs, watch.majorityMs]).toEqual([104, undefined]);
+});
+
 test('a leader behind a slow link names the node that should lead', () => {
   const watch = new PeerMonitor(LIMITS);
   const slow: Links = { 2: [100, 1.2], 3: [104, 1.3] };

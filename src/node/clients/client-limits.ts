@@ -39,7 +39,8 @@ export interface ClientLimits {
   /** Maximum in-flight requests per connection. */
   readonly requestsInFlightMax: number;
   /**
-   * Base of the target for in-flight requests from all clients: target = this + requests completed in 10 ms. Above the
+   * Base of the target for in-flight requests from all clients: target = this + requests completed in 10 ms. Distance adds
+   * the requests completed in two round trips to a majority, and at least this value per 10 ms of round trip. Above the
    * target, the node asks its clients to keep fewer requests in flight.
    */
   readonly requestsAtOnce: number;

@@ -130,6 +130,11 @@ export class PeerGroup {
     return this.#links.connections;
   }
 
+  /** Round trip to a majority of the voters; undefined if none is reachable. */
+  get roundTripMs(): number | undefined {
+    return this.#monitor.roundTripMs;
+  }
+
   /** Returns the alarms about other members, for the leader to report. Skips the `held` members (maintenance mode). */
   alarmsWithout(held: ReadonlySet<NodeId>): readonly Alarm[] {
     return this.#monitor.alarmsWithout(held);

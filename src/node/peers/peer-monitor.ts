@@ -30,7 +30,7 @@ export class PeerMonitor {
   #silent: ReadonlyMap<NodeId, number> = new Map();
   #slowPolls = 0;
   #faster: { readonly node: NodeId; readonly majorityMs: number } | undefined;
-  #majorityMs: number | undefined;
+  #roundTripMs: number | undefined;
 
   constructor(options: PeerMonitorOptions) {
     this.#options = options;
@@ -40,7 +40,12 @@ export class PeerMonitor {
    * Round-trip time in ms from this node to a quorum of voters; undefined if this node is not a voter, or reaches no quorum.
    */
   get majorityMs(): number | undefined {
-    return this.#majorityMs;
+    return this.#configuration?.voters.includes(this.#options.self) === true ? this.#roundTripMs : undefined;
+  }
+
+  /** Like `majorityMs`, but also for a learner, whose reads wait for the voters too. */
+  get roundTripMs(): number | undefined {
+    return this.#roundTripMs;
   }
 
   /** @param links - the links that are up */
@@ -49,9 +54,9 @@ export class PeerMonitor {
     this.#configuration = configuration;
     const silent = [...configuration.members.keys()].filter((id) => id !== self && !links.has(id));
     this.#silent = new Map(silent.map((id) => [id, (this.#silent.get(id) ?? 0) + 1]));
-    this.#majorityMs = majorityTime(self, configuration.voters, links);
+    this.#roundTripMs = majorityTime(self, configuration.voters, links);
     this.#faster = fastest(configuration.voters, links);
-    const isSlow = (this.#majorityMs ?? 0) - (this.#faster?.majorityMs ?? Infinity) >= leaderSlowMs;
+    const isSlow = (this.majorityMs ?? 0) - (this.#faster?.majorityMs ?? Infinity) >= leaderSlowMs;
     this.#slowPolls = isSlow ? this.#slowPolls + 1 : 0;
   }
 
@@ -83,7 +88,7 @@ export class PeerMonitor {
 
   #slowAlarm(): Alarm {
     const { node = 0, majorityMs = 0 } = this.#faster ?? {};
-    const own = this.#majorityMs?.toFixed(0);
+    const own = this.majorityMs?.toFixed(0);
     const message =
       `the leader has a slow link: it reaches a majority in ${own} ms, and node ${node} would in ` +
       `${majorityMs.toFixed(0)} ms: \`npx kvorum leader transfer ${node}\``;
@@ -97,7 +102,6 @@ function majorityTime(
   voters: readonly NodeId[],
   links: ReadonlyMap<NodeId, PeerLinkLatencies>,
 ): number | undefined {
-  if (!voters.includes(self)) return undefined;
   const times = voters.map((id) => (id === self ? 0 : (links.get(id)?.roundTripMs ?? Infinity)));
   const time = times.toSorted((a, b) => a - b)[majority(voters) - 1];
   return time === undefined || time === Infinity ? undefined : time;

@@ -2,7 +2,7 @@
  * Number of round-trip samples in the sliding window. Their minimum is reported, so pings must be slow for half a
  * minute to raise an alarm.
  */
-const TIMES_MAX = 30;
+export const ROUND_TRIP_SAMPLES = 30;
 
 /**
  * Measures a link's round-trip time with pings. Reports the minimum of the recent samples, because individual pings can
@@ -28,7 +28,7 @@ export class RoundTrips {
   end(number: number): number | undefined {
     if (number !== this.#number) return undefined;
     const tookMs = this.#nowMs() - this.#sentMs;
-    this.#times = [...this.#times, tookMs].slice(-TIMES_MAX);
+    this.#times = [...this.#times, tookMs].slice(-ROUND_TRIP_SAMPLES);
     return tookMs;
   }
 
