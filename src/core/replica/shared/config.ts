@@ -96,7 +96,7 @@ export interface ReplicaConfig {
   readonly snapshotChunkBytes: number;
   /**
    * Snapshot send window: maximum number of chunks that are in flight to one follower or waiting for that follower's
-   * disk. The window is 4 × this value while no client is waiting for a commit.
+   * disk. The window is 4 × this value unless commits are slow.
    */
   readonly snapshotWindowChunks: number;
   /**

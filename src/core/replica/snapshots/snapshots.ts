@@ -17,8 +17,8 @@ const HELD_COST = 1 / 4;
 const LATE_SHARE = 1 / 4;
 /** Factor for `snapshotBytesPerSecond` and `snapshotBytesPerTurn` while no client waits for a commit. */
 const IDLE_SHARE = 8;
-/** Factor for `snapshotWindowChunks` while no client waits for a commit. */
-const IDLE_WINDOW = 4;
+/** Factor for `snapshotWindowChunks` unless commits are late. A distant follower receives one window per round trip. */
+const WIDE_WINDOW = 4;
 
 /** The leader's side of all snapshots in progress, at most one for each follower. */
 export class Snapshots {
@@ -105,7 +105,7 @@ export class Snapshots {
     const share = this.#share(nowMs, mustHurry);
     this.#throttle.advance(nowMs, share);
     const workBytesMax = this.#config.snapshotBytesPerTurn * Math.max(1, share);
-    for (const sender of this.#senders.values()) sender.windowTimes = share > 1 ? IDLE_WINDOW : 1;
+    for (const sender of this.#senders.values()) sender.windowTimes = share >= 1 ? WIDE_WINDOW : 1;
     const messages: Message[] = [];
     let due = this.#due();
     let workBytes = 0;

@@ -227,6 +227,26 @@ test('a snapshot resumes where it stopped when the connection is restored', () =
   expectWhole(to, records);
 });
 
+test('one stall of a thin link repeats at most one window', () => {
+  const records = numbered(400);
+  const from = sender(records, { windowChunks: 8 });
+  const to = new Follower();
+  const link: SnapshotRequest[] = [];
+  const sent: number[] = [];
+  for (let tick = 0; to.complete === undefined && !from.failed; tick++) {
+    for (let next = from.next(); next !== undefined; next = from.next()) {
+      link.push(next.message);
+      sent.push(next.message.chunk);
+    }
+    from.tick();
+    const isStalled = tick >= 10 && tick < 13;
+    const request = isStalled ? undefined : link.shift();
+    if (request !== undefined) for (const response of to.take(request)) from.onResponse(response);
+  }
+  expectWhole(to, records);
+  expect(sent.length - new Set(sent).size).toBeLessThanOrEqual(8);
+});
+
 test('the sender gives up after too many retries without a response', () => {
   const from = sender(numbered(3));
   for (let tick = 0; tick < 100; tick++) {

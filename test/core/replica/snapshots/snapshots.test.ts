@@ -24,7 +24,7 @@ const tree = new RecordTree(
  * Sends a snapshot for one second, while each entry takes `commitMs` to be committed. Returns the number of
  * bytes that were sent.
  */
-function sentInOneSecond(commitMs: number, mustHurry = false): number {
+function sentInOneSecond(commitMs: number, { mustHurry = false, rttMs = 0 } = {}): number {
   const snapshots = new Snapshots(config, msgpackCodec, sha256Digest, () => true);
   let index = 1;
   const take = (nowMs: number, everyMs: number): readonly Message[] => {
@@ -40,12 +40,12 @@ function sentInOneSecond(commitMs: number, mustHurry = false): number {
   for (let nowMs = 0; nowMs < 1000; nowMs++) take(nowMs, 5);
   snapshots.start(2, 1, { index: 1, term: 1 }, tree.view());
   let bytes = 0;
+  const sentAt = new Map<number, readonly SnapshotRequest[]>();
   for (let nowMs = 1000; nowMs < 2000; nowMs++) {
-    for (const message of take(nowMs, commitMs)) {
-      if (message.kind !== 'snapshot-request') continue;
-      bytes += message.data.length;
-      acknowledge(snapshots, message);
-    }
+    const chunks = take(nowMs, commitMs).filter((message) => message.kind === 'snapshot-request');
+    for (const { data } of chunks) bytes += data.length;
+    sentAt.set(nowMs, chunks);
+    for (const chunk of sentAt.get(nowMs - rttMs) ?? []) acknowledge(snapshots, chunk);
   }
   return bytes;
 }
@@ -76,6 +76,12 @@ test('a snapshot uses its full rate, but only a quarter of it while commits are 
   expect(late).toBeLessThan(0.4 * BYTES_PER_SECOND);
 });
 
+test('beside writes, a distant follower gets the full rate after the round trip of the offer', () => {
+  const sent = sentInOneSecond(5, { rttMs: 150 });
+  expect(sent).toBeGreaterThan(0.8 * BYTES_PER_SECOND);
+  expect(sent).toBeLessThan(BYTES_PER_SECOND);
+});
+
 test('a snapshot keeps its full rate if the log cannot retain entries much longer for the follower', () => {
-  expect(sentInOneSecond(50, true)).toBeGreaterThan(0.9 * BYTES_PER_SECOND);
+  expect(sentInOneSecond(50, { mustHurry: true })).toBeGreaterThan(0.9 * BYTES_PER_SECOND);
 });
