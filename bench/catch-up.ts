@@ -48,7 +48,7 @@ try {
 }
 
 function report(result: CatchUpResult): void {
-  const { quiet, busy, ratio, mbPerSecond, installed } = result;
+  const { quiet, busy, ratio, mbPerSecond, installed, installSeconds } = result;
   if (flags.json) console.log(JSON.stringify({ stateMib, ...result }));
   else {
     for (const [name, { puts, seconds, rssMib }] of Object.entries({ quiet, busy })) {
@@ -63,6 +63,8 @@ function report(result: CatchUpResult): void {
     console.log(
       `caught up with ${stateMib} MiB at ${mbPerSecond.toFixed(1)} MB/s, snapshot installed: ${installed}`,
     );
+    if (installed)
+      console.log(`from the running node to the installed snapshot: ${installSeconds.toFixed(1)} s`);
     console.log(`p99 of puts while it caught up: ${ratio.toFixed(2)} times its quiet value`);
   }
   if (ratio >= RATIO_MAX || !installed || busy.puts.failures > 0) process.exitCode = 1;

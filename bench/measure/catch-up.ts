@@ -39,6 +39,8 @@ export interface CatchUpResult {
   readonly mbPerSecond: number;
   /** Whether the new node received a snapshot instead of the log. */
   readonly installed: boolean;
+  /** Time from when the new node was running until it had installed the snapshot. */
+  readonly installSeconds: number;
 }
 
 /**
@@ -68,9 +70,13 @@ export class CatchUpMeasurement {
     await runLoad(this.#put, { inFlight: 4, warmUpMs: 1000, durationMs: 2000 });
     const untilMs = performance.now() + this.#options.quietMs;
     const quiet = await this.#phase(() => Promise.resolve(performance.now() >= untilMs));
-    const { installed, result: busy } = await replaceFollower(this.#target, (isDone) => this.#phase(isDone));
+    const {
+      installed,
+      installSeconds,
+      result: busy,
+    } = await replaceFollower(this.#target, (isDone) => this.#phase(isDone));
     const ratio = busy.puts.p99Ms / quiet.puts.p99Ms;
-    return { quiet, busy, ratio, mbPerSecond: this.#mbPerSecond(busy.seconds), installed };
+    return { quiet, busy, ratio, mbPerSecond: this.#mbPerSecond(busy.seconds), installed, installSeconds };
   }
 
   /** Replaces a node while no client sends requests, and measures how fast the new one catches up. */

@@ -16,6 +16,8 @@ export interface Replacement<Result> {
   readonly fresh: NodeId;
   /** Whether the new node received a snapshot instead of the log. */
   readonly installed: boolean;
+  /** Time from the new node's `node started` to its `snapshot installed`; NaN without a snapshot. */
+  readonly installSeconds: number;
   /** The result of `whileCatchingUp`. */
   readonly result: Result;
 }
@@ -30,11 +32,18 @@ export async function replaceFollower<Result>(
   const place = await target.allocateAddress();
   const fresh = await joinNode(cluster, { wantsVote: true, replaces: lost, place, timeoutMs: JOIN_MS });
   const result = await whileCatchingUp(() => hasCaughtUp(target, leader, fresh));
-  const installed = readFileSync(cluster.directory.logPath(fresh), 'utf8').includes('snapshot installed');
+  const log = readFileSync(cluster.directory.logPath(fresh), 'utf8');
+  const installed = log.includes('snapshot installed');
+  const installSeconds = (loggedMs(log, 'snapshot installed') - loggedMs(log, 'node started')) / 1000;
   await untilReplaced(target, lost);
   await rm(cluster.directory.dataPath(lost), { recursive: true, force: true });
   cluster.forget(lost);
-  return { fresh, installed, result };
+  return { fresh, installed, installSeconds, result };
+}
+
+/** Returns the time of an event in a node's log; NaN if it is missing. */
+function loggedMs(log: string, event: string): number {
+  return Date.parse(new RegExp(`"time":"([^"]+)".*"event":"${event}"`).exec(log)?.[1] ?? '');
 }
 
 async function hasCaughtUp({ cluster }: KvorumTarget, leader: NodeId, follower: NodeId): Promise<boolean> {
