@@ -198,10 +198,10 @@ test('a client finds its nodes again after one of them reported outdated address
   expect(await client.kv.put('a', '3')).toMatchObject({ version: 3 });
 });
 
-test('during an election a client backs off before each node that it asks, and still finds the leader', async () => {
+test('during an election a client backs off before each node, asks it only once, and finds the leader', async () => {
   const backoffMs = 100;
   const asked: string[] = [];
-  const cluster = await ScriptedCluster.start(5);
+  const cluster = await ScriptedCluster.start(12);
   onTestFinished(() => cluster.close());
   cluster.leader = undefined;
   for (const node of cluster.nodes) node.onConnection = () => asked.push(node.address);
@@ -213,5 +213,6 @@ test('during an election a client backs off before each node that it asks, and s
   expect(performance.now() - sinceMs).toBeGreaterThan((9 * backoffMs) / 2);
   cluster.leader = 4;
   await put;
+  expect(asked.toSorted()).toEqual(cluster.endpoints.toSorted());
   expect(cluster.version('a')).toBe(1);
 });

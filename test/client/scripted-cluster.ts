@@ -24,6 +24,7 @@ import type {
   QueryFrame,
   RequestId,
   WatchFrame,
+  WelcomeFrame,
 } from '../../src/wire/client-frames.ts';
 import type { ClientFrame, ServerFrame } from '../../src/wire/frames.ts';
 import { encodeServerFrames } from '../../src/wire/server-codec.ts';
@@ -62,7 +63,7 @@ export class ScriptedCluster {
   readonly #tree = new RecordTree();
   readonly #random = new SeededRandom(1);
   readonly nodes: readonly ScriptedNode[];
-  leader: number | undefined = 1;
+  #leader: number | undefined = 1;
   clusterId = 'test';
   /** Whether the nodes support deadline propagation. Nodes of older releases do not. */
   takesTimeLeft = true;
@@ -96,6 +97,16 @@ export class ScriptedCluster {
     );
     await Promise.all(servers.map((server) => once(server, 'listening')));
     return new ScriptedCluster(servers);
+  }
+
+  get leader(): number | undefined {
+    return this.#leader;
+  }
+
+  /** The followers notify their clients. Those of the former leader find out by a refusal, or by `announce`. */
+  set leader(id: number | undefined) {
+    this.#leader = id;
+    for (const node of this.nodes) node.notifyAsFollower();
   }
 
   get endpoints(): readonly string[] {
@@ -189,6 +200,8 @@ export class ScriptedNode {
   readonly address: string;
   #server: WebSocketServer;
   readonly #watches = new Set<Watch>();
+  /** Connections on which the node has never claimed to lead. */
+  readonly #asFollower = new Set<WebSocket>();
   /** Leader that the node reports; `truth` means the actual leader. */
   believes: number | undefined | 'truth' = 'truth';
   /** Whether the node sends every batch of events twice. */
@@ -249,6 +262,12 @@ export class ScriptedNode {
     for (const socket of this.#server.clients) {
       this.send(socket, { kind: 'cluster', members: named, leader: this.leader });
     }
+  }
+
+  notifyAsFollower(): void {
+    const { members, leader } = this.#welcome();
+    for (const socket of this.#asFollower) this.send(socket, { kind: 'cluster', members, leader });
+    if (leader === this.id) this.#asFollower.clear();
   }
 
   /** Tells every client how many requests it may have in flight, and how many writes in a batch. */
@@ -312,6 +331,7 @@ export class ScriptedNode {
         for (const frame of decodeClientFrames(data)) this.#onFrame(socket, frame);
       });
       socket.on('close', () => {
+        this.#asFollower.delete(socket);
         for (const watch of this.#watches) if (watch.socket === socket) this.#watches.delete(watch);
       });
     });
@@ -325,6 +345,7 @@ export class ScriptedNode {
     if (fault === 'cut-before') return socket.terminate();
     switch (frame.kind) {
       case 'hello':
+        if (this.leader !== this.id) this.#asFollower.add(socket);
         return this.send(socket, this.#welcome());
       case 'ping':
         return this.send(socket, { kind: 'pong' });
@@ -375,7 +396,7 @@ export class ScriptedNode {
     this.deliver();
   }
 
-  #welcome(): ServerFrame {
+  #welcome(): WelcomeFrame {
     const { nodes, advertised } = this.#cluster;
     const members = nodes.map(({ id, address }, at) => ({ id, address: advertised?.[at] ?? address }));
     return {

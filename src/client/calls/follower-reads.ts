@@ -70,6 +70,7 @@ export class FollowerReads {
     const connection = new ReadConnection(target, this.#directory, this.#settings, {
       onSwitch: () => calls.onSwitch(),
       onFrames: (frames) => onFrames(calls, frames),
+      hasCalls: () => calls.size > 0,
       onDrain: () => calls.pump(),
       onRefused: (frame, error) => calls.onRefused(frame, error),
       onForeign: (error) => calls.onForeign(error),

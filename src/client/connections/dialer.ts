@@ -8,6 +8,11 @@ export class Dialer {
   /** Links that are still waiting for their node's `welcome` frame. */
   readonly pending: Set<Link> = new Set();
   /**
+   * Standby links: open links to nodes that do not lead, at most one to each. A node reports each new leader, so the
+   * client need not poll it, and needs no handshake if that node is elected.
+   */
+  readonly standby: Set<Link> = new Set();
+  /**
    * The endpoints that a client has tried since its last backoff, with the last link to each. If a host name resolves
    * to several addresses, each address is tried once.
    */
@@ -32,10 +37,26 @@ export class Dialer {
     return link;
   }
 
-  /** Closes the pending links. */
-  cancel(): void {
-    for (const link of this.pending) void link.close();
+  /** Keeps a link as a standby link, unless it is relayed, or its node leads or has one. Returns whether it is kept. */
+  keep(link: Link): boolean {
+    this.standby.delete(link);
+    if (link.isRelayed || link.cluster.leader === link.nodeId) return false;
+    if ([...this.standby].some(({ nodeId }) => nodeId === link.nodeId)) return false;
+    this.standby.add(link);
+    return true;
+  }
+
+  /** Returns whether a direct link to the endpoint is pending or on standby. */
+  hasLink(endpoint: string): boolean {
+    return [...this.pending, ...this.standby].some((link) => link.endpoint === endpoint && !link.isRelayed);
+  }
+
+  /** Closes the pending and standby links. */
+  async cancel(): Promise<void> {
+    const links = [...this.pending, ...this.standby];
     this.pending.clear();
+    this.standby.clear();
+    await Promise.all(links.map((link) => link.close()));
   }
 
   /** Counts an endpoint as tried at all of its addresses. */
@@ -47,8 +68,10 @@ export class Dialer {
     return this.#tried.has(endpoint);
   }
 
-  /** Returns whether the endpoint, or another of its addresses, is still untried. */
+  /** Returns whether the endpoint, or another of its addresses, is still untried and may lead to another node. */
   isLeft(endpoint: string): boolean {
+    for (const { nodeId, cluster } of this.standby)
+      if (cluster.members.some(({ id, address }) => id === nodeId && address === endpoint)) return false;
     return !this.hasTried(endpoint) || this.addressesLeft(endpoint) !== undefined;
   }
 

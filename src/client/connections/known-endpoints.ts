@@ -1,5 +1,6 @@
 import type { NodeId } from '../../lib/base/flavor.ts';
 import type { MemberAddress } from '../../wire/client-frames.ts';
+import type { Link } from './link.ts';
 
 /** Maximum number of remembered endpoints at which the cluster has responded. */
 const RESPONDED_MAX = 16;
@@ -32,6 +33,18 @@ export class KnownEndpoints {
    */
   get all(): readonly string[] {
     return [...new Set([...this.endpoints, ...[...this.#responded].reverse()])];
+  }
+
+  /**
+   * Returns one address for each node other than the link's. If the link does not use a member's address, these are the
+   * configured endpoints, since only those reach nodes behind mapped ports.
+   */
+  besides({ nodeId, endpoint, isRelayed }: Link): readonly string[] {
+    const members = [...this.#members.values()];
+    const isOther = (address: string): boolean =>
+      address !== this.#members.get(nodeId ?? 0) && (isRelayed || address !== endpoint);
+    const given = members.includes(endpoint) ? [] : this.#given.filter(isOther);
+    return given.length > 0 ? given : members.filter(isOther);
   }
 
   /** Stores the members that a node has reported. */

@@ -1,0 +1,158 @@
+/** A client looks beyond a node that falls silent without closing its connections. */
+
+import { expect, test } from 'vitest';
+import { StoppedClock } from '../support/stopped-clock.ts';
+import { until } from '../support/until.ts';
+import { clientOf, setUp, take } from './fixture.ts';
+import { startProxiedCluster } from './proxied-cluster.ts';
+import type { ScriptedCluster } from './scripted-cluster.ts';
+
+const HOUR_MS = 3_600_000;
+/** With these options, no timeout drops a link, and only a waiting call causes a ping. */
+const PATIENT = { silenceMaxMs: HOUR_MS, pingIntervalMs: HOUR_MS, handshakeTimeoutMs: HOUR_MS };
+const STALE = { consistency: 'stale' } as const;
+
+/** Returns how many frames of a kind each node has received. */
+function received({ nodes, seen }: ScriptedCluster, kind: string): readonly number[] {
+  return nodes.map(({ id }) => seen.filter(({ node, frame }) => node === id && frame.kind === kind).length);
+}
+
+async function untilAllAreAsked(cluster: ScriptedCluster, clients = 1): Promise<void> {
+  await until('a hello at every node', () => received(cluster, 'hello').every((count) => count >= clients));
+}
+
+/** Returns after another client has noticed that the leader is silent, so that earlier clients have had that time too. */
+async function outlastDetection(): Promise<void> {
+  const { cluster, client } = await setUp(2, PATIENT);
+  for (const id of [1, 2]) {
+    await client.ready();
+    for (const node of cluster.nodes) node.silent = node.id === id;
+    cluster.leader = 3 - id;
+    await client.kv.get('a');
+  }
+}
+
+test('calls, watches and lease renewals leave a paused leader, and each write applies once', async () => {
+  const { cluster, endpoints, pause } = await startProxiedCluster();
+  const [writer, holder] = [clientOf(endpoints, PATIENT), clientOf(endpoints, PATIENT)];
+  const watcher = clientOf(endpoints, { ...PATIENT, pingIntervalMs: 750 });
+  const watch = watcher.watch({ key: 'a', fromRevision: (await writer.kv.put('a', '1')).revision });
+  await take(watch, 1);
+  const lease = await holder.leases.grant({ ttlMs: 20_000 });
+  const grantedMs = lease.renewedMs;
+  const resume = pause(await cluster.leader());
+  expect(await writer.kv.put('a', '2')).toMatchObject({ version: 2 });
+  expect((await watch.next()).value?.text()).toBe('2');
+  await until('a renewal', () => lease.renewedMs > grantedMs);
+  resume();
+  expect(await writer.kv.put('a', '3')).toMatchObject({ version: 3 });
+  expect((await watch.next()).value?.text()).toBe('3');
+});
+
+test('1,000 clients of a paused leader open one connection to each other node, and keep only one', async () => {
+  const count = 1_000;
+  const { cluster } = await setUp(3);
+  const clients = [];
+  while (clients.length < count) {
+    const client = clientOf([cluster.node(1).address], PATIENT);
+    await client.ready();
+    clients.push(client);
+  }
+  cluster.node(1).silent = true;
+  cluster.leader = undefined;
+  const puts = clients.map(({ kv }) => kv.put('a', '1', { timeoutMs: HOUR_MS }));
+  await untilAllAreAsked(cluster, count);
+  await outlastDetection();
+  expect(cluster.node(1).connections).toBe(count);
+  // However long the new leader takes for them all, it must not look silent too.
+  using _clock = StoppedClock.ofClients();
+  cluster.leader = 3;
+  await Promise.all(puts);
+  expect(cluster.version('a')).toBe(count);
+  expect(received(cluster, 'hello')).toEqual([count, count, count]);
+  await until(
+    'the other links to close',
+    () => cluster.node(1).connections + cluster.node(2).connections === 0,
+  );
+});
+
+test('a client keeps a silent leader that the others still follow, and asks them only once', async () => {
+  const { cluster } = await setUp(3);
+  const client = clientOf([cluster.node(1).address], PATIENT);
+  await client.ready();
+  for (let pauses = 0; pauses < 2; pauses++) {
+    cluster.node(1).silent = true;
+    client.kv.get('a').catch(() => undefined);
+    await Promise.all([untilAllAreAsked(cluster), outlastDetection()]);
+    cluster.node(1).silent = false;
+    await client.kv.put('a', '1');
+  }
+  expect(received(cluster, 'hello')).toEqual([1, 1, 1]);
+  expect(received(cluster, 'query')).toEqual([2, 0, 0]);
+});
+
+test('an idle client sends nothing', async () => {
+  const { cluster } = await setUp(3);
+  await clientOf([cluster.node(1).address], PATIENT).kv.put('a', '1');
+  cluster.seen.length = 0;
+  await outlastDetection();
+  expect(cluster.seen).toEqual([]);
+});
+
+test('a slow request starts no search while its node responds to pings, but does afterwards', async () => {
+  const { cluster } = await setUp(3);
+  cluster.fault = ({ kind }, node) => (kind === 'query' && node === 1 ? 'ignore' : undefined);
+  const get = clientOf([cluster.node(1).address], PATIENT).kv.get('a');
+  await until('four pings', () => received(cluster, 'ping')[0]! >= 4);
+  expect(received(cluster, 'hello')).toEqual([1, 0, 0]);
+  cluster.node(1).silent = true;
+  cluster.leader = 2;
+  expect(await get).toBeUndefined();
+});
+
+test('after a crash a client connects to all other nodes at once, and needs no backoff or new connection', async () => {
+  const { cluster } = await setUp(5);
+  const client = clientOf([cluster.node(1).address], { ...PATIENT, backoffMinMs: HOUR_MS });
+  await client.kv.put('a', '1');
+  cluster.leader = undefined;
+  await cluster.node(1).stop();
+  const put = client.kv.put('a', '2');
+  await untilAllAreAsked(cluster);
+  cluster.leader = 5;
+  await put;
+  expect(received(cluster, 'hello')).toEqual([1, 1, 1, 1, 1]);
+});
+
+test('behind mapped ports, a client leaves a silent leader through its configured endpoints', async () => {
+  const { cluster, client } = await setUp(3, { ...PATIENT, resolve: () => Promise.resolve([]) });
+  cluster.advertised = cluster.nodes.map(({ id }) => `node-${id}.invalid:7401`);
+  await client.ready();
+  cluster.node(1).silent = true;
+  cluster.leader = 3;
+  expect(await client.kv.put('a', '1')).toMatchObject({ version: 1 });
+});
+
+test('reads from any node leave each silent follower, in the end for the leader', async () => {
+  const { cluster, client } = await setUp(3, PATIENT);
+  await client.ready();
+  const served = [];
+  while (served.at(-1) !== 1) {
+    await client.kv.get('a', { ...STALE, from: 'any' });
+    const { node } = cluster.seen.findLast(({ frame }) => frame.kind === 'query')!;
+    served.push(node);
+    cluster.node(node).silent = true;
+  }
+  expect(served[0]).not.toBe(1);
+});
+
+test('a read from a given node never moves', async () => {
+  const { cluster } = await setUp(3);
+  const client = clientOf([cluster.node(1).address], PATIENT);
+  await client.kv.get('a', { ...STALE, from: 2 });
+  const hellos = received(cluster, 'hello');
+  cluster.node(2).silent = true;
+  client.kv.get('a', { ...STALE, from: 2 }).catch(() => undefined);
+  await outlastDetection();
+  expect(received(cluster, 'hello')).toEqual(hellos);
+  expect(received(cluster, 'query')).toEqual([0, 2, 0]);
+});
