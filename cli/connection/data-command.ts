@@ -103,6 +103,7 @@ export async function withClient<Result>(
   const interactive: ClientOptions = {
     name: 'kvorum-cli',
     operator: true,
+    awaitsSessionClose: false,
     onConnection: (event) => {
       waiting.onConnection(event);
       onConnection(event);

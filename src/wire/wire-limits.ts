@@ -42,6 +42,12 @@ export const FRAME_LIMIT_HEADER = 'kvorum-frame-bytes-max';
  */
 export const HEARTBEAT_HEADER = 'kvorum-sign-of-life-ms';
 
+/**
+ * Request header with the client's first message in base64, which saves a round trip. Since protocol 17, a node handles
+ * that message, and confirms it with a response header of this name. Otherwise the client sends its frames as usual.
+ */
+export const EARLY_DATA_HEADER = 'kvorum-early-data';
+
 /** Request header that marks an operator's client. Nodes reserve connection slots for such clients. */
 export const OPERATOR_HEADER = 'kvorum-operator';
 

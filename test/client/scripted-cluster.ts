@@ -28,7 +28,7 @@ import type {
 } from '../../src/wire/client-frames.ts';
 import type { ClientFrame, ServerFrame } from '../../src/wire/frames.ts';
 import { encodeServerFrames } from '../../src/wire/server-codec.ts';
-import { LOAD_HEADER, PROTOCOL_HEADER } from '../../src/wire/wire-limits.ts';
+import { EARLY_DATA_HEADER, LOAD_HEADER, PROTOCOL_HEADER } from '../../src/wire/wire-limits.ts';
 
 /**
  * A fault to inject when a node receives a frame. An error code makes the node respond with that error. Without a
@@ -67,6 +67,8 @@ export class ScriptedCluster {
   clusterId = 'test';
   /** Whether the nodes support deadline propagation. Nodes of older releases do not. */
   takesTimeLeft = true;
+  /** Whether the nodes handle the frames in an upgrade request. */
+  takesEarlyData = false;
   /** Latest protocol version that the nodes advertise. Nodes of older releases advertise none. */
   protocol: number | undefined = PROTOCOL_VERSION;
   /** Counts reported in each node's status. */
@@ -322,14 +324,17 @@ export class ScriptedNode {
   #listen(): void {
     this.#server.on('headers', (headers) => {
       const { takesTimeLeft, protocol } = this.#cluster;
+      if (this.#cluster.takesEarlyData) headers.push(`${EARLY_DATA_HEADER}: accepted`);
       if (takesTimeLeft) headers.push(`${LOAD_HEADER}: 1`);
       if (protocol !== undefined) headers.push(`${PROTOCOL_HEADER}: ${protocol}`);
     });
-    this.#server.on('connection', (socket) => {
+    this.#server.on('connection', (socket, { headers }) => {
       this.onConnection();
       socket.on('message', (data: Buffer) => {
         for (const frame of decodeClientFrames(data)) this.#onFrame(socket, frame);
       });
+      if (this.#cluster.takesEarlyData)
+        socket.emit('message', Buffer.from(String(headers[EARLY_DATA_HEADER]), 'base64'));
       socket.on('close', () => {
         this.#asFollower.delete(socket);
         for (const watch of this.#watches) if (watch.socket === socket) this.#watches.delete(watch);

@@ -9,6 +9,7 @@ import { ONLY_WEBSOCKETS } from '../../lib/process/only-websockets.ts';
 import { TLS_FIRST_BYTE } from '../../lib/tls/tls-port.ts';
 import { protocolOfClient } from '../../wire/announced-protocol.ts';
 import {
+  EARLY_DATA_HEADER,
   FRAME_LIMIT_HEADER,
   LOAD_HEADER,
   OPERATOR_HEADER,
@@ -83,12 +84,13 @@ export class Listener {
     const { limits } = options;
     this.#peers = webSocketServer(limits.peerFrameBytesMax);
     this.#clients = webSocketServer(2 * limits.clientFrameBytesMax);
-    this.#clients.on('headers', (headers) =>
+    this.#clients.on('headers', (headers, request) =>
       headers.push(
         `${FRAME_LIMIT_HEADER}: ${limits.clientFrameBytesMax}`,
         `${HEARTBEAT_HEADER}: ${limits.receiptMs}`,
         `${LOAD_HEADER}: 1`,
         `${PROTOCOL_HEADER}: ${PROTOCOL_VERSION}`,
+        ...(EARLY_DATA_HEADER in request.headers ? [`${EARLY_DATA_HEADER}: accepted`] : []),
       ),
     );
     this.#server = createServer(
@@ -220,9 +222,12 @@ export class Listener {
     const { headers } = request;
     const isOperator = headers[OPERATOR_HEADER] !== undefined;
     const client = { isOperator, protocol: protocolOfClient(headers), principal: verdict.principal };
-    this.#clients.handleUpgrade(request, socket, head, (web) =>
-      this.#options.onClient(web, request.socket, client),
-    );
+    this.#clients.handleUpgrade(request, socket, head, (web) => {
+      this.#options.onClient(web, request.socket, client);
+      // Early data takes the path of every other message, with all its checks.
+      const earlyData = headers[EARLY_DATA_HEADER];
+      if (typeof earlyData === 'string') web.emit('message', Buffer.from(earlyData, 'base64'), true);
+    });
   }
 }
 
