@@ -11,10 +11,12 @@ export interface ReadFlags {
   readonly stale?: boolean;
   /** Maximum staleness of a stale read, in ms. */
   readonly maxStale?: number;
-  readonly from?: 'leader' | 'any' | number;
+  readonly from?: NonNullable<ReadOptions['from']>;
 }
 
 const CONSISTENCIES: readonly ReadConsistency[] = ['linearizable', 'lease', 'stale'];
+/** Values of `--from` that name no particular node. */
+const NODE_CHOICES: readonly string[] = ['leader', 'nearest', 'any'];
 
 /** Adds the flags that select the read consistency and the node that serves the read. */
 export function addReadFlags(command: Command): Command {
@@ -31,7 +33,7 @@ export function addReadFlags(command: Command): Command {
     .option('--max-stale <time>', 'maximum age of a stale result, such as 500ms', parseTime)
     .option(
       '--from <node>',
-      'node to read from: leader, any (a follower if possible), or one such as n2 or 10.0.0.2:7401',
+      'node to read from: leader, nearest, any (a follower if possible), or one such as n2 or 10.0.0.2:7401',
       parseFrom,
     );
 }
@@ -52,19 +54,19 @@ export function readOptions({ consistency, stale, maxStale, from }: ReadFlags): 
 
 /** Parses `--from`. An address is returned as is; {@link resolveFromFlag} resolves it to a node id after connecting. */
 function parseFrom(text: string): string | number {
-  if (text === 'leader' || text === 'any') return text;
+  if (NODE_CHOICES.includes(text)) return text;
   try {
     const name = parseNode(text);
     return nodeIdOf(name) ?? name;
   } catch {
-    throw new InvalidArgumentError(`It must be leader, any or a node: ${NODE_FORMS}.`);
+    throw new InvalidArgumentError(`It must be leader, nearest, any or a node: ${NODE_FORMS}.`);
   }
 }
 
 /** Resolves the address given in `--from` to a node id. */
 export async function resolveFromFlag(command: Command, work: MemberLookupContext): Promise<void> {
   const from: unknown = command.getOptionValue('from');
-  if (typeof from !== 'string' || from === 'leader' || from === 'any') return;
+  if (typeof from !== 'string' || NODE_CHOICES.includes(from)) return;
   // Use a stale read, so that the lookup also works without a leader.
   const call = { ...work.call, consistency: 'stale' } as const;
   command.setOptionValue('from', await findMember(from, { ...work, call }));

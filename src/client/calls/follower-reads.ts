@@ -48,7 +48,13 @@ export class FollowerReads {
     options: CallOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
-    return this.#readerOf(target).calls.submit('query', machine, query, options, shape);
+    const { connection, calls } = this.#readerOf(target);
+    connection.measureIfDue();
+    return calls.submit('query', machine, query, options, shape);
+  }
+
+  onMembersKnown(): void {
+    this.#readers.get('nearest')?.connection.onMembersKnown();
   }
 
   unref(): void {
