@@ -136,7 +136,7 @@ test('without a leader a stale read works, and other reads report NO_LEADER', as
   let hellos = 0;
   // The timeout expires once the command has asked every node.
   cluster.fault = ({ kind }) => {
-    if (kind === 'hello' && ++hellos > endpoints.length) clock.advance(300);
+    if (kind === 'hello' && ++hellos >= endpoints.length) clock.advance(300);
     return undefined;
   };
   const refused = await runInTest(['get', 'a', '--timeout', '300ms'], { endpoints });
