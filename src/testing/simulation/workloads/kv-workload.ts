@@ -1,3 +1,4 @@
+import { BATCH_FIELD_BYTES_MAX } from '../../../core/machine/framework/limits.ts';
 import { type BatchWrite, packBatch } from '../../../core/machine/root/batch/batch-requests.ts';
 import type { KvQuery } from '../../../core/machine/store/keys/kv-types.ts';
 import type { Random } from '../../../lib/base/random.ts';
@@ -84,7 +85,8 @@ export class KvWorkload implements Workload {
   #batch(random: Random, submit: Submit): void {
     const writes = Array.from({ length: random.integer(2, BATCH_WRITES_MAX) }, (): BatchWrite => {
       const key = drawKey(random, this.#options.keys);
-      return random.chance(0.2) ? { kind: 'delete', key } : { kind: 'put', key, value: this.#value(random) };
+      if (random.chance(0.2)) return { kind: 'delete', key };
+      return { kind: 'put', key, value: this.#value(random).subarray(0, BATCH_FIELD_BYTES_MAX) };
     });
     this.#put(submit, packBatch(writes));
   }

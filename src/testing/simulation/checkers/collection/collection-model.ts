@@ -71,7 +71,7 @@ export class CollectionModel {
       case 'increment':
         return this.#increment(command, at);
       case 'define':
-        this.#define(command.collection, command.definition);
+        this.#define(command.collection, command.definition, command);
         return { kind: 'defined' };
       case 'delete': {
         const existed = collection?.documents.delete(Number(command.key)) ?? false;
@@ -99,7 +99,11 @@ export class CollectionModel {
       .sort((one, other) => compareIn(view, one.ticket, other.ticket));
   }
 
-  #define(name: string, { indexes }: CollectionDefinition): void {
+  #define(
+    name: string,
+    { indexes }: CollectionDefinition,
+    { retry }: { readonly retry?: boolean | undefined } = {},
+  ): void {
     const collection: ModelCollection = this.collections.get(name) ?? {
       id: undefined,
       documents: new Map(),
@@ -107,9 +111,11 @@ export class CollectionModel {
     };
     this.collections.set(name, collection);
     const added = indexes.filter((index) => !collection.indexes.has(index.name));
+    const failed = indexes.filter((index) => collection.indexes.get(index.name)?.state === 'failed');
+    const sharing = added.length + (retry === true ? failed.length : 0);
     // The first step runs at once, and the write that brought the definition already depends on its outcome.
     for (const definition of added) {
-      const isOneStep = workBeforeLast(definition, collection) < STEP_RECORDS_MAX / added.length;
+      const isOneStep = workBeforeLast(definition, collection) < STEP_RECORDS_MAX / sharing;
       const violators = violatorsOf(definition, collection);
       const state = isOneStep ? (violators.length === 0 ? 'ready' : 'failed') : 'building';
       collection.indexes.set(definition.name, { definition, id: undefined, state, violators });
