@@ -156,3 +156,22 @@ test('a read from a given node never moves', async () => {
   expect(received(cluster, 'hello')).toEqual(hellos);
   expect(received(cluster, 'query')).toEqual([0, 2, 0]);
 });
+
+test.for(['any', 'nearest'] as const)(
+  'a query from %s that stalls its node moves only once',
+  async (from) => {
+    const { cluster, client } = await setUp(3, PATIENT);
+    await client.ready();
+    let queries = 0;
+    cluster.fault = ({ kind }, node) => {
+      if (kind !== 'query') return undefined;
+      queries++;
+      for (const other of cluster.nodes) other.silent = other.id === node;
+      return 'ignore';
+    };
+    client.kv.get('a', { ...STALE, from }).catch(() => undefined);
+    await until('the second attempt', () => queries >= 2);
+    await outlastDetection();
+    expect(queries).toBe(2);
+  },
+);

@@ -77,6 +77,7 @@ export class FollowerReads {
       onSwitch: () => calls.onSwitch(),
       onFrames: (frames) => onFrames(calls, frames),
       hasCalls: () => calls.size > 0,
+      hasResentCall: () => calls.hasResentCall,
       onDrain: () => calls.pump(),
       onRefused: (frame, error) => calls.onRefused(frame, error),
       onForeign: (error) => calls.onForeign(error),
