@@ -82,3 +82,17 @@ test('a region that is cut off serves stale reads, also to the command', async (
   const { stdout } = await run(['get', 'a', '--stale', '--from', 'nearest', '--endpoints', address]);
   expect(stdout.trim()).toBe('1');
 });
+
+test.for(['any', 'nearest'] as const)('refused reads from %s back off across handshakes', async (from) => {
+  const { cluster, client } = await setUp(3, { ...PATIENT, backoffMinMs: 1, backoffMaxMs: HOUR_MS });
+  const eager = clientOf(cluster.endpoints, { ...PATIENT, backoffMinMs: 1, backoffMaxMs: 1 });
+  await Promise.all([client.ready(), eager.ready()]);
+  cluster.fault = ({ kind }) => (kind === 'query' ? 'NOT_LEADER' : undefined);
+  const attempts = (consistency: string): number =>
+    cluster.seen.filter(({ frame }) => frame.kind === 'query' && frame.consistency === consistency).length;
+  client.kv.get('a', { from }).catch(() => undefined);
+  eager.kv.get('a', { from, consistency: 'lease' }).catch(() => undefined);
+  await until('many attempts without exponential backoff', () => attempts('lease') >= 200);
+  // Twenty backoffs outlast any test, and each allows at most one attempt at each node.
+  expect(attempts('linearizable')).toBeLessThan(60);
+});
