@@ -96,3 +96,16 @@ test.for(['any', 'nearest'] as const)('refused reads from %s back off across han
   // Twenty backoffs outlast any test, and each allows at most one attempt at each node.
   expect(attempts('linearizable')).toBeLessThan(60);
 });
+
+test.for(['any', 'nearest'] as const)(
+  'reads from %s leave followers that are cut off from the leader',
+  async (from) => {
+    const { cluster, client } = await setUp(3, PATIENT);
+    await client.ready();
+    for (const id of [2, 3]) cluster.node(id).believes = undefined;
+    cluster.fault = ({ kind }, node) => (kind === 'hello' && node === 1 ? 'ignore' : undefined);
+    await client.kv.get('a', { consistency: 'stale', from });
+    cluster.fault = () => undefined;
+    expect(await client.kv.get('a', { from })).toBeUndefined();
+  },
+);
