@@ -175,3 +175,22 @@ test.for(['any', 'nearest'] as const)(
     expect(queries).toBe(2);
   },
 );
+
+test('a client does not move to a silent follower for the leader that it once reported', async () => {
+  const { cluster } = await setUp(3);
+  const connected: string[] = [];
+  const client = clientOf([cluster.node(1).address], {
+    ...PATIENT,
+    pingIntervalMs: 50,
+    onConnection: ({ kind, endpoint }) => void (kind === 'connected' && connected.push(endpoint)),
+  });
+  await client.ready();
+  cluster.node(1).silent = true;
+  await untilAllAreAsked(cluster);
+  cluster.node(2).silent = true;
+  cluster.leader = undefined;
+  await outlastDetection();
+  await cluster.node(1).stop();
+  await until('another node', () => connected.length > 1);
+  expect(connected.slice(1)).toEqual([cluster.node(3).address]);
+});
