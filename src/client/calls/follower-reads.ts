@@ -21,6 +21,7 @@ export class FollowerReads {
   readonly #nextRequest: () => RequestId;
   readonly #seen: SeenRevision;
   readonly #readers = new Map<ReadTarget, FollowerReader>();
+  #isUnreferenced = false;
 
   constructor(
     settings: ClientSettings,
@@ -58,6 +59,7 @@ export class FollowerReads {
   }
 
   unref(): void {
+    this.#isUnreferenced = true;
     for (const { calls, connection } of this.#readers.values()) {
       calls.unref();
       connection.unref();
@@ -85,6 +87,7 @@ export class FollowerReads {
     const calls = new Calls(this.#settings, connection, this.#nextRequest, this.#seen);
     const reader = { connection, calls };
     this.#readers.set(target, reader);
+    if (this.#isUnreferenced) this.unref();
     return reader;
   }
 }

@@ -19,6 +19,8 @@ export class Dialer {
   readonly #tried = new Map<string, Link | undefined>();
   /** Whether the current node has been asked to relay a connection since the last backoff. */
   isRelayTried = false;
+  /** Whether new links let the process exit. */
+  isUnreferenced = false;
 
   constructor(settings: ClientSettings, handler: LinkHandler) {
     this.#settings = settings;
@@ -33,6 +35,7 @@ export class Dialer {
   /** Opens a link without counting its endpoint as tried. */
   open(endpoint: string, way: LinkRoute): Link {
     const link = new Link(endpoint, this.#settings, this.#handler, way);
+    if (this.isUnreferenced) link.unref();
     this.pending.add(link);
     return link;
   }

@@ -72,6 +72,7 @@ export class SilentEndpoints {
       onRefused: () => undefined,
       onDown: done,
     });
+    link.unref();
     this.#links.add(link);
   }
 }
