@@ -242,6 +242,8 @@ export class OutgoingLink {
           },
         );
         this.#roundTrips = new RoundTrips();
+        // Admission control needs the round trip from the first request on.
+        this.#ping(attempt.socket);
         this.#backoff.reset();
         this.#refusal = '';
         return this.#events.onUp(this.peer, this.#address);

@@ -95,12 +95,13 @@ class End implements AsyncDisposable {
   }
 }
 
-async function pair(): Promise<readonly [End, End]> {
+async function pair(limits: Partial<End['limits']> = {}): Promise<readonly [End, End]> {
   const ends = [new End(1), new End(2)] as const;
   const members = [
     { id: 1, address: await ends[0].listen() },
     { id: 2, address: await ends[1].listen() },
   ];
+  for (const end of ends) Object.assign(end.limits, limits);
   for (const end of ends) end.connect(members);
   return ends;
 }
@@ -280,4 +281,11 @@ test('the parts of a message are reported, and those of pings are not', async ()
   socket.send(Buffer.alloc(1000), { fin: false });
   await one.until('sending 2');
   socket.terminate();
+});
+
+test('a new link measures its round trip without waiting for the ping interval', async () => {
+  const [first, second] = await pair({ pingMs: 3_600_000 });
+  await using one = first;
+  await using _ = second;
+  expect(await until('a round trip', () => one.links.times.get(2)?.roundTripMs)).toBeGreaterThan(0);
 });
