@@ -60,7 +60,7 @@ function leaseRead(play: ScriptedCluster): void {
 }
 
 test('whatever their logs, and in whatever order they notice a crash, the voters hold one election without a tick', () => {
-  const cases = fc.constantFrom([2, 3], [2, 3, 4], [2, 3, 4, 5]).chain((ids) =>
+  const cases = fc.constantFrom<number[]>([2, 3], [2, 3, 4], [2, 3, 4, 5]).chain((ids) =>
     fc.record({
       order: fc.shuffledSubarray(ids, { minLength: ids.length }),
       behind: fc.subarray(ids),

@@ -7,11 +7,14 @@ import { prose, readPage, ROOT } from './pages.ts';
 const DESIGN = 'src/docs/concepts/design.md';
 const DESIGN_WORDS_MAX = 2500;
 
-test.each([DESIGN, 'src/docs/concepts/design-decisions.md', 'src/docs/concepts/maturity.md'])('every file that %s names exists', (page) => {
-  const paths = Array.from(prose(page).matchAll(/`((?:src|test)\/[^`]+)`/g), ([, path = '']) => path);
-  expect(paths.length).toBeGreaterThan(0);
-  expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
-});
+test.each([DESIGN, 'src/docs/concepts/design-decisions.md', 'src/docs/concepts/maturity.md'])(
+  'every file that %s names exists',
+  (page) => {
+    const paths = Array.from(prose(page).matchAll(/`((?:src|test)\/[^`]+)`/g), ([, path = '']) => path);
+    expect(paths.length).toBeGreaterThan(0);
+    expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+  },
+);
 
 test('every mechanism on the design page names mutants that exist', () => {
   const named = prose(DESIGN)
