@@ -28,7 +28,7 @@ function replay(text: string, ...flags: readonly string[]): ReturnType<typeof st
 test('a replay prints what happened, and fails if an invariant is violated', async () => {
   const { status, stdout, stderr } = await replay(STALE_READ);
   expect(stdout).not.toContain('> heal');
-  expect(stdout).toMatch(/> cut 3\n[^]*Node [12] is the leader in term 3[^]*responds to .*get colour.*red/);
+  expect(stdout).toMatch(/> cut 3\n[^]*Node [12] is the leader in term 2[^]*responds to .*get colour.*red/);
   expect(stderr).toMatch(
     /differed when it was saved[^]*An invariant was violated after 11[^]*without checking/,
   );

@@ -21,7 +21,14 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [];
+const CHANGES: readonly Change[] = [
+  // The run no longer has a split vote, so its second leader has term 2 instead of 3.
+  {
+    test: 'a replay prints what happened, and fails if an invariant is violated',
+    failure: 'test/cli/replay.io.test.ts:31:',
+    entry: 'Saved runs may replay with other elections',
+  },
+];
 
 /** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */
 const RACES = join(ROOT, 'test/system/releases/previous-tests.patch');
