@@ -35,6 +35,7 @@ test('a leader remains leader if its heartbeats arrive again', () => {
   const play = ScriptedCluster.withLeader(3, { electionTicksMin: 10, electionTicksMax: 42 });
   play.tick(3);
   for (const id of [2, 3]) play.raft(id).peerLost(1);
+  play.settle();
   play.tick(100);
   expect([play.raft(1).role, play.raft(1).term]).toEqual(['leader', 1]);
 });
