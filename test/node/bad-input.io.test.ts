@@ -370,6 +370,8 @@ test('a peer that impersonates another node is disconnected', async () => {
   await three.leader();
   const { incarnation } = three.directories.get(2)!.identity!;
   const known = three.directories.get(1)!.identity!.incarnation;
+  // A node keeps only the latest connection of each peer, so the real node 2 would replace this one.
+  await three.stop(2);
   const socket = new WebSocket(`ws://${three.address(1)}/peer`);
   const frames: PeerFrame[] = [];
   socket.on('message', (data: Buffer) => frames.push(...decodePeerFrames(data)));
