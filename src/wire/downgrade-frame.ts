@@ -5,7 +5,7 @@ import { isObject } from '../lib/base/is-object.ts';
 import { FIRST_VERSION, SINCE } from '../lib/base/version.ts';
 import { hasExtendedWatchOptions, withoutExtendedWatchOptions } from './extended-watch-options.ts';
 import type { ClientFrame } from './frames.ts';
-import { setTraceparent } from './set-traceparent.ts';
+import { setSendField } from './set-send-field.ts';
 
 /** Returns the minimum protocol version that a node must support to accept this frame. */
 export function requiredVersionOf(frame: ClientFrame): number {
@@ -49,8 +49,10 @@ export function downgradeFrame(frame: ClientFrame, version: number): ClientFrame
   const request = requestIn(frame);
   if (request === undefined) return frame;
   const { requests, body: given } = request;
-  const untraced = version < SINCE.traceContext ? setTraceparent(requests.name, given, undefined) : given;
-  const body = withoutNewerFields(requests, untraced as object, version);
+  let older: unknown = given;
+  if (version < SINCE.generatedIds) older = setSendField(requests.name, older, 'generatedId', undefined);
+  if (version < SINCE.traceContext) older = setSendField(requests.name, older, 'traceparent', undefined);
+  const body = withoutNewerFields(requests, older as object, version);
   return body === given ? frame : ({ ...frame, body } as ClientFrame);
 }
 

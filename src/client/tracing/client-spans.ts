@@ -3,7 +3,7 @@
 import { COLLECTIONS } from '../../core/machine/features/collection/collection-requests.ts';
 import { QUEUES } from '../../core/machine/features/queue/queue-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { setTraceparent } from '../../wire/set-traceparent.ts';
+import { setSendField } from '../../wire/set-send-field.ts';
 import { binaryText } from '../bytes.ts';
 import { kindOfBody, type Reply } from '../calls/call.ts';
 import { collectionError, isCollectionRefusal } from '../collection/collection-errors.ts';
@@ -37,7 +37,7 @@ export async function submitInSpan<T>(
     isMade = true;
     if (BACKGROUND_CALL.test(`${machine} ${kindOfBody(made)}`)) return made;
     span ??= startSpan(callSpan(machine, made));
-    return setTraceparent(machine, made, span && traceparentOf(span));
+    return setSendField(machine, made, 'traceparent', span && traceparentOf(span));
   };
   const fail = (error: unknown): void => {
     if (error instanceof StoreError) span?.setAttributes({ 'db.response.status_code': error.code });

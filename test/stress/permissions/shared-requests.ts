@@ -114,6 +114,7 @@ export const QUEUE_COMMANDS: RequestGenerators<QueueCommand['kind']> = {
   step: (draw) => queue(draw, ['read'], { id: 1, receipt: 1, name: 'x', state: 'done' }),
   wait: (draw) => queue(draw, ['read'], { id: 1, receipt: 1, name: 'x', timeoutMs: 1 }),
   cancel: (draw) => queue(draw, ['write'], { id: 1 }),
+  'free-ids': (draw) => queue(draw, ['read', 'write'], { expiringWithinMs: 1 }),
   forget: (draw) => queue(draw, ['read', 'write'], { id: 1 }),
   signal: (draw) => queue(draw, ['write'], { id: 1, name: 'x', value: VALUE }),
   promote: (draw) => queue(draw, ['read', 'write'], { id: 1 }),

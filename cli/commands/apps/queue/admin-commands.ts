@@ -1,11 +1,14 @@
 import { type Command, Option } from 'commander';
+import { toBinary } from '../../../../src/client/bytes.ts';
 import type { JobId } from '../../../../src/client/queue/run-record.ts';
 import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import {
   CUSTOM_ID_TTL_MS,
   HISTORY_TTL_MS,
 } from '../../../../src/core/machine/features/queue/queue-limits.ts';
+import { QUEUES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
+import type { FreedIds } from '../../../../src/core/machine/features/queue/run-types.ts';
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { durationText } from '../../../../src/lib/text/duration.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
@@ -25,11 +28,12 @@ type ReturnFlags = Flags & {
 };
 type DeleteFlags = Flags & { readonly schedule?: boolean };
 
-/** Adds the queue administration commands: `return` (redrive dead-lettered messages), `purge`, `delete`, `pause`, `resume` and `configure`. */
+/** Adds the queue administration commands: `return` (redrive dead-lettered messages), `purge`, `delete`, `free-ids`, `pause`, `resume` and `configure`. */
 export function addQueueAdminCommands(queue: Command): void {
   addReturnCommand(queue);
   addPurgeCommand(queue);
   addDeleteCommand(queue);
+  addFreeIdsCommand(queue);
   addPauseCommand(queue);
   addResumeCommand(queue);
   addConfigureCommand(queue);
@@ -181,6 +185,44 @@ async function forgetSchedule({ client, call }: CliContext, name: string, flags:
   await client.queue(name).forgetSchedule(call);
   const words = `deleted the schedule of ${name}. A process that still uses it will recreate it.`;
   printDone(flags, { queue: name, schedule }, words);
+}
+
+type FreeIdsFlags = Flags & { readonly olderThan: number; readonly keptFor?: number };
+
+function addFreeIdsCommand(parent: Command): void {
+  const command = dataCommand(
+    parent,
+    'free-ids <queue>',
+    'Free the IDs of finished jobs before they expire',
+    ['npx kvorum queue free-ids mails --older-than 1d'],
+  )
+    .requiredOption('--older-than <time>', 'minimum time since the job ended', parsePause)
+    .option(
+      '--kept-for <time>',
+      "the queue's --keep-ids when the jobs ended, if it has changed since",
+      parseTime,
+    );
+  addConfirmFlags(command);
+  onCluster(command, async ({ client, call }, name: string, flags: FreeIdsFlags) => {
+    // An ID stores only the time at which it expires.
+    const keptMs = flags.keptFor ?? (await client.queue(name).summary(call)).idTtlMs ?? CUSTOM_ID_TTL_MS;
+    const expiringWithinMs = Math.max(0, keptMs - flags.olderThan);
+    const which = `IDs of ${name} that expire within ${durationText(expiringWithinMs)}, of the ${durationText(keptMs)} for which they are kept`;
+    const question = 'Free these IDs? Those that senders have chosen then stop deduplicating.';
+    if (!(await isConfirmed(flags, () => ({ question, gone: [which] })))) return;
+    const request = { kind: 'free-ids', queue: toBinary(name), expiringWithinMs };
+    let freed = 0;
+    let after: string | undefined;
+    do {
+      const reply = await client
+        .machine(QUEUES)
+        .command({ ...request, ...withoutUndefined({ after }) }, call);
+      const { count, last } = reply.result as FreedIds;
+      freed += count;
+      after = last;
+    } while (after !== undefined);
+    printDone(flags, { queue: name, freed }, `${freed} freed: ${which}`);
+  });
 }
 
 function addPauseCommand(parent: Command): void {

@@ -9,7 +9,7 @@ import { JOB_VISIBILITY_TIMEOUT_MS } from '../../../client/jobs/job-run.ts';
 import { expectKind } from '../../../client/machine-client.ts';
 import { acknowledgementOf, toNote } from '../../../client/queue/queue-message.ts';
 import { addressOf, type JobId } from '../../../client/queue/run-record.ts';
-import { op } from '../../../client/txn/operations.ts';
+import { op, type Operation } from '../../../client/txn/operations.ts';
 import {
   CUSTOM_ID_LENGTH_MAX,
   PRIORITY_MAX,
@@ -17,7 +17,10 @@ import {
 } from '../../../core/machine/features/queue/queue-limits.ts';
 import { QUEUES } from '../../../core/machine/features/queue/queue-requests.ts';
 import type { QueueQueryResult } from '../../../core/machine/features/queue/queue-types.ts';
+import type { GeneratedId } from '../../../core/machine/features/queue/run-types.ts';
+import { TXN } from '../../../core/machine/root/txn/txn-requests.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
+import { setSendField } from '../../../wire/set-send-field.ts';
 import { invalidBodyField } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { BYTES, optionalInteger, optionalText, payload, tagged } from '../field-schemas.ts';
@@ -65,11 +68,11 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
     run({ tx, client, definitions }, { job, input = {}, at, ...options }) {
       // The cluster numbers a job at the commit, which is too late for the idempotency record.
       const { id = options.unique === undefined ? randomUUID() : undefined } = options;
-      tx.do(
-        client
-          .job(definitions.get('job', job))
-          .op.send(input, { ...options, ...withoutUndefined({ id }), ...dueAt(at) }),
-      );
+      const definition = definitions.get('job', job);
+      const send = client
+        .job(definition)
+        .op.send(input, { ...options, ...withoutUndefined({ id }), ...dueAt(at) });
+      tx.do(id === options.id ? send : markGeneratedId(send, definition));
       return { id };
     },
   }),
@@ -132,12 +135,12 @@ export const JOB_OPERATIONS: Readonly<Record<Name, ApiOperation>> = {
     fields: { workflow: Type.String(), ...START },
     result: { id: Type.String() },
     locate: (path) => ['input', ...path],
-    run({ tx, client, definitions, started }, { workflow, input = {}, id = randomUUID(), at, ...options }) {
-      tx.do(
-        client
-          .workflow(definitions.get('workflow', workflow))
-          .op.start(input, { ...options, id, ...dueAt(at) }),
-      );
+    run({ tx, client, definitions, started }, { workflow, input = {}, at, ...options }) {
+      const { id = randomUUID() } = options;
+      const start = client
+        .workflow(definitions.get('workflow', workflow))
+        .op.start(input, { ...options, id, ...dueAt(at) });
+      tx.do(id === options.id ? start : markGeneratedId(start, { hasResult: true }));
       started.push({ workflow, id });
       return { id };
     },
@@ -185,6 +188,15 @@ export function noRunProblem(id: string): Problem {
 /** A custom ID never consists of digits only. */
 export function toJobId(id: string): JobId {
   return /^\d+$/.test(id) ? Number(id) : id;
+}
+
+/** Lets the cluster evict the ID once the job and its result are gone. */
+function markGeneratedId(
+  send: Operation<number>,
+  { hasResult }: { readonly hasResult: boolean },
+): Operation<number> {
+  const mark: GeneratedId = hasResult ? 'with-result' : 'without-result';
+  return { ...send, request: setSendField(TXN, send.request, 'generatedId', mark) as object };
 }
 
 function dueAt(at: string | Date | undefined): { readonly at?: Date } {

@@ -125,7 +125,7 @@ const GET_JOB: ApiRoute = {
   async handle(api) {
     const { name, hasResult, output } = api.definitions.get('job', api.path['job']);
     const { id: given = '' } = api.path;
-    const { id, run } = await queryRun(api, 'run', name, given);
+    const { id, run, outcome } = await queryRun(api, 'run', name, given);
     if (id === undefined) throw noRunProblem(given);
     const stored = hasResult
       ? ((await api.client.kv.get(resultKey(name, id), api.call))?.value ?? run?.result)
@@ -135,10 +135,10 @@ const GET_JOB: ApiRoute = {
       return { status: 200, body: { state: 'gave-up', reason: text.slice(GAVE_UP.length) } };
     if (text !== undefined) return { status: 200, body: { state: 'completed', result: output.read(text) } };
     if (run === undefined && id === toJobId(given)) throw noRunProblem(given);
-    // Without a result or a history, the cluster does not know how a job has ended.
+    // Without a result, a history or a generated ID, the cluster does not know how a job has ended.
     return {
       status: 200,
-      body: { state: run?.state ?? 'ended', attempts: run?.attempts, reason: run?.reason },
+      body: { state: run?.state ?? outcome ?? 'ended', attempts: run?.attempts, reason: run?.reason },
     };
   },
 };

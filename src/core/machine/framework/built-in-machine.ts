@@ -60,7 +60,7 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
   dueForBudget?(
     records: RecordSpace,
     stateBytesMax: number,
-    store: { readonly isFull: boolean },
+    store: { readonly isFull: boolean; readonly usedBytes: number },
   ): object | undefined;
   /** Returns the body of an internal command that does background work, because no client is writing. */
   dueWhileIdle?(records: CountedRecords, turn: IdleTurn): object | undefined;

@@ -112,6 +112,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'queue show': ['x'],
   'queue return': ['x'],
   'queue purge': ['x'],
+  'queue free-ids': ['x', '--older-than', '1d'],
   'queue configure': ['x', '--budget', '0'],
   'queue delete': ['x', '1'],
   'queue work': ['x', 'true'],

@@ -9,9 +9,10 @@ import type { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import { sizeOf } from '../../../records/size-of.ts';
 import { allResultBytes, resultBytes } from '../../store/keys/job-results.ts';
+import { countRetainedIds, evictableIdBytes, type EvictIds } from './custom-ids.ts';
 import { isOfWorkflow } from './job-steps.ts';
 import { getQueueMetadata } from './queue-metadata.ts';
-import { getMessage, messageBytes, sizeOfMessage, storedBytes } from './queue-records.ts';
+import { countMessages, getMessage, messageBytes, sizeOfMessage, storedBytes } from './queue-records.ts';
 import type { QueueCommand, QueueSend } from './queue-types.ts';
 import { historyBytes } from './run-history.ts';
 import { getResultLimit, type LimitRunResults } from './workflow/hold-new-runs.ts';
@@ -25,6 +26,8 @@ const SHARED_BUDGET_SHARE = 0.45;
 const SMALL_QUEUE_SHARE = 0.005;
 /** Fraction of `stateBytesMax` that results may always fill, so that workers can drain a backlog. */
 const RESULTS_SHARE_MIN = 0.125;
+/** Generated IDs are evicted while the store is fuller than this, which leaves the event history its share. */
+const EVICTION_STORE_SHARE = 0.7;
 
 const ADVICE =
   'Let workers process them, or delete those that are no longer needed: `npx kvorum queue list` shows where they are';
@@ -34,9 +37,24 @@ export function messagesShare(records: RecordSpace, stateBytesMax: number): numb
   return (budgetedBytes(records) + allResultBytes(records)) / (SHARED_BUDGET_SHARE * stateBytesMax);
 }
 
-/** Returns the size of all queues' records without the run history, which has its own budget. */
+/** Returns the size of all queues' records without the run history, which has its own budget, and evictable IDs. */
 function budgetedBytes(records: RecordSpace): number {
-  return Math.max(0, records.settledBytes - historyBytes(records));
+  return Math.max(0, records.settledBytes - historyBytes(records) - evictableIdBytes(records));
+}
+
+/** See `BuiltInMachine.dueForBudget`. Evictable IDs may take what is free in both the shared budget and the store. */
+export function dueEviction(
+  records: RecordSpace,
+  stateBytesMax: number,
+  usedBytes: number,
+): EvictIds | undefined {
+  const bytes = evictableIdBytes(records);
+  if (bytes === 0) return undefined;
+  const freeBytes = Math.min(
+    (1 - messagesShare(records, stateBytesMax)) * SHARED_BUDGET_SHARE * stateBytesMax,
+    EVICTION_STORE_SHARE * stateBytesMax - (usedBytes - bytes),
+  );
+  return bytes > freeBytes ? { evictIds: Math.max(0, Math.floor(freeBytes)) } : undefined;
 }
 
 /** Returns an error message if the command would grow a queue that has exceeded its budget; otherwise undefined. */
@@ -65,7 +83,16 @@ function refuseSend(
   if (!isShort || (isSmall && budgetedBytes(records) <= MESSAGES_SHARE * stateBytesMax)) return undefined;
   return (
     `messages and job results have used up their budget of ${sizeText(SHARED_BUDGET_SHARE * stateBytesMax)}, which is ` +
-    `half of stateBytesMax less a reserve for small queues, and ${nameOf(queue)} takes ${sizeText(bytes)}. ${ADVICE}`
+    `half of stateBytesMax less a reserve for small queues, and ${nameOf(queue)} takes ${sizeText(bytes)}. ${ADVICE}${adviseOnIds(records)}`
+  );
+}
+
+function adviseOnIds(records: RecordSpace): string {
+  const count = countRetainedIds(records) - countMessages(records, 'm');
+  if (count <= 0) return '';
+  return (
+    `. At least ${count} IDs of finished jobs count too. \`npx kvorum queue free-ids QUEUE --older-than 1d\` frees them, ` +
+    'but IDs that senders have chosen then stop deduplicating'
   );
 }
 

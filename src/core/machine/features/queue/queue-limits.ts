@@ -61,6 +61,8 @@ export const STACK_LENGTH_MAX = 2_000;
 export const CUSTOM_ID_LENGTH_MAX = 200;
 /** Default time for which a custom ID stays taken after its job has ended. */
 export const CUSTOM_ID_TTL_MS: number = 7 * 86_400_000;
+/** One command evicts, or examines for freeing, at most this many IDs. */
+export const FREED_IDS_MAX = 2_000;
 /** Default time for which the history retains a finished run. */
 export const HISTORY_TTL_MS: number = 7 * 86_400_000;
 /** Fraction of `stateBytesMax` that the history of all queues may fill. */

@@ -39,6 +39,6 @@ export function firstTimerMs(records: ReadRecords): number | undefined {
   return first === undefined ? undefined : fromOrderedKey(first[0].slice(1, 1 + ORDERED_KEY_LENGTH));
 }
 
-function timerKey({ kind, queue, key = '' }: QueueTimer, timeMs: number): string {
+export function timerKey({ kind, queue, key = '' }: QueueTimer, timeMs: number): string {
   return `z${orderedKey(timeMs)}${kind}${lengthPrefixed(queue)}${key}`;
 }

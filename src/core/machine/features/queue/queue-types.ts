@@ -3,7 +3,16 @@
  * character for each byte. Times are log time.
  */
 
-import type { CancelRun, ForgetRun, HistoryDetail, RunOutcome, RunQuery } from './run-types.ts';
+import type {
+  CancelRun,
+  ForgetRun,
+  FreedIds,
+  FreeIds,
+  GeneratedId,
+  HistoryDetail,
+  RunOutcome,
+  RunQuery,
+} from './run-types.ts';
 import type { JobAddress, JobStep, StepCommand, StepResult, StoredStep } from './step-types.ts';
 import type {
   RunRetry,
@@ -55,6 +64,7 @@ export interface QueueSend {
   readonly overlap?: boolean;
   /** An ID chosen by the sender. While it is taken, the command sends nothing and returns the id of that job. */
   readonly customId?: string;
+  readonly generatedId?: GeneratedId;
   /** What the history retains of the job. By default it retains a summary of workflows, and nothing of other jobs. */
   readonly history?: HistoryDetail;
   /** Makes the message a run of `defineWorkflow`. */
@@ -160,6 +170,7 @@ export type QueueCommand =
   | StepCommand
   | CancelRun
   | ForgetRun
+  | FreeIds
   | TurnCommand
   /** Ends the backoff or delay of a job, or the backoff of a run's steps. */
   | ({ readonly kind: 'promote' } & JobAddress)
@@ -221,6 +232,8 @@ export interface MessageNotes {
   readonly failure?: JobFailureNote;
   /** The ID that the sender has chosen. */
   readonly customId?: string;
+  /** @internal */
+  readonly generatedId?: GeneratedId;
   readonly history?: HistoryDetail;
   /** Set once the job is cancelled. */
   readonly cancelReason?: string;
@@ -249,6 +262,7 @@ export interface ReceivedMessage extends Omit<ListedMessage, 'state' | 'attempts
 export type QueueResult =
   | StepResult
   | TurnResult
+  | FreedIds
   | { readonly kind: 'promoted'; readonly isAccepted: boolean }
   | { readonly kind: 'sent'; readonly id: number }
   | {
@@ -377,6 +391,6 @@ export interface StoredRun {
 }
 
 export type RunQueryResult =
-  /** A custom ID can outlive the history of its run, so there may be an `id` without a `run`. */
-  | { readonly kind: 'run'; readonly id?: number; readonly run?: StoredRun }
+  /** A custom ID can outlive the history of its run, so there may be an `id` without a `run`. A generated ID has its `outcome`. */
+  | { readonly kind: 'run'; readonly id?: number; readonly run?: StoredRun; readonly outcome?: RunOutcome }
   | { readonly kind: 'history'; readonly runs: readonly StoredRun[]; readonly more: boolean };

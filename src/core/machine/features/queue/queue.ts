@@ -1,11 +1,12 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
 import { fromOrderedKey } from '../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import { beginCompensation, cancelRun, isCancelPending, mustCompensate } from './cancel-run.ts';
-import { expireCustomId, resolveId } from './custom-ids.ts';
+import { evictIds, expireCustomId, freeIds, resolveId } from './custom-ids.ts';
 import { claimReport, setRetentionScan } from './dead-letter-records.ts';
 import { deleteMessage, expireDeadLetters, purgeDeadLetters, requeueDeadLetters } from './dead-letters.ts';
 import { deliverMessages } from './deliver-messages.ts';
@@ -13,7 +14,7 @@ import { dueMessages, firstDueMs } from './find-messages.ts';
 import { announceHeld, releaseHeld, releaseRuns } from './held-messages.ts';
 import { applyStepCommand, isOfWorkflow } from './job-steps.ts';
 import { refreshKeyRate } from './limit-keys.ts';
-import { growth, messagesShare, overBudget, dueResultLimit } from './message-budget.ts';
+import { growth, messagesShare, overBudget, dueEviction, dueResultLimit } from './message-budget.ts';
 import { finish, makeReady, nack, reclaimFromLostConsumer, undoConsumerLoss } from './message-states.ts';
 import { queryQueue } from './query-queue.ts';
 import {
@@ -85,9 +86,12 @@ export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEU
   overBudget,
   budgetShare: messagesShare,
   growth,
-  internalCommands: { limitRunHistory, limitRunResults },
-  dueForBudget: (records, stateBytesMax, { isFull }) =>
-    dueResultLimit(records, stateBytesMax) ?? dueHistoryLimit(records, isFull ? 0 : stateBytesMax),
+  internalCommands: { limitRunHistory, limitRunResults, evictIds },
+  dueForBudget: (records, stateBytesMax, { isFull, usedBytes }) => {
+    const eviction = dueEviction(records, stateBytesMax, usedBytes);
+    const historyLimit = dueHistoryLimit(records, isFull && eviction === undefined ? 0 : stateBytesMax);
+    return dueResultLimit(records, stateBytesMax) ?? historyLimit ?? eviction;
+  },
   counts: (records) => ({
     messages: countMessages(records, 'm'),
     failedMessages: countMessages(records, 'f'),
@@ -150,6 +154,8 @@ function applyQueue(records: Records, command: QueueCommand, at: At): Applied<Qu
       if (!forgetRun(records, command)) return GONE;
       resumeNewRuns(records, command.queue, at);
       return done([]);
+    case 'free-ids':
+      return { result: freeIds(records, command, at), events: [] };
     case 'turn':
       return applyTurn(records, command, at);
     case 'promote':
@@ -349,8 +355,10 @@ function runTimers(records: Records, limit: number, at: At): readonly MachineEve
       deleteResult(records, { queue, id: fromOrderedKey(key) });
       resumeNewRuns(records, queue, at);
     } else if (kind === 'history') removeRun(records, queue, fromOrderedKey(key));
-    else if (kind === 'custom-id') expireCustomId(records, queue, key);
-    else {
+    else if (kind === 'custom-id') {
+      expireCustomId(records, queue, key, at);
+      if (at.clusterVersion >= SINCE.generatedIds) resumeNewRuns(records, queue, at);
+    } else {
       if (kind === 'pause') setTimedPause(records, queue, undefined);
       else refreshKeyRate(records, queue, key, at);
       events.push(...recheckQueue(records, { queue, wakesAll: false }, at));

@@ -3,6 +3,7 @@
  * - `H<queue><id>`: a run, with the log times at which it ended and at which it expires.
  * - `O<queue><outcome><id>`: the runs with one outcome.
  * - `A<log time><queue><id>`: all runs in the order in which they ended, which is the order of eviction.
+ * - `D<log time><queue><id>`: instead of `A`, the jobs that are here only for their generated IDs. They are evicted first.
  * - `B`: the size of these records, and its limit. The store's size is not replicated, so the leader logs the limit.
  */
 
@@ -16,20 +17,20 @@ import { lengthPrefixed } from '../../framework/length-prefixed.ts';
 import type { At } from '../../framework/machine.ts';
 import { page } from '../../framework/page.ts';
 import type { Steps } from '../../framework/steps.ts';
-import { freeCustomId, putCustomId, resolveId } from './custom-ids.ts';
+import { findOutcomeById, freeCustomId, resolveId, retainCustomId } from './custom-ids.ts';
 import * as limits from './queue-limits.ts';
 import { getQueueMetadata } from './queue-metadata.ts';
 import { getBody, getMessage, getSteps, type MessageRecord } from './queue-records.ts';
 import { QUEUES } from './queue-requests.ts';
 import { moveTimer } from './queue-timers.ts';
-import type { RunQueryResult, StoredRun } from './queue-types.ts';
+import type { MessageNotes, RunQueryResult, StoredRun } from './queue-types.ts';
 import type { ForgetRun, RunOutcome, RunQuery } from './run-types.ts';
 import type { JobAddress, StoredStep } from './step-types.ts';
 import { detailsOf, stepsOf } from './workflow/describe-run.ts';
 import { deleteResult } from './workflow/run-results.ts';
 import { StoredWorkflow } from './workflow/stored-workflow.ts';
 
-type HistoryRow = readonly [endedMs: number, expiresMs: number, run: StoredRun];
+type HistoryRow = readonly [endedMs: number, expiresMs: number, run: StoredRun, isEvictedFirst?: true];
 type BudgetRow = readonly [bytes: number, bytesMax?: number];
 
 /** How a message leaves its queue: deleted without being processed, or else finished, possibly with a result. */
@@ -47,19 +48,21 @@ interface LimitRunHistory {
 
 /** Whether a message leaves a run in the history. */
 export function leavesHistory({ notes }: MessageRecord): boolean {
-  return (notes?.hasSteps ?? notes?.history ?? notes?.customId ?? notes?.workflowVersion) !== undefined;
+  return notes !== undefined && (notes.customId !== undefined || hasOwnHistory(notes));
+}
+
+function hasOwnHistory({ hasSteps, history, workflowVersion }: MessageNotes): boolean {
+  return (hasSteps ?? history ?? workflowVersion) !== undefined;
 }
 
 /** Adds the run of a message that is about to be removed, and starts the retention period of its custom ID. */
 export function addToHistory(records: Records, message: MessageRecord, end: RunEnd, at: At): void {
-  const { queue, id, notes: { customId } = {} } = message;
-  const { historyTtlMs = limits.HISTORY_TTL_MS, idTtlMs = limits.CUSTOM_ID_TTL_MS } = getQueueMetadata(
-    records,
-    queue,
-  );
-  if (customId !== undefined) putCustomId(records, queue, customId, [id, at.timeMs + idTtlMs]);
+  const { queue, id, notes = {} } = message;
+  const { historyTtlMs = limits.HISTORY_TTL_MS } = getQueueMetadata(records, queue);
   const run = finishedRun(records, message, end, at);
-  const row: HistoryRow = [at.timeMs, at.timeMs + historyTtlMs, run];
+  retainCustomId(records, message, run.state as RunOutcome, at);
+  const plain = [at.timeMs, at.timeMs + historyTtlMs, run] as const;
+  const row: HistoryRow = notes.generatedId === undefined || hasOwnHistory(notes) ? plain : [...plain, true];
   const bytes = sizeOfRow(queue, row);
   const budget = getBudget(records);
   const [usedBytes, bytesMax = Infinity] = budget;
@@ -145,7 +148,11 @@ export function findRun(records: ReadRecords, address: JobAddress): Extract<RunQ
         body: getBody(records, message),
       }
     : records.get<HistoryRow>(runKey(address.queue, id))?.[2];
-  return { kind: 'run', id, ...(run && { run }) };
+  return {
+    kind: 'run',
+    id,
+    ...(run ? { run } : withoutUndefined({ outcome: findOutcomeById(records, address) })),
+  };
 }
 
 export function* listHistory(
@@ -185,7 +192,10 @@ function evict(records: Records): void {
   for (let left = limits.EVICTED_RUNS_MAX; left > 0; left--) {
     const [bytes, bytesMax = Infinity] = getBudget(records);
     if (bytes <= bytesMax) return;
-    const [[key] = ['']] = records.range('A', 'B', { limit: 1 });
+    const [[key] = ['']] = [
+      ...records.range('D', 'E', { limit: 1 }),
+      ...records.range('A', 'B', { limit: 1 }),
+    ];
     const queue = key.slice(1 + ORDERED_KEY_LENGTH, -ORDERED_KEY_LENGTH);
     removeRun(records, queue, fromOrderedKey(key.slice(-ORDERED_KEY_LENGTH)));
   }
@@ -208,8 +218,12 @@ function sizeOfRow(queue: string, row: HistoryRow): number {
   return limits.RUN_OVERHEAD_BYTES + 5 * queue.length + sizeOf(row);
 }
 
-function indexKeys(queue: string, [endedMs, , { id, state }]: HistoryRow): readonly string[] {
-  return [outcomePrefix(queue, state) + orderedKey(id), `A${orderedKey(endedMs)}${queue}${orderedKey(id)}`];
+function indexKeys(queue: string, [endedMs, , { id, state }, isEvictedFirst]: HistoryRow): readonly string[] {
+  const list = isEvictedFirst ? 'D' : 'A';
+  return [
+    outcomePrefix(queue, state) + orderedKey(id),
+    `${list}${orderedKey(endedMs)}${queue}${orderedKey(id)}`,
+  ];
 }
 
 function outcomePrefix(queue: string, state: string): string {

@@ -21,6 +21,24 @@ export interface ForgetRun extends JobAddress {
   readonly kind: 'forget';
 }
 
+/** Frees the IDs of finished jobs that would expire within a time. `after` is the `last` of the previous result. */
+export interface FreeIds {
+  readonly kind: 'free-ids';
+  readonly queue: string;
+  readonly expiringWithinMs: number;
+  readonly after?: string;
+}
+
+/** `last` is the last ID that was examined, if more may follow. */
+export interface FreedIds {
+  readonly kind: 'freed';
+  readonly count: number;
+  readonly last?: string;
+}
+
+/** Marks a custom ID as generated, and says whether its job stores a result. See custom-ids.ts. */
+export type GeneratedId = 'with-result' | 'without-result';
+
 export type RunQuery =
   | ({ readonly kind: 'run' } & JobAddress)
   /** Lists the finished runs with ids below `before`, highest id first. */

@@ -184,6 +184,7 @@ function notesOf({
   priority = 0,
   keyLimit: limit,
   customId,
+  generatedId,
   history,
   traceparent,
 }: QueueSend): MessageNotes | undefined {
@@ -198,7 +199,7 @@ function notesOf({
     ...(dueWallMs !== undefined && { dueWallMs }),
     ...(priority !== 0 && { priority }),
     ...(limit !== undefined && { limitKey: limit.key }),
-    ...(customId !== undefined && { customId }),
+    ...(customId !== undefined && { customId, ...(generatedId && { generatedId }) }),
     ...(history !== undefined && { history }),
     ...(traceparent !== undefined && { traceparent }),
   };

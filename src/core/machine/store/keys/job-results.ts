@@ -10,7 +10,8 @@ import type { ReadRecords } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import type { At } from '../../framework/machine.ts';
 import { KEY_OVERHEAD_BYTES } from './kv-limits.ts';
-import type { KvRecord } from './kv-types.ts';
+import { getKv } from './kv-records.ts';
+import { KV, type KvRecord } from './kv-types.ts';
 
 type ResultsRow = readonly [bytes: number, fromRevision: number];
 
@@ -36,6 +37,12 @@ export function trackJobResult(
   else records.put(`u${queue}`, [next, fromRevision]);
   if (total === 0) records.delete('U');
   else records.put('U', total);
+}
+
+/** Returns the log time at which the result of a job expires; undefined if there is none. */
+export function jobResultExpiryMs(at: At, queue: string, id: number): number | undefined {
+  const { life } = getKv(AppliedAt.space(at, KV), `kvorum/jobs/${queue}/${id}`) ?? {};
+  return typeof life === 'number' ? life : undefined;
 }
 
 export function resultBytes(records: ReadRecords, queue: string): number {

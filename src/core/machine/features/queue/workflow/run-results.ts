@@ -1,7 +1,7 @@
 /**
  * The results of finished runs. Records:
  * - `R<queue><id>`: a result, or why there is none, and the log time at which it expires.
- * - `S<queue>`: the size of a queue's results. `S`: the size of all.
+ * - `S<queue>`: the size of a queue's results, with the generated IDs of its runs and jobs that have one. `S`: the size of all.
  */
 
 import { orderedKey } from '../../../../../lib/base/binary-string.ts';
@@ -31,14 +31,14 @@ export function putResult(records: Records, run: RunAddress, result: RunResult, 
     at.clusterVersion < SINCE.runResults ? [expiresMs, result] : [expiresMs, result, bytes];
   records.put(keyOf(run), row);
   moveTimer(records, timerOf(run), undefined, expiresMs);
-  addBytes(records, run.queue, row[2] ?? 0);
+  addResultBytes(records, run.queue, row[2] ?? 0);
 }
 
 /** Returns whether there was a result. */
 export function deleteResult(records: Records, run: RunAddress): boolean {
   const [expiresMs, , countedBytes = 0] = records.get<ResultRow>(keyOf(run)) ?? [];
   moveTimer(records, timerOf(run), expiresMs, undefined);
-  addBytes(records, run.queue, -countedBytes);
+  addResultBytes(records, run.queue, -countedBytes);
   return records.delete(keyOf(run));
 }
 
@@ -52,7 +52,7 @@ export function queuesWithRunResults(records: ReadRecords, from: string, limit: 
   return Array.from(records.range(`S${from}`, 'T', { limit }), ([key]) => key.slice(1));
 }
 
-function addBytes(records: Records, queue: string, added: number): void {
+export function addResultBytes(records: Records, queue: string, added: number): void {
   if (added === 0) return;
   for (const name of [queue, '']) {
     const bytes = runResultBytes(records, name) + added;
