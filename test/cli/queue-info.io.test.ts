@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { connect } from '../../src/client/client.ts';
 import { defineJob } from '../../src/client/jobs/define-job.ts';
 import { op } from '../../src/client/txn/operations.ts';
+import { defineWorkflow } from '../../src/client/workflows/define-workflow.ts';
 import { setUp } from '../client/fixture.ts';
+import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { captureWarnings } from '../support/capture-output.ts';
 import { until } from '../support/until.ts';
 import { run } from './run-cli.ts';
@@ -227,4 +231,36 @@ test('`queue run` starts a scheduled job now, and refuses any other queue', asyn
   await worker.close();
   expect(await kvorum('reprot')).toMatchObject({ status: 1, stderr: expect.stringContaining('no schedule') });
   expect((await client.queues()).map(({ queue }) => queue)).toEqual(['report']);
+});
+
+test('queue show and a warning name the wait of a step for a backlog, and that of a job for results', async () => {
+  const warnings = captureWarnings();
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  const show = async (...words: string[]) =>
+    (await run(['queue', 'show', ...words], { endpoints: [cluster.address(1)] })).stdout;
+  const mails = client.job(defineJob('mails', { result: z.string() }));
+  const orders = client.workflow(defineWorkflow('orders', { signals: { go: true } }));
+  await mails.send({});
+  await client.queue('mails').configure({ bytesMax: 100 });
+  orders.work(
+    async (_, order) => {
+      await order.step('confirm', ({ tx }) => void tx.do(mails.op.send({}, { id: 'second' })));
+      await order.waitFor('go');
+    },
+    { signals: false },
+  );
+  await orders.start({}, { id: 'order' });
+  await until('the step waits', async () =>
+    /progress +waits for space.*mails/.test(await show('orders', 'order')),
+  );
+  mails.work(() => 'sent', { concurrency: 1, prefetch: 0, signals: false });
+  await until(
+    'the step is committed',
+    async () => !(await show('orders', 'order')).includes('waits for space'),
+  );
+  await until('both have warned', () => warnings.length === 2);
+  expect(warnings.join()).toMatch(/a step of "orders" waits for space.*new work of "mails" waits for space/s);
+  expect(await show('mails')).toContain('WAITS FOR SPACE');
+  expect(await show('mails', 'second')).toMatch(/progress +waits for space: results use up/);
 });

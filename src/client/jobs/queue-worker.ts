@@ -12,6 +12,7 @@ import type { ClusterChannel } from '../cluster-channel.ts';
 import { type DeadLetter, runDeadLetterHook } from '../queue/dead-letter-hook.ts';
 import type { QueueMessage } from '../queue/queue-message.ts';
 import { receiveMessages } from '../queue/receive-messages.ts';
+import { warnOfWait } from '../queue/warn-of-wait.ts';
 import { processSpan } from '../tracing/client-spans.ts';
 import { inRootContext, inSpan } from '../tracing/open-telemetry.ts';
 import type { DefinedJob } from './define-job.ts';
@@ -204,7 +205,13 @@ export class QueueWorker implements AsyncDisposable {
       }
       const max = Math.min(this.#concurrency - this.#running.size + this.#prefetched.extra, RECEIVE_MAX);
       const messages = await retryTransient(signal, () =>
-        receiveMessages(this.#channel, { ...request, max }, { waitMs: Infinity, signal }),
+        receiveMessages(this.#channel, { ...request, max }, { waitMs: Infinity, signal }).catch(
+          (error: unknown) => {
+            if (error instanceof StoreError && error.code === 'NO_SPACE')
+              warnOfWait('new work', name, error.message);
+            throw error;
+          },
+        ),
       );
       if (messages.length === 1 && messages[0]?.mustRunAlone === true) await this.#runAlone(messages[0]);
       else {

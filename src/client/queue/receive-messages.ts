@@ -12,6 +12,7 @@ import { expectKind, builtInMachineClient } from '../machine-client.ts';
 import { nextEvent } from '../next-event.ts';
 import type { CallOptions } from '../options.ts';
 import { QueueMessage } from './queue-message.ts';
+import { RESULTS_OVER_BUDGET, warnOfWait } from './warn-of-wait.ts';
 
 /** Maximum time in ms that an aborted receive waits for messages already in flight, to return them to the queue. */
 const WITHDRAW_MS = 1_000;
@@ -84,7 +85,8 @@ async function receiveOnce(
       command,
       call,
     );
-    const { messages: given, waiter, clusterVersion } = expectKind(result, 'received');
+    const { messages: given, waiter, clusterVersion, waitsForSpace } = expectKind(result, 'received');
+    if (waitsForSpace === true) warnOfWait('new work', binaryText(command.queue), RESULTS_OVER_BUDGET);
     const messages = given.map(
       (message) => new QueueMessage(channel, command.queue, message, clusterVersion),
     );

@@ -26,7 +26,7 @@ export async function commitTurn(
   channel: ClusterChannel,
   command: TurnCommand,
   tx: Transaction | undefined,
-  signal: AbortSignal,
+  { signal, onNoSpace }: { readonly signal: AbortSignal; readonly onNoSpace: (error: StoreError) => void },
 ): Promise<CommitResult> {
   const send = async (): Promise<CommitResult> => {
     const reply = await (tx?.commitWith({ kind: 'command', machine: QUEUES, body: command }) ??
@@ -35,8 +35,11 @@ export async function commitTurn(
     const result = expectKind(reply.result as QueueResult, 'turned', 'refused');
     return result.kind === 'turned' ? result : { kind: 'gone' };
   };
-  const shouldRetry = (error: unknown): boolean =>
-    !signal.aborted && isNotApplied(error) && (error.retryable || error.code === 'NO_SPACE');
+  const shouldRetry = (error: unknown): boolean => {
+    if (signal.aborted || !isNotApplied(error)) return false;
+    if (error.code === 'NO_SPACE') onNoSpace(error);
+    return error.retryable || error.code === 'NO_SPACE';
+  };
   try {
     return await retry({ delayMs: RETRY_DELAY_MS, signal, shouldRetry }, send);
   } catch (error) {

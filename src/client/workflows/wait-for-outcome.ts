@@ -23,10 +23,15 @@ export async function waitForOutcome(
   const what = `run ${JSON.stringify(given)} of ${JSON.stringify(workflow)}`;
   for (let address = addressOf(queue, given); ;) {
     const reply = await machine.query({ kind: 'outcome', ...address }, { timeoutMs: Infinity, signal });
-    const { id, state, reason, result } = expectKind(reply.result, 'outcome');
+    const { id, state, reason, result, isResultInParent } = expectKind(reply.result, 'outcome');
     if (result !== undefined) return bytesText(result);
     if (id === undefined || state === undefined)
       throw new StoreError('JOB_UNKNOWN', `${what} does not exist`);
+    if (state === 'completed' && isResultInParent === true)
+      throw new StoreError('JOB_UNKNOWN', `${what} has completed, but only its parent has its result`, {
+        advice:
+          "It began while results used up the queue's budget. Let the parent return the result, or raise the budget.",
+      });
     if (state === 'completed')
       throw new StoreError('JOB_UNKNOWN', `${what} has completed, but its result has expired`);
     if (state === 'failed')

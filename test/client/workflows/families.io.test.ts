@@ -26,6 +26,8 @@ interface Program {
   readonly overlap: boolean;
   /** The boundary at which a worker of version 2 joins that of version 1. */
   readonly deployAt: number;
+  /** The queue's budget, which the first results use up; 0 for none. */
+  readonly bytesMax: number;
 }
 
 const DAY_MS = 86_400_000;
@@ -68,6 +70,7 @@ class Family {
   async play(): Promise<readonly WorkflowRunRecord[]> {
     this.#startWorker(1);
     await until('the schedule exists', async () => (await this.#client.queues()).length > 0);
+    await this.#client.queue('family').configure({ bytesMax: this.#program.bytesMax });
     this.#channel.cluster.advance(DAY_MS);
     await until('the root has begun', () => this.#rootId > 0);
     await this.#settle();
@@ -192,7 +195,12 @@ async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
 }
 
 test('with a cancellation at any boundary, each effect has one key, no forbidden pivot begins, and every run ends', async () => {
-  const programs = fc.record({ root: children(2), overlap: fc.boolean(), deployAt: fc.nat(12) });
+  const programs = fc.record({
+    root: children(2),
+    overlap: fc.boolean(),
+    deployAt: fc.nat(12),
+    bytesMax: fc.constantFrom(0, 1, 400),
+  });
   const property = fc.asyncProperty(programs, async (program) => {
     for (let cancelAt = 0, isReached = true; isReached; cancelAt++) {
       await using family = new Family(program, cancelAt);

@@ -81,6 +81,7 @@ function printQueues(queues: readonly QueueSummary[], { isLong }: { readonly isL
       SCHEDULE: ({ schedule }) => schedule,
       'MISSED RUN': (summary) => formatOptionalTime(missedMs(summary)),
       SKIPPED: ({ skippedRuns }) => skippedRuns?.toString(),
+      'WAITS FOR SPACE': ({ waitsForSpace }) => (waitsForSpace === true ? 'until results expire' : undefined),
     },
   );
 }
@@ -97,6 +98,7 @@ function queueJson(summary: QueueSummary): object {
     counts,
     bytes: summary.bytes,
     bytesMax: summary.bytesMax,
+    waitsForSpace: summary.waitsForSpace,
     failedTtlMs: summary.failedTtlMs,
     historyTtlMs: summary.historyTtlMs,
     idTtlMs: summary.idTtlMs,

@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander';
 import { binaryText } from '../../../../src/client/bytes.ts';
 import { describeSteps, nextAttemptTime, shownSteps } from '../../../../src/client/jobs/describe-steps.ts';
 import type { JobId, RunRecord, RunStep } from '../../../../src/client/queue/run-record.ts';
+import { RESULTS_OVER_BUDGET } from '../../../../src/client/queue/warn-of-wait.ts';
 import { defineWorkflow } from '../../../../src/client/workflows/define-workflow.ts';
 import { needsUndo, RUN_OUTCOMES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
 import type { ListedMessage } from '../../../../src/core/machine/features/queue/queue-types.ts';
@@ -75,7 +76,7 @@ export function addQueueShowCommand(parent: Command): void {
     .option('--results', 'also show the results of steps and the data of signals');
   onCluster(command, async (work, name: string, id: JobId | undefined, flags: ShowFlags) => {
     if (id === undefined) return showQueue(work, name, flags);
-    const message = await findMessage(work, name, id);
+    const message = await withWaitForSpace(work, name, await findMessage(work, name, id));
     const run = await findRun(work, name, id);
     // A cluster before version 14 has only the message.
     const found: Job | undefined = run ?? message;
@@ -84,6 +85,19 @@ export function addQueueShowCommand(parent: Command): void {
     if (flags.json === true) printJson({ ...runJson(job), ...(message && messageJson(message)) });
     else printJob(job, message);
   });
+}
+
+/** Says in the progress of a job or new run if its queue holds it back, as a worker does for a step that it cannot commit. */
+async function withWaitForSpace(
+  { client, call }: CliContext,
+  queue: string,
+  message: ListedMessage | undefined,
+): Promise<ListedMessage | undefined> {
+  if (message === undefined) return undefined;
+  const { state, workflowVersion = 0, isChild = false } = message;
+  if (state === 'received' || state === 'failed' || workflowVersion > 0 || isChild) return message;
+  const { waitsForSpace = false } = await client.queue(queue).summary(call);
+  return waitsForSpace ? { progress: `waits for space: ${RESULTS_OVER_BUDGET}`, ...message } : message;
 }
 
 interface ShowFlags extends DataFlags {

@@ -37,8 +37,17 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
   /** Returns the numbers of its items for the node's status, such as `leases`. */
   counts?(records: CountedRecords): Readonly<Record<string, number>>;
 
-  /** Admission: returns why a command exceeds the machine's own share of the store; undefined if it does not. */
-  overBudget?(records: RecordSpace, command: Command, stateBytesMax: number): string | undefined;
+  /**
+   * Admission: returns why a command exceeds the machine's own share of the store; undefined if it does not.
+   *
+   * @param transaction - all commands of the command's transaction, if it has one
+   */
+  overBudget?(
+    records: RecordSpace,
+    command: Command,
+    stateBytesMax: number,
+    transaction?: readonly { readonly machine: string; readonly body: unknown }[],
+  ): string | undefined;
   /** Returns the fraction of that share that is in use. */
   budgetShare?(records: RecordSpace, stateBytesMax: number): number;
   /** Returns an upper estimate of the bytes that a command adds, which is negative if it frees some. */
@@ -60,7 +69,7 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
   dueForBudget?(
     records: RecordSpace,
     stateBytesMax: number,
-    store: { readonly isFull: boolean; readonly usedBytes: number },
+    store: { readonly isFull: boolean; readonly usedBytes: number; readonly clusterVersion: number },
   ): object | undefined;
   /** Returns the body of an internal command that does background work, because no client is writing. */
   dueWhileIdle?(records: CountedRecords, turn: IdleTurn): object | undefined;

@@ -4,6 +4,7 @@
  */
 
 import { displayText } from '../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import { sizeText } from '../../../../lib/text/size.ts';
 import type { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords } from '../../../records/records.ts';
@@ -13,9 +14,10 @@ import { countRetainedIds, evictableIdBytes, type EvictIds } from './custom-ids.
 import { isOfWorkflow } from './job-steps.ts';
 import { getQueueMetadata } from './queue-metadata.ts';
 import { countMessages, getMessage, messageBytes, sizeOfMessage, storedBytes } from './queue-records.ts';
-import type { QueueCommand, QueueSend } from './queue-types.ts';
+import { QUEUES } from './queue-requests.ts';
+import type { QueueCommand, QueueReceive, QueueSend } from './queue-types.ts';
 import { historyBytes } from './run-history.ts';
-import { getResultLimit, type LimitRunResults } from './workflow/hold-new-runs.ts';
+import { getResultLimit, type LimitRunResults, resultLimitOf } from './workflow/hold-new-runs.ts';
 import { runResultBytes } from './workflow/run-results.ts';
 
 /** Fraction of `stateBytesMax` that messages may fill. */
@@ -28,6 +30,9 @@ const SMALL_QUEUE_SHARE = 0.005;
 const RESULTS_SHARE_MIN = 0.125;
 /** Generated IDs are evicted while the store is fuller than this, which leaves the event history its share. */
 const EVICTION_STORE_SHARE = 0.7;
+
+/** The commands that commit a step of a workflow or of a job. */
+const STEP_KINDS: ReadonlySet<QueueCommand['kind']> = new Set(['turn', 'step']);
 
 const ADVICE =
   'Let workers process them, or delete those that are no longer needed: `npx kvorum queue list` shows where they are';
@@ -62,9 +67,34 @@ export function overBudget(
   records: RecordSpace,
   command: QueueCommand,
   stateBytesMax: number,
+  transaction: readonly { readonly machine: string; readonly body: unknown }[] = [],
 ): string | undefined {
-  if (command.kind === 'send') return refuseSend(records, command, stateBytesMax);
-  return command.kind === 'receive' ? refuseReceive(records, command.queue, stateBytesMax) : undefined;
+  if (command.kind === 'receive') return refuseReceive(records, command, stateBytesMax);
+  if (command.kind !== 'send') return undefined;
+  const refusal = refuseSend(records, command, stateBytesMax);
+  if (refusal === undefined) return undefined;
+  const isOfStep = transaction.some(
+    ({ machine, body }) => machine === QUEUES && STEP_KINDS.has((body as QueueCommand).kind),
+  );
+  return isOfStep && !hasBacklog(records, command.queue, stateBytesMax) ? undefined : refusal;
+}
+
+/**
+ * Whether messages alone exceed a queue's budget. Only that refuses the send of a step, since results must not hold up
+ * a run that has begun. Neither may the messages that wait because of results, so those may also use the reserve.
+ */
+function hasBacklog(records: RecordSpace, queue: string, stateBytesMax: number): boolean {
+  const allBytes = budgetedBytes(records) - runResultBytes(records);
+  if (allBytes > MESSAGES_SHARE * stateBytesMax) return true;
+  if (waitsForSpace(records, queue)) return false;
+  const bytes = messageBytes(records, queue);
+  if (bytes >= (getQueueMetadata(records, queue).bytesMax ?? Infinity)) return true;
+  return bytes > SMALL_QUEUE_SHARE * stateBytesMax && allBytes > SHARED_BUDGET_SHARE * stateBytesMax;
+}
+
+/** Whether results use up a queue's budget, so that none of its jobs or new runs begins. */
+export function waitsForSpace(records: ReadRecords, queue: string): boolean {
+  return queueResultBytes(records, queue) >= resultLimitOf(records, getQueueMetadata(records, queue));
 }
 
 function refuseSend(
@@ -97,13 +127,19 @@ function adviseOnIds(records: RecordSpace): string {
 }
 
 /** A finished job can always store its result, so a queue whose results exceed the budget must not start more jobs. */
-function refuseReceive(records: RecordSpace, queue: string, stateBytesMax: number): string | undefined {
-  // The leader logs the limit for runs with its next tick. Until then, a fast worker could fill the store.
-  const { limitRunResults = 0 } = dueResultLimit(records, stateBytesMax) ?? {};
-  if (limitRunResults > 0 && runResultBytes(records, queue) >= limitRunResults)
+function refuseReceive(
+  records: RecordSpace,
+  { queue, workflow }: QueueReceive,
+  stateBytesMax: number,
+): string | undefined {
+  if (workflow !== undefined) {
+    // The leader logs the limit for runs with its next tick. Until then, a fast worker could fill the store.
+    const { limitRunResults = 0 } = dueResultLimit(records, stateBytesMax, SINCE.runResults) ?? {};
+    if (limitRunResults === 0 || runResultBytes(records, queue) < limitRunResults) return undefined;
     return `the results of ${nameOf(queue)} have used up its budget. Runs that have begun continue in a moment`;
-  const bytes = resultBytes(records, queue);
-  if (bytes === 0) return undefined;
+  }
+  if (resultBytes(records, queue) === 0) return undefined;
+  const bytes = queueResultBytes(records, queue);
   const { bytesMax = Infinity } = getQueueMetadata(records, queue);
   const isShort = bytes > SMALL_QUEUE_SHARE * stateBytesMax && areResultsOverBudget(records, stateBytesMax);
   if (!isShort && bytes < bytesMax) return undefined;
@@ -117,16 +153,25 @@ function areResultsOverBudget(records: RecordSpace, stateBytesMax: number): bool
   );
 }
 
-/** See `BuiltInMachine.dueForBudget`. Nothing is due before cluster version 16, which is the first to count results of runs. */
-export function dueResultLimit(records: RecordSpace, stateBytesMax: number): LimitRunResults | undefined {
-  const isShort = runResultBytes(records) > 0 && areResultsOverBudget(records, stateBytesMax);
+/** See `BuiltInMachine.dueForBudget`. Results of runs count from cluster version 16. From 17, queries need the limit for jobs too. */
+export function dueResultLimit(
+  records: RecordSpace,
+  stateBytesMax: number,
+  clusterVersion: number,
+): LimitRunResults | undefined {
+  const isNeeded = clusterVersion >= SINCE.childResults || runResultBytes(records) > 0;
+  const isShort = isNeeded && areResultsOverBudget(records, stateBytesMax);
   const limit = isShort ? Math.ceil(SMALL_QUEUE_SHARE * stateBytesMax) : 0;
   return limit === getResultLimit(records) ? undefined : { limitRunResults: limit };
 }
 
 /** Returns the size that counts against a queue's budget: its messages, and the results of its jobs and runs. */
 export function queueBytes(records: ReadRecords, queue: string): number {
-  return messageBytes(records, queue) + resultBytes(records, queue) + runResultBytes(records, queue);
+  return messageBytes(records, queue) + queueResultBytes(records, queue);
+}
+
+function queueResultBytes(records: ReadRecords, queue: string): number {
+  return resultBytes(records, queue) + runResultBytes(records, queue);
 }
 
 /** See `BuiltInMachine.growth`. */

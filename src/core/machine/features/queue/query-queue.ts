@@ -4,7 +4,7 @@ import { page } from '../../framework/page.ts';
 import type { Steps } from '../../framework/steps.ts';
 import { queuesWithResults } from '../../store/keys/job-results.ts';
 import { messagesOf } from './find-messages.ts';
-import { queueBytes } from './message-budget.ts';
+import { queueBytes, waitsForSpace } from './message-budget.ts';
 import { LISTED_CALLS_MAX } from './queue-limits.ts';
 import { getQueueMetadata, queuesWithMetadata } from './queue-metadata.ts';
 import {
@@ -81,6 +81,7 @@ function summarize(records: ReadRecords, queue: string): QueueSummary {
     counts: getCounts(records, queue),
     bytes: queueBytes(records, queue),
     ...withoutUndefined({ bytesMax, failedTtlMs, historyTtlMs, idTtlMs, isPaused, skippedRuns }),
+    ...(waitsForSpace(records, queue) && { waitsForSpace: true }),
     ...(pausedUntil !== undefined && { pausedUntilWallMs: pausedUntil.wallMs }),
     ...(oldest !== undefined && { oldestWallMs: oldest.sentWallMs }),
     ...(schedule !== undefined && { schedule }),

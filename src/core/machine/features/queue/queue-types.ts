@@ -241,6 +241,8 @@ export interface MessageNotes {
   readonly stepsVersion?: number;
   /** Set for a run of `defineWorkflow`: the highest version of its definition that has advanced it, or 0. */
   readonly workflowVersion?: number;
+  /** @internal Set for a child that was started at cluster version 17 or later. */
+  readonly isChild?: boolean;
   /** Wall-clock time at which a suspended (`delayed`) run, or a job in `sleepUntil`, continues, in ms since 1970. */
   readonly wakeWallMs?: number;
   /** W3C trace context of the sender. */
@@ -270,6 +272,8 @@ export type QueueResult =
       readonly messages: readonly ReceivedMessage[];
       /** Set if the consumer got no messages and now waits. The number identifies the event that wakes it. */
       readonly waiter?: number;
+      /** Set if runs were held back, because results use up the budget. */
+      readonly waitsForSpace?: boolean;
       /** The cluster version, if the consumer has announced its `stepsVersion`. */
       readonly clusterVersion?: number;
     }
@@ -332,6 +336,8 @@ export interface QueueSummary {
   readonly bytes?: number;
   /** The queue's own budget in bytes, if it has one. */
   readonly bytesMax?: number;
+  /** Set while results use up the budget, so that no job or new run begins. */
+  readonly waitsForSpace?: boolean;
   /** Retention of dead letters, if they expire. */
   readonly failedTtlMs?: number;
   /** Retention of finished runs, if it is not the default. */

@@ -87,10 +87,10 @@ export const queue: MachineOf<typeof QUEUE_REQUESTS> = defineBuiltInMachine(QUEU
   budgetShare: messagesShare,
   growth,
   internalCommands: { limitRunHistory, limitRunResults, evictIds },
-  dueForBudget: (records, stateBytesMax, { isFull, usedBytes }) => {
+  dueForBudget: (records, stateBytesMax, { isFull, usedBytes, clusterVersion }) => {
     const eviction = dueEviction(records, stateBytesMax, usedBytes);
     const historyLimit = dueHistoryLimit(records, isFull && eviction === undefined ? 0 : stateBytesMax);
-    return dueResultLimit(records, stateBytesMax) ?? historyLimit ?? eviction;
+    return dueResultLimit(records, stateBytesMax, clusterVersion) ?? historyLimit ?? eviction;
   },
   counts: (records) => ({
     messages: countMessages(records, 'm'),
@@ -306,8 +306,15 @@ function receive(records: Records, command: QueueReceive, at: At): Applied<Queue
   if (held.length > 0 && getCounts(records, queue).ready > 0)
     scheduleRecheck(records, queue, { timeMs: at.timeMs + 1, wakesAll: false });
   const version = stepsVersion === undefined ? undefined : { clusterVersion: at.clusterVersion };
+  const waitsForSpace = request.holdsNewRuns && held.length > 0 && at.clusterVersion >= SINCE.childResults;
   return {
-    result: { kind: 'received', messages, ...(waiter !== undefined && { waiter }), ...version },
+    result: {
+      kind: 'received',
+      messages,
+      ...(waiter !== undefined && { waiter }),
+      ...version,
+      ...(waitsForSpace && { waitsForSpace }),
+    },
     events,
   };
 }

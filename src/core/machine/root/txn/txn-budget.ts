@@ -20,8 +20,11 @@ export function whyOverBudget(
 ): string | undefined {
   const { machine, body } = command;
   if (machine !== TXN) return builtIn.get(machine)?.overBudget?.(tree.space(machine), body, stateBytesMax);
-  for (const part of commandsIn(command)) {
-    const refusal = whyOverBudget(part, builtIn, tree, stateBytesMax);
+  const parts = commandsIn(command);
+  for (const part of parts) {
+    const refusal = builtIn
+      .get(part.machine)
+      ?.overBudget?.(tree.space(part.machine), part.body, stateBytesMax, parts);
     if (refusal === undefined) continue;
     const isOffset = growthOf(part, builtIn, tree) > 0 && freesSpace(command, builtIn, tree, part.machine);
     return isOffset ? undefined : refusal;

@@ -14,7 +14,7 @@ import { changeMessage, NEVER_MS, replaceBody, type MessageRecord } from '../que
 import { SCHEDULE_GROUP } from '../queue-requests.ts';
 import type { QueueResult, QueueSend } from '../queue-types.ts';
 import { sendMessage } from '../send-message.ts';
-import { beginEnding, endRun, failRun, cancelChild, passPivot } from './end-run.ts';
+import { beginEnding, endRun, failRun, cancelChild, passHeldRun, passPivot } from './end-run.ts';
 import { inheritKey, reopenCalls, truncateLog } from './retry-run.ts';
 import { beginAttempt, reportAttempt } from './run-attempts.ts';
 import { RunChanges } from './run-changes.ts';
@@ -48,12 +48,23 @@ export function applyTurn(records: Records, command: TurnCommand, at: At): Appli
   if (run === undefined || held?.state !== 'received' || held.receipt !== command.receipt) return GONE;
   const { report } = command;
   if (report !== undefined && !reportAttempt(run, report, at.wallMs)) return GONE;
-  const message = report !== undefined && report.error === undefined ? noteProgress(records, held) : held;
+  const resumed = endWaitForSpace(records, held, at);
+  const message =
+    report !== undefined && report.error === undefined ? noteProgress(records, resumed) : resumed;
   const isAccepted = command.epoch === run.head.epoch;
   const begun = isAccepted ? update(changes, run, message, command) : [];
   const isOver = run.isDeleted || (command.end !== undefined && run.message.state !== 'received');
   const view = isOver ? undefined : settle(changes, run, isAccepted && command.dropsWaits === true);
   return { result: { kind: 'turned', isAccepted, begun, ...(view && { view }) }, events: changes.save() };
+}
+
+/** The `progress` of a run says why its worker could not commit a turn. */
+function endWaitForSpace(records: Records, message: MessageRecord, at: At): MessageRecord {
+  if (message.notes?.progress === undefined || at.clusterVersion < SINCE.childResults) return message;
+  const { progress, ...notes } = message.notes;
+  const after = { ...message, notes };
+  changeMessage(records, message, after);
+  return after;
 }
 
 function update(
@@ -197,6 +208,11 @@ function startChild(changes: RunChanges, parent: StoredWorkflow, call: StoredCal
   const address = { queue, id: result.kind === 'sent' ? result.id : 0 };
   const child = present(changes.open(address), 'a child is sent without deduplication');
   child.head.parent = { queue: parent.queue, id: parent.id, call: call.number };
+  if (at.clusterVersion >= SINCE.childResults) {
+    const { message } = child;
+    changeMessage(records, message, { ...message, notes: { ...message.notes, isChild: true } });
+    if (message.state === 'behind') passHeldRun(changes, message);
+  }
   const task = {
     state: 'running',
     attempts: 1,

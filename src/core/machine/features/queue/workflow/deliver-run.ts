@@ -33,8 +33,17 @@ export function adoptMessage(
 }
 
 /** Returns what a worker must know about the run that it has just received. */
-export function deliverRun(records: Records, message: MessageRecord, { wallMs }: At): RunView {
+export function deliverRun(
+  records: Records,
+  message: MessageRecord,
+  { holdsNewRuns }: { readonly holdsNewRuns: boolean },
+  { wallMs }: At,
+): RunView {
   const run = present(StoredWorkflow.open(records, message), 'a run has its head');
+  if (holdsNewRuns && message.notes?.isChild === true && message.notes.workflowVersion === 0) {
+    run.head.isResultInParent = true;
+    run.save();
+  }
   if (run.firstIn('r') !== undefined) {
     loseAttempts(run, wallMs);
     run.save();

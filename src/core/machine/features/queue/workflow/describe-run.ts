@@ -52,7 +52,7 @@ export function leftovers(
 
 /** @param state - whether the run is still in its queue, has ended, or is being deleted */
 export function detailsOf(run: Run, state: 'open' | 'ended' | 'deleted'): WorkflowDetails {
-  const { version = 0, restarts, parent, ending } = run.head;
+  const { version = 0, restarts, parent, ending, isResultInParent } = run.head;
   const isOver = state === 'ended' || run.message.state === 'failed';
   const isStopped = state === 'deleted' || (isOver && ending?.outcome !== undefined);
   const unreadSignals = [...new Set(Array.from(run.values<StoredSignal>('s'), ({ name }) => name))];
@@ -60,6 +60,7 @@ export function detailsOf(run: Run, state: 'open' | 'ended' | 'deleted'): Workfl
     version,
     restarts,
     ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
+    ...(state === 'ended' && isResultInParent && { isResultInParent }),
     ...leftovers(run, { isStopped, isOpen: state === 'open' }),
     unreadSignals,
   };

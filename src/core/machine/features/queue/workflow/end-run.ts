@@ -4,7 +4,7 @@ import { orderedKey } from '../../../../../lib/base/binary-string.ts';
 import { SINCE } from '../../../../../lib/base/version.ts';
 import { withoutUndefined } from '../../../../../lib/base/without-undefined.ts';
 import { finish, nack, requeue, makeReady } from '../message-states.ts';
-import { changeMessage } from '../queue-records.ts';
+import { changeMessage, type MessageRecord } from '../queue-records.ts';
 import type { RunOutcome } from '../run-types.ts';
 import { leftovers } from './describe-run.ts';
 import { findHeldInGroup, resumeNewRuns } from './hold-new-runs.ts';
@@ -83,11 +83,16 @@ export function resumeRun(changes: RunChanges, run: StoredWorkflow): void {
   const { message } = run;
   const { reason, failure, ...notes } = message.notes ?? {};
   changes.emit(requeue(records, { ...message, notes }, at));
-  // A held run lets this one pass when it is next in line, see `holdNewRun`.
+  passHeldRun(changes, message);
+  reportToParent(changes, run, { isActive: true });
+}
+
+/** Lets a run pass the held run that blocks its group. That happens when the held one is next in line, see `holdNewRun`. */
+export function passHeldRun(changes: RunChanges, message: MessageRecord): void {
+  const { records, at } = changes;
   const held = findHeldInGroup(records, message, at);
   if (held !== undefined)
     changes.emit(makeReady(records, held, { ...held, state: 'ready', dueMs: at.timeMs }, at));
-  reportToParent(changes, run, { isActive: true });
 }
 
 /** Deletes a run, and stores its outcome. Nothing is undone if it is `deleted`. */
@@ -99,6 +104,9 @@ export function endRun(
 ): void {
   const { records, at } = changes;
   if (run.head.parent !== undefined) {
+    // A parent records only the first outcome of its call.
+    const { call } = changes.parentOf(run) ?? {};
+    if (call === undefined || call.order !== undefined) run.head.isResultInParent = undefined;
     const { inDoubt, notUndone } = leftovers(run, { isStopped: state !== 'completed' });
     const error = { name: state, message: run.head.ending?.reason ?? 'it was deleted' };
     reportToParent(changes, run, {
@@ -107,9 +115,11 @@ export function endRun(
       outcome: state === 'completed' ? { value: result } : { error },
     });
   }
-  if (state === 'completed') putResult(records, run, result ?? new Uint8Array(), at);
-  else if (state !== 'deleted' && at.clusterVersion >= SINCE.runResults)
-    putResult(records, run, { state, reason: run.head.ending?.reason ?? state }, at);
+  if (state !== 'deleted' && run.head.isResultInParent !== true) {
+    if (state === 'completed') putResult(records, run, result ?? new Uint8Array(), at);
+    else if (at.clusterVersion >= SINCE.runResults)
+      putResult(records, run, { state, reason: run.head.ending?.reason ?? state }, at);
+  }
   changes.emit(finish(records, run.message, at, { isDeleted: state === 'deleted', result, run }));
   run.delete();
   // This may be the run whose delivery was to release the held ones.

@@ -1,6 +1,7 @@
 /**
  * A run that has begun can always finish and store its result. So while a queue's results exceed its budget, the runs that
- * have not begun are held back (see held-messages.ts).
+ * have not begun are held back (see held-messages.ts). A child is part of its parent's work, so it is never held back, and
+ * leaves its result only in the parent instead.
  *
  * The store's size is not replicated. While the shared budget is used up, the leader therefore logs a limit for the results of
  * each queue, which the record `T` holds.
@@ -13,7 +14,7 @@ import type { At } from '../../../framework/machine.ts';
 import { heldRuns, getGroupHead, messagesOfGroup } from '../find-messages.ts';
 import { getQueueMetadata, type QueueMetadata } from '../queue-metadata.ts';
 import { changeMessage, type MessageRecord, HELD_MS } from '../queue-records.ts';
-import { QUEUES } from '../queue-requests.ts';
+import { QUEUES, SCHEDULE_GROUP } from '../queue-requests.ts';
 import { scheduleRecheck } from '../queue-waiters.ts';
 import { queuesWithRunResults, runResultBytes } from './run-results.ts';
 import { isWorkflowRun } from './stored-workflow.ts';
@@ -36,24 +37,25 @@ export function limitRunResults(tree: RecordTree, { limitRunResults: bytes }: Li
 }
 
 /** Whether a queue's results use up its budget. */
-export function holdsNewRuns(
-  records: ReadRecords,
-  queue: string,
-  { bytesMax = Infinity }: QueueMetadata,
-): boolean {
-  const limit = Math.min(bytesMax, getResultLimit(records) || Infinity);
+export function holdsNewRuns(records: ReadRecords, queue: string, metadata: QueueMetadata): boolean {
+  const limit = resultLimitOf(records, metadata);
   return limit < Infinity && runResultBytes(records, queue) >= limit;
 }
 
-/** Whether a message is, or will become, a run without a recorded turn. A cancelled one must end, since a parent may wait for it. */
-export function isNewRun({ notes = {} }: MessageRecord): boolean {
-  const { workflowVersion, hasSteps, cancelReason } = notes;
-  return workflowVersion === undefined
-    ? hasSteps !== true
-    : workflowVersion === 0 && cancelReason === undefined;
+/** Returns the size in bytes at which the results of a queue use up its own or the shared budget. */
+export function resultLimitOf(records: ReadRecords, { bytesMax = Infinity }: QueueMetadata): number {
+  return Math.min(bytesMax, getResultLimit(records) || Infinity);
 }
 
-/** Holds back a ready run. If a former dead letter that has begun waits behind it, the two change places instead. */
+/** Whether a message is, or will become, a root run without a recorded turn. A cancelled one must end, since a parent may wait for it. */
+export function isNewRun({ notes = {} }: MessageRecord): boolean {
+  const { workflowVersion, hasSteps, cancelReason, isChild } = notes;
+  return workflowVersion === undefined
+    ? hasSteps !== true
+    : workflowVersion === 0 && cancelReason === undefined && isChild !== true;
+}
+
+/** Holds back a ready run. If a child, or a former dead letter that has begun, waits behind it, the two change places instead. */
 export function holdNewRun(records: Records, run: MessageRecord): void {
   const begun = findBegunInGroup(records, run);
   if (begun === undefined) return changeMessage(records, run, { ...run, state: 'delayed', dueMs: HELD_MS });
@@ -63,10 +65,14 @@ export function holdNewRun(records: Records, run: MessageRecord): void {
 
 function findBegunInGroup(records: ReadRecords, { queue, group }: MessageRecord): MessageRecord | undefined {
   if (group === undefined) return undefined;
+  // A group is delivered in order, so no run has begun after one that was never delivered.
+  let mayHaveBegun = true;
   for (const message of messagesOfGroup(records, queue, group)) {
-    // A group is delivered in order, so no run has begun after one that was never delivered.
-    if (message.notes?.hasSteps !== true) break;
-    if (isWorkflowRun(message) && !isNewRun(message)) return message;
+    if (message.notes?.isChild === true && message.state === 'behind') return message;
+    mayHaveBegun &&= message.notes?.hasSteps === true;
+    if (mayHaveBegun && isWorkflowRun(message) && !isNewRun(message)) return message;
+    // Children join no other group.
+    if (!mayHaveBegun && group !== SCHEDULE_GROUP) break;
   }
   return undefined;
 }

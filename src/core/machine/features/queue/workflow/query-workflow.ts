@@ -88,7 +88,12 @@ function findOutcome(records: ReadRecords, address: JobAddress): WorkflowQueryRe
   const stored = getResult(records, { queue, id });
   if (stored !== undefined && 'reason' in stored) return { kind: 'outcome', id, ...stored };
   if (stored !== undefined) return { kind: 'outcome', id, state: 'completed', result: stored };
-  const { state, result, steps = [] } = findRun(records, { queue, id }).run ?? {};
+  const {
+    state,
+    result,
+    steps = [],
+    workflow: { isResultInParent } = {},
+  } = findRun(records, { queue, id }).run ?? {};
   const reason = steps.findLast((step) => step.state === 'gave-up')?.name;
-  return { kind: 'outcome', id, ...withoutUndefined({ state, result, reason }) };
+  return { kind: 'outcome', id, ...withoutUndefined({ state, result, reason, isResultInParent }) };
 }

@@ -52,6 +52,8 @@ export interface RunHead {
   /** Set once a worker may have the run in its cache. */
   wasSuspended?: boolean;
   parent?: (RunAddress & { readonly call: number }) | undefined;
+  /** Set for a child that has begun while results used up the budget. It stores none if its parent records it. */
+  isResultInParent?: true | undefined;
   /** Whether the parent's call has failed, because this run has. */
   isReported?: boolean | undefined;
   ending?: Ending | undefined;

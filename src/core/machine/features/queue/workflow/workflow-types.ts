@@ -265,6 +265,7 @@ export type WorkflowQueryResult =
       readonly state?: string;
       readonly reason?: string;
       readonly result?: Uint8Array;
+      readonly isResultInParent?: boolean;
     };
 
 /** What operators see of a run beyond its steps. */
@@ -273,6 +274,8 @@ export interface WorkflowDetails {
   readonly version: number;
   readonly restarts: number;
   readonly parent?: { readonly queue: string; readonly id: number };
+  /** Set for a child that began while results used up the budget, so that only its parent has its result. */
+  readonly isResultInParent?: boolean;
   /** Names of the steps and children that did not complete, but may have had an effect. */
   readonly inDoubt: readonly string[];
   /** Names of the completed steps and children that the run has not undone, although it was stopped. */
