@@ -27,7 +27,22 @@ const WIDTH_MAX = 4_000;
 /** If a larger share of the documents has changed, converting all is as fast. */
 const CHANGED_SHARE_MAX = 0.5;
 
-/** The table of a collection. It has the paths that statements have named, and is updated when one needs it. */
+/**
+ * Whether a table has only the named paths, or all. Each conversion parses all documents, so the second one takes all paths.
+ * A refresh copies the table, so it narrows the table again, but only once. After a lack of memory, the table stays narrow.
+ */
+type Extent = 'narrow' | 'wide' | 'narrow again' | 'always wide' | 'always narrow';
+
+/** The extent after a later statement has named a new path. */
+const WIDENED: Readonly<Record<Extent, Extent>> = {
+  narrow: 'wide',
+  wide: 'wide',
+  'narrow again': 'always wide',
+  'always wide': 'always wide',
+  'always narrow': 'always narrow',
+};
+
+/** The table of a collection. It has at least the paths that statements have named, and is updated when one needs it. */
 export class CollectionTable {
   readonly stored: StoredCollection;
   readonly #db: DuckDBConnection;
@@ -36,6 +51,7 @@ export class CollectionTable {
   /** Whether the value of each name that statements have used is needed whole. */
   readonly #used = new Map<string, boolean>();
   #isWhole = false;
+  #extent: Extent = 'narrow';
   /** Undefined unless the table has all documents apart from `#changed`. */
   #definition: string | undefined;
   readonly #changed = new Set<DocumentKey>();
@@ -49,6 +65,11 @@ export class CollectionTable {
 
   get widthMax(): number {
     return Math.min(WIDTH_MAX, this.#memoryBytesMax / (TYPE_BYTES + VALUE_BYTES * this.stored.blocks.count));
+  }
+
+  /** Whether the table may have had paths that no statement needs. */
+  get wasWidened(): boolean {
+    return this.#extent !== 'narrow';
   }
 
   /** Returns all columns, the key first. Its widest objects stay JSON until the table is narrow enough. */
@@ -83,13 +104,18 @@ export class CollectionTable {
     signal: AbortSignal | undefined,
   ): Promise<readonly Column[]> {
     this.stored.surveyKeys(keys);
+    const all = this.columns();
+    const before =
+      this.#used.size > 0 || this.#definition !== undefined ? this.#namedColumns(all) : undefined;
     this.#isWhole ||= isWhole;
     for (const [name, whole] of names) this.#used.set(name, whole || this.#used.get(name) === true);
-    const all = this.columns();
-    const columns = all
-      .filter(({ name }, at) => at === 0 || this.#isWhole || this.#used.has(name.toLowerCase()))
-      .map((column) => ({ ...column, conversion: this.#narrow(column.name, column.conversion) }));
-    const definition = columns.map(({ name, conversion }) => `${quoteName(name)} ${conversion.type}`).join();
+    const named = this.#namedColumns(all);
+    if (before !== undefined && definitionOf(before) !== definitionOf(named))
+      this.#extent = WIDENED[this.#extent];
+    else if (this.#extent === 'wide' && (this.#changed.size > 0 || this.#definition === undefined))
+      await this.#project(all, named);
+    const columns = this.#extent === 'wide' || this.#extent === 'always wide' ? all : named;
+    const definition = definitionOf(columns);
     const isUsable = definition === this.#definition;
     this.#definition = undefined;
     if (!isUsable) {
@@ -105,8 +131,28 @@ export class CollectionTable {
   async drop(): Promise<void> {
     this.#definition = undefined;
     this.#isWhole = false;
+    this.#extent = 'always narrow';
     this.#used.clear();
     await this.#db.run(`DROP TABLE IF EXISTS ${this.#table}`);
+  }
+
+  #namedColumns(all: readonly Column[]): readonly Column[] {
+    return all
+      .filter(({ name }, at) => at === 0 || this.#isWhole || this.#used.has(name.toLowerCase()))
+      .map((column) => ({ ...column, conversion: this.#narrow(column.name, column.conversion) }));
+  }
+
+  /** Removes the paths that no statement has named. */
+  async #project(all: readonly Column[], named: readonly Column[]): Promise<void> {
+    this.#extent = 'narrow again';
+    if (this.#definition !== definitionOf(all) || this.#definition === definitionOf(named)) return;
+    const values = named.map(
+      ({ name, conversion }) => `${quoteName(name)}::${conversion.type} AS ${quoteName(name)}`,
+    );
+    await this.#db.run(
+      `CREATE OR REPLACE TABLE ${this.#table} AS SELECT ${values.join()} FROM ${this.#table}`,
+    );
+    this.#definition = definitionOf(named);
   }
 
   #narrow(name: string, conversion: Conversion): Conversion {
@@ -153,6 +199,10 @@ export class CollectionTable {
     // The order of rows decides LIMIT and the rounding of sums. A copy also leaves the deleted rows and their statistics behind.
     await this.#db.run(`CREATE OR REPLACE TABLE ${table} AS FROM ${table} ORDER BY ${name}`);
   }
+}
+
+function definitionOf(columns: readonly Column[]): string {
+  return columns.map(({ name, conversion }) => `${quoteName(name)} ${conversion.type}`).join();
 }
 
 /** Returns the query that converts the list of documents `$1`. */

@@ -10,7 +10,7 @@ export interface Layout {
   readonly items?: Layout | undefined;
   /** Without `kind`, the JSON has all kinds of the values. */
   readonly json?: { readonly values: ValueSurvey; readonly kind?: Kind };
-  readonly type?: string;
+  readonly type?: string | undefined;
 }
 
 /** How to load the values of a field. */
@@ -37,6 +37,9 @@ const LAMBDA_DEPTH = 4;
  */
 const MIXED_LEVELS_MAX = 18;
 
+/** The type of a path without values, which takes the type of any other operand. */
+export const NULL_TYPE = '"NULL"';
+
 const AS_JSON: Conversion = asType('JSON');
 const SCALARS = {
   text: asType('VARCHAR'),
@@ -56,7 +59,7 @@ export function conversionOf(values: ValueSurvey, widthMax: number, depth: numbe
   const { kinds } = values;
   const inner = kinds.length > 1 ? depth + LAMBDA_DEPTH : depth;
   const members = kinds.map((kind) => [kind, conversionOfKind(values, kind, widthMax, inner)] as const);
-  if (members.length < 2) return members[0]?.[1] ?? { ...AS_JSON, type: '"NULL"', convert: () => 'NULL' };
+  if (members.length < 2) return members[0]?.[1] ?? { ...AS_JSON, type: NULL_TYPE, convert: () => 'NULL' };
   const type = `UNION(${members.map(([kind, member]) => `"${kind}" ${member.type}`).join()})`;
   const convert = (json: string): string => {
     const cases = members.map(([kind, member]) => {

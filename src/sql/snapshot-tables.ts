@@ -114,6 +114,13 @@ export class SnapshotTables {
     }
   }
 
+  /** Frees the tables that may have more paths than statements need. Returns whether there were any. */
+  async dropWidened(): Promise<boolean> {
+    const widened = [...this.#tables.values()].filter(({ wasWidened }) => wasWidened);
+    for (const table of widened) await table.drop();
+    return widened.length > 0;
+  }
+
   close(): void {
     this.rollback();
     this.#tables.clear();

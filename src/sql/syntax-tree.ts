@@ -50,7 +50,8 @@ export interface SyntaxNode {
   readonly function_name?: string;
   readonly arguments?: readonly { readonly name?: string; readonly expression: SyntaxNode }[];
   readonly child?: SyntaxNode;
-  readonly type_expr?: { readonly type_name?: string };
+  readonly type_expr?: SyntaxNode;
+  readonly type_name?: string;
   readonly lhs?: SyntaxNode;
   readonly expr?: SyntaxNode | null;
   readonly syntax_type?: string;
@@ -98,12 +99,12 @@ export function isExtraction({ type, function_name: name }: SyntaxNode): boolean
   return /^(?:struct|array|list|union)_extract$/i.test(name ?? String(type));
 }
 
-export function callNode(name: string, operand: SyntaxNode): SyntaxNode {
+export function callNode(name: string, ...operands: readonly SyntaxNode[]): SyntaxNode {
   const call = {
     order_bys: { type: 'ORDER_MODIFIER' },
     function_name: name,
     qualified_name: { path: [name] },
-    arguments: [{ expression: { ...operand, alias: '' } }],
+    arguments: operands.map((operand) => ({ expression: { ...operand, alias: '' } })),
   };
   return { class: 'FUNCTION', type: 'FUNCTION', ...call };
 }

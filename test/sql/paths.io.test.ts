@@ -193,3 +193,37 @@ test('// is exact on bigints, and unchanged on other numbers', async () => {
   expect(Object.values(rows[0]!)).toEqual(Object.values(expected));
   expect(columns[0]).toBe('(n // 3)');
 });
+
+test('a cast of a mixed path converts each value from its own kind, and an absent key is NULL', async () => {
+  const client = open();
+  const values = [2.5, '7', 'n/a', true, [1, '2']];
+  await store(
+    client,
+    't',
+    values.map((v, id) => ({
+      id,
+      v,
+      s: { v },
+      m: new Map([['v', v]]),
+      w: { ...manyKeys(450), v, n: 5 * id },
+    })),
+  );
+  await using snapshot = await openSnapshot(client, ['t']);
+  const column = async (expression: string, rest = '') =>
+    (await snapshot.query(`SELECT ${expression} AS x FROM t ${rest}`)).rows.map((row) => row['x']);
+  for (const path of ['v', 's.v', 'm.v', 'w.v', 'coalesce(w.none, m.v, v)', 'unnest([v])']) {
+    // Through text, 2.5 would be rounded up, and true would be no number.
+    expect(await column(`TRY_CAST(${path} AS INTEGER)`), path).toEqual([2, 7, null, 1, null]);
+    expect(await column(`${path}::DOUBLE[]`, 'WHERE id = 4'), path).toEqual([[1, 2]]);
+    await expect(column(`${path}::DOUBLE`, 'WHERE id = 2')).rejects.toThrow('n/a');
+  }
+  expect(await column('TRY_CAST(v AS INT)', 'GROUP BY TRY_CAST(v AS INT) ORDER BY 1')).toEqual([
+    1,
+    2,
+    7,
+    null,
+  ]);
+  expect(await column('max(coalesce(w.none, m.none.deeper, w.n))')).toEqual([20]);
+  expect(await column('e.value->>0', ", json_each(m, '/$map') e WHERE t.id = 0")).toEqual(['v']);
+  for (const unknown of ['none_such', 's.none']) await expect(column(unknown)).rejects.toThrow('none');
+});

@@ -105,6 +105,7 @@ export const DAILY: readonly string[] = [
   'test/system/releases/document-programs.long.test.ts',
   'test/system/releases/gateway-configurations.long.test.ts',
   'test/system/releases/side-by-side.long.test.ts',
+  'test/system/releases/sql.long.test.ts',
   'test/system/releases/upgrade-with-rollback.long.test.ts',
   'test/system/releases/workflows.long.test.ts',
   'test/testing/simulation/faults/machine-upgrade.io.test.ts',

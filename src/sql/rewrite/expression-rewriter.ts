@@ -1,5 +1,5 @@
 import { isObject } from '../../lib/base/is-object.ts';
-import type { Layout } from '../column-type.ts';
+import { type Layout, NULL_TYPE } from '../column-type.ts';
 import { invalidSql } from '../statement.ts';
 import {
   callNode,
@@ -24,6 +24,8 @@ const RETURNS_ITEM = /^(?:unnest|unlist|flatten|list_(?:first|last|any_value|ele
 const RETURNS_LIST = /^(?:list|array_agg)$/;
 /** DuckDB divides decimals, and so bigints, as DOUBLE. `typeof` is constant, so the chosen field decides the type. */
 const BIGINT_AS_INTEGER = `struct_extract({'true': TRY_CAST(v AS HUGEINT), 'false': v}, (typeof([v]) = 'DECIMAL(38,0)[]')::VARCHAR)`;
+/** The parameter of the lambda that evaluates the operand of a cast once. */
+const CAST_VARIABLE = 'cast operand';
 
 /** Rewrites expressions in their tree, and follows the layout of values through them. */
 export class ExpressionRewriter {
@@ -89,8 +91,35 @@ export class ExpressionRewriter {
       };
     }
     if (child && node.type_expr?.type_name?.toUpperCase() === 'JSON') this.#asJson(child, undefined, scope);
+    else if (child && node.type_expr) return { node: this.#cast(node, child, this.rewrite(child, scope)) };
     else this.rewriteWithin(node, scope);
     return { node };
+  }
+
+  /** DuckDB casts a UNION to little but text, so each of its members gets the cast instead, also within lists. */
+  #cast(cast: SyntaxNode, child: SyntaxNode, layout: Layout | undefined): SyntaxNode {
+    const { type = '', items, fields = new Map<string, undefined>() } = layout ?? {};
+    const { type_name: target = '', children: [itemType] = [] } = cast.type_expr ?? {};
+    const plain = { ...cast, alias: '', child };
+    if (!type.startsWith('UNION(') || /^(?:union|variant|json)$/i.test(target)) return plain;
+    const value = columnNode([CAST_VARIABLE]);
+    const transform = (list: SyntaxNode, expr: SyntaxNode): SyntaxNode =>
+      callNode('list_transform', list, {
+        class: 'LAMBDA',
+        type: 'LAMBDA',
+        syntax_type: 'LAMBDA_KEYWORD',
+        lhs: value,
+        expr,
+      });
+    if (items !== undefined)
+      return target === 'list' && itemType
+        ? transform(child, this.#cast({ ...cast, type_expr: itemType }, value, items))
+        : plain;
+    const children = Array.from(fields, ([kind, member]) =>
+      this.#cast(cast, this.#paths.call(`union_extract(x, '${kind}')`, value), member),
+    );
+    const converted = { class: 'OPERATOR', type: 'OPERATOR_COALESCE', children };
+    return this.#paths.call('x[1]', transform(callNode('list_value', child), converted));
   }
 
   #column(path: readonly string[], scope: Scope): Value {
@@ -148,7 +177,9 @@ export class ExpressionRewriter {
     const others = nodes.filter(
       (each) => each.literal?.kind !== 'NULL_LITERAL' && constantText(each) !== '{}',
     );
-    return mergeLayouts(others.map((each) => this.rewrite(each, scope)));
+    return mergeLayouts(
+      others.map((each) => this.rewrite(each, scope)).filter((each) => each?.type !== NULL_TYPE),
+    );
   }
 
   /** Turns `path.f()` into `f(path)`. */
@@ -215,9 +246,13 @@ export class ExpressionRewriter {
 export function refuseUnnest(layout: Layout | undefined): void {
   const { values, kind } = layout?.json ?? {};
   if (values === undefined || (kind !== 'object' && kind !== 'map')) return;
+  const rows =
+    kind === 'map'
+      ? "json_each(field, '/$map')`, whose `value` is the pair of key and value"
+      : 'json_each(field)`';
   throw invalidSql(
     `${values.path} cannot become columns: it is JSON, as maps and objects with too many or ambiguous keys are`,
-    'Name the fields that you need, as in `field.name`, or get a row for each key with `FROM collection, json_each(field)`.',
+    `Name the fields that you need, as in \`field.name\`, or get a row for each key with \`FROM collection, ${rows}.`,
   );
 }
 

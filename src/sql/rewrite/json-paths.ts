@@ -36,7 +36,7 @@ export class JsonPaths {
     return this.call(`list_transform([x], lambda v: ${body})[1]`, operand);
   }
 
-  /** Follows a key of a value that is JSON. Returns undefined if no stored value has it. */
+  /** Follows a key of a value that is JSON. Returns undefined if that is left to DuckDB. */
   field(value: Value, key: string): Value | undefined {
     const { values } = value.layout?.json ?? {};
     if (values === undefined) return undefined;
@@ -47,7 +47,11 @@ export class JsonPaths {
       const cases = kinds.map((each) => `WHEN ${testKind('v', each)} THEN ${each === kind ? 'v' : 'NULL'}`);
       return pending(this.callOnce(`CASE ${cases.join(' ')} END`, value.node), { json: { values, kind } });
     }
-    const found = findField(value, key);
+    // DuckDB reads a key that starts with `$` or `/` as a path.
+    const mayBeAbsent =
+      !/^[$/]/.test(key) && (kinds.length === 0 || kinds.includes('object') || kinds.includes('map'));
+    const absent = { name: key, layout: { json: { values: new ValueSurvey(`${values.path}.${key}`) } } };
+    const found = findField(value, key) ?? (mayBeAbsent ? absent : undefined);
     if (found === undefined) return undefined;
     const pointer = `/${found.name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
     return pending(
@@ -110,11 +114,12 @@ export function findField(
 export function mergeLayouts(layouts: readonly (Layout | undefined)[]): Layout | undefined {
   const [first] = layouts;
   if (layouts.every((each) => each === first)) return first;
-  if (first?.items !== undefined) return { items: mergeLayouts(layouts.map((each) => each?.items)) };
+  const type = layouts.every((each) => each?.type === first?.type) ? first?.type : undefined;
+  if (first?.items !== undefined) return { type, items: mergeLayouts(layouts.map((each) => each?.items)) };
   if (first?.fields !== undefined && layouts.every((each) => each?.fields !== undefined)) {
     const merge = (name: string): Layout | undefined =>
       mergeLayouts(layouts.map((each) => each?.fields?.get(name)));
-    return { fields: new Map(Array.from(first.fields.keys(), (name) => [name, merge(name)])) };
+    return { type, fields: new Map(Array.from(first.fields.keys(), (name) => [name, merge(name)])) };
   }
   const sources = layouts.flatMap((each) => each?.json ?? []);
   if (first?.json === undefined || sources.length < layouts.length) return undefined;
