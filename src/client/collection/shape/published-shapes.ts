@@ -12,6 +12,7 @@ import {
   itemsOf,
   kindOf,
   shapeAt,
+  type ShapeIssue,
 } from './check-shape.ts';
 
 /** Returns the alternatives to add for a stored value that a shape lacks. `older` is what older shapes allow there. */
@@ -25,6 +26,7 @@ export class PublishedShapes {
   /** What any of the shapes allows, which permits a write; `any` if there is none. */
   readonly united: Shape;
   readonly #newest: Shape;
+  #newestWithValues: Shape | undefined;
   readonly #scan: () => AsyncIterable<unknown>;
   readonly #completed = new Map<Shape, Promise<Shape>>();
 
@@ -48,6 +50,49 @@ export class PublishedShapes {
     return this.withDerivedKinds(used);
   }
 
+  /**
+   * Returns a shape that also has the enum values that any published shape allows.
+   *
+   * @param options - `keepsKinds`: whether to leave out the values of kinds that the shape lacks
+   */
+  withEnumValues(shape: Shape, { keepsKinds }: { readonly keepsKinds: boolean }): Shape {
+    const widen = (own: Shape, others: Shape): Shape => {
+      if (own.length === 0 || isAny(own)) return own;
+      const isEnum = (kind: string): boolean =>
+        own.some((each) => each.kind === kind && each.values !== undefined);
+      const added = others.filter(
+        ({ kind, values }) => isEnum(kind) || (!keepsKinds && values !== undefined),
+      );
+      const variants = own.map(({ fields, items, ...variant }) => {
+        const inner = Object.entries(fields ?? {}).map(([name, each]) => [
+          name,
+          widen(each, fieldShape(others, name)),
+        ]);
+        const otherItems = others.flatMap((each) => each.items ?? []);
+        return {
+          ...variant,
+          ...(fields && { fields: Object.fromEntries(inner) }),
+          ...(items && { items: widen(items, otherItems) }),
+        };
+      });
+      return [...variants, ...added];
+    };
+    return widen(shape, this.united);
+  }
+
+  /** Returns a warning for each enum value of a document that only older shapes allow. */
+  olderEnumValues(json: unknown): readonly ShapeIssue[] {
+    if (this.united.length === this.#newest.length) return [];
+    const errorsOf = (shape: Shape) => checkShape(shape, json, undefined).filter(({ isError }) => isError);
+    const errors = errorsOf(this.#newest);
+    if (errors.length === 0) return [];
+    this.#newestWithValues ??= this.withEnumValues(this.#newest, { keepsKinds: false });
+    const remaining = new Set(errorsOf(this.#newestWithValues).map(pathOf));
+    return errors
+      .filter((error) => !remaining.has(pathOf(error)))
+      .map(({ message }) => ({ isError: false, message: `by the newest schema, ${message}` }));
+  }
+
   /** Under a `derive` without `derived`, adds the kinds that the first documents have. */
   async withDerivedKinds(shape: Shape, documentsMax: number = SAMPLE_DOCUMENTS): Promise<Shape> {
     let [result, count] = [shape, 0];
@@ -69,6 +114,10 @@ export class PublishedShapes {
     this.#completed.set(base, completed);
     return completed;
   }
+}
+
+function pathOf({ message }: ShapeIssue): string {
+  return message.slice(0, message.indexOf(' must be '));
 }
 
 function olderVariants(json: unknown, _: Shape, older: Shape): Shape {

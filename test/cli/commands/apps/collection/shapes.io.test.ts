@@ -286,3 +286,22 @@ test('under derive without derived, the commands accept a kind once it is stored
   for (const line of lines) expect(await kvorum(line)).toMatchObject({ status: 0 });
   expect(await kvorum('put things {"id":1,"day":true}')).toMatchObject(ended(2, 'day must be date or text'));
 });
+
+test('an import accepts the enum values of an older shape with a warning, and no others', async () => {
+  const { client, kvorum, file, all } = await shell();
+  for (const [status, level] of [
+    ['paused', 2],
+    ['gone', 3],
+  ] as const) {
+    const schema = z.object({
+      id: z.number(),
+      status: z.enum(['active', status]),
+      level: z.literal([1, level]),
+    });
+    await client.collection(defineThings(schema)).ready();
+  }
+  const load = (row: string) => kvorum(`import things ${file('a.csv', `id,status,level\n${row}\n`)} --yes`);
+  expect(await load('1,paused,2')).toMatchObject(ended(0, 'by the newest schema, status must be'));
+  expect(await load('2,pasued,1')).toMatchObject(ended(2, 'not "pasued"'));
+  expect(await all('things')).toEqual([{ id: 1, status: 'paused', level: 2 }]);
+});
