@@ -1,6 +1,7 @@
 /** Turns an imported row into a document: it renames the fields, converts them by `--type` and by the shape, and runs the schema. */
 
 import type { DefinedCollection } from '../../client/collection/define-collection.ts';
+import { pairItems } from '../../client/collection/definition/pair-items.ts';
 import {
   type Fieldset,
   isPlain,
@@ -12,6 +13,7 @@ import {
 } from '../../client/collection/plain-objects.ts';
 import {
   accepts,
+  ANY,
   checkShape,
   fieldShape,
   has,
@@ -130,7 +132,7 @@ function validated(document: Fieldset, defined: DefinedCollection, { shape, warn
   if (misfit !== undefined) throw new Error(`${misfit.message}; correct it, or convert it with --type`);
   try {
     const output = defined.shape.created(document);
-    warnOfDropped(document, output, shape, warn);
+    warnOfDropped(document, pairItems(document, output, ANY).aligned, shape, warn);
     return output;
   } catch (error) {
     // A column with another spelling explains a field that is missing.

@@ -17,7 +17,7 @@ export function warnOfDropped(
   warn: Warn,
   place: Place = [],
 ): void {
-  if (Array.isArray(input) && input.length === own(output, 'length'))
+  if (Array.isArray(input))
     input.forEach((item, at) => warnOfDropped(item, own(output, at), itemShape(shape), warn, [...place, at]));
   if (input === output || !isPlain(input) || !isPlain(output)) return;
   for (const [name, value] of Object.entries(input)) {

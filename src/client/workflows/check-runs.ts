@@ -15,7 +15,7 @@ export interface WorkflowCheck {
   readonly checked: number;
   /** The runs that the handler would dead-letter, or that its version would skip. */
   readonly stopped: readonly { readonly id: number; readonly customId?: string; readonly reason: string }[];
-  /** The runs whose recorded input, signals or children's results lack fields of the new schemas, and will not get them. */
+  /** The runs whose recorded input, signals or children's results do not fit the new schemas, or will lack fields of them. */
   readonly warnings: WorkflowCheck['stopped'];
 }
 
@@ -70,7 +70,13 @@ async function checkRun(
   const inputs = new Map(additions.values.map(({ index, value }) => [index, { input: value }]));
   const replayed = isAmended ? turns.map((turn) => ({ ...turn, ...inputs.get(turn.index) })) : turns;
   const stop = await findStop(new Execution(code, run), replayed);
-  return { stop, warning: isAmended ? undefined : warningOf(additions, advancedBy) };
+  const warnings = [rejectionOf(additions), isAmended ? undefined : warningOf(additions, advancedBy)];
+  return { stop, warning: warnings.filter((each) => each !== undefined).join('; ') || undefined };
+}
+
+function rejectionOf({ rejected }: Additions): string | undefined {
+  if (rejected.length === 0) return undefined;
+  return `the new schema rejects ${rejected.join(', ')}, and the handler gets what was recorded: accept that in the schema, or handle it`;
 }
 
 function warningOf({ fields, obstacle }: Additions, advancedBy: number): string | undefined {

@@ -5,8 +5,11 @@ import type {
   AmendedValue,
   RecordedTurn,
 } from '../../core/machine/features/queue/workflow/workflow-types.ts';
+import type { SchemaIssue } from '../../lib/base/errors.ts';
 import { fromTypedJson, toTypedJson } from '../../lib/codec/typed-json.ts';
 import { bytesText, toValue } from '../bytes.ts';
+import { findOrigins } from '../collection/definition/pair-items.ts';
+import { own } from '../collection/plain-objects.ts';
 import { type Execution, Refusal } from './execution.ts';
 import { replayTurns, tryReplay } from './run-log.ts';
 
@@ -14,6 +17,8 @@ export interface Additions {
   readonly values: readonly AmendedValue[];
   /** Names each missing field once, such as `"fee" in the input`. */
   readonly fields: readonly string[];
+  /** Names each recorded value that today's schemas reject, in the same form. */
+  readonly rejected: readonly string[];
   /** Why the values cannot be recorded; undefined if they can. */
   readonly obstacle: string | undefined;
 }
@@ -32,11 +37,15 @@ export async function findAdditions(
 ): Promise<Additions> {
   const values: AmendedValue[] = [];
   const fields = new Set<string>();
+  const rejected = new Set<string>();
   const amend = (turn: RecordedTurn): RecordedTurn => {
-    const { recorded, current } = parseAgain(execution, turn) ?? {};
+    const { recorded, current, rejectedPaths = [] } = parseAgain(execution, turn);
+    const nameOf = (path: string): string =>
+      (path && `${JSON.stringify(path)} in `) + sourceOf(execution, turn);
+    for (const path of rejectedPaths) rejected.add(nameOf(path));
     const paths = addMissing(recorded, current, '');
     if (paths.length === 0) return turn;
-    for (const path of paths) fields.add(`${JSON.stringify(path)} in ${sourceOf(execution, turn)}`);
+    for (const path of paths) fields.add(nameOf(path));
     const value = toValue(toTypedJson(recorded));
     values.push({ index: turn.index, value });
     return { ...turn, input: value };
@@ -47,25 +56,35 @@ export async function findAdditions(
   return {
     values,
     fields: [...fields],
+    rejected: [...rejected],
     obstacle: isMatch ? tooLarge : 'the handler would not make its recorded calls',
   };
 }
 
-/** Returns a turn's value as recorded, and as today's schema reads it; undefined if no schema changes it, or today's rejects it. */
+/** Returns a turn's value as recorded, and as today's schema reads it, unless no schema changes it or today's rejects it. */
 function parseAgain(
   execution: Execution,
   { outcome, input, sent }: RecordedTurn,
-): { readonly recorded: unknown; readonly current: unknown } | undefined {
+): { readonly recorded?: unknown; readonly current?: unknown; readonly rejectedPaths?: readonly string[] } {
   const original = outcome === undefined ? execution.run.body : (sent ?? outcome.value ?? EMPTY);
   const recorded = input ?? outcome?.value ?? original;
   try {
     const current = execution.parse(outcome && { ...outcome, value: original }) ?? original;
-    if (current === recorded) return undefined;
+    if (current === recorded) return {};
     return { recorded: fromTypedJson(bytesText(recorded)), current: fromTypedJson(bytesText(current)) };
   } catch (error) {
-    if (error instanceof Refusal) return undefined;
-    throw error;
+    if (!(error instanceof Refusal)) throw error;
+    // The messages of issues may quote data.
+    const issues = own(error.cause, 'issues') as readonly SchemaIssue[] | undefined;
+    return { rejectedPaths: issues?.map(pathOf) ?? [''] };
   }
+}
+
+function pathOf({ path = [] }: SchemaIssue): string {
+  const keys = Array.from(path, (part) => (typeof part === 'object' ? part.key : part));
+  return keys
+    .map((key, at) => (typeof key === 'number' ? '[]' : `${at === 0 ? '' : '.'}${String(key)}`))
+    .join('');
 }
 
 /** Copies the fields that `recorded` lacks, at any depth, and returns their paths. No list or map gains an item. */
@@ -73,8 +92,11 @@ function addMissing(recorded: unknown, current: unknown, path: string): readonly
   if (recorded instanceof Set && current instanceof Set) return addMissing([...recorded], [...current], path);
   if (recorded instanceof Map && current instanceof Map)
     return [...recorded].flatMap(([key, item]) => addMissing(item, current.get(key), `${path}[]`));
-  if (Array.isArray(recorded) && Array.isArray(current) && recorded.length === current.length)
-    return recorded.flatMap((item, at) => addMissing(item, current[at], `${path}[]`));
+  if (Array.isArray(recorded) && Array.isArray(current)) {
+    // The schema that has recorded the list is unknown, so either may have moved items.
+    const origins = findOrigins(recorded, current);
+    return current.flatMap((item, at) => addMissing(recorded[origins?.[at] ?? at], item, `${path}[]`));
+  }
   if (!hasFields(recorded) || !hasFields(current)) return [];
   return Object.entries(current).flatMap(([name, value]) => {
     const inner = path === '' ? name : `${path}.${name}`;

@@ -14,7 +14,7 @@ const SENT = { lines: [{ flat: '4B' }] };
 const ADDS = { version: 2, addFields: true };
 
 /** Lets version 1 run up to its wait for `go`. One schema describes the input, the signal and the child's result. */
-async function begin(code: Code, sent: object = SENT) {
+async function begin(code: Code, sent: object = SENT, old: z.ZodType = OLD) {
   const store = open();
   const define = (schema: z.ZodType, options: object = {}) => {
     const child = defineWorkflow('quote', { result: schema }) as DefinedWorkflow<AnyTypes>;
@@ -28,7 +28,7 @@ async function begin(code: Code, sent: object = SENT) {
     const handler = (input: unknown, run: Run) => code(input, run, child);
     return { flow, child, check: () => flow.check(handler), work: () => flow.work(handler) };
   };
-  const { flow, child, work } = define(OLD);
+  const { flow, child, work } = define(old);
   store.workflow(child).work(() => sent);
   const id = await flow.start(sent);
   await flow.signal(id, 'data', sent);
@@ -118,3 +118,27 @@ test.for([{ addFields: true }, { overlap: true }])(
     expect(() => defineWorkflow('order', options)).toThrow(/but no/);
   },
 );
+
+test('the check names each recorded value that the new schema rejects, without its data', async () => {
+  const { define } = await begin(collect);
+  const flat = z.string().refine(() => false, { error: ({ input }) => `not ${String(input)}` });
+  const { warnings } = await define(
+    OLD.extend({ fee: z.number(), lines: z.array(z.object({ flat })) }),
+    ADDS,
+  ).check();
+  for (const source of ['the input', 'the signal "data"', 'the result of "price"'])
+    expect(warnings[0]?.reason).toContain(`"lines[].flat" in ${source}, "fee" in ${source}`);
+  expect(warnings[0]?.reason).not.toContain('4B');
+});
+
+test('a schema that now sorts a list adds no field of another item', async () => {
+  const code: Code = async ({ lines }, run) => (await run.waitFor('go'), lines);
+  const sent = { lines: [{ sku: 'b', isGift: true }, { sku: 'a' }] };
+  const line = z.object({ sku: z.string() });
+  const { define, finish } = await begin(code, sent, z.object({ lines: z.array(line) }));
+  const lines = z
+    .array(line.extend({ isGift: z.boolean().optional() }))
+    .transform((list) => list.toReversed());
+  define(z.object({ lines }), ADDS).work();
+  expect(await finish()).toEqual(sent.lines);
+});

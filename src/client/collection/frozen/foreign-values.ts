@@ -2,11 +2,20 @@
  * Keeps the stored values that a schema would not write again as they are: the fields of another deployment, which it
  * strips, and the results of its own transformations, which it would transform twice. Values that it derives from other
  * fields or from the clock are not kept. Throughout, `known` is the schema's output for `stored`, or undefined if
- * the document does not fit the schema.
+ * the document does not fit the schema. Outputs are aligned with their inputs, see pair-items.ts.
  */
 
 import { pathOf, withUnknown } from '../definition/unknown-fields.ts';
-import { isPlain, own, type Place, textOf, valueIn, withoutUnset, withValues } from '../plain-objects.ts';
+import {
+  firstChange,
+  isPlain,
+  own,
+  type Place,
+  textOf,
+  valueIn,
+  withoutUnset,
+  withValues,
+} from '../plain-objects.ts';
 import { type Origin, originOf, type RunSchema, tryValues } from './schema-probes.ts';
 
 /** A schema's view of a stored document. */
@@ -14,6 +23,9 @@ export interface KnownDocument {
   /** The stored document, or the changed one if only that fits the schema. */
   readonly input: unknown;
   readonly known: unknown;
+  readonly run: RunSchema;
+  /** Like `run`, for places within list items: the output is aligned if the schema moves those. */
+  readonly runInLists: RunSchema;
 }
 
 /** The values at one path that the schema strips or changes. All items of a list have the same path, since an update may move them. */
@@ -40,7 +52,6 @@ export class ForeignValues {
   readonly #byPath = new Map<string, Foreign>();
   readonly #stored: unknown;
   readonly #view: KnownDocument;
-  readonly #run: RunSchema;
   readonly #sum: string | undefined;
   /** The places at which a stored value has replaced the schema's output. */
   readonly #kept: Place[] = [];
@@ -48,11 +59,10 @@ export class ForeignValues {
   readonly #derived: { readonly place: Place; readonly isSame: boolean }[] = [];
 
   /** @param sum - the path of an increment's result, if the schema has transformed that */
-  constructor(stored: unknown, view: KnownDocument, run: RunSchema, sum: string | undefined) {
+  constructor(stored: unknown, view: KnownDocument, sum: string | undefined) {
     this.#sum = sum;
     this.#stored = stored;
     this.#view = view;
-    this.#run = run;
     this.#collect(stored, view.known, []);
   }
 
@@ -64,14 +74,14 @@ export class ForeignValues {
   restore(output: unknown, changed: unknown, patch: unknown): unknown {
     if (this.#byPath.size === 0 && this.#sum === undefined) return output;
     const stored = this.#stored;
-    const whole = withUnknown(output, changed, stored, this.#view.known);
+    const whole = withUnknown(output, changed, withoutReplaced(stored, this.#view.input), this.#view.known);
     const restored = this.#withCarried({ output: whole, changed, patch, stored }, []);
     if (this.#kept.length === 0 || this.#derived.length === 0) return restored;
     // The schema has seen the kept values transformed twice, so what it derives from them is wrong.
     const effectOn = tryValues(
-      this.#run,
+      this.#runFor(this.#derived.flatMap(({ place }) => place)),
       withoutUnset(changed),
-      this.#kept.map((place) => [place, valueIn(output, place)]),
+      this.#kept.map((place) => [place, withoutGaps(valueIn(output, place))]),
     );
     const wrong = this.#derived.filter(({ place }) => effectOn?.(place) === 'changed');
     this.stale.push(...wrong.filter(({ isSame }) => !isSame).map(({ place }) => place.join('.')));
@@ -79,6 +89,10 @@ export class ForeignValues {
       restored,
       wrong.map(({ place }) => [place, valueIn(changed, place)]),
     );
+  }
+
+  #runFor(place: Place): RunSchema {
+    return place.some((name) => typeof name === 'number') ? this.#view.runInLists : this.#view.run;
   }
 
   #collect(stored: unknown, known: unknown, place: Place): void {
@@ -106,9 +120,9 @@ export class ForeignValues {
       const each = { output: own(output, name), changed: own(changed, name), stored: own(stored, name) };
       return this.#withCarried({ ...each, patch: given }, [...place, name]);
     };
-    if (Array.isArray(output) && Array.isArray(changed) && output.length === changed.length) {
+    if (Array.isArray(output) && Array.isArray(changed)) {
       const items = new Set(patch !== undefined && Array.isArray(stored) ? stored.map(textOf) : []);
-      return changed.map((item, at) => inner(at, items.has(textOf(item)) ? undefined : own(patch, at)));
+      return output.map((_, at) => inner(at, items.has(textOf(changed[at])) ? undefined : own(patch, at)));
     }
     if (!isPlain(output) || !isPlain(changed)) return output;
     return {
@@ -129,12 +143,29 @@ export class ForeignValues {
     // A patch can only change a list by repeating the rest of it.
     const isInList = Array.isArray(changed) || place.some((name) => typeof name === 'number');
     const isGiven = patch !== undefined && !(isInList && textOf(changed) === textOf(stored));
+    // Nothing is known of a stored item that the schema had filtered out.
+    if (!isGiven && knownText === '' && typeof place.at(-1) === 'number') return true;
     if (isGiven || foreign.place === undefined) return false;
-    foreign.origin ??= originOf(this.#run, this.#view.input, foreign.place);
+    foreign.origin ??= originOf(this.#runFor(foreign.place), this.#view.input, foreign.place);
     const isSame = textOf(output) === knownText;
     const keeps = foreign.origin === 'input' || (foreign.origin === 'fallback' && isSame);
     if (keeps) this.#kept.push(place);
     else this.#derived.push({ place, isSame });
     return keeps;
   }
+}
+
+/** Omits the stored list items in whose places `input` has other ones. */
+function withoutReplaced(stored: unknown, input: unknown): unknown {
+  if (stored === input) return stored;
+  if (Array.isArray(stored))
+    return stored.map((item, at) => (firstChange(item, own(input, at)) === undefined ? item : undefined));
+  if (!isPlain(stored)) return stored;
+  return Object.fromEntries(
+    Object.entries(stored).map(([name, each]) => [name, withoutReplaced(each, own(input, name))]),
+  );
+}
+
+function withoutGaps(aligned: unknown): unknown {
+  return Array.isArray(aligned) ? aligned.filter((item) => item !== undefined) : aligned;
 }

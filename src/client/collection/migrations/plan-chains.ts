@@ -15,6 +15,7 @@ import { isComplete, readEntry } from './migration-ledger.ts';
  */
 export async function planChains(
   tx: () => Transaction,
+  countDocuments: (collection: string) => Promise<number>,
   migrations: readonly DefinedMigration[],
 ): Promise<readonly Chain[]> {
   checkList(migrations);
@@ -25,11 +26,14 @@ export async function planChains(
       isComplete(await readEntry(tx(), ledgerFor(each), each.name))
     )
       complete.add(each);
-  return migrations.map((first, at) => {
+  const chains: Chain[] = [];
+  for (const [at, first] of migrations.entries()) {
     const pending = ofSameCollection(first, migrations.slice(at)).filter((each) => !complete.has(each));
-    refuseMix(pending);
-    return [first, ...pending.filter((each) => each !== first)];
-  });
+    const mix = mixError(pending);
+    if (mix !== undefined && (await countDocuments(first.collection.name)) > 0) throw mix;
+    chains.push(mix === undefined ? [first, ...pending.filter((each) => each !== first)] : [first]);
+  }
+  return chains;
 }
 
 export function ledgerFor({ ledger, rewriteLedger }: DefinedMigration): DefinedCollection {
@@ -44,14 +48,14 @@ function ofSameCollection(
 }
 
 /** A `change` stores defaults that a later `rewrite` takes for data, and cannot read what an earlier one has stored. */
-function refuseMix(pending: readonly DefinedMigration[]): void {
+function mixError(pending: readonly DefinedMigration[]): StoreError | undefined {
   const [changing, rewriting] = [
     pending.find(({ change }) => change),
     pending.find(({ rewrite }) => rewrite),
   ];
-  if (changing === undefined || rewriting === undefined) return;
+  if (changing === undefined || rewriting === undefined) return undefined;
   const message = `the pending migrations of ${JSON.stringify(changing.collection.name)} mix \`change\` (${changing.name}) and \`rewrite\` (${rewriting.name})`;
-  throw new StoreError('BAD_REQUEST', message, {
+  return new StoreError('BAD_REQUEST', message, {
     advice: `Nothing was changed. Convert ${changing.name} to \`rewrite\`, and keep its name.`,
   });
 }

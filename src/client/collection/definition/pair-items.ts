@@ -1,0 +1,208 @@
+/**
+ * Pairs the list items of a schema's input with those of its output, which it may have sorted, filtered or changed. Code that
+ * compares the two by position must get them from here, or a value would pass from one item to another.
+ */
+
+import { isDeepStrictEqual, types } from 'node:util';
+import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { isObject } from '../../../lib/base/is-object.ts';
+import { isPlain, own } from '../plain-objects.ts';
+import { fieldShape, isAny, itemShape } from '../shape/check-shape.ts';
+
+export interface Pairing {
+  /**
+   * The output, with each item at the position of its partner in the input, and undefined where an input item has none.
+   * A list that differs from the output's ends with a further undefined, so that it never equals the input's.
+   */
+  readonly aligned: unknown;
+  /** Gives a changed copy of `aligned` the order and the unpaired items of the output. A list of the input stays as it is. */
+  readonly reorder: (value: unknown) => unknown;
+}
+
+/** The values in an item, each as its path, a line break and its text. The items of a nested list share their path. */
+type Leaves = ReadonlySet<string>;
+
+/** Average number of candidates that are compared for an item. Beyond it, partners are uncertain. */
+const COMPARISONS_MAX = 100;
+
+const unchanged = (value: unknown): unknown => value;
+
+/** @param positional - the schema's shape of that side, which is `any` wherever a function may move items */
+export function pairItems(input: unknown, output: unknown, positional: Shape, depth = 0): Pairing {
+  const same = { aligned: output, reorder: unchanged };
+  if (input === output || depth > DOCUMENT_DEPTH_MAX || positional.length === 0) return same;
+  if (Array.isArray(input) && Array.isArray(output))
+    return pairLists(input, output, positional, depth) ?? same;
+  if (!isObject(input) || !isPlain(output)) return same;
+  const moved = Object.keys(output).flatMap((name) => {
+    if (!isObject(output[name])) return [];
+    const pairing = pairItems(own(input, name), output[name], fieldShape(positional, name), depth + 1);
+    return pairing.aligned === output[name] ? [] : [{ name, ...pairing }];
+  });
+  if (moved.length === 0) return same;
+  return {
+    aligned: { ...output, ...Object.fromEntries(moved.map(({ name, aligned }) => [name, aligned])) },
+    reorder: (value) =>
+      isPlain(value)
+        ? {
+            ...value,
+            ...Object.fromEntries(moved.map(({ name, reorder }) => [name, reorder(own(value, name))])),
+          }
+        : value,
+  };
+}
+
+/** Returns undefined if no item has moved, at any depth. */
+function pairLists(
+  input: readonly unknown[],
+  output: readonly unknown[],
+  positional: Shape,
+  depth: number,
+): Pairing | undefined {
+  const origins =
+    isAny(positional) || input.length !== output.length ? findOrigins(input, output) : undefined;
+  const shape = itemShape(positional);
+  const items = output.map((item, at) => {
+    const origin = origins?.[at] ?? at;
+    return { item, origin, ...pairItems(input[origin], item, shape, depth + 1) };
+  });
+  if (origins === undefined && items.every(({ item, aligned }) => aligned === item)) return undefined;
+  const aligned: unknown[] = Array.from({ length: input.length + Number(origins !== undefined) });
+  for (const each of items) if (each.origin >= 0) aligned[each.origin] = each.aligned;
+  return {
+    aligned,
+    reorder: (value) =>
+      Array.isArray(value) && value.length === aligned.length
+        ? items.map(({ item, origin, reorder }) => (origin < 0 ? item : reorder(value[origin])))
+        : value,
+  };
+}
+
+/**
+ * Returns for each output item the position of its partner in the input, or -1 if that is uncertain. Returns undefined if
+ * position counts, because no unchanged value has moved.
+ */
+export function findOrigins(
+  input: readonly unknown[],
+  output: readonly unknown[],
+): readonly number[] | undefined {
+  if (contains(output, input, 0)) return undefined;
+  const [before, after] = withoutComputed(
+    input.map((item) => leavesOf(item)),
+    output.map((item) => leavesOf(item)),
+  );
+  // A text may also have moved into a field with another name.
+  const isInPlace =
+    input.length === output.length &&
+    !hasMoved(before, after) &&
+    !hasMoved(before.map(textsOf), after.map(textsOf));
+  return isInPlace ? undefined : matchItems(before, after);
+}
+
+/** An item's partner has each of its values that occurs in the input, or lacks that field, which may then be a default. */
+function matchItems(before: readonly Leaves[], after: readonly Leaves[]): readonly number[] {
+  const paths = before.map((leaves) => new Set(Array.from(leaves, pathOf)));
+  const [holders, pathHolders, texts] = [positionsOf(before), positionsOf(paths), before.map(joined)];
+  const all = [...before.keys()];
+  const origins = after.map(() => -1);
+  let left = COMPARISONS_MAX * before.length;
+  // Equal outputs are interchangeable, so they are matched together.
+  for (const equals of positionsOf(after.map((leaves) => [joined(leaves)])).values()) {
+    const values = [...(after[equals[0] ?? 0] ?? [])].filter((leaf) => holders.has(leaf));
+    const candidates = values
+      .filter((leaf) => pathHolders.get(pathOf(leaf))?.length === before.length)
+      .map((leaf) => holders.get(leaf) ?? all)
+      .reduce((fewest, each) => (each.length < fewest.length ? each : fewest), all);
+    if (values.length === 0 || candidates.length > Math.max(1, left)) continue;
+    left -= candidates.length;
+    const found = candidates.filter((at) =>
+      values.every((leaf) => before[at]?.has(leaf) || !paths[at]?.has(pathOf(leaf))),
+    );
+    const areDuplicates = found.length > equals.length && new Set(found.map((at) => texts[at])).size === 1;
+    if (found.length === equals.length || areDuplicates)
+      for (const [rank, at] of equals.entries()) origins[at] = found[rank] ?? -1;
+  }
+  const claims = positionsOf(origins.map((origin) => [origin]));
+  return origins.map((origin) => (claims.get(origin)?.length === 1 ? origin : -1));
+}
+
+/**
+ * Omits the numeric fields that the schema computes, if another field identifies each item. One item's result may equal
+ * another's input, as 1 and 100 euros do in cents.
+ */
+function withoutComputed(
+  before: readonly Leaves[],
+  after: readonly Leaves[],
+): readonly [readonly Leaves[], readonly Leaves[]] {
+  const holders = positionsOf(before);
+  const pathsWith = (count: number) =>
+    positionsOf(
+      after.map(
+        (leaves) =>
+          new Set([...leaves].filter((leaf) => (holders.get(leaf)?.length ?? 0) === count).map(pathOf)),
+      ),
+    );
+  const computed = pathsWith(0);
+  const hasKey = [...pathsWith(1).values()].some((items) => items.length === after.length);
+  const isKept = (leaf: string): boolean => !computed.has(pathOf(leaf)) || !/^[^\n]*\n-?\d/.test(leaf);
+  return [before, hasKey ? after.map((leaves) => new Set([...leaves].filter(isKept))) : after];
+}
+
+/** Whether a value has left one position, and has appeared at another. */
+function hasMoved(before: readonly Leaves[], after: readonly Leaves[]): boolean {
+  const gone = new Set(before.flatMap((leaves, at) => [...leaves].filter((leaf) => !after[at]?.has(leaf))));
+  return after.some((leaves, at) => [...leaves].some((leaf) => gone.has(leaf) && !before[at]?.has(leaf)));
+}
+
+/** Whether the output has every value of the input in its place. This is the common case, and cheap to check. */
+function contains(output: unknown, input: unknown, depth: number): boolean {
+  if (input === output || input === undefined) return true;
+  if (!isPlain(input) && !Array.isArray(input)) return isDeepStrictEqual(input, output);
+  if (depth > DOCUMENT_DEPTH_MAX || (Array.isArray(input) && input.length !== own(output, 'length')))
+    return false;
+  return Object.keys(input).every((name) => contains(own(output, name), own(input, name), depth + 1));
+}
+
+function leavesOf(
+  value: unknown,
+  path = '',
+  leaves = new Set<string>(),
+  parents: readonly unknown[] = [],
+): Leaves {
+  if (typeof value === 'string') return leaves.add(`${path}\n"${value}`);
+  if (types.isDate(value)) return leaves.add(`${path}\n${value.getTime()} ms`);
+  if (types.isUint8Array(value)) return leaves.add(`${path}\n#${Buffer.from(value).toString('base64')}`);
+  if (!isObject(value))
+    return value === undefined ? leaves : leaves.add(`${path}\n${String(value as number)}`);
+  if (parents.length > DOCUMENT_DEPTH_MAX || parents.includes(value)) return leaves;
+  const inner = [...parents, value];
+  if (Array.isArray(value) || types.isSet(value) || types.isMap(value))
+    for (const item of value as Iterable<unknown>) leavesOf(item, `${path}[]`, leaves, inner);
+  else
+    for (const [name, each] of Object.entries(value))
+      leavesOf(each, path + JSON.stringify(name), leaves, inner);
+  return leaves;
+}
+
+function pathOf(leaf: string): string {
+  return leaf.slice(0, leaf.indexOf('\n'));
+}
+
+function textsOf(leaves: Leaves): Leaves {
+  return new Set(
+    Array.from(leaves, (leaf) => leaf.slice(leaf.indexOf('\n') + 1)).filter((text) => text.startsWith('"')),
+  );
+}
+
+function joined(leaves: Leaves): string {
+  return JSON.stringify([...leaves].sort());
+}
+
+/** Returns the positions of the lists that have each value. */
+function positionsOf<Value>(lists: readonly Iterable<Value>[]): ReadonlyMap<Value, readonly number[]> {
+  const positions = new Map<Value, number[]>();
+  for (const [at, list] of lists.entries())
+    for (const value of list) if (positions.get(value)?.push(at) === undefined) positions.set(value, [at]);
+  return positions;
+}

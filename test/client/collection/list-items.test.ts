@@ -1,0 +1,198 @@
+/** No value passes from one list item to another, whatever a schema does with a list. */
+
+import { type } from 'arktype';
+import fc from 'fast-check';
+import * as v from 'valibot';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { defineCollection } from '../../../src/client/collection/define-collection.ts';
+import { findOrigins } from '../../../src/client/collection/definition/pair-items.ts';
+import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
+import { cases } from '../../support/cases.ts';
+import { open } from './fixture.ts';
+
+const define = (schema: unknown): any => defineCollection('teams', { key: 'id', schema } as never);
+const RAW = define(z.looseObject({ id: z.number() }));
+
+const CHANGES = {
+  sort: (list: any[]) => list.toSorted((one, other) => one.name.localeCompare(other.name)),
+  reverse: (list: any[]) => list.toReversed(),
+  filter: (list: any[]) => list.filter(({ name }) => name !== 'c'),
+  deduplicate: (list: any[]) =>
+    list.filter(({ room }, at) => list.findIndex((each) => each.room === room) === at),
+  label: (list: any[]) => list.map((item) => ({ ...item, label: `label of ${item.name}` })),
+};
+
+/** Each optional value names its owner. Only another deployment knows `secret`. */
+const member = fc
+  .record({
+    name: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
+    room: fc.nat(3),
+    fields: fc.subarray(['admin', 'secret', 'pin']),
+  })
+  .map(({ fields, ...item }): any => ({
+    ...item,
+    ...Object.fromEntries(fields.map((each) => [each, `${each} of ${item.name}`])),
+  }));
+
+const programs = fc.record({
+  members: fc.uniqueArray(member, { selector: ({ name }) => name, maxLength: 5 }),
+  changes: fc.shuffledSubarray(Object.keys(CHANGES) as (keyof typeof CHANGES)[]),
+  isAbove: fc.boolean(),
+  hashes: fc.boolean(),
+  fits: fc.boolean(),
+  edit: fc.constantFrom('none', 'add', 'remove', 'replace', 'rotate'),
+  call: fc.constantFrom('patch', 'function', 'upsert', 'rewrite'),
+});
+
+test('through reads, updates and rewrites, each item has its own values, and all of them', async () => {
+  captureWarnings();
+  const property = fc.asyncProperty(
+    programs,
+    async ({ members, changes, isAbove, hashes, fits, edit, call }) => {
+      await using store = memoryStore({ time: 'virtual' });
+      const change = (list: any[]) => changes.reduce((each, name) => CHANGES[name](each), list);
+      const pin = hashes ? z.string().transform((text) => `#${text}`) : z.string();
+      const list = z.array(
+        z.object({
+          name: z.string(),
+          room: z.number(),
+          admin: z.string().optional(),
+          pin: pin.optional(),
+          level: z.number().default(1),
+        }),
+      );
+      const team = z.object({
+        id: z.number(),
+        title: z.string(),
+        members: isAbove ? list : list.transform(change),
+      });
+      const collection = define(
+        isAbove ? team.transform((each) => ({ ...each, members: change(each.members) })) : team,
+      );
+      const [raw, teams]: any[] = [store.collection(RAW), store.collection(collection)];
+      await raw.insert({ id: 1, members, ...(fits && { title: 'old' }) });
+      const added = { name: 'bb', room: 9 };
+      const expectOwnValues = (items: any[]) => {
+        for (const { label, level: _, ...item } of items) {
+          expect(item).toEqual([...members, added].find(({ name }) => name === item.name));
+          expect([undefined, `label of ${item.name}`]).toContain(label);
+        }
+      };
+      const read = (await teams.get(1)).members;
+      expectOwnValues(read);
+      const rest = read.slice(1);
+      const next = {
+        none: read,
+        add: [...read, added],
+        remove: rest,
+        replace: [added, ...rest],
+        rotate: [...rest, ...read.slice(0, 1)],
+      }[edit];
+      const patch = { id: 1, title: 'new', members: next };
+      if (call === 'patch') await teams.update(1, edit === 'none' ? { title: 'new' } : patch);
+      else if (call === 'function') await teams.update(1, () => patch);
+      else if (call === 'upsert') await teams.upsert(patch);
+      else await store.migrate([defineMigration('001', { collection, rewrite: () => patch })]);
+      const stored = (await raw.get(1)).members;
+      expectOwnValues(stored);
+      const names = (items: any[]) => items.map(({ name }) => name).join();
+      expect([names(change(next)), names(next) === names(members) && names(members)]).toContain(
+        names(stored),
+      );
+    },
+  );
+  await fc.assert(property, { numRuns: cases(150) });
+});
+
+const double = (cents: number) => 2 * cents;
+
+test.each([
+  ['zod', z.object({ id: z.number(), cents: z.array(z.number().transform(double)).min(1) })],
+  [
+    'valibot',
+    v.object({
+      id: v.number(),
+      cents: v.pipe(v.array(v.pipe(v.number(), v.transform(double))), v.minLength(1)),
+    }),
+  ],
+  ['arktype', type({ id: 'number', cents: type('number').pipe(double).array() })],
+])(
+  "position counts without a function on the list, although a result equals another item's value: %s",
+  async (_, schema) => {
+    captureWarnings();
+    const prices: any = open().collection(define(schema));
+    await prices.insert({ id: 1, cents: [1, 2] });
+    expect(await prices.update(1, ({ id, cents }: any) => ({ id, cents: [...cents, 5] }))).toEqual({
+      id: 1,
+      cents: [2, 4, 10],
+    });
+  },
+);
+
+test.each([
+  [
+    'a check of zod',
+    z.object({ id: z.number(), list: z.array(z.looseObject({})).refine((list) => list.reverse()) }),
+  ],
+  [
+    'valibot',
+    v.object({ id: v.number(), list: v.pipe(v.array(v.looseObject({})), v.transform(CHANGES.reverse)) }),
+  ],
+  ['arktype', type({ id: 'number', list: type('object[]').pipe(CHANGES.reverse) })],
+])('a read mixes no items that %s reverses', async (_, schema) => {
+  captureWarnings();
+  const store = open();
+  const document = { id: 1, list: [{ admin: true }, { name: 'bob' }] };
+  await store.collection(RAW).insert(document);
+  expect(await store.collection(define(schema)).get(1)).toEqual(document);
+});
+
+test.each([
+  ['only changed values', ['a', 'b'], ['#a', '#b'], undefined],
+  [
+    'computed numbers beside a key',
+    [
+      { k: 'a', n: 1 },
+      { k: 'b', n: 100 },
+    ],
+    [
+      { k: 'a', n: 100 },
+      { k: 'b', n: 1e4 },
+    ],
+    undefined,
+  ],
+  ['duplicates', ['b', 'a', 'b'], ['a', 'b', 'b'], [1, 0, 2]],
+  ['a changed item that has moved', ['Zoe', 'bob'], ['bob', 'zoe'], [1, -1]],
+  [
+    'two candidates',
+    [
+      { k: 'a', x: 1 },
+      { k: 'a', x: 2 },
+    ],
+    [{ k: 'a' }],
+    [-1],
+  ],
+  [
+    'renumbered items',
+    [
+      { k: 'b', at: 0 },
+      { k: 'a', at: 1 },
+    ],
+    [
+      { k: 'a', at: 0 },
+      { k: 'b', at: 1 },
+    ],
+    [-1, -1],
+  ],
+  ['a renamed field', [{ k: 'b' }, { k: 'a' }], [{ key: 'a' }, { key: 'b' }], [-1, -1]],
+])('the partners with %s', (_, input, output, origins) => {
+  expect(findOrigins(input, output)).toEqual(origins);
+});
+
+test('a long list is paired whole', () => {
+  const input = Array.from({ length: 10_000 }, (_, id) => ({ id, role: 'user' }));
+  expect(findOrigins(input, input.toReversed())).toEqual([...input.keys()].reverse());
+});

@@ -1,0 +1,72 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { defineCollection } from '../../../src/client/collection/define-collection.ts';
+import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
+import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
+import { cases } from '../../support/cases.ts';
+import { open } from './fixture.ts';
+
+const define = (fields: object, more: object = {}): any =>
+  defineCollection('items', { key: 'id', schema: z.object({ id: z.number(), ...fields }), ...more });
+
+async function storedAfter(document: object, lists: readonly any[][]): Promise<unknown> {
+  await using store = memoryStore({ time: 'virtual' });
+  const raw = store.collection(define({}, { schema: z.looseObject({ id: z.number() }) }));
+  await raw.insert(document);
+  for (const list of lists) await store.migrate(list);
+  return await raw.get(1);
+}
+
+test('migrations with their own definitions store the same, however they are split into calls', async () => {
+  captureWarnings();
+  const step = fc.record({
+    field: fc.constantFrom('default', 'lowercase', 'derived'),
+    rewrite: fc.constantFrom('none', 'copy', 'rename'),
+    endsCall: fc.boolean(),
+  });
+  const property = fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 4 }), async (steps) => {
+    const all = steps.map(({ field, rewrite }, at) => {
+      const [old, name] = [`v${at}`, `v${at + 1}`];
+      const type = field === 'default' ? z.string().default('Default') : z.string().toLowerCase().optional();
+      const derivation = { derive: (item: any) => ({ [name]: `From ${item[old]}` }), derived: [name] };
+      const collection = define(
+        { [old]: z.string().optional(), [name]: type },
+        field === 'derived' ? derivation : {},
+      );
+      const move = (item: any) => ({
+        ...item,
+        [name]: `Was ${item[old]}`,
+        ...(rewrite === 'rename' && { [old]: undefined }),
+      });
+      return defineMigration(name, { collection, ...(rewrite !== 'none' && { rewrite: move }) });
+    });
+    const apart = all.map((_, at) => all.slice(0, at + 1));
+    const split = [...apart.filter((_, at) => steps[at]?.endsCall), all];
+    expect(await storedAfter({ id: 1, v0: 'A' }, split)).toEqual(
+      await storedAfter({ id: 1, v0: 'A' }, apart),
+    );
+  });
+  await fc.assert(property, { numRuns: cases(30) });
+});
+
+test('equal definitions that are built twice form a chain, so no default hides a stored value', async () => {
+  const today = () => define({ cents: z.number().default(0) });
+  const rewrite = ({ euros, ...item }: any) => ({ cents: 100 * euros, ...item });
+  const list = [
+    defineMigration('001', { collection: today() }),
+    defineMigration('002', { collection: today(), rewrite }),
+  ];
+  expect(await storedAfter({ id: 1, euros: 5 }, [list])).toEqual({ id: 1, cents: 500 });
+});
+
+test('an empty collection takes a mix of `change` and `rewrite`', async () => {
+  const [collection, same] = [define({}), (item: any) => item];
+  const list = [
+    defineMigration('001', { collection, change: same }),
+    defineMigration('002', { collection, rewrite: same }),
+  ];
+  expect(await open().migrate(list)).toMatchObject([{ state: 'applied' }, { state: 'applied' }]);
+  await expect(storedAfter({ id: 1 }, [list])).rejects.toThrow('mix `change`');
+});
