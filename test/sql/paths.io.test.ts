@@ -224,6 +224,6 @@ test('a cast of a mixed path converts each value from its own kind, and an absen
     null,
   ]);
   expect(await column('max(coalesce(w.none, m.none.deeper, w.n))')).toEqual([20]);
-  expect(await column('e.value->>0', ", json_each(m, '/$map') e WHERE t.id = 0")).toEqual(['v']);
+  expect(await column('e.value->>0', ", json_each(m->'/$map') e WHERE t.id = 0")).toEqual(['v']);
   for (const unknown of ['none_such', 's.none']) await expect(column(unknown)).rejects.toThrow('none');
 });

@@ -248,7 +248,7 @@ export function refuseUnnest(layout: Layout | undefined): void {
   if (values === undefined || (kind !== 'object' && kind !== 'map')) return;
   const rows =
     kind === 'map'
-      ? "json_each(field, '/$map')`, whose `value` is the pair of key and value"
+      ? "json_each(field->'/$map')`, whose `value` is the pair of key and value"
       : 'json_each(field)`';
   throw invalidSql(
     `${values.path} cannot become columns: it is JSON, as maps and objects with too many or ambiguous keys are`,

@@ -123,8 +123,15 @@ function matchItems(before: readonly Leaves[], after: readonly Leaves[]): readon
     if (found.length === equals.length || areDuplicates)
       for (const [rank, at] of equals.entries()) origins[at] = found[rank] ?? -1;
   }
-  const claims = positionsOf(origins.map((origin) => [origin]));
-  return origins.map((origin) => (claims.get(origin)?.length === 1 ? origin : -1));
+  // Of several outputs that claim one input, only one that shares the most values with it is its partner.
+  for (const [origin, claims] of positionsOf(origins.map((each) => (each < 0 ? [] : [each])))) {
+    const shared = claims.map(
+      (at) => [...(after[at] ?? [])].filter((leaf) => before[origin]?.has(leaf)).length,
+    );
+    const [, second = 0] = shared.toSorted((one, other) => other - one);
+    for (const [rank, at] of claims.entries()) if ((shared[rank] ?? 0) <= second) origins[at] = -1;
+  }
+  return origins;
 }
 
 /**
