@@ -20,6 +20,8 @@ export class Ticker {
   readonly #monitor: StatusMonitor;
   #timer: NodeJS.Timeout | undefined;
   #tickedMs = 0;
+  /** Total idle time of the event loop at the last tick. */
+  #idleMs = 0;
 
   constructor(parts: TickerDependencies) {
     this.#dependencies = parts;
@@ -36,12 +38,14 @@ export class Ticker {
 
   /** Handles one tick. A stall produces only one tick, since a late timer does not catch up on missed intervals. */
   #tick(): void {
-    const { view, hub, readiness } = this.#dependencies;
+    const { config, view, hub, readiness } = this.#dependencies;
     this.#tickedMs = performance.now();
     hub.tick(this.#tickedMs);
     const { core } = view;
     if (core === undefined) return;
-    core.loop.push({ kind: 'tick' });
+    const idleMs = performance.nodeTiming.idleTime;
+    core.loop.push({ kind: 'tick', idleTicks: Math.min(1, (idleMs - this.#idleMs) / config.tickMs) });
+    this.#idleMs = idleMs;
     const status = core.replica.raftStatus();
     this.#monitor.tick(status, core.replica.stateShare, core.replica.snapshotRefusal);
     readiness.tick(status);
@@ -61,7 +65,7 @@ export class Ticker {
     if (core?.replica.leader !== id || nowMs - this.#tickedMs < heartbeatTicks * tickMs) return;
     this.#tickedMs = nowMs;
     process.nextTick(() => {
-      for (let tick = 0; tick < heartbeatTicks; tick++) core.loop.push({ kind: 'tick' });
+      for (let tick = 0; tick < heartbeatTicks; tick++) core.loop.push({ kind: 'tick', idleTicks: 0 });
       core.loop.runNow();
     });
   }

@@ -326,7 +326,7 @@ export class Replica {
   #take(input: Input): void {
     switch (input.kind) {
       case 'tick':
-        return this.#tick();
+        return this.#tick(input.idleTicks ?? 1);
       case 'message':
         return this.#receive(input.message);
       case 'command':
@@ -404,10 +404,10 @@ export class Replica {
     if (contradiction !== undefined) this.#contradictions.push({ from: message.from, ...contradiction });
   }
 
-  #tick(): void {
+  #tick(idleTicks: number): void {
     this.#applyThrottle.tick();
     if (!this.#isPartial) this.#state.tree.compact();
-    this.#proposals.tick();
+    this.#proposals.tick(idleTicks);
     this.#send.push(...this.#maintenance.tick(this.#state.tree), ...(this.#overruns?.vote.tick() ?? []));
     this.#raft.tick();
     this.#replies.push(...this.#changes.tick());

@@ -71,7 +71,7 @@ export interface BuiltInMachine<Command, Result, Query, Answer> extends Machine<
     stateBytesMax: number,
     store: { readonly isFull: boolean; readonly usedBytes: number; readonly clusterVersion: number },
   ): object | undefined;
-  /** Returns the body of an internal command that does background work, because no client is writing. */
+  /** Returns the body of an internal command that does background work, because the leader has time for it. */
   dueWhileIdle?(records: CountedRecords, turn: IdleTurn): object | undefined;
   /** Returns the log index after which nodes should retain their entries for the machine; `Infinity` if it needs none. */
   retainsLogAfter?(spaces: ReadSpaces): Index;

@@ -18,6 +18,10 @@ interface ApplyThrottleDependencies extends AppliedStateDependencies {
 const SLICE_ENTRIES = 8;
 /** Work (see `AppliedAt.addWork`) after which a turn applies no further slice. */
 const TURN_WORK_MAX = 4_096;
+/** Work of one slice from which its entries count as bulk work, and after which a turn of bulk work ends. */
+const BULK_WORK = 256;
+/** Number of ticks after bulk work in which more is expected. */
+const BULK_TICKS = 50;
 /** No custom command starts a run of the watchdog once the turn has applied for this long. */
 const CUSTOM_TURN_MS_MAX = 50;
 
@@ -28,6 +32,9 @@ const CUSTOM_TURN_MS_MAX = 50;
  * The size of the entries usually bounds the time of a turn. But a small command can change a large document, so while
  * a state machine with `stepPauseMs` has records, entries are applied in slices, until the turn has done enough work.
  * The cost of custom commands is unknown, so their time is measured. A long turn would cost the leader its leadership.
+ *
+ * During bulk work, no node waits, and each heavy entry ends its turn. A follower that applied several at once would
+ * acknowledge no entries meanwhile, and so delay the writes of all clients.
  */
 export class ApplyThrottle {
   readonly #parts: ApplyThrottleDependencies;
@@ -36,6 +43,8 @@ export class ApplyThrottle {
   readonly #prefetcher: EntryPrefetcher;
   /** Ticks since `#canWait` last returned false. */
   #ticks = 0;
+  /** Ticks for which bulk work is still expected. */
+  #bulkTicks = 0;
 
   constructor(parts: ApplyThrottleDependencies) {
     this.#parts = parts;
@@ -45,6 +54,7 @@ export class ApplyThrottle {
 
   tick(): void {
     this.#ticks += 1;
+    if (this.#bulkTicks > 0) this.#bulkTicks--;
   }
 
   /** Applies the committed entries that are due, and returns the rest of Raft's Ready. Call once per turn. */
@@ -53,7 +63,8 @@ export class ApplyThrottle {
     const isWaiting = (): boolean => timed?.isWaiting === true;
     const sinceMs = stages.nowMs();
     const limit = root.timed?.limit;
-    const sliceEntries = this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
+    const isBulk = this.#bulkTicks > 0;
+    const sliceEntries = isBulk ? 1 : this.#slow.some(this.#hasRecords) ? SLICE_ENTRIES : Infinity;
     const nextEntriesMax = (): number => Math.min(sliceEntries, this.#prefetcher.readyEntries());
     this.#prefetcher.beginTurn();
     let entriesMax = isWaiting() || !state.mayApply ? sliceEntries : nextEntriesMax();
@@ -61,13 +72,15 @@ export class ApplyThrottle {
     if (ready.committed.length === 0 && !isWaiting()) return ready;
     stages.ended('commit', sinceMs);
     const appliesMs = stages.nowMs();
-    const workEnd = state.tree.work + TURN_WORK_MAX;
+    const workEnd = state.tree.work + (isBulk ? BULK_WORK : TURN_WORK_MAX);
     const endMs = (limit?.nowMs() ?? 0) + CUSTOM_TURN_MS_MAX;
     let bytesLeft = config.raft.committedBytesMax;
     for (let slice = ready.committed; ; slice = raft.takeCommitted(bytesLeft, entriesMax)) {
       proposals.committed(slice.at(-1)?.index ?? 0);
+      const { work } = state.tree;
       if (timed === undefined) state.applyAll(slice, now, replies);
       const left = timed?.applyAll(slice, now, replies, endMs) ?? 0;
+      if (state.tree.work - work >= BULK_WORK) this.#bulkTicks = BULK_TICKS;
       if (left > 0) raft.returnCommitted(left);
       if (left > 0 || slice.length < entriesMax || isWaiting()) break;
       for (const { data } of slice) bytesLeft -= data.length;
@@ -84,6 +97,7 @@ export class ApplyThrottle {
     const { config, raft, reads, watches } = this.#parts;
     const canWait =
       this.#ticks < config.raft.heartbeatTicks &&
+      this.#bulkTicks === 0 &&
       raft.role !== 'leader' &&
       !raft.applying.isRequested &&
       raft.committedEntries < config.applyEntriesMin &&
@@ -99,8 +113,7 @@ export class ApplyThrottle {
     this.#parts.state.tree.space(name).settledBytes > 0;
 
   /**
-   * Whether a step of a machine's background work, such as a backfill, is about to run. A follower that applied
-   * several steps at once would acknowledge no entries meanwhile, and so delay the writes of all clients.
+   * Whether a step of a machine's background work, such as a backfill, is about to run. It counts as bulk work.
    */
   readonly #isStepNext = (machine: AnyBuiltInMachine): boolean => {
     const { tree } = this.#parts.state;

@@ -61,9 +61,10 @@ export class Proposals {
     this.#wantsOtherLeader = isDiskSpaceLow(diskSpace);
   }
 
-  tick(): void {
+  tick(idleTicks: number): void {
     const { raft } = this.#parts;
     this.#hasTicked = true;
+    this.tasks.tick(idleTicks);
     this.#dryRuns?.tick();
     // Only once per change of the disk space level, or nodes that are all low on space would pass the leadership around.
     if (this.#wantsOtherLeader && raft.role === 'leader')
