@@ -49,6 +49,20 @@ export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
       return [{ name: 'kvorum', measure: () => measureDeletion(store, count, bench) }];
     },
   },
+  {
+    name: 'bulk',
+    asks: 'loading, indexing and deleting 200,000 documents, and the writes of another client meanwhile',
+    bars: ['load', 'index', 'deletion'].map((name) => ({ ...OTHERS_BAR, figure: `${name}OthersP99Ms` })),
+    rounds: 1,
+    begin: async (bench) => {
+      const count = bench.isQuick ? TICKETS_QUICK : MILLION / 5;
+      let round = 0;
+      return (await startStores(bench)).map((store) => ({
+        name: store.servers.name,
+        measure: () => measureBulk(store, count, `byDate${++round}`),
+      }));
+    },
+  },
 ];
 
 interface Backfill extends Pick<Benchmark, 'name' | 'asks' | 'bars'> {
@@ -86,12 +100,8 @@ function besidePostgres(name: string, tickets: number): Benchmark {
     rounds: 3,
     begin: async (bench) => {
       const count = bench.isQuick ? TICKETS_QUICK : tickets;
-      const stores: TicketStore[] = [await startKvorum(bench)];
-      if (!hasPostgres()) bench.note('PostgreSQL is not installed, so collections are not compared with it');
-      for (const standbys of hasPostgres() ? [0, 2] : [])
-        stores.push(await bench.start(await PostgresTickets.create(bench.nextPort(), standbys)));
       const subjects: Subject[] = [];
-      for (const store of stores) {
+      for (const store of await startStores(bench)) {
         const bytesPerDocument = (await load(store, count, bench)) / count;
         subjects.push({
           name: store.servers.name,
@@ -101,6 +111,14 @@ function besidePostgres(name: string, tickets: number): Benchmark {
       return subjects;
     },
   };
+}
+
+async function startStores(bench: Bench): Promise<readonly TicketStore[]> {
+  const stores: TicketStore[] = [await startKvorum(bench)];
+  if (!hasPostgres()) bench.note('PostgreSQL is not installed, so collections are not compared with it');
+  for (const standbys of hasPostgres() ? [0, 2] : [])
+    stores.push(await bench.start(await PostgresTickets.create(bench.nextPort(), standbys)));
+  return stores;
 }
 
 export async function startKvorum(bench: Bench): Promise<KvorumTickets> {
@@ -158,20 +176,37 @@ function named(
 
 async function measureDeletion(store: KvorumTickets, count: number, bench: Bench): Promise<Measurements> {
   await load(store, count, bench);
-  return besideOthers(store, 'deletion', async () => {
-    const deleted = await store.deleteAll();
-    if (deleted !== count) throw new Error(`${deleted} of ${count} documents were deleted`);
-  });
+  return besideOthers(store, 'deletion', () => deleteAll(store, count));
+}
+
+async function deleteAll(store: TicketStore, count: number): Promise<void> {
+  const deleted = await store.deleteAll();
+  if (deleted !== count) throw new Error(`${deleted} of ${count} documents were deleted`);
+}
+
+async function measureBulk(store: TicketStore, count: number, index: string): Promise<Measurements> {
+  const acts = {
+    load: async () => void (await store.load(count)),
+    index: () => store.addIndex(index),
+    deletion: () => deleteAll(store, count),
+  };
+  const figures: Record<string, number> = {};
+  for (const [name, act] of Object.entries(acts)) {
+    const { othersP99Ms = 0, [`${name}Seconds`]: seconds = 0 } = await besideOthers(store, name, act);
+    figures[`${name}Seconds`] = seconds;
+    figures[`${name}OthersP99Ms`] = othersP99Ms;
+  }
+  return figures;
 }
 
 /** Measures how long `act` takes, and the latency of another client meanwhile. */
 async function besideOthers(
-  store: KvorumTickets,
+  store: TicketStore,
   name: string,
   act: () => Promise<void>,
 ): Promise<Measurements> {
   let seconds = 0;
-  const others = await besidePacedPuts(store.servers.cluster.endpoints, OTHERS_PER_SECOND, async () => {
+  const others = await besidePacedPuts(store.endpoints, OTHERS_PER_SECOND, async () => {
     seconds = await secondsOf(act);
   });
   return {

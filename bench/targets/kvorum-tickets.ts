@@ -10,6 +10,7 @@ import { PAGE_TICKETS, type Ticket, ticketsBetween, type TicketStore } from './t
 
 const MIB = 1024 * 1024;
 const TICKETS_PER_TXN = 250;
+const TICKETS_PER_CALL = 5_000;
 const TXNS_IN_FLIGHT = 8;
 
 const schema = z.object({
@@ -38,11 +39,21 @@ export class KvorumTickets implements TicketStore {
     this.#tickets = this.#client.collection(define(TICKETS.name, OPTIONS));
   }
 
+  get endpoints(): readonly string[] {
+    return this.servers.cluster.endpoints;
+  }
+
   /** The space is the growth of a node's resident memory, which includes its history, its log and its JavaScript heap. */
   async load(count: number): Promise<number> {
     const rssBytes = (): number => (usageOf(this.servers.pids)?.rssMib ?? 0) * MIB;
     const before = rssBytes();
-    await this.insertBetween(0, count);
+    if (typeof this.#tickets.insertMany !== 'function') await this.insertBetween(0, count);
+    else
+      for (let from = 0; from < count; from += TICKETS_PER_CALL)
+        for (const { error } of await this.#tickets.insertMany(
+          ticketsBetween(from, Math.min(from + TICKETS_PER_CALL, count)),
+        ))
+          if (error !== undefined) throw error;
     return rssBytes() - before;
   }
 

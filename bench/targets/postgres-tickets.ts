@@ -63,6 +63,10 @@ export class PostgresTickets implements Servers, TicketStore {
     return this.#data.path;
   }
 
+  get endpoints(): readonly string[] {
+    return [`postgres://${USER}@127.0.0.1:${this.#port}/postgres`];
+  }
+
   async start(): Promise<void> {
     const quorum = this.#standbyPorts.length > 0 && { synchronous_standby_names: 'ANY 1 (*)' };
     this.#processes.push(this.#data.serve(this.#port, { ...SETTINGS, ...quorum }));
@@ -109,6 +113,18 @@ export class PostgresTickets implements Servers, TicketStore {
       values: [ticketAt(from).createdAt],
     });
     await this.rows({ text: 'VACUUM ANALYZE tickets' });
+  }
+
+  async addIndex(name: string): Promise<void> {
+    await this.rows({ text: `CREATE INDEX CONCURRENTLY "${name}" ON tickets ("createdAt")` });
+  }
+
+  /** The vacuum removes the index entries, which Kvorum does at once. */
+  async deleteAll(): Promise<number> {
+    const text = 'WITH deleted AS (DELETE FROM tickets RETURNING 1) SELECT count(*) FROM deleted';
+    const [row] = await this.rows<{ count: string }>({ text });
+    await this.rows({ text: 'VACUUM tickets' });
+    return Number(row?.count);
   }
 
   async stop(): Promise<void> {

@@ -19,6 +19,12 @@ export interface TicketStore {
   pageBefore(ticket: Ticket): Promise<readonly Ticket[]>;
   /** Deletes the tickets from `from` to `to` - 1, which are the newest. */
   deleteNewest(from: number, to: number): Promise<void>;
+  /** Adds an index on `createdAt` without blocking writes, and waits until it is complete. */
+  addIndex(name: string): Promise<void>;
+  /** Deletes all tickets, and returns their number. */
+  deleteAll(): Promise<number>;
+  /** The addresses of the nodes, or the URL of the database. */
+  readonly endpoints: readonly string[];
 }
 
 export const PAGE_TICKETS = 50;

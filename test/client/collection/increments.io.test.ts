@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
+import { SINCE } from '../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { clientOf } from '../fixture.ts';
 
@@ -32,8 +33,9 @@ test("one client's increments are in flight together, and stay in call order wit
   await Promise.all(sums);
 });
 
-test('deleteMany ends beside increments of its index, and spares a document that they move out of its range', async () => {
-  await using cluster = await InProcessCluster.start(1);
+test('a deleteMany that reads first ends beside increments of its index, and spares a document that they move out of its range', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  await cluster.startNode(1, { protocol: SINCE.bulkCommands - 1 });
   const client = clientOf([cluster.address(1)]);
   const t = client.collection(pages);
   await t.insertMany([HOME, { ...HOME, id: 'other' }]);

@@ -19,20 +19,25 @@ function request(verb: 'read' | 'write' | 'own', fields: object = {}): (draw: Dr
   };
 }
 
+function readingWrite(fields: object): (draw: Draw) => GeneratedRequest {
+  return (draw) => {
+    const collection = draw.pick(NAMES);
+    return {
+      body: { collection, ...fields },
+      need: (may) =>
+        may('read', COLLECTIONS, only(collection)) && may('write', COLLECTIONS, only(collection)),
+    };
+  };
+}
+
 export const COLLECTION_COMMANDS: RequestGenerators<CollectionCommand['kind']> = {
   write: request('write', { mode: 'merge', document: '{"id":1}', definition: DEFINITION }),
   define: request('write', { definition: DEFINITION }),
   publish: request('write', { shape: '[{"kind":"any"}]' }),
   delete: request('write', { keyField: 'id', key: 2 }),
-  increment: (draw) => {
-    const collection = draw.pick(NAMES);
-    const body = { collection, keyField: 'id', key: 1, field: 'n', by: 1, initial: 0 };
-    return {
-      body,
-      need: (may) =>
-        may('read', COLLECTIONS, only(collection)) && may('write', COLLECTIONS, only(collection)),
-    };
-  },
+  increment: readingWrite({ keyField: 'id', key: 1, field: 'n', by: 1, initial: 0 }),
+  'insert-many': request('write', { mode: 'replace', documents: ['{"id":3}'], definition: DEFINITION }),
+  'delete-span': readingWrite({ ...SPAN, to: '\x01' }),
   drop: request('own'),
   'drop-index': request('own', { index: index.name }),
   limit: (draw) => ({

@@ -51,6 +51,10 @@ export const VIOLATIONS_NAMED_MAX = 100;
 export const STEP_RECORDS_MAX = 1_000;
 /** Maximum number of records in a later, background step of a backfill or a drop. It takes a few milliseconds. */
 export const BACKGROUND_STEP_RECORDS_MAX = 100;
+/** Maximum number of documents in one step of `deleteMany`, `updateMany` or a migration. */
+export const STEP_DOCUMENTS_MAX = 100;
+/** Maximum number of documents in one batch of `insertMany`. */
+export const BATCH_DOCUMENTS_MAX = 500;
 /** Log time between two background steps, in which other commands run. */
 export const STEP_PAUSE_MS = 15;
 /**

@@ -326,3 +326,11 @@ function foldText(text: string): string {
   });
   return folded.replaceAll(ACCENTS, '');
 }
+
+/** Returns an upper estimate of the number of a document's entries in some indexes. */
+export function entryCount(indexes: readonly IndexDefinition[], document: JsonObject): number {
+  let count = indexes.length;
+  for (const index of indexes)
+    if (index.each !== undefined) count += heldEntries(indexEntries(index, document)).length;
+  return count;
+}

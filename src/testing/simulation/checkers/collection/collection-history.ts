@@ -8,18 +8,18 @@ import type {
 import type { StoreEvent } from '../../../../core/machine/framework/command.ts';
 import type { Txn, TxnResult } from '../../../../core/machine/root/txn/txn-requests.ts';
 import { RecordTree } from '../../../../core/records/record-tree.ts';
-import { present } from '../../../../lib/base/assert.ts';
 import type { Index } from '../../../../lib/base/flavor.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
 import { deepEqual } from '../../deep-equal.ts';
 import type { CommittedHistory, ReferenceEntry } from '../../monitors/reference.ts';
 import type { CoverageMarks } from '../../reports/coverage-marks.ts';
 import { claim, toText } from '../../violation.ts';
-import { TICKET_KEYS, VIEWS } from '../../workloads/collection/tickets.ts';
+import { TICKET_KEYS } from '../../workloads/collection/tickets.ts';
 import { claimResult } from '../claim-result.ts';
 import { BackfillMarks } from './backfill-marks.ts';
 import {
   CollectionModel,
+  findView,
   type ModelCollection,
   type ModelIndex,
   ModelRefusal,
@@ -150,8 +150,7 @@ function holds(
   model: CollectionModel,
   { index, from, count, revision = Infinity }: DocumentsComparison,
 ): boolean {
-  const view = VIEWS.find(({ span }) => span.index.name === index.name && span.from === from);
-  const found = model.select(present(view, 'the workload compares whole views'));
+  const found = model.select(findView(index.name, from));
   return (
     typeof found !== 'string' && found.length === count && found.every((each) => each.revision <= revision)
   );
@@ -159,7 +158,12 @@ function holds(
 
 /** Returns the part of a result that the model predicts. */
 function comparable(result: unknown): object {
-  const { id: _, ...rest } = result as { id?: number; kind: string; results?: readonly unknown[] };
+  const {
+    id: _,
+    last,
+    ...rest
+  } = result as { id?: number; last?: string; kind: string; results?: readonly unknown[] };
+  if (rest.kind === 'deleted') return { ...rest, more: last !== undefined };
   if (rest.kind === 'put') return { kind: 'put' };
   return rest.results === undefined ? rest : { ...rest, results: rest.results.map(comparable) };
 }

@@ -1,17 +1,23 @@
 /** A model of collections that has no index entries and no encoding: it filters and sorts the documents themselves. */
 
-import { STEP_RECORDS_MAX } from '../../../../core/machine/features/collection/collection-limits.ts';
+import {
+  STEP_DOCUMENTS_MAX,
+  STEP_RECORDS_MAX,
+} from '../../../../core/machine/features/collection/collection-limits.ts';
 import type {
   CollectionCommand,
   CollectionDefinition,
+  CollectionResult,
+  DeleteSpan,
   IncrementField,
   IndexDefinition,
   IndexStatus,
+  InsertDocuments,
   WriteDocument,
 } from '../../../../core/machine/features/collection/collection-types.ts';
 import { present } from '../../../../lib/base/assert.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
-import type { Ticket, View } from '../../workloads/collection/tickets.ts';
+import { type Ticket, type View, VIEWS } from '../../workloads/collection/tickets.ts';
 
 export interface ModelDocument {
   readonly ticket: Ticket;
@@ -68,6 +74,10 @@ export class CollectionModel {
     switch (command.kind) {
       case 'write':
         return this.#write(command, at);
+      case 'insert-many':
+        return this.#insertMany(command, at);
+      case 'delete-span':
+        return this.#deleteSpan(command, at);
       case 'increment':
         return this.#increment(command, at);
       case 'define':
@@ -122,6 +132,33 @@ export class CollectionModel {
     }
   }
 
+  #insertMany({ documents, ...shared }: InsertDocuments, at: Moment): object {
+    const results = documents.map((document) => this.#write({ ...shared, kind: 'write', document }, at));
+    const replaced = results.flatMap(({ created }, position) => (created ? [] : position));
+    return { kind: 'inserted', replaced, failedIndexes: results[0]?.failedIndexes ?? [] };
+  }
+
+  /** The result has `more` in place of the encoded position. */
+  #deleteSpan({ collection, index, from }: DeleteSpan, at: Moment): object {
+    const found = this.select(findView(index.name, from));
+    if (typeof found === 'string') throw new ModelRefusal(found);
+    const indexes = Array.from(
+      this.collections.get(collection)?.indexes.values() ?? [],
+      ({ definition }) => definition,
+    );
+    let [count, work] = [0, 0];
+    for (const { ticket } of found.slice(0, STEP_DOCUMENTS_MAX)) {
+      if (work >= STEP_RECORDS_MAX) break;
+      work +=
+        1 +
+        indexes.length +
+        indexes.flatMap((each) => (each.each === undefined ? [] : entriesOf(each, ticket))).length;
+      this.apply({ kind: 'delete', collection, keyField: 'id', key: ticket.id }, at);
+      count++;
+    }
+    return { kind: 'deleted', count, more: count < found.length };
+  }
+
   #increment({ collection, key, field, by, initial, max = Infinity }: IncrementField, at: Moment): object {
     const ticket = this.collections.get(collection)?.documents.get(Number(key))?.ticket;
     if (ticket === undefined) return { kind: 'incremented' };
@@ -135,7 +172,10 @@ export class CollectionModel {
     return { kind: 'incremented', value: old + by };
   }
 
-  #write(write: WriteDocument, { revision, timeMs }: Moment): object {
+  #write(
+    write: WriteDocument,
+    { revision, timeMs }: Moment,
+  ): Omit<CollectionResult & { kind: 'written' }, 'id'> {
     const { mode, unset = [], ttlMs, definition, id } = write;
     if (definition !== undefined) this.#define(write.collection, definition);
     const collection = this.collections.get(write.collection);
@@ -165,6 +205,14 @@ export class CollectionModel {
       ...(failedIndexes.length > 0 && { failedIndexes }),
     };
   }
+}
+
+/** Returns the view with this index and start. */
+export function findView(index: string, from: string): View {
+  return present(
+    VIEWS.find(({ span }) => span.index.name === index && span.from === from),
+    'the workload uses whole views',
+  );
 }
 
 /** Returns the keys of the documents that violate an index. */

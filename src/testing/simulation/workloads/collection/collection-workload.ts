@@ -81,7 +81,9 @@ export class CollectionWorkload implements Workload {
       if (!this.#isDeployed) return this.#deploy(random, submit);
       if (choice <= 6) return this.#drop(random, submit);
     }
-    if (choice <= 45) this.#write(random, submit);
+    if (choice === 45) this.#deleteSpan(random, submit);
+    else if (choice > 40 && choice < 45) this.#insertMany(random, submit);
+    else if (choice <= 40) this.#write(random, submit);
     else if (choice <= 58) this.#race(submit);
     else if (choice <= 76) this.#transact(random, submit);
     else if (choice <= 88) this.#scan(random, submit);
@@ -161,6 +163,24 @@ export class CollectionWorkload implements Workload {
       const result = resultOf<CollectionResult>(answer);
       if (result?.kind === 'written') deployment.id = result.id;
       if (result?.kind === 'refused' && result.reason === 'undefined') deployment.id = undefined;
+    });
+  }
+
+  #insertMany(random: Random, submit: Submit): void {
+    const documents = Array.from(
+      { length: random.integer(1, 4) },
+      () => drawWrite(random, drawId(random)).document,
+    );
+    const mode = random.pick(['insert', 'replace', 'replace'] as const);
+    submit(
+      command({ kind: 'insert-many', collection: TICKETS, mode, definition: OLD_DEFINITION, documents }),
+    );
+  }
+
+  /** The tickets are then imported again, since backfills need them. */
+  #deleteSpan(random: Random, submit: Submit): void {
+    submit(command({ kind: 'delete-span', ...random.pick(VIEWS).span }), () => {
+      if (!this.#isAdministering && !this.isOver()) this.#import(random, submit);
     });
   }
 

@@ -1,0 +1,55 @@
+import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
+import type {
+  CollectionResult,
+  DeleteSpan,
+  InsertDocuments,
+} from '../../../core/machine/features/collection/collection-types.ts';
+import { type ErrorCode, StoreError } from '../../../lib/base/errors.ts';
+import { SINCE } from '../../../lib/base/version.ts';
+import type { ClusterChannel } from '../../cluster-channel.ts';
+import type { WriteOptions } from '../../options.ts';
+
+/** A transaction may not meet these refusals, for example if it finds nothing to delete, or it words them differently. */
+const LEFT_TO_TRANSACTION: ReadonlySet<ErrorCode> = new Set([
+  'DENIED',
+  'LOCK_GONE',
+  'NO_SPACE',
+  'BAD_REQUEST',
+  'FRAME_TOO_LARGE',
+]);
+
+/** Sends the bulk commands of one call, for as long as the cluster takes them. The next call asks again. */
+export class BulkSender {
+  readonly #cluster: ClusterChannel;
+  #isSupported = true;
+
+  constructor(cluster: ClusterChannel) {
+    this.#cluster = cluster;
+  }
+
+  /** Whether a command may succeed. If not, the caller sends its transaction at once, which keeps the order of its calls. */
+  get isUsable(): boolean {
+    return this.#isSupported && (this.#cluster.nodeProtocol ?? Infinity) >= SINCE.bulkCommands;
+  }
+
+  /** Returns undefined if nothing was changed, and the caller must use a transaction of single writes instead. */
+  async send(
+    command: InsertDocuments | DeleteSpan,
+    options: WriteOptions,
+  ): Promise<CollectionResult | undefined> {
+    try {
+      return await this.#cluster.command(
+        COLLECTIONS,
+        () => command,
+        options,
+        ({ result }) => result as CollectionResult,
+      );
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      // The cluster version never decreases, so no earlier attempt at an unsupported command has been applied.
+      if (error.code === 'VERSION_UNSUPPORTED') this.#isSupported = false;
+      else if (error.outcome !== 'not-applied' || !LEFT_TO_TRANSACTION.has(error.code)) throw error;
+      return undefined;
+    }
+  }
+}
