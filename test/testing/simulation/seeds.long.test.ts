@@ -18,6 +18,7 @@ for (let from = FIRST; from < FIRST + 3 * SEEDS; from += SEEDS)
 test.each([
   { seed: 105, seconds: 60, situation: 'a node gives back entries that waited behind an interrupted one' },
   { seed: 584_098_518, seconds: 30, situation: "the sessions of a workflow's workers keep expiring" },
+  { seed: 479, seconds: 60, situation: 'results use up the budget while a run has children' },
   { seed: 1136, seconds: 60, situation: 'a new index shares its first step with retried ones' },
   { seed: 1461, seconds: 60, situation: 'a run with large values sends a batch to a full store' },
 ])('every guarantee holds if $situation', ({ seed, seconds }) => {
