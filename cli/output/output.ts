@@ -29,6 +29,11 @@ export function printStderr(line: string): void {
   context().stderr.write(`${line}\n`);
 }
 
+/** Prints a warning, which may quote users' text, on stderr. */
+export function printWarning(message: string): void {
+  printStderr(`warning: ${printable(message)}`);
+}
+
 /** Prints the result of a command: an object with `--json`, otherwise a line. */
 export function printResult({ json }: { readonly json?: boolean }, answer: unknown, line: string): void {
   if (json === true) printJson(answer);

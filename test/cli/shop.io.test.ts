@@ -144,3 +144,32 @@ test('a user sees what the shop would lose, with prices in its currency', async 
   expect(await ask('product rm mug-1 --yes', '')).toMatchObject({ status: 0 });
   expect(await client.shop.products.find('mug-1')).toBeUndefined();
 });
+
+test('a number that names two records causes a warning unless a flag decides, and money is shown in its currency', async () => {
+  const { cluster, client } = await setUp(1);
+  const shop = (line: string) => run(['shop', ...line.split(' ')], { endpoints: cluster.endpoints });
+  const json = async (line: string) => JSON.parse((await shop(`${line} --json`)).stdout);
+  await client.shop.users.register({ name: 'ada', email: 'ada@example.org', password: 'correct horse' });
+  const { productId: word } = await json('product add Lamp --price 4900 --stock 9');
+  await json(`product add Pen --price 200 --stock 9 --sku ${word}`);
+  for (const [command, usual] of [
+    ['product show', 'Lamp'],
+    ['order add ada', 'Lamp'],
+    ['order place ada', 'Pen'],
+  ] as const) {
+    const shows = (name: string, stderr: RegExp) => ({
+      stdout: expect.stringContaining(name),
+      stderr: expect.stringMatching(stderr),
+    });
+    expect(await shop(`${command} ${word}`)).toMatchObject(shows(usual, /Lamp.*Pen.*--product-by/));
+    expect(await shop(`${command} ${word} --product-by id`)).toMatchObject(shows('Lamp', /^$/));
+    expect(await shop(`${command} ${word} --product-by sku`)).toMatchObject(shows('Pen', /^$/));
+  }
+  const { orderId } = await json(`order place ada ${word}`);
+  expect((await shop(`order pay ${orderId}`)).stderr).toContain('payment of 2.00 EUR');
+  expect((await shop(`order refund ${orderId} 20`)).stderr).toContain('refund of 0.20 EUR');
+  const { stdout, stderr } = await shop(`order show ${orderId}`);
+  expect(stdout).toMatch(/^ORDER.*\n.* 200 .*\n$/);
+  expect(stderr).toMatch(/\npayment +2.00 EUR.*\nrefund +0.20 EUR/);
+  expect((await shop(`order cancel ${orderId} --yes`)).stderr).toContain('is due');
+});

@@ -18,12 +18,13 @@ import {
   printResult,
   printTable,
   shorten,
+  printWarning,
 } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import { widthOf } from '../../../output/text-width.ts';
 import { onCollection } from './on-collection.ts';
 import { addQueryFlags, type QueryFlags, type SelectedDocuments, selectDocuments } from './query-flags.ts';
-import { addForceFlag, checkWrite, type ForceFlag, printWarning } from './shape-check.ts';
+import { addForceFlag, checkWrite, type ForceFlag } from './shape-check.ts';
 import { parseFields } from './typed-value.ts';
 
 interface ReadFlags extends DataFlags, QueryFlags, LimitFlag {

@@ -6,7 +6,7 @@ import { checkShape } from '../../../../src/client/collection/shape/check-shape.
 import type { PublishedShapes } from '../../../../src/client/collection/shape/published-shapes.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
-import { printStderr } from '../../../output/output.ts';
+import { printWarning } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 
 export interface ForceFlag {
@@ -15,10 +15,6 @@ export interface ForceFlag {
 
 export function addForceFlag(command: Command): Command {
   return command.option('--force', "write values that the collection's published shape does not allow");
-}
-
-export function printWarning(message: string): void {
-  printStderr(`warning: ${printable(message)}`);
 }
 
 /**

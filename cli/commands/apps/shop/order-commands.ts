@@ -4,14 +4,15 @@ import { dataCommand, type DataFlags, onCluster } from '../../../connection/data
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { parseWhole } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
+import { note } from '../../../output/output.ts';
 import { addArchiveCommand, addListArchivesCommand } from './archive.ts';
-import { findUser, namedLines, parseId, productIdOf, userIdOf } from './named-records.ts';
+import { findUser, namedLines, parseId, productIdOf, userIdOf, namingOption } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
 import { addListOrdersCommand } from './order-list.ts';
 import { addPaymentCommands } from './order-payments.ts';
-import { priceStyle } from './price.ts';
+import { moneyFormat, priceStyle } from './price.ts';
 import { accepted, archivedOrder } from './refusal.ts';
-import { describeOrderItems, printOrder } from './rows.ts';
+import { describeOrderItems, printOrder, printPayments } from './rows.ts';
 
 /** Adds `kvorum shop order`, the commands for the orders of a shop. */
 export function addOrderCommands(shop: Command): void {
@@ -41,11 +42,12 @@ function addAddOrderCommand(parent: Command): void {
   )
     .alias('create')
     .option('--quantity <units>', 'how many units to order', parseWhole, 1);
+  command.addOption(namingOption('user')).addOption(namingOption('product'));
   onCluster(command, async (work, user: string, product: string, flags: AddFlags) => {
     const { client, call } = work;
     const [userId, productId] = await Promise.all([
-      userIdOf(client, user, call),
-      productIdOf(client, product, call),
+      userIdOf(work, user, flags),
+      productIdOf(work, product, flags),
     ]);
     const order = { userId, productId, quantity: flags.quantity };
     await printOrder(accepted(await client.shop.orders.create(order, call)).order, flags, work);
@@ -61,10 +63,11 @@ function addPlaceOrderCommand(parent: Command): void {
       collectLines,
     ),
   );
+  command.addOption(namingOption('user')).addOption(namingOption('product'));
   onCluster(command, async (work, word: string, wanted: readonly SkuLine[], flags: DataFlags) => {
     const { client, call } = work;
-    const { userId } = await findUser(client, word, call);
-    const lines = await namedLines(client, wanted, call);
+    const { userId } = await findUser(work, word, flags);
+    const lines = await namedLines(work, wanted, flags);
     await printOrder(accepted(await client.shop.orders.place({ userId, lines }, call)).order, flags, work);
   });
 }
@@ -114,7 +117,10 @@ function addCancelOrderCommand(parent: Command): void {
       };
     };
     if (!(await isConfirmed(flags, look))) return;
-    await printOrder(accepted(await client.shop.orders.cancel(id, call)).order, flags, work);
+    const { order } = accepted(await client.shop.orders.cancel(id, call));
+    await printOrder(order, flags, work);
+    if (order.refundDueMinor !== undefined && flags.json !== true)
+      note(`a refund of ${(await moneyFormat(work))(order.refundDueMinor)} is due`);
   });
 }
 
@@ -128,6 +134,7 @@ function addShowOrderCommand(parent: Command): void {
     const { order, archived } = await work.client.shop.orders.lookup(id, work.call);
     if (order === undefined) throw noOrder(id, { archived });
     await printOrder(order, flags, work);
+    if (flags.json !== true) await printPayments(order, work);
   });
 }
 

@@ -11,7 +11,7 @@ import type {
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addPeriodFlags, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
 import { printJson } from '../../../output/output.ts';
-import { userIdOf } from './named-records.ts';
+import { userIdOf, namingOption } from './named-records.ts';
 import { printOrders } from './rows.ts';
 
 const ORDER_STATES: readonly OrderState[] = ['cart', 'created', 'paid', 'confirmed', 'cancelled'];
@@ -32,6 +32,7 @@ export function addListOrdersCommand(parent: Command): void {
     .addOption(new Option('--state <state>', 'only orders in this state').choices(ORDER_STATES))
     .option('--limit <count>', 'at most this many orders, the newest ones', parseWhole);
   addPeriodFlags(command);
+  command.addOption(namingOption('user'));
   onCluster(command, async (work, user: string | undefined, flags: ListFlags) => {
     const { client, call } = work;
     const { state, since: fromWallMs, until, limit = Infinity, json } = flags;
@@ -44,7 +45,7 @@ export function addListOrdersCommand(parent: Command): void {
     const found =
       user === undefined
         ? ordersOfAll(client, filter, { ...call, newest: isNewest })
-        : ordersOf(client, await userIdOf(client, user, call), filter, call);
+        : ordersOf(client, await userIdOf(work, user, flags), filter, call);
     const orders: Order[] = [];
     for await (const order of found) {
       if (user === undefined && orders.length >= limit) break;

@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander';
 import type { PaymentState } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
-import { namedLines, parseId } from './named-records.ts';
+import { namedLines, parseId, namingOption } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
 import { parsePrice, PRICE_HELP, toMinor, type TypedPrice } from './price.ts';
 import { accepted } from './refusal.ts';
-import { printOrder } from './rows.ts';
+import { printMovement } from './rows.ts';
 
 /** Adds the commands for payments and refunds of orders. */
 export function addPaymentCommands(order: Command): void {
@@ -25,7 +25,9 @@ function addPayCommand(parent: Command): void {
   onCluster(command, async (work, id: string, flags: PayFlags) => {
     const payment = flags.reference === undefined ? {} : { paymentReference: flags.reference };
     const reply = await work.client.shop.orders.pay(parseId(id), { ...work.call, ...payment });
-    await printOrder(accepted(reply).order, flags, work);
+    const { order } = accepted(reply);
+    const amountMinor = order.payments?.at(-1)?.amountMinor ?? order.totalMinor;
+    await printMovement(order, { what: 'recorded a payment of', amountMinor }, flags, work);
   });
 }
 
@@ -64,7 +66,12 @@ function addRecordPaymentCommand(parent: Command): void {
       const orderId = parseId(id);
       const payment = { provider, reference, amountMinor: await toMinor(work, amount), state: flags.state };
       const reply = await work.client.shop.orders.recordPayment(orderId, payment, work.call);
-      await printOrder(accepted(reply).order, flags, work);
+      await printMovement(
+        accepted(reply).order,
+        { ...payment, what: `recorded as ${flags.state} a payment of` },
+        flags,
+        work,
+      );
     },
   );
 }
@@ -86,6 +93,7 @@ function addRefundCommand(parent: Command): void {
       'items of a confirmed order to return to stock; may be given more than once',
       collectLines,
     );
+  command.addOption(namingOption('product'));
   onCluster(command, async (work, id: string, amount: TypedPrice, flags: RefundFlags) => {
     const { reason, restock } = flags;
     const { client, call } = work;
@@ -93,8 +101,9 @@ function addRefundCommand(parent: Command): void {
     const refund = {
       amountMinor: await toMinor(work, amount),
       ...(reason !== undefined && { reason }),
-      ...(restock !== undefined && { restock: await namedLines(client, restock, call) }),
+      ...(restock !== undefined && { restock: await namedLines(work, restock, flags) }),
     };
-    await printOrder(accepted(await client.shop.orders.refund(orderId, refund, call)).order, flags, work);
+    const { order } = accepted(await client.shop.orders.refund(orderId, refund, call));
+    await printMovement(order, { ...refund, what: 'recorded a refund of' }, flags, work);
   });
 }

@@ -57,3 +57,12 @@ export async function priceStyle(work: CliContext): Promise<PriceStyle> {
     return MINOR; // Fall back to minor units: the user may lack permission to read the shop's configuration.
   }
 }
+
+/** Returns the function that writes an amount with the shop's currency, such as `12.50 EUR`. */
+export async function moneyFormat(work: CliContext): Promise<(amountMinor: number) => string> {
+  const currency = await readCurrency(work).catch(() => undefined);
+  return (amountMinor) =>
+    currency === undefined
+      ? `${amountMinor} in minor units`
+      : `${formatPrice(amountMinor, currency)} ${currency}`;
+}

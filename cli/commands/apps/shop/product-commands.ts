@@ -4,9 +4,9 @@ import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts'
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { addLimitFlag, parseSigned, parseWhole } from '../../../input/parsers.ts';
-import { badUsage, notFound } from '../../../output/failure.ts';
+import { badUsage } from '../../../output/failure.ts';
 import { printDone, printJson } from '../../../output/output.ts';
-import { findProduct, productIdOf } from './named-records.ts';
+import { findProduct, productIdOf, namingOption } from './named-records.ts';
 import { parsePrice, PRICE_HELP, toMinor, type TypedPrice } from './price.ts';
 import { addExportProductsCommand } from './product-export.ts';
 import { addImportProductsCommand } from './product-import.ts';
@@ -77,6 +77,7 @@ function addUpdateProductCommand(parent: Command): void {
     .option('--active', 'sell the product')
     .option('--no-active', 'stop selling the product')
     .option('--if-rev <revision>', 'only if the product was last changed at this revision', parseWhole);
+  command.addOption(namingOption('product'));
   onCluster(command, async (work, word: string, flags: UpdateFlags) => {
     const { client, call } = work;
     const { name, description, price, restock, sku, active, ifRev: ifRevision } = flags;
@@ -86,7 +87,7 @@ function addUpdateProductCommand(parent: Command): void {
       ...withoutUndefined({ restock, sku, active }),
     };
     if (Object.keys(change).length === 0) throw badUsage('name at least one change, such as --price');
-    const productId = await productIdOf(client, word, call);
+    const productId = await productIdOf(work, word, flags);
     const condition = ifRevision === undefined ? {} : { ifRevision };
     const reply = await client.shop.products.update(productId, { ...change, ...condition }, call);
     await printProduct(accepted(reply).product, flags, work);
@@ -101,15 +102,19 @@ function addDeleteProductCommand(parent: Command): void {
     ['npx kvorum shop product delete mug-1', 'npx kvorum shop product delete 23 --yes'],
   ).aliases(['remove', 'rm']);
   addConfirmFlags(command);
+  command.addOption(namingOption('product'));
   onCluster(command, async ({ client, call }, word: string, flags: DataFlags & ConfirmFlags) => {
+    const id = await productIdOf({ client, call }, word, flags);
     const look = async () => {
-      const { productId, name, sku, stock } = await findProduct(client, word, call);
+      const { productId, name, sku, stock } = await findProduct({ client, call }, String(id), {
+        ...flags,
+        productBy: 'id',
+      });
       const number = sku === undefined ? '' : `, SKU ${sku}`;
       const gone = [`product ${productId}, ${name}${number}, with ${stock} in stock`];
       return { question: 'Delete this product?', gone };
     };
     if (!(await isConfirmed(flags, look))) return;
-    const id = await productIdOf(client, word, call);
     const { productId } = accepted(await client.shop.products.delete(id, call));
     printDone(flags, { productId, deleted: true }, `deleted product ${productId}`);
   });
@@ -125,12 +130,13 @@ function addShowProductCommand(parent: Command): void {
     'npx kvorum shop product show 23',
     'npx kvorum shop product show 23 --json',
   ]).option('--sku', 'treat a number as an article number, even if it is also an id');
+  command.addOption(namingOption('product'));
   onCluster(command, async (work, word: string, flags: ShowFlags) => {
-    const { client, call } = work;
-    const product = await (flags.sku === true
-      ? client.shop.products.find(word, call)
-      : findProduct(client, word, call));
-    if (product === undefined) throw notFound(`there is no product ${word}`);
+    const product = await findProduct(
+      work,
+      word,
+      flags.sku === true ? { ...flags, productBy: 'sku' } : flags,
+    );
     await printProduct(product, flags, work);
   });
 }

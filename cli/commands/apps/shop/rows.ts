@@ -3,8 +3,8 @@ import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import type { DataFlags, CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { fitColumns } from '../../../output/fit-columns.ts';
-import { printJson, printTable, shorten } from '../../../output/output.ts';
-import { type PriceStyle, priceStyle } from './price.ts';
+import { formatTable, note, print, printJson, printTable, shorten } from '../../../output/output.ts';
+import { moneyFormat, type PriceStyle, priceStyle } from './price.ts';
 
 const USER_HEADINGS = ['USER', 'NAME', 'EMAIL', 'ROLE', 'REGISTERED'];
 
@@ -66,6 +66,39 @@ export async function printOrders(orders: readonly Order[], work: CliContext): P
 export async function printOrder(order: Order, flags: DataFlags, work: CliContext): Promise<void> {
   if (flags.json === true) printJson(order);
   else await printOrders([order], work);
+}
+
+/** Prints an order after a command has moved money, and says on stderr how much. */
+export async function printMovement(
+  order: Order,
+  { what, amountMinor }: { readonly what: string; readonly amountMinor: number },
+  flags: DataFlags,
+  work: CliContext,
+): Promise<void> {
+  await printOrder(order, flags, work);
+  if (flags.json === true) return;
+  const money = await moneyFormat(work);
+  const { orderId, totalMinor, refundDueMinor } = order;
+  const due = refundDueMinor === undefined ? '' : `; a refund of ${money(refundDueMinor)} is due`;
+  note(`${what} ${money(amountMinor)} for order ${orderId}, whose total is ${money(totalMinor)}${due}`);
+}
+
+/** Lists an order's payments and refunds. Beside a pipe they go to stderr, so that scripts still read one table. */
+export async function printPayments({ payments = [], refunds = [] }: Order, work: CliContext): Promise<void> {
+  if (payments.length + refunds.length === 0) return;
+  const money = await moneyFormat(work);
+  const rows = [
+    ...payments.map((each) => ({ ...each, kind: 'payment', detail: `${each.provider} ${each.reference}` })),
+    ...refunds.map((each) => ({ ...each, kind: 'refund', detail: each.reason ?? '-' })),
+  ].map((each) => [
+    each.kind,
+    money(each.amountMinor),
+    each.state,
+    formatTimestamp(each.recordedWallMs),
+    each.detail,
+  ]);
+  const lines = formatTable(['KIND', 'AMOUNT', 'STATE', 'RECORDED', 'DETAILS'], rows);
+  (context().stdout.isTTY ? print : note)(`\n${lines.join('\n')}`);
 }
 
 /** Describes the items of an order, such as `2 Blue mug, 1 Lamp`. */

@@ -8,7 +8,7 @@ import { PASSWORD_FLAG, PASSWORD_HELP, readNewPassword, readPassword } from '../
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
 import { note, print, printDone, printJson } from '../../../output/output.ts';
-import { findUser, userIdOf } from './named-records.ts';
+import { findUser, userIdOf, namingOption } from './named-records.ts';
 import { accepted } from './refusal.ts';
 import { printUser, printUsers } from './rows.ts';
 
@@ -85,8 +85,9 @@ function addShowUserCommand(parent: Command): void {
     'npx kvorum shop user show 17',
     'npx kvorum shop user show ada --json',
   ]);
+  command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, flags: DataFlags) => {
-    printUser(await findUser(client, word, call), flags);
+    printUser(await findUser({ client, call }, word, flags), flags);
   });
 }
 
@@ -108,6 +109,7 @@ function addUpdateUserCommand(parent: Command): void {
     .option('--password', 'set a new password')
     .option(PASSWORD_FLAG, PASSWORD_HELP)
     .option('--if-rev <revision>', 'only if the user was last changed at this revision', parseWhole);
+  command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, flags: UpdateFlags) => {
     const { name, email, ifRev: ifRevision } = flags;
     const newPassword = flags.password === true || flags.passwordFile !== undefined;
@@ -119,7 +121,7 @@ function addUpdateUserCommand(parent: Command): void {
       ...(newPassword ? { password: await readNewPassword(flags.passwordFile, 'new password: ') } : {}),
       ...(ifRevision === undefined ? {} : { ifRevision }),
     };
-    const userId = await userIdOf(client, word, call);
+    const userId = await userIdOf({ client, call }, word, flags);
     const { user } = accepted(await client.shop.users.update(userId, change, call));
     printUser(user, flags);
   });
@@ -132,8 +134,9 @@ function addUserRoleCommand(parent: Command): void {
     'npx kvorum shop user role ada admin',
     'npx kvorum shop user role 17 customer',
   ]).addArgument(new Argument('<role>', 'the new role').choices(ROLES));
+  command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, role: Role, flags: DataFlags) => {
-    const { userId } = await findUser(client, word, call);
+    const { userId } = await findUser({ client, call }, word, flags);
     printUser(accepted(await client.shop.users.update(userId, { role }, call)).user, flags);
   });
 }
@@ -143,8 +146,9 @@ function addResetUserCommand(parent: Command): void {
     'npx kvorum shop user reset ada',
     'npx kvorum shop user reset 17 --json',
   ]);
+  command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, flags: DataFlags) => {
-    const { userId, name } = await findUser(client, word, call);
+    const { userId, name } = await findUser({ client, call }, word, flags);
     const reply = await client.shop.users.issueReset(userId, call);
     const { token } = reply;
     const { expiresWallMs } = accepted(reply);
@@ -162,8 +166,9 @@ function addDeleteUserCommand(parent: Command): void {
     ['npx kvorum shop user delete ada', 'npx kvorum shop user delete 17 --yes'],
   ).aliases(['remove', 'rm']);
   addConfirmFlags(command);
+  command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, flags: DataFlags & ConfirmFlags) => {
-    const { userId, name, email } = await findUser(client, word, call);
+    const { userId, name, email } = await findUser({ client, call }, word, flags);
     const gone = [`user ${userId}, ${name} (${email}), with all logins, and the addresses of all orders`];
     if (!(await isConfirmed(flags, () => ({ question: 'Delete this user?', gone })))) return;
     accepted(await client.shop.users.delete(userId, call));
