@@ -177,3 +177,10 @@ test('a flag is never consumed as the value of the preceding flag', async () => 
   const { status, stderr } = await run(['delete', '--prefix', '--endpoints=127.0.0.1:1', '--yes']);
   expect([status, stderr]).toEqual([2, expect.stringContaining("'--prefix <prefix>' has no value")]);
 });
+
+test('put without a value says how to read it from standard input', async () => {
+  expect(await run(['put', 'k'], { input: 'x' })).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('put KEY -'),
+  });
+});

@@ -5,8 +5,9 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
-import { note, printDone, toJsonBytes } from '../../output/output.ts';
+import { note, printDone, printWarning, toJsonBytes } from '../../output/output.ts';
 import { writeOutputFile } from '../../output/write-output-file.ts';
+import { isSecretKey } from '../../shared/internal-keys.ts';
 import type { EntryLine } from '../../shared/transfer/entry-line.ts';
 import { formatLeaseId } from './lease/lease-id.ts';
 
@@ -17,6 +18,8 @@ interface ExportFlags extends DataFlags {
 
 /** File mode of the export: the default for ordinary files, so other users may read it if the umask allows. */
 export const EXPORT_MODE = 0o666;
+/** File mode of an export until it is known to have none of Kvorum's secrets. */
+const PRIVATE_MODE = 0o600;
 /** Number of characters buffered per write. */
 const PART_LENGTH = 65_536;
 
@@ -43,8 +46,13 @@ export function addExportCommand(parent: Command): void {
     }
     const keys = await writeOutputFile(
       file,
-      (output) => writeKeys(work, flags.prefix, (lines) => output.writeFile(lines)),
-      { force: flags.force, mode: EXPORT_MODE },
+      async (output) => {
+        const written = await writeKeys(work, flags.prefix, (lines) => output.writeFile(lines));
+        // Some file systems have no modes.
+        if (!written.hasSecrets) await output.chmod(EXPORT_MODE & ~process.umask()).catch(() => undefined);
+        return written.keys;
+      },
+      { force: flags.force, mode: PRIVATE_MODE },
     );
     printDone(flags, { file, keys }, `${plural(keys, 'key')} written to ${file}`);
   });
@@ -65,27 +73,33 @@ export function toStdout(lines: string): Promise<void> {
   return new Promise((resolve) => void context().stdout.write(lines, () => resolve()));
 }
 
-/** Writes all keys with the prefix as JSON lines, and returns their number. */
+/** Writes all keys with the prefix as JSON lines. Warns if Kvorum's own secrets are among them. */
 async function writeKeys(
   work: CliContext,
   prefix: string,
   write: (lines: string) => Promise<void>,
-): Promise<number> {
+): Promise<{ readonly keys: number; readonly hasSecrets: boolean }> {
   const { client, call } = work;
   const leases = new Map<LeaseId, number>();
   let keys = 0;
+  let hasSecrets = false;
   let lines = '';
   for await (const entry of client.kv.scan({ prefix }, { ...call, snapshot: true })) {
     const line = await lineOf(work, entry, leases);
     if (line === undefined) continue;
     keys++;
+    hasSecrets ||= isSecretKey(entry.key);
     lines += `${JSON.stringify(line)}\n`;
     if (lines.length < PART_LENGTH) continue;
     await write(lines);
     lines = '';
   }
   await write(lines);
-  return keys;
+  if (hasSecrets)
+    printWarning(
+      "this export includes the gateway's private keys, so keep it secret. --prefix selects only your own keys.",
+    );
+  return { keys, hasSecrets };
 }
 
 /**

@@ -19,7 +19,7 @@ import {
   toLine,
 } from '../../output/output.ts';
 import { printValue } from '../../output/print-value.ts';
-import type { TextRange } from '../../shared/internal-keys.ts';
+import { listedValue, type TextRange } from '../../shared/internal-keys.ts';
 import { formatLeaseId } from './lease/lease-id.ts';
 
 interface GetFlags extends DataFlags, ReadFlags, RangeFlags {
@@ -186,14 +186,23 @@ async function getRange({ client, call }: CliContext, range: TextRange, flags: G
       if (entries.length === limit) break;
     }
   }
-  if (flags.json === true) printJson({ entries: entries.map(flags.keys === true ? keyJson : entryJson) });
-  else if (flags.keys === true) for (const entry of entries) print(toLine(entry.keyBytes));
-  else if (flags.values === true) for (const entry of entries) print(toLine(entry.value));
-  else printEntries(entries);
+  if (flags.json === true)
+    return printJson({ entries: entries.map(flags.keys === true ? keyJson : entryJson) });
+  const listed = entries.map(({ key, keyBytes, value, modRevision }) => ({
+    keyBytes,
+    value: listedValue(range, key, value),
+    modRevision,
+  }));
+  if (flags.keys === true) for (const entry of listed) print(toLine(entry.keyBytes));
+  else if (flags.values === true) for (const entry of listed) print(toLine(entry.value));
+  else printEntries(listed);
 }
 
 /** @param length - maximum number of characters shown of a value */
-function printEntries(entries: readonly KeyValue[], length?: number): void {
+function printEntries(
+  entries: readonly Pick<KeyValue, 'keyBytes' | 'value' | 'modRevision'>[],
+  length?: number,
+): void {
   printTable(
     ['KEY', 'VALUE', 'REVISION'],
     entries.map(({ keyBytes, value, modRevision }) => [

@@ -24,6 +24,8 @@ interface PutFlags extends DataFlags, IfLockedFlag {
 const DESCRIPTION = `Set a key, and print the revision of the change.
 The value - reads standard input, and @file reads a file. A value after -- is stored literally.`;
 
+const STDIN_ADVICE = 'To read the value from standard input, write a dash: echo x | npx kvorum put KEY -';
+
 /** Adds `kvorum put`, which sets a key. */
 export function addPutCommand(parent: Command): void {
   const command = dataCommand(
@@ -47,6 +49,11 @@ export function addPutCommand(parent: Command): void {
     .option('--previous', 'print the value that the key had, instead of the revision')
     .description(DESCRIPTION);
   addIfLockedFlag(command);
+  const { outputError } = command.configureOutput();
+  command.configureOutput({
+    outputError: (text, write) =>
+      outputError?.(text.includes("argument 'value'") ? text + STDIN_ADVICE : text, write),
+  });
   onCluster(command, async ({ client, call }, key: string, word: string, flags: PutFlags) => {
     const value = await readValue(word);
     const options = {
