@@ -26,6 +26,7 @@ import { dialPlainly } from './dial.ts';
 import { type DiskSpace, watchDiskSpace } from './disk/disk-space.ts';
 import { noteDivergence } from './disk/divergence.ts';
 import type { NodeStorages } from './disk/storages.ts';
+import { watchLogDeletion } from './disk/watch-log-deletion.ts';
 import { type EventLog, withoutRepeats, type LogFields } from './event-log.ts';
 import { AcceptGate } from './http/accept-gate.ts';
 import type { Listener } from './http/listener.ts';
@@ -64,6 +65,7 @@ export class AssembledNode implements RunningNode {
   readonly #ticker: Ticker;
   readonly #readiness: Readiness;
   readonly #space: DiskSpace;
+  readonly #logWatch = new AbortController();
   readonly #stopping: NodeShutdown;
   readonly #auth: NodeAuth;
   readonly #audit: AuditTrail;
@@ -139,6 +141,7 @@ export class AssembledNode implements RunningNode {
       listener: () => this.#listener,
       stopTicks: () => {
         this.#ticker.stop();
+        this.#logWatch.abort();
         this.#metricsSampler.close();
       },
     });
@@ -238,6 +241,10 @@ export class AssembledNode implements RunningNode {
     else this.#log.info('forming', { waitsFor: peers.missing.join(',') });
     peers.start();
     this.#ticker.start();
+    const { signal } = this.#logWatch;
+    void watchLogDeletion(this.#config.directory, signal).then((error) => {
+      if (error !== undefined && !signal.aborted) this.#stopping.fail(failureOf(error));
+    });
     this.#metricsSampler.start();
   }
 

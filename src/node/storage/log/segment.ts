@@ -22,6 +22,10 @@ export function segmentName(sequence: number): string {
   return `log-${String(sequence).padStart(8, '0')}.segment`;
 }
 
+export function isSegmentName(name: string): boolean {
+  return NAME.test(name);
+}
+
 /** Returns the segments of a directory in ascending order, based on their names alone. */
 export function segmentPaths(
   fileSystem: FileSystem,
@@ -29,7 +33,7 @@ export function segmentPaths(
 ): readonly { readonly path: string; readonly sequence: number }[] {
   return fileSystem
     .list(directory)
-    .filter((name) => NAME.test(name))
+    .filter(isSegmentName)
     .map((name) => ({ path: `${directory}/${name}`, sequence: Number(NAME.exec(name)?.[1]) }))
     .toSorted((a, b) => a.sequence - b.sequence);
 }
