@@ -4,6 +4,7 @@ import { exitCode } from '../src/node/stop-reason.ts';
 import { withClusterLock } from './cluster-lock.ts';
 import type { ClusterRun } from './cluster-run.ts';
 import { connectLocal } from './connect-local.ts';
+import { DeletionGuard } from './deletion-guard.ts';
 import type { LocalCluster } from './local-cluster.ts';
 import { isReady, type LocalPart, waitUntilReady } from './local-part.ts';
 import { PROGRAM_KINDS } from './supervisor/program-kinds.ts';
@@ -44,12 +45,13 @@ export class ClusterSupervisor {
     this.#notify = notify;
   }
 
-  /** Supervises the processes until the run ends or the signal is aborted. */
-  async supervise(signal: AbortSignal): Promise<void> {
+  /** Supervises the processes until the run ends, the signal is aborted, or the directory is deleted. */
+  async supervise(signal: AbortSignal): Promise<'deleted' | undefined> {
+    using guard = new DeletionGuard(this.#cluster);
     const over = new AbortController();
     const supervised = new Map<LocalPart['id'], Promise<unknown>>();
     let { token } = this.#cluster;
-    while (!signal.aborted && this.#run.end() === undefined) {
+    while (!guard.check() && !signal.aborted && this.#run.end() === undefined) {
       for (const part of this.#cluster.parts) {
         if (supervised.has(part.id)) continue;
         // Ignore a failure, such as an unreadable PID file: the next poll retries.
@@ -67,6 +69,7 @@ export class ClusterSupervisor {
     }
     over.abort();
     await Promise.all(supervised.values());
+    return guard.check() ? 'deleted' : undefined;
   }
 
   /** Once permissions are enforced, restarts the sidecars one at a time, because they receive the token only at startup. */

@@ -13,6 +13,8 @@ export interface JoinOptions {
   readonly timeoutMs: number;
   /** Address of the node; by default it uses the next free port. */
   readonly place?: Omit<LocalNodeAddress, 'id'>;
+  /** A join with the same incarnation as an interrupted one gets the same id. */
+  readonly incarnation?: string;
   /** Called with the id of the node before anything is written to the node's directory. */
   readonly prepare?: (id: NodeId) => Promise<void>;
 }
@@ -24,10 +26,9 @@ export interface JoinOptions {
  * @throws StoreError with the cluster's error code if the cluster rejects the node
  */
 export async function joinNode(cluster: LocalCluster, options: JoinOptions): Promise<NodeId> {
-  const { wantsVote, replaces, timeoutMs } = options;
+  const { wantsVote, replaces, timeoutMs, incarnation = generateIncarnation() } = options;
   const place = options.place ?? { address: `127.0.0.1:${await cluster.freePort()}` };
   const { address } = place;
-  const incarnation = generateIncarnation();
   await using client = connectLocal(cluster, timeoutMs);
   const granted = await client.members.join({ address, incarnation, replaces });
   const { id } = granted;

@@ -93,6 +93,7 @@ export const DAILY: readonly string[] = [
   'test/system/package/fresh-project.test.ts',
   'test/system/package/from-git.test.ts',
   'test/system/package/from-tarball.test.ts',
+  'test/system/package/start-pages.test.ts',
   'test/system/peers/dashboard/data-user.test.ts',
   'test/system/peers/dashboard/picture.test.ts',
   'test/system/peers/dashboard/play.test.ts',

@@ -51,7 +51,7 @@ test('a local cluster can be started, broken, repaired, stopped and started agai
   expect(late).toMatchObject({ status: 0, stdout: again.stdout });
   expect(late.stderr).toContain('--machine has no effect and was not saved');
   expect(readFileSync(join(own.dir, 'cluster.json'), 'utf8')).not.toContain('counter.js');
-  expect(await cluster('start', '--nodes', '5')).toMatchObject({ status: 2, stdout: '' });
+  expect(await cluster('start', '--nodes', '1')).toMatchObject({ status: 2, stdout: '' });
 
   expect(await kvorum('put', 'a', '1', ...at)).toMatchObject({ status: 0 });
   const leader = await killLeader();

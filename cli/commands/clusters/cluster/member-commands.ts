@@ -13,7 +13,6 @@ import { findMember, requireRunning } from './find-part.ts';
 import { changeCommand, type ClusterFlags, type CommandResult } from './run.ts';
 
 const PROGRESS_INTERVAL_MS = 1_000;
-const LIST_TIMEOUT_MS = 2_000;
 
 const REPLACE_HELP = `
 The new node starts with an empty directory, and first catches up as a learner. Then one membership change promotes
@@ -118,13 +117,18 @@ async function stopFormerMember(cluster: LocalCluster, id: number): Promise<void
 }
 
 /** Waits until a new node is a voter, printing its catch-up progress meanwhile. */
-async function waitUntilVoter(cluster: LocalCluster, id: number, timeoutMs: number): Promise<void> {
-  await using client = connectLocal(cluster, LIST_TIMEOUT_MS);
+export async function waitUntilVoter(
+  cluster: LocalCluster,
+  id: number,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  await using client = connectLocal(cluster, timeoutMs);
   const progress = new CatchUpTracker();
   let reportedMs = performance.now();
-  await waitUntil({ what: `node ${id} to become a voter`, timeoutMs }, async () => {
+  await waitUntil({ what: `node ${id} to become a voter`, timeoutMs, signal }, async () => {
     cluster.requireLiving(id);
-    const { settled, members } = await client.members.list();
+    const { settled, members } = await client.members.list(signal && { signal });
     const found = members.find((member) => member.id === id);
     if (settled && found?.role === 'voter') return true;
     if (found?.progress !== undefined && performance.now() - reportedMs >= PROGRESS_INTERVAL_MS) {

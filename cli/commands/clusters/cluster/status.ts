@@ -8,6 +8,7 @@ import { SupervisorProcess } from '../../../../cluster/supervisor-process.ts';
 import { context } from '../../../context.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { note, print, printJson } from '../../../output/output.ts';
+import { useProjectDirectory } from '../../../shared/project-directory.ts';
 import { notRunningMessage } from './find-part.ts';
 import { formatProcesses, toRow } from './node-table.ts';
 import { clusterCommand, type ClusterFlags, openCluster } from './run.ts';
@@ -21,6 +22,7 @@ export function addStatusCommand(parent: Command): void {
     'status',
     'status --json',
   ])
+    .hook('preAction', useProjectDirectory)
     .aliases(['list', 'ls'])
     .addHelpText(
       'after',
