@@ -25,6 +25,8 @@ test('a local viewer can drain, edit, roll back, silence and manage queues, and 
     { kind: 'drain', service: 'web', id: '2', undo: false },
     PUT,
     PUT,
+    { kind: 'delete', key: 'a', ifRevision: 1 },
+    { kind: 'delete', key: 'hex:ff', ifRevision: (await client.kv.put(Uint8Array.of(255), '')).revision },
     { kind: 'rollback', revision: 1, base: 2, reason: 'slow' },
     { kind: 'rollback', revision: 1, base: 2, reason: 'slow' },
     { kind: 'silence', name: 'node-down', subject: '', hours: 1, reason: '' },
@@ -38,7 +40,7 @@ test('a local viewer can drain, edit, roll back, silence and manage queues, and 
     const [status, text] = await send(url, act);
     done.push([status, (JSON.parse(text) as { readonly isDone: boolean }).isDone]);
   }
-  const wanted = [true, false, true, false, true, false, true, true, true, true, true];
+  const wanted = [true, false, true, false, false, true, true, false, true, true, true, true, true];
   expect(done).toEqual(wanted.map((isDone) => [200, isDone]));
   expect(await client.registry.lookup('web')).toMatchObject([{ status: 'draining' }]);
   expect((await client.kv.get('a'))?.version).toBe(1);

@@ -49,6 +49,8 @@ test.each<readonly [DashboardAction, string | undefined]>([
     { kind: 'silence', name: 'node-down', subject: 'n1', hours: 4, reason: '' },
     'npx kvorum alert silence --endpoints h:1,h:2 --for 4h -- node-down n1',
   ],
+  [{ kind: 'delete', key: '-a', ifRevision: 7 }, 'npx kvorum delete --endpoints h:1,h:2 --if-rev 7 -- -a'],
+  [{ kind: 'delete', key: 'hex:ff', ifRevision: 7 }, undefined],
   [{ kind: 'queue', queue: 'mails', verb: 'return' }, 'npx kvorum queue return --endpoints h:1,h:2 -- mails'],
   [{ kind: 'queue', queue: '-report', verb: 'run' }, 'npx kvorum queue run --endpoints h:1,h:2 -- -report'],
   [{ kind: 'retry-run', queue: 'order', id: 7 }, 'npx kvorum queue return --endpoints h:1,h:2 -- order 7'],

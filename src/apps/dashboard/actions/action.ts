@@ -46,6 +46,8 @@ export type DashboardAction =
       /** Whether the key keeps its TTL or lease. */
       readonly keepTtl: boolean;
     }
+  /** Deletes a key if it was last changed at `ifRevision`. A binary key is named `hex:` and its digits. */
+  | { readonly kind: 'delete'; readonly key: string; readonly ifRevision: number }
   /** Rolls the gateway configuration back to `revision`, provided that `base` is still the live revision. */
   | {
       readonly kind: 'rollback';

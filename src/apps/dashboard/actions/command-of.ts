@@ -29,6 +29,9 @@ export function commandOf(act: DashboardAction, endpoints: readonly string[]): s
     }
     case 'put':
       return putCommand(act, flags);
+    case 'delete':
+      if (act.key.startsWith('hex:')) return undefined;
+      return ['npx kvorum delete', ...flags, '--if-rev', act.ifRevision, '--', shellWord(act.key)].join(' ');
     case 'rollback':
       return [
         'npx kvorum gateway rollback',

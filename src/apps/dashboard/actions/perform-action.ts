@@ -12,6 +12,7 @@ import { parseExactJson } from '../../../lib/codec/exact-json.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { valueOf, versionOf } from '../sources/document-fields.ts';
 import type { GatewayGuide } from '../sources/gateway-guide.ts';
+import { keyOfName } from '../sources/keys-source.ts';
 import type { DashboardAction, ActionResult, DocumentAction, RunAction } from './action.ts';
 
 export interface ActionContext {
@@ -39,6 +40,8 @@ function perform(act: DashboardAction, context: ActionContext): Promise<ActionRe
       return drain(act, context);
     case 'put':
       return put(act, context);
+    case 'delete':
+      return deleteKey(act, context);
     case 'rollback':
       return rollBack(act, context);
     case 'silence':
@@ -80,6 +83,15 @@ async function put(
   return refused(
     `The key was changed in the meantime, at revision ${current.modRevision}, so this value was not saved.`,
   );
+}
+
+async function deleteKey(
+  { key, ifRevision }: Extract<DashboardAction, { kind: 'delete' }>,
+  { client }: ActionContext,
+): Promise<ActionResult> {
+  const result = await client.kv.compareAndDelete(keyOfName(key), { modRevision: ifRevision });
+  if (result.kind !== 'condition-failed') return done('The key was deleted.');
+  return refused('The key was changed or deleted in the meantime, so nothing was deleted.');
 }
 
 async function rollBack(

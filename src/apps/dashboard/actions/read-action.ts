@@ -31,6 +31,7 @@ const ACTION_SCHEMA = Compile(
       ifRevision: revision,
       keepTtl: Type.Boolean(),
     }),
+    Type.Object({ kind: Type.Literal('delete'), key: Type.String(), ifRevision: revision }),
     Type.Object({ kind: Type.Literal('dismiss'), service: text, reason: text }),
     Type.Object({ kind: Type.Literal('rollback'), revision, base: revision, reason: text }),
     Type.Object({

@@ -195,6 +195,6 @@ function nameOfKey(bytes: Uint8Array): string {
   return isUtf8(bytes) && !/^hex:|\p{Cc}/u.test(text) ? text : `${HEX}${buffer.toString('hex')}`;
 }
 
-function keyOfName(name: string): Uint8Array {
+export function keyOfName(name: string): Uint8Array {
   return name.startsWith(HEX) ? Buffer.from(name.slice(HEX.length), 'hex') : Buffer.from(name);
 }

@@ -1,4 +1,5 @@
 import type { Order, OrderState } from '../../../core/machine/features/shop/order-types.ts';
+import type { User } from '../../../core/machine/features/shop/user-types.ts';
 
 export interface OrderRow extends Pick<Order, 'refunded'> {
   readonly orderId: number;
@@ -40,11 +41,25 @@ export interface ShopRule {
   readonly holds: boolean;
 }
 
-export interface ShopData {
-  /** Currency of the shop (ISO 4217). */
+export interface FoundUsers {
+  readonly users: readonly User[];
+  /** Whether the search ended before the last user. */
+  readonly hasMoreUsers: boolean;
+}
+
+export interface ShopData extends FoundUsers {
+  /** The query string that this data belongs to. */
+  readonly query: string;
+  /** The parts of the shop that the viewer may not read, such as `users`. Their data is empty. */
+  readonly denied: readonly string[];
+  /** The selected user; false if there is none. */
+  readonly user: User | false;
+  /** The selected order; false if there is none. */
+  readonly order: Order | 'archived' | false;
+  /** Currency of the shop (ISO 4217); empty if the viewer may not read it. */
   readonly currency: string;
   readonly counts: readonly StateCount[];
-  /** The newest orders, in any state or in the selected one. */
+  /** The newest orders, of the selected user or state if there is one. */
   readonly orders: readonly OrderRow[];
   readonly stuck: readonly StuckOrder[];
   /** Active products with low stock, lowest first. */

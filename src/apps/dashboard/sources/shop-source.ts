@@ -1,10 +1,13 @@
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import type { ReadOptions } from '../../../client/options.ts';
 import type { ShopClient } from '../../../client/shop/shop-client.ts';
 import type { ShopProducts } from '../../../client/shop/shop-products.ts';
 import type { Order, OrderFilter, OrderState } from '../../../core/machine/features/shop/order-types.ts';
 import type { Product } from '../../../core/machine/features/shop/product-types.ts';
 import { MINUTE_MS } from '../../../lib/base/time-units.ts';
+import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import type { LowProduct, OrderRow, ShopData, StateCount, StuckOrder } from './shop-data.ts';
+import { parseShopId, userSearch } from './shop-user-search.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 2_000;
@@ -18,37 +21,70 @@ const STATES: readonly OrderState[] = ['created', 'paid', 'confirmed', 'cancelle
 
 type Stock = Awaited<ReturnType<typeof readStock>>;
 
-/** Polls the orders and the stock of the shop. The optional `state` parameter filters the orders. */
+const NO_STOCK: Stock = { low: [], rules: [], products: 0, hasMoreProducts: false };
+
+/**
+ * Polls those parts of the shop that the viewer may read. The parameters `state` and `user` filter the orders,
+ * `find` searches the users, and `order` selects an order.
+ */
 export const followShop: ViewSource = (context) => {
   const { client, query, signal } = context;
   const { shop } = client;
   const call = { signal, consistency: 'stale' } as const;
   const state = STATES.find((each) => each === query.get('state'));
+  const [userId, orderId] = [parseShopId(query.get('user')), parseShopId(query.get('order'))];
+  const findUsers = userSearch(shop.users, query.get('find') ?? '', call);
   let stock: Stock | undefined;
   let readAtMs = 0;
   return polled(POLL_INTERVAL_MS, async (): Promise<ShopData> => {
     if (stock === undefined || performance.now() - readAtMs > STOCK_CACHE_MS) {
-      stock = await readStock(shop.products, call);
+      stock = await ifAllowed(readStock(shop.products, call));
       readAtMs = performance.now();
     }
-    const [{ currency }, newest, due, ...inStates] = await Promise.all([
-      shop.settings(call),
-      shop.orders.find(state === undefined ? {} : { state }, { ...call, newest: true, limit: ORDERS_MAX }),
-      shop.orders.find({ refundDue: true }, { ...call, limit: COUNTED_MAX }),
-      ...STATES.map((each) => ordersIn(shop, { state: each }, call)),
+    const readingOrders = readOrders(shop, withoutUndefined({ state, userId }), call);
+    const [settings, orders, users, user, selected] = await Promise.all([
+      ifAllowed(shop.settings(call)),
+      ifAllowed(readingOrders),
+      ifAllowed(findUsers()),
+      userId === undefined ? undefined : ifAllowed(shop.users.get(userId, call)),
+      orderId === undefined ? undefined : ifAllowed(shop.orders.lookup(orderId, call)),
     ]);
-    const open = inStates.flatMap(({ orders }) => orders.filter(isOpen));
+    // A viewer who may read nothing gets the refusal, which names a permission.
+    if (users === undefined && stock === undefined) await readingOrders;
+    const parts = Object.entries({ users, orders, products: stock, settings });
     return {
-      currency,
-      counts: inStates.map(({ orders, more }, place): StateCount => {
-        return { state: STATES[place] ?? 'created', count: orders.length, more };
-      }),
-      orders: newest.orders.map(orderRow),
-      stuck: stuckOrders([...due.orders, ...open], Date.now()),
-      ...stock,
+      query: String(query),
+      denied: parts.filter(([, data]) => data === undefined).map(([name]) => name),
+      currency: settings?.currency ?? '',
+      user: user ?? false,
+      order: selected?.archived === true ? 'archived' : (selected?.order ?? false),
+      ...(users ?? { users: [], hasMoreUsers: false }),
+      ...(orders ?? { counts: [], orders: [], stuck: [] }),
+      ...(stock ?? NO_STOCK),
     };
   })(context);
 };
+
+async function readOrders(
+  shop: ShopClient,
+  filter: OrderFilter,
+  call: ReadOptions,
+): Promise<Pick<ShopData, 'counts' | 'orders' | 'stuck'>> {
+  const limit = filter.userId === undefined ? ORDERS_MAX : COUNTED_MAX;
+  const [newest, due, ...inStates] = await Promise.all([
+    shop.orders.find(filter, { ...call, newest: true, limit }),
+    ordersIn(shop, { refundDue: true }, call),
+    ...STATES.map((state) => ordersIn(shop, { ...filter, state }, call)),
+  ]);
+  const open = inStates.flatMap(({ orders }) => orders.filter(isOpen));
+  return {
+    counts: inStates.map(({ orders, more }, place): StateCount => {
+      return { state: STATES[place] ?? 'created', count: orders.length, more };
+    }),
+    orders: newest.orders.map(orderRow),
+    stuck: stuckOrders([...due.orders, ...open], Date.now()),
+  };
+}
 
 /** A product with fewer units than this has low stock. */
 const LOW_STOCK = 5;

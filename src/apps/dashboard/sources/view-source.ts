@@ -21,10 +21,10 @@ export interface SourceContext {
 /** Yields a view's state after each change. If the source throws, the page shows the error and the source is restarted. */
 export type ViewSource = (context: SourceContext) => AsyncIterable<ViewDependencies>;
 
-/** Maximum number of documents or runs that one search reads. */
+/** Maximum number of documents, runs or users that one search reads. */
 export const SEARCHED_MAX = 100_000;
 /** Interval at which a search is repeated, since it may read many rows. */
-const SEARCH_INTERVAL_MS = 30_000;
+export const SEARCH_INTERVAL_MS = 30_000;
 
 /** Returns the text of the page's filter in lower case, if the page leaves the search to the server. */
 export function searchText(query: URLSearchParams): string {

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { GATEWAY_GUIDE } from '../../../../cli/commands/apps/gateway/gateway-guide.ts';
 import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashboard/serve-dashboard.ts';
+import { parsePermissionText } from '../../../../src/client/auth/permission-text.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineCollection } from '../../../../src/client/collection/define-collection.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
@@ -62,7 +63,8 @@ beforeAll(async () => {
   const reader = ['kvorum-collection', 'kvorum-queue', 'cluster'].map(
     (machine) => ({ machine, may: 'read', from: '' }) as const,
   );
-  [guarded, browser] = await Promise.all([GuardedCluster.start(1, { reader }), Browser.open()]);
+  const packer = [parsePermissionText('read', 'shop:orders')];
+  [guarded, browser] = await Promise.all([GuardedCluster.start(1, { reader, packer }), Browser.open()]);
   const address = guarded.cluster.address(1);
   client = connect(address, { token: tokenOf('root'), timeoutMs: 60_000 });
   await client.collection(users).insertMany(Array.from({ length: DOCUMENTS }, (_, id) => user(id)));
@@ -337,4 +339,56 @@ test('a read-only user runs SQL, sees its errors, and cancels a statement', asyn
   await click('Cancel');
   await see('Cancelled.');
   expect(browser.messages).toEqual([]);
+});
+
+test("find a shop's user, open their order, and see a refund arrive, within the viewer's permissions", async () => {
+  const { shop } = client;
+  const email = 'ann.marie.with.a.long.address@customers.example.com';
+  const registered = await shop.users.register({ name: 'ann', email, password: 'a long password' });
+  await shop.products.add({ name: '<b>Mug</b>', sku: 'MUG', priceMinor: 1_250, stock: 9 });
+  if (registered.kind === 'refused') throw new Error(registered.reason);
+  const { userId } = registered.user;
+  const placed = await shop.orders.place({
+    userId,
+    lines: [{ sku: 'MUG', quantity: 2 }],
+    address: { city: 'Oslo' },
+  });
+  if (placed.kind === 'refused') throw new Error(placed.reason);
+  const { orderId } = placed.order;
+  await shop.orders.recordPayment(orderId, {
+    provider: 'bank',
+    reference: 'tx-7',
+    amountMinor: 2_500,
+    state: 'captured',
+  });
+
+  await open('root', '?view=shop');
+  await see(email);
+  await checkPage();
+  await enter('User', 'nobody@');
+  await see('Users (0)');
+  await enter('User', 'MARIE');
+  await click('ann');
+  await see('User ann');
+  await checkPage();
+  await click(String(orderId), '//th');
+  expect(await see('bank tx-7')).toMatch(/Oslo[^]*Paid[^]*<b>Mug<\/b>[^]*12\.50/);
+  await shop.orders.refund(orderId, { amountMinor: 500, reason: 'chipped' });
+  expect(await see('chipped')).toContain('partly refunded');
+  await checkPage();
+
+  await open('packer', `?view=shop&user=${userId}`);
+  expect(await see('2500 minor units')).not.toContain(email);
+  await see('--read shop:users');
+});
+
+test('delete a key after confirming it', async () => {
+  await client.kv.put('obsolete', '1');
+  await open('root', '?view=keys&key=obsolete');
+  await click('Delete');
+  await see('Delete obsolete?');
+  expect(await client.kv.get('obsolete')).toBeDefined();
+  await click('Delete', '//dialog');
+  await see('This key does not exist.');
+  await see('The key was deleted.');
 });

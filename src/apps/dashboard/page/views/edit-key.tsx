@@ -19,25 +19,32 @@ interface Draft {
   readonly keepTtl: boolean;
 }
 
-/** Editor for a text value. The value is stored only if the key has not changed in the meantime. */
-export function EditKey({ name, entry }: EditKeyProps): JSX.Element | undefined {
+/** Edits a text value or deletes the key, unless the key has changed in the meantime. */
+export function EditKey({ name, entry }: EditKeyProps): JSX.Element {
   const [draft, setDraft] = useState<Draft>();
   const [text, setText] = useState('');
   const { form, shown, isCut } = entry === false ? { form: 'text', shown: '', isCut: false } : entry.value;
   if (draft === undefined) {
-    if (name.startsWith('hex:') || form !== 'text' || isCut || UNEDITABLE_CHARACTERS.test(shown))
-      return undefined;
+    const isEditable =
+      !name.startsWith('hex:') && form === 'text' && !isCut && !UNEDITABLE_CHARACTERS.test(shown);
+    const { modRevision, expires } = entry === false ? { modRevision: 0, expires: false } : entry;
     const begin = (): void => {
-      const { modRevision: ifRevision, expires: keepTtl } =
-        entry === false ? { modRevision: 0, expires: false } : entry;
-      setDraft({ before: shown, ifRevision, keepTtl });
+      setDraft({ before: shown, ifRevision: modRevision, keepTtl: expires });
       setText(shown);
     };
     return (
       <p class="controls">
-        <button type="button" class="small" onClick={begin}>
-          {entry === false ? 'Create' : 'Edit'}
-        </button>
+        {isEditable && (
+          <button type="button" class="small" onClick={begin}>
+            {entry === false ? 'Create' : 'Edit'}
+          </button>
+        )}
+        <ActionButton
+          label="Delete"
+          question={`Delete ${name}?`}
+          act={() => ({ kind: 'delete', key: name, ifRevision: modRevision })}
+          isHidden={entry === false}
+        />
       </p>
     );
   }

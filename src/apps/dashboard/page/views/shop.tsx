@@ -3,23 +3,67 @@ import type { LowProduct, OrderRow, ShopData } from '../../sources/shop-data.ts'
 import { type Column, DataTable } from '../data-table.tsx';
 import { HealthMark } from '../health-mark.tsx';
 import type { PageFilter } from '../page-filter.ts';
-import { urlWith, type PageLocation } from '../page-location.ts';
+import { goTo, urlWith, type PageLocation } from '../page-location.ts';
+import { QueryForm } from '../query-form.tsx';
 import { timeText } from '../time-text.ts';
+import {
+  type Money,
+  orderStateText,
+  SelectedOrder,
+  SelectedUser,
+  ShopLink,
+  shopUrl,
+  Users,
+} from './shop-records.tsx';
 import type { ViewProps } from './view.ts';
 
-/** Shows orders by state, orders that need manual attention, and products with low stock. */
+/** Shows the shop's overview, the users that a search has found, one user with their orders, or one order. */
 export function Shop({ shown: { parts }, place, filter }: ViewProps): JSX.Element {
-  const {
-    currency = 'EUR',
-    counts,
-    orders = [],
-    stuck = [],
-    low = [],
-    rules = [],
-  } = parts as Partial<ShopData>;
-  const { products = 0, hasMoreProducts = false } = parts as Partial<ShopData>;
-  if (counts === undefined) return <></>;
-  const money = moneyIn(currency);
+  if (!('denied' in parts)) return <></>;
+  const data = parts as unknown as ShopData;
+  const { denied, counts, orders } = data;
+  const money = moneyIn(data.currency);
+  const [hasUsers, hasOrders] = [!denied.includes('users'), !denied.includes('orders')];
+  // The previous page stays until the data of the new one has arrived.
+  const page = ['order', 'user', 'find'].find((name) => new URLSearchParams(data.query).has(name));
+  const search = (name: string, label: string, verb: string, example: string): JSX.Element => (
+    <QueryForm
+      label={label}
+      text={place.get(name) ?? ''}
+      example={example}
+      verb={verb}
+      onQuery={(text) => goTo(shopUrl({ [name]: text.trim() }))}
+    />
+  );
+  return (
+    <>
+      <div class="controls">
+        {hasUsers && search('find', 'User', 'Find', 'name, email or ID')}
+        {hasOrders && search('order', 'Order', 'Open', 'ID')}
+      </div>
+      {denied.length > 0 && (
+        <p class="dim">
+          To see everything, you need a role with {denied.map((part) => `--read shop:${part}`).join(' ')}.
+        </p>
+      )}
+      {page === undefined && <Attention data={data} filter={filter} money={money} />}
+      {hasOrders && page === 'order' && <SelectedOrder order={data.order} money={money} />}
+      {hasUsers && page === 'user' && <SelectedUser user={data.user} />}
+      {hasOrders && (page === undefined || page === 'user') && (
+        <Orders counts={counts} orders={orders} place={place} filter={filter} money={money} />
+      )}
+      {hasUsers && (page === undefined || page === 'find') && <Users found={data} filter={filter} />}
+    </>
+  );
+}
+
+/** Shows the stock invariants, orders that need manual attention, and products with low stock. */
+function Attention({
+  data,
+  filter,
+  money,
+}: Pick<OrdersProps, 'filter' | 'money'> & { readonly data: ShopData }): JSX.Element {
+  const { stuck, low, rules, products, hasMoreProducts } = data;
   return (
     <>
       <ul class="facts">
@@ -29,10 +73,12 @@ export function Shop({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
             {text}
           </li>
         ))}
-        <li class="dim">
-          {hasMoreProducts ? 'The first ' : ''}
-          {products.toLocaleString('en')} products
-        </li>
+        {rules.length > 0 && (
+          <li class="dim">
+            {hasMoreProducts ? 'The first ' : ''}
+            {products.toLocaleString('en')} products
+          </li>
+        )}
       </ul>
       {stuck.length > 0 && (
         <DataTable
@@ -45,7 +91,7 @@ export function Shop({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
               cellOf: ({ orderId }) => (
                 <>
                   <HealthMark health="warning" />
-                  {orderId}
+                  <ShopLink to="order" id={orderId} />
                 </>
               ),
             },
@@ -68,7 +114,6 @@ export function Shop({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
           wordsOf={({ name, sku }) => [name, sku]}
         />
       )}
-      <Orders counts={counts} orders={orders} place={place} filter={filter} money={money} />
     </>
   );
 }
@@ -86,8 +131,6 @@ const LOW: readonly Column<LowProduct>[] = [
   { title: 'In stock', kind: 'number', cellOf: ({ stock }) => stock },
   { title: 'Reserved', kind: 'number', cellOf: ({ reserved }) => reserved },
 ];
-
-type Money = (minor: number) => string;
 
 interface OrdersProps extends Pick<ShopData, 'counts' | 'orders'> {
   readonly place: PageLocation;
@@ -120,12 +163,9 @@ function Orders({ counts, orders, place, filter, money }: OrdersProps): JSX.Elem
         rows={orders}
         keyOf={({ orderId }) => String(orderId)}
         columns={[
-          { title: 'Order', cellOf: ({ orderId }) => orderId },
-          {
-            title: 'State',
-            cellOf: ({ state, refunded }) =>
-              refunded === undefined ? state : `${state}, ${refunded} refunded`,
-          },
+          { title: 'Order', cellOf: ({ orderId }) => <ShopLink to="order" id={orderId} /> },
+          { title: 'User', cellOf: ({ userId }) => <ShopLink to="user" id={userId} /> },
+          { title: 'State', cellOf: orderStateText },
           { title: 'Total', kind: 'number', cellOf: ({ totalMinor }) => money(totalMinor) },
           { title: 'Created', kind: 'optional', cellOf: ({ createdMs }) => timeText(createdMs) },
           { title: 'Products', kind: 'optional long', cellOf: ({ lines }) => lines },
@@ -143,6 +183,7 @@ function wordsOf({ orderId, userId, state, lines }: OrderRow): readonly string[]
 
 /** Returns a formatter for amounts given in a currency's minor unit. */
 function moneyIn(currency: string): Money {
+  if (currency === '') return (minor) => `${minor} minor units`;
   const format = new Intl.NumberFormat(undefined, { style: 'currency', currency });
   const unit = 10 ** (format.resolvedOptions().maximumFractionDigits ?? 2);
   return (minor) => format.format(minor / unit);

@@ -1,0 +1,171 @@
+/** The shop's users, and the details of one user or order. */
+
+import { type ComponentChildren, Fragment, type JSX } from 'preact';
+import type { Order, OrderLine } from '../../../../core/machine/features/shop/order-types.ts';
+import type { FoundUsers, ShopData } from '../../sources/shop-data.ts';
+import { DataTable } from '../data-table.tsx';
+import type { PageFilter } from '../page-filter.ts';
+import { urlWith } from '../page-location.ts';
+import { timeText } from '../time-text.ts';
+
+/** Formats an amount that is given in the currency's minor unit. */
+export type Money = (minor: number) => string;
+
+export function shopUrl(parameters: Readonly<Record<string, string>>): string {
+  return urlWith(new URLSearchParams({ view: 'shop' }), parameters);
+}
+
+export function ShopLink({ to, id }: { readonly to: 'user' | 'order'; readonly id: number }): JSX.Element {
+  return <a href={shopUrl({ [to]: String(id) })}>{id}</a>;
+}
+
+export function orderStateText({ state, refunded }: Pick<Order, 'state' | 'refunded'>): string {
+  return refunded === undefined ? state : `${state}, ${refunded} refunded`;
+}
+
+export function Users({
+  found,
+  filter,
+}: {
+  readonly found: FoundUsers;
+  readonly filter: PageFilter;
+}): JSX.Element {
+  return (
+    <DataTable
+      title="Users"
+      rows={found.users}
+      coverage={found.hasMoreUsers ? 'There may be more. A whole name, email or ID finds any user.' : ''}
+      keyOf={({ userId }) => String(userId)}
+      columns={[
+        {
+          title: 'Name',
+          cellOf: ({ userId, name }) => <a href={shopUrl({ user: String(userId) })}>{name}</a>,
+        },
+        { title: 'Email', cellOf: ({ email }) => email },
+        { title: 'Role', kind: 'optional', cellOf: ({ role = 'customer' }) => role },
+        {
+          title: 'Registered',
+          kind: 'optional',
+          cellOf: ({ registeredWallMs }) => timeText(registeredWallMs),
+        },
+      ]}
+      filter={filter}
+      wordsOf={({ name, email }) => [name, email]}
+      keepsOrder
+    />
+  );
+}
+
+export function SelectedUser({ user }: Pick<ShopData, 'user'>): JSX.Element {
+  if (user === false) return <p>This user does not exist.</p>;
+  const facts = {
+    ID: user.userId,
+    'Display name': user.displayName,
+    Email: user.email,
+    Role: user.role ?? 'customer',
+    Registered: timeText(user.registeredWallMs),
+  };
+  return <Facts title={`User ${user.name}`} facts={facts} />;
+}
+
+export function SelectedOrder({
+  order,
+  money,
+}: Pick<ShopData, 'order'> & { readonly money: Money }): JSX.Element {
+  if (order === false) return <p>This order does not exist.</p>;
+  if (order === 'archived')
+    return (
+      <p>
+        This order has been archived. <code>npx kvorum shop order archives</code> lists the files.
+      </p>
+    );
+  const lines: readonly OrderLine[] = order.lines ?? [order];
+  return (
+    <>
+      <Facts title={`Order ${order.orderId}`} facts={orderFacts(order, money)} />
+      <DataTable
+        title="Lines"
+        rows={lines}
+        keyOf={({ productId }) => String(productId)}
+        columns={[
+          { title: 'Product', cellOf: ({ productName }) => productName },
+          { title: 'SKU', kind: 'optional', cellOf: ({ sku }) => sku },
+          { title: 'Quantity', kind: 'number', cellOf: ({ quantity }) => quantity },
+          { title: 'Returned', kind: 'number optional', cellOf: ({ returned }) => returned },
+          { title: 'Price', kind: 'number', cellOf: ({ priceMinor }) => money(priceMinor) },
+        ]}
+        keepsOrder
+      />
+      <Payments order={order} money={money} />
+    </>
+  );
+}
+
+function Payments({ order, money }: { readonly order: Order; readonly money: Money }): JSX.Element {
+  const { payments = [], refunds = [] } = order;
+  const rows = [
+    ...payments.map((payment) => ({ ...payment, name: `${payment.provider} ${payment.reference}` })),
+    ...refunds.map((refund) => ({
+      ...refund,
+      name: `refund ${refund.refundId} ${refund.reason ?? ''}`,
+      amountMinor: -refund.amountMinor,
+    })),
+  ];
+  return (
+    <DataTable
+      title="Payments and refunds"
+      rows={rows}
+      keyOf={(row) => String(rows.indexOf(row))}
+      columns={[
+        { title: 'Reference', cellOf: ({ name }) => name },
+        { title: 'State', cellOf: ({ state }) => state },
+        { title: 'Amount', kind: 'number', cellOf: ({ amountMinor }) => money(amountMinor) },
+        { title: 'Recorded', kind: 'optional', cellOf: ({ recordedWallMs }) => timeText(recordedWallMs) },
+      ]}
+      keepsOrder
+    />
+  );
+}
+
+type FactList = Readonly<Record<string, ComponentChildren>>;
+
+function orderFacts(order: Order, money: Money): FactList {
+  return {
+    State: orderStateText(order),
+    User: <ShopLink to="user" id={order.userId} />,
+    Total: money(order.totalMinor),
+    Shipping: formatIfSet(order.shippingMinor, money),
+    Tax: formatIfSet(order.taxMinor, money),
+    'Refund due': formatIfSet(order.refundDueMinor, money),
+    Payment: order.paymentReference,
+    Address: order.address && Object.values(order.address).join(', '),
+    Created: timeText(order.createdWallMs),
+    Expires: formatIfSet(order.expiresWallMs, timeText),
+    Paid: formatIfSet(order.paidWallMs, timeText),
+    [order.state === 'cancelled' ? 'Cancelled' : 'Confirmed']: formatIfSet(order.closedWallMs, timeText),
+    'Cancelled by': order.cancelledBy,
+    Received: formatIfSet(order.receivedWallMs, timeText),
+  };
+}
+
+function formatIfSet(value: number | undefined, format: (value: number) => string): string | undefined {
+  return value === undefined ? undefined : format(value);
+}
+
+/** Shows those facts that have a value. */
+function Facts({ title, facts }: { readonly title: string; readonly facts: FactList }): JSX.Element {
+  const known = Object.entries(facts).filter(([, value]) => value !== undefined);
+  return (
+    <section class="card">
+      <h2>{title}</h2>
+      <dl>
+        {known.map(([name, value]) => (
+          <Fragment key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </Fragment>
+        ))}
+      </dl>
+    </section>
+  );
+}
