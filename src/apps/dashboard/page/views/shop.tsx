@@ -37,7 +37,7 @@ export function Shop({ shown: { parts }, place, filter }: ViewProps): JSX.Elemen
   );
   return (
     <>
-      <div class="controls">
+      <div class="controls searches">
         {hasUsers && search('find', 'User', 'Find', 'name, email or ID')}
         {hasOrders && search('order', 'Order', 'Open', 'ID')}
       </div>
@@ -76,7 +76,7 @@ function Attention({
         {rules.length > 0 && (
           <li class="dim">
             {hasMoreProducts ? 'The first ' : ''}
-            {products.toLocaleString('en')} products
+            {products.toLocaleString('en')} {products === 1 ? 'product' : 'products'}
           </li>
         )}
       </ul>
