@@ -60,8 +60,7 @@ export class KvClient {
   }
 
   /**
-   * Sets a key. Resolves once a quorum of nodes has it on stable storage. A value passed as bytes must not be modified
-   * before then.
+   * Sets a key. Resolves once a quorum of nodes has it on stable storage.
    *
    * @throws StoreError LEASE_GONE if the key's lease has already expired or been revoked
    */

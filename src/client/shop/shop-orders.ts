@@ -135,7 +135,7 @@ export class ShopOrders {
     return this.#shop.command('order', { kind: 'confirm-order', orderId }, options);
   }
 
-  /** Records that the customer has received a confirmed order, once. It needs all members on release 0.16. */
+  /** Records that the customer has received a confirmed order, once. */
   confirmReceipt(orderId: number, options: ShopCallOptions = {}): Promise<ShopReply<'order'>> {
     return this.#shop.command('order', { kind: 'confirm-receipt', orderId }, options);
   }

@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { assert } from '../../../src/lib/base/assert.ts';
 import { type Declared, resolvedExports } from '../../lint/public-types.ts';
-import { declarationsIn } from './declarations.ts';
+import { commentText, declarationsIn } from './declarations.ts';
+import { gatewayReference } from './gateway-reference.ts';
+import { nodeLimits } from './limits-reference.ts';
 import { fenced, linkTo, paragraphs } from './markdown.ts';
 import { readPage, ROOT } from './pages.ts';
 
@@ -44,6 +46,12 @@ const INTERNAL_MEMBER = new RegExp(
   'gm',
 );
 const INTERNAL_INTERFACE = new RegExp(`(?<= implements .*), ${INTERNAL}`, 'g');
+const COMMENTED_FIELD = /^ {2}(\/\*\*(?:(?!\*\/)[^])*\*\/)\n( {2}readonly (\w+))/gm;
+/** Other pages with the rows of their tables. A field's description that stands there is not repeated. */
+const DESCRIBED_FIELDS = new Map([
+  ['[Limits](../limits.md#node-limits)', nodeLimits().split('\n')],
+  ['[Gateway configuration](../gateway-configuration.md)', gatewayReference().split('\n')],
+]);
 const DEPRECATED_ALIAS = /@deprecated .*\*\/\s*(\w+) as (\w+)/g;
 
 /** The pages of the reference. An export is on the first one whose pattern matches its entry point and declaring file. */
@@ -132,8 +140,20 @@ function successorsIn(entry: string): ReadonlyMap<string, string> {
 }
 
 function describe(declared: Declared, successor: string | undefined): string {
-  if (successor === undefined) return fenced('typescript', signatureOf(declared));
-  return `**Deprecated.** Use ${linkTo(successor)}.`;
+  if (successor !== undefined) return `**Deprecated.** Use ${linkTo(successor)}.`;
+  const signature = signatureOf(declared);
+  for (const [link, rows] of DESCRIBED_FIELDS) {
+    const short = signature.replaceAll(
+      COMMENTED_FIELD,
+      (whole, comment: string, field: string, name: string) =>
+        rows.some((row) => row.startsWith(`| \`${name}\` `) && row.endsWith(` ${commentText(comment)} |`))
+          ? field
+          : whole,
+    );
+    if (short !== signature)
+      return paragraphs([fenced('typescript', short), `${link} describes the fields.`]);
+  }
+  return fenced('typescript', signature);
 }
 
 function signatureOf({ file, name }: Declared): string {

@@ -20,6 +20,13 @@ const TOP_LEVEL = await Promise.all(
   ),
 ).then((commands) => commands.flat());
 const COMMANDS = TOP_LEVEL.flatMap(withSubcommands);
+/** The flags that most commands share, as `ttl` has them. The index describes them once. */
+const COMMON_FLAGS = visibleOptions(
+  present(
+    COMMANDS.find((command) => pathOf(command) === 'ttl'),
+    'ttl is a command',
+  ),
+).filter((option) => isConnectionFlag(option) || ['json', 'quiet'].includes(option.name()));
 
 /** The pages of the reference, with the names of their commands and help groups. A command's name comes first. */
 export const COMMAND_TOPICS: Readonly<Record<string, readonly string[]>> = {
@@ -50,16 +57,18 @@ export function commandReference(topic: string): string {
 
 /** Renders links to all top-level commands, and the flags that they share. */
 export function commandIndex(): string {
-  const connection = COMMANDS.flatMap(visibleOptions).filter(isConnectionFlag).map(flagRow);
   const overview = TOP_LEVEL.map((command) => [
     command.helpGroup().replace(/:$/, ''),
-    linkTo(pathOf(command), `commands/${topicOf(command)}.md`),
+    linkToCommand(pathOf(command)),
     escapeHtml(command.summary() || command.description()),
   ]);
   return paragraphs([
     table(['Group', 'Command', 'Description'], overview),
+    '## Output flags',
+    'Every command has the output flags and the connection flags, unless its section says otherwise.',
+    table(['Flag', ...OPTION_HEAD], COMMON_FLAGS.filter((option) => !isConnectionFlag(option)).map(flagRow)),
     '## Connection flags',
-    table(['Flag', ...OPTION_HEAD], [...new Map(connection.map((row) => [row.join(), row])).values()]),
+    table(['Flag', ...OPTION_HEAD], COMMON_FLAGS.filter(isConnectionFlag).map(flagRow)),
   ]);
 }
 
@@ -78,10 +87,11 @@ export function flagVariables(): string {
     .map(([, { option, commands }]) => [
       code(option.envVar),
       code(option.long),
-      isConnectionFlag(option) && commands.length > 10 ? 'all that connect' : commands.map(code).join(', '),
-      describe(option),
+      isConnectionFlag(option) && commands.length > 10
+        ? 'all that connect'
+        : commands.map(linkToCommand).join(', '),
     ]);
-  return table(['Variable', 'Flag', 'Commands', 'Description'], rows);
+  return table(['Variable', 'Flag', 'Commands'], rows);
 }
 
 /** Renders the sections of kvorum.yaml, whose fields are the flags of a command. */
@@ -90,16 +100,9 @@ export async function clusterSections(): Promise<string> {
   return paragraphs(
     programs.flatMap(({ kind, words, argument, options }) => [
       `### ${kind === 'service' ? 'services.NAME' : kind}`,
-      `Runs ${code(['npx kvorum', ...words].join(' '))}.` +
+      `Runs ${linkToCommand(words.join(' '))}.` +
         (argument === undefined ? '' : ` The field ${code(argument)} holds the command's arguments.`),
-      table(
-        ['Field', 'Value', ...OPTION_HEAD],
-        options.map((option) => [
-          code(fieldOf(option)),
-          code(/[<[](.*)[>\]]/.exec(option.flags)?.[1] ?? 'boolean'),
-          ...flagRow(option).slice(1),
-        ]),
-      ),
+      `Fields: ${options.map((option) => code(fieldOf(option))).join(', ')}.`,
     ]),
   );
 }
@@ -110,9 +113,11 @@ function commandSection(command: Command): readonly string[] {
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
       .map((argument) => [code(argument.name()), describe(argument), defaultOf(argument), '']),
-    ...options.filter((option) => !isConnectionFlag(option)).map(flagRow),
+    ...options
+      .filter((option) => option.description !== 'print JSON')
+      .map(flagRow)
+      .filter((row) => !COMMON_FLAGS.some((common) => flagRow(common).join() === row.join())),
   ];
-  const connection = options.filter(isConnectionFlag).map(({ long }) => code(long));
   const subcommands = visibleCommands(command).map((each) => linkTo(pathOf(each)));
   const aliases = command.aliases().map(code);
   const notes = helpTextAfter(command);
@@ -123,11 +128,25 @@ function commandSection(command: Command): readonly string[] {
     aliases.length === 0 ? '' : `Aliases: ${aliases.join(', ')}.`,
     subcommands.length === 0 ? '' : `Subcommands: ${subcommands.join(', ')}.`,
     rows.length === 0 ? '' : table(['Argument or flag', ...OPTION_HEAD], rows),
-    connection.length === 0
-      ? ''
-      : `${linkTo('Connection flags', '../commands.md')}: ${connection.join(', ')}.`,
+    subcommands.length === 0 ? missingFlags(options) : '',
     notes.trim() === '' ? '' : fenced('text', notes),
   ];
+}
+
+/** Names the common flags that a command lacks. */
+function missingFlags(options: readonly Option[]): string {
+  const connects = options.some(isConnectionFlag);
+  const names = COMMON_FLAGS.filter(({ long }) => !options.some((option) => option.long === long)).map(
+    (option) => (isConnectionFlag(option) && !connects ? 'the connection flags' : code(option.long)),
+  );
+  return names.length === 0 ? '' : `Without ${[...new Set(names)].join(', ')}.`;
+}
+
+/** Links to a command, which may be named without its group, such as `run` for `service run`. */
+function linkToCommand(name: string): string {
+  const path = COMMANDS.some((command) => pathOf(command) === name) ? name : `service ${name}`;
+  const top = TOP_LEVEL.find((command) => command.name() === path.split(' ')[0]);
+  return linkTo(path, `commands/${topicOf(present(top, `${path} is a command`))}.md`);
 }
 
 /** Returns the examples and notes that follow the flags on a help page. */

@@ -74,6 +74,6 @@ export function basesOf({ text }: Declaration): readonly string[] {
 export function commentText(comment: string): string {
   return comment
     .replaceAll(/^\/\*\*|\*\/\s*$/g, '')
-    .replaceAll(/\s*\n\s*\*?\s*/g, ' ')
+    .replaceAll(/(?:[ ]*\n[ ]*\*?)+[ ]*/g, ' ')
     .trim();
 }

@@ -18,6 +18,39 @@ import { ROOT } from './pages.ts';
 const BYTE_UNITS = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 };
 const TIME_UNITS = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 };
 
+/** Constants that no request can exceed: sizes of encodings, and the steps of background work. */
+const INTERNAL = new Set([
+  'HISTORY_BYTES_MAX',
+  'REVISIONS_SKIPPED',
+  'BATCH_FIELD_BYTES_MAX',
+  'BATCH_WRITES_MAX',
+  'WRITE_HEADER_BYTES',
+  'TOKEN_HASH_BYTES',
+  'SECRET_BYTES',
+  'PASSWORD_BYTES_MAX',
+  'SALT_BYTES_MIN',
+  'HASH_BYTES_MIN',
+  'STEP_RECORDS_MAX',
+  'BACKGROUND_STEP_RECORDS_MAX',
+  'STEP_PAUSE_MS',
+  'LEASE_ID_LENGTH',
+  'WAKE_MS',
+  'LATE_MS',
+  'SCHEDULE_TIMES_RETAINED',
+  'WAITER_KEY_LENGTH',
+  'RETENTION_SCANS',
+  'RETENTION_INTERVAL_MIN_MS',
+  'EVICTED_RUNS_MAX',
+  'TURN_CALLS_MAX',
+  'COUNTED_KEYS_MAX',
+  'COUNTED_KEY_BYTES_MAX',
+  'REMOVAL_INTERVAL_MS',
+  'PREFERRED_LEADERS_MAX',
+  'MAINTENANCE_MODES_MAX',
+  'SPARES_MAX',
+]);
+const INTERNAL_PATTERN = /^SCRYPT_|_OVERHEAD_BYTES$/;
+
 /** Renders the limits that `--limit` sets. */
 export function nodeLimits(): string {
   return limitsTable(findDeclaration('NodeLimits'), DEFAULT_LIMITS);
@@ -60,7 +93,11 @@ async function constantRows(path: string, declarations: readonly Declaration[]):
   const values = await exportsOf(path);
   return declarations.flatMap(({ name, comment }) => {
     const value = values[name];
-    return typeof value === 'number' ? [[code(name), valueText(name, value), commentText(comment)]] : [];
+    if (typeof value !== 'number' || INTERNAL.has(name) || INTERNAL_PATTERN.test(name)) return [];
+    assert(comment !== '', `${name} in ${path} has a doc comment`);
+    // Further paragraphs are for contributors.
+    const [summary = ''] = comment.split('\n *\n');
+    return [[code(name), valueText(name, value), commentText(summary)]];
   });
 }
 

@@ -1,7 +1,10 @@
 export type Row = readonly (string | undefined)[];
 
+/** Formats a table, without its empty columns. */
 export function table(head: Row, rows: readonly Row[]): string {
-  return [head, head.map(() => '---'), ...rows].map(rowText).join('');
+  const isUsed = head.map((_, column) => rows.some((row) => (row[column] ?? '') !== ''));
+  const lines = [head, head.map(() => '---'), ...rows];
+  return lines.map((row) => rowText(row.filter((_, column) => isUsed[column]))).join('');
 }
 
 function rowText(cells: Row): string {

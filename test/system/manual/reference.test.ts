@@ -37,6 +37,11 @@ test('the code uses every environment variable that the reference lists', () => 
   expect(names.filter((name) => !CODE.includes(name))).toEqual([]);
 });
 
+test('the reference lists exactly the warnings of the code', () => {
+  const emitted = new Set(CODE.match(/(?<=(?:code:|CODE =) ')KVORUM_\w+/g));
+  expect(new Set(firstColumn(handwritten('src/docs/reference/errors.md')))).toEqual(emitted);
+});
+
 test('the reference lists exactly the top-level fields of kvorum.yaml', () => {
   const [, section = ''] = handwritten(CLUSTER_PAGE).split('\n## ');
   expect(firstColumn(section).toSorted()).toEqual(TOP_LEVEL_FIELDS.toSorted());

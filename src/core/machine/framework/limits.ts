@@ -6,7 +6,8 @@
 import { SINCE } from '../../../lib/base/version.ts';
 import type { At } from './machine.ts';
 
-/** Minimum number of revisions that the history retains, regardless of age. Before cluster version 11, the maximum too. */
+// Before cluster version 11, this is also the maximum.
+/** Minimum number of revisions that the history retains, regardless of age. */
 export const HISTORY_REVISIONS_RETAINED = 10_000;
 /** Maximum size in bytes of the history's events before cluster version 11. */
 export const HISTORY_BYTES_MAX: number = 64 * 1024 * 1024;
@@ -19,7 +20,9 @@ export const MVCC_BYTES_MAX: number = 256 * 1024 * 1024;
 export const SESSIONS_MAX = 10_000;
 /** Maximum number of commands per session whose replies the client has not yet acknowledged. */
 export const SESSION_WINDOW = 4096;
+/** Minimum TTL of a client session. */
 export const SESSION_TTL_MIN_MS = 1_000;
+/** Maximum TTL of a client session. */
 export const SESSION_TTL_MAX_MS = 3_600_000;
 
 type Version = Pick<At, 'clusterVersion'>;
@@ -63,10 +66,13 @@ export const RECORD_BYTES_MAX: number = 32 * 1024 * 1024;
  * retries and one record may hold `REPLIES_PER_RECORD` of them.
  */
 export const RESULT_BYTES_MAX: number = 4 * 1024 * 1024;
+/** Maximum size of a query's result. */
 export const ANSWER_BYTES_MAX: number = 16 * 1024 * 1024;
 /** Maximum total size in bytes of the events of one command. */
 export const EVENTS_BYTES_MAX: number = 16 * 1024 * 1024;
+/** Maximum size of an event's key. */
 export const EVENT_KEY_BYTES_MAX: number = 128 * 1024;
+/** Longest kind of an event. */
 export const EVENT_KIND_LENGTH_MAX = 64;
 /** Maximum number of fields in one object of a command, result, event or record. */
 export const OBJECT_FIELDS_MAX = 65_535;

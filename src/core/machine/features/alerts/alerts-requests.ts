@@ -8,6 +8,7 @@ export const ALERT_SOURCES_MAX = 256;
 export const CONDITIONS_MAX = 200;
 /** Maximum number of tracked conditions, including open alerts. Also the maximum number of resolved alerts retained. */
 export const ALERTS_MAX = 1_000;
+/** Maximum number of silences. */
 export const SILENCES_MAX = 200;
 /** Maximum number of events retained. */
 export const EVENTS_MAX = 1_000;
@@ -17,7 +18,9 @@ export const REPORT_MS: { readonly min: number; readonly max: number } = { min: 
 export const WAIT_MS: { readonly min: number; readonly max: number } = { min: 0, max: 86_400_000 };
 /** Bounds of a silence's duration: one second to one year. */
 export const SILENCE_MS: { readonly min: number; readonly max: number } = { min: 1_000, max: 31_536_000_000 };
+/** Longest subject of an alert. */
 export const SUBJECT_LENGTH_MAX = 256;
+/** Longest text of an alert. */
 export const ALERT_TEXT_LENGTH_MAX = 1_000;
 /**
  * Flap damping: an alert resolves once its condition has been absent for `waitMs × 2^recurrences`. This delay is

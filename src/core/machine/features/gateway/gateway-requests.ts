@@ -10,7 +10,9 @@ import type { PermissionCheck, Requests } from '../../framework/requests.ts';
 export const DOCUMENT_LENGTH_MAX: number = 256 * 1024;
 /** Number of documents retained, including the live document. */
 export const DOCUMENTS_MAX = 100;
+/** Longest name of a revision's author. */
 export const AUTHOR_LENGTH_MAX = 128;
+/** Longest message of a revision. */
 export const MESSAGE_LENGTH_MAX = 1_024;
 
 /** Metadata of one configuration revision, without its document. */

@@ -10,6 +10,7 @@ export const MAINTENANCE_MODE_MS: { readonly min: number; readonly max: number }
   min: 1_000,
   max: 2_592_000_000,
 };
+/** Longest reason for a maintenance. */
 export const MAINTENANCE_REASON_LENGTH_MAX = 256;
 
 /** Puts a member into maintenance mode, in which it raises no alarms and is not replaced. */

@@ -75,7 +75,7 @@ export interface Order {
   /** Wall-clock time at which the customer confirmed receipt, in ms since 1970. */
   readonly receivedWallMs?: number;
   /**
-   * All lines of the order. Absent in results from before cluster version 6: such an order has only one line, which
+   * All lines of the order. Absent in old records: such an order has only one line, which
    * its top-level product fields describe.
    */
   readonly lines?: readonly OrderLine[];
@@ -101,7 +101,7 @@ export interface Order {
   readonly refundDueMinor?: number;
   /** Position of the command that moved the order to its current state, in the sequence of ids. */
   readonly stateIndex?: number;
-  /** Revision of the last change. Absent if that change predates cluster version 6. */
+  /** Revision of the last change. Absent in old records. */
   readonly modRevision?: number;
 }
 
@@ -164,7 +164,7 @@ export type OrderCommand =
   | { readonly kind: 'set-line'; readonly orderId: number; readonly line: WantedLine }
   /**
    * Turns a cart into an order: freezes the prices and atomically reserves the stock for all lines. For an order that
-   * is already in state `created`, renews the reservation. Before cluster version 11, such an order is also repriced.
+   * is already in state `created`, renews the reservation.
    */
   | ({ readonly kind: 'checkout'; readonly orderId: number } & CheckoutDetails)
   /** Corrects the delivery address of an order that is not confirmed yet. */

@@ -19,7 +19,7 @@ export interface Product {
   readonly sold: number;
   /** Units ever added to the stock, minus those written off. */
   readonly supplied: number;
-  /** Revision of the last change. Absent if that change predates cluster version 6. */
+  /** Revision of the last change. Absent in old records. */
   readonly modRevision?: number;
 }
 

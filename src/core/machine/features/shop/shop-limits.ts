@@ -2,22 +2,32 @@
 
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../lib/base/time-units.ts';
 
+/** Longest user name. */
 export const USER_NAME_LENGTH_MAX = 64;
+/** Longest display name. */
 export const DISPLAY_NAME_LENGTH_MAX = 100;
+/** Longest email address. */
 export const EMAIL_LENGTH_MAX = 254;
+/** Longest name of a product. */
 export const PRODUCT_NAME_LENGTH_MAX = 200;
+/** Longest SKU. */
 export const SKU_LENGTH_MAX = 64;
+/** Longest description of a product. */
 export const DESCRIPTION_LENGTH_MAX = 10_000;
+/** Longest reason, as for a refund. */
 export const REASON_LENGTH_MAX = 500;
+/** Highest price, in minor units. */
 export const PRICE_MINOR_MAX = 1_000_000_000_000;
 /** Largest total of an order. */
 export const TOTAL_MINOR_MAX = 1_000_000_000_000_000;
+/** Largest quantity of an order line. */
 export const QUANTITY_MAX = 999;
 /** Maximum number of items in one query result. */
 export const PAGE_LIMIT_MAX = 1_000;
 
 /** Size of a token hash (SHA-256), in bytes. */
 export const TOKEN_HASH_BYTES = 32;
+/** Longest label of a session. */
 export const SESSION_LABEL_LENGTH_MAX = 200;
 /** Maximum number of sessions per user. Starting another session closes the oldest. */
 export const SESSIONS_OF_USER_MAX = 100;
@@ -26,16 +36,23 @@ export const SESSION_MS: number = 30 * DAY_MS;
 /** Lifetime of a password reset token. */
 export const RESET_MS: number = HOUR_MS;
 
+/** Maximum number of lines per order. */
 export const ORDER_LINES_MAX = 100;
 /** Maximum number of payments, and of refunds, per order. */
 export const ORDER_PAYMENTS_MAX = 100;
+/** Longest name of a payment provider. */
 export const PROVIDER_LENGTH_MAX = 64;
+/** Longest payment reference. */
 export const PAYMENT_REFERENCE_LENGTH_MAX = 200;
+/** Maximum number of fields in an address. */
 export const ADDRESS_FIELDS_MAX = 20;
+/** Longest field of an address. */
 export const ADDRESS_TEXT_LENGTH_MAX = 200;
 /** Default time for which a checkout reserves the stock. */
 export const RESERVE_MS: number = 15 * MINUTE_MS;
+/** Shortest reservation. */
 export const RESERVE_MS_MIN = 1_000;
+/** Longest reservation. */
 export const RESERVE_MS_MAX: number = 30 * DAY_MS;
 /** A cart is deleted after this time without a change. */
 export const CART_MS: number = 30 * DAY_MS;
@@ -47,6 +64,7 @@ export const ARCHIVE_FILES_MAX = 5_000;
 /** Maximum length of an archive file's path, and of its host's name. */
 export const ARCHIVE_TEXT_LENGTH_MAX = 1_024;
 
+/** Longest idempotency key. */
 export const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
 /** Maximum length of the name of the person or application on whose behalf a command is sent. */
 export const ACTOR_LENGTH_MAX = 255;

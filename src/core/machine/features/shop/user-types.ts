@@ -16,7 +16,7 @@ export interface User {
   readonly role?: Exclude<Role, 'customer'>;
   /** Wall-clock time of the registration, in ms since 1970. */
   readonly registeredWallMs: number;
-  /** Revision of the last change. Absent if that change predates cluster version 6. */
+  /** Revision of the last change. Absent in old records. */
   readonly modRevision?: number;
 }
 

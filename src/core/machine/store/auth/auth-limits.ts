@@ -1,18 +1,26 @@
+/** Maximum number of users. */
 export const USERS_MAX = 100_000;
+/** Maximum number of roles. */
 export const ROLES_MAX = 10_000;
+/** Maximum number of tokens. */
 export const TOKENS_MAX = 100_000;
 /** Maximum number of roles per user, and of roles included in one role. */
 export const ROLES_EACH_MAX = 100;
+/** Maximum number of permissions per role. */
 export const PERMISSIONS_EACH_MAX = 1_000;
+/** Longest user name. */
 export const USER_NAME_LENGTH_MAX = 128;
+/** Longest label of a token. */
 export const TOKEN_LABEL_LENGTH_MAX = 200;
-/** Minimum and maximum TTL of a token: one second and ten years. */
+/** Minimum TTL of a token. */
 export const TOKEN_TTL_MIN_MS = 1_000;
+/** Maximum TTL of a token. */
 export const TOKEN_TTL_MAX_MS = 315_360_000_000;
 /** Length of a SHA-256 hash. */
 export const TOKEN_HASH_BYTES = 32;
 /** Size in bytes of the secret with which nodes sign logins. */
 export const SECRET_BYTES = 32;
+/** Maximum number of items in one page. */
 export const PAGE_MAX = 1_000;
 
 export const PASSWORD_BYTES_MAX = 64;
