@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { scanForFailingJobs, withFailingJobs } from '../../../src/apps/dashboard/sources/failing-jobs.ts';
-import { readableQueues } from '../../../src/apps/dashboard/sources/readable.ts';
+import { readableQueues } from '../../../src/client/readable.ts';
 import { clientOf } from '../../client/fixture.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';

@@ -7,6 +7,7 @@ import {
   describeShape,
   fieldShape,
 } from '../../../../src/client/collection/shape/check-shape.ts';
+import { readableCollections } from '../../../../src/client/readable.ts';
 import type {
   CollectionStatus,
   Shape,
@@ -28,7 +29,7 @@ export function addListCommands(parent: Command): void {
   addLimitFlag(list);
   onCollection(list, async ({ client, call }, flags: DataFlags & LimitFlag & { readonly prefix: string }) => {
     const { prefix, limit, json } = flags;
-    const collections = (await client.collections.list({ ...call, prefix })).slice(0, limit);
+    const collections = (await readableCollections(client, call, prefix)).slice(0, limit);
     if (json === true) printJson({ collections });
     else if (collections.length === 0) note('No collection was found. The first write creates one.');
     else printTable(['COLLECTION', 'DOCUMENTS', 'SIZE', 'KEY', 'INDEXES'], collections.map(rowOf));

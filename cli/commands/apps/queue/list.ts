@@ -7,6 +7,7 @@ import {
 } from '../../../../src/client/jobs/describe-steps.ts';
 import { runTimes } from '../../../../src/client/jobs/run-times.ts';
 import type { RunStep } from '../../../../src/client/queue/run-record.ts';
+import { readableQueues } from '../../../../src/client/readable.ts';
 import type {
   JobFailureNote,
   ListedMessage,
@@ -50,7 +51,7 @@ export function addQueueListCommand(parent: Command): void {
 }
 
 async function listQueues({ client, call }: CliContext, { json, limit }: ListFlags): Promise<void> {
-  const queues = (await client.queues(call)).slice(0, limit);
+  const queues = (await readableQueues(client, call)).slice(0, limit);
   if (json === true) printJson({ queues: queues.map(queueJson) });
   else printQueues(queues, { isLong: context().stdout.isTTY });
 }
@@ -137,7 +138,7 @@ async function* readMessages(
   const chosen = failed === true ? ({ state: 'failed' } as const) : {};
   const queues =
     name === undefined
-      ? (await client.queues(call)).filter(({ counts }) => counts.failed > 0)
+      ? (await readableQueues(client, call)).filter(({ counts }) => counts.failed > 0)
       : [{ queue: name }];
   for (const { queue } of queues)
     for await (const message of client.queue(queue).list({ ...call, ...chosen })) yield { ...message, queue };

@@ -1,5 +1,6 @@
 import { describeIndex, describeViolation } from '../../../client/collection/collection-errors.ts';
 import { indexStateText } from '../../../client/collection/collection-text.ts';
+import { readableCollections } from '../../../client/readable.ts';
 import type {
   CollectionStatus,
   DocumentKey,
@@ -11,7 +12,6 @@ import type { CollectionRow, CollectionsData } from './collections-data.ts';
 import { shownFields, versionOf } from './document-fields.ts';
 import { DocumentHistory } from './document-history.ts';
 import { findDocuments, readPage } from './documents-page.ts';
-import { readableCollections } from './readable.ts';
 import { polled, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 1_000;

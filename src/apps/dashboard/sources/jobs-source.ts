@@ -1,9 +1,9 @@
 import { runTimes } from '../../../client/jobs/run-times.ts';
+import { readableQueues } from '../../../client/readable.ts';
 import { coarseDuration } from '../view/coarse-duration.ts';
 import { problemsFirst } from '../view/problems-first.ts';
 import { type ScannedQueue, withFailingJobs } from './failing-jobs.ts';
 import type { JobsData, QueueRow } from './jobs-data.ts';
-import { readableQueues } from './readable.ts';
 import { findRun, listRuns, runRow, shownRun } from './runs.ts';
 import { polled, type ViewSource } from './view-source.ts';
 

@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import type { Client } from '../../../client/client.ts';
+import { readableCollections, readableQueues } from '../../../client/readable.ts';
 import type { SettingsRevision } from '../../../core/machine/features/gateway/gateway-requests.ts';
 import { rewordStored } from '../../../lib/text/reword-stored.ts';
 import { MetricsCollector } from '../../../service/metrics/metrics-collector.ts';
@@ -11,7 +12,6 @@ import { queueRows } from './jobs-source.ts';
 import { openAlerts } from './open-alerts.ts';
 import { orNothing } from './or-nothing.ts';
 import type { ChangeRow, OverviewData } from './overview-data.ts';
-import { readableCollections, readableQueues } from './readable.ts';
 import { polled, type SourceContext, type ViewSource } from './view-source.ts';
 
 const POLL_INTERVAL_MS = 2_000;

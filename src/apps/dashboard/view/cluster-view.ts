@@ -1,6 +1,7 @@
 import type { Client } from '../../../client/client.ts';
 import type { ClusterState } from '../../../client/cluster/cluster-state.ts';
 import { evaluateCluster } from '../../../client/cluster/evaluate-cluster.ts';
+import { readableQueues } from '../../../client/readable.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 import { readInstances } from '../../../service/registry/instance-feed.ts';
@@ -12,7 +13,6 @@ import type { GatewayGuide } from '../sources/gateway-guide.ts';
 import { openAlerts } from '../sources/open-alerts.ts';
 import { orNothing } from '../sources/or-nothing.ts';
 import type { AlertRow } from '../sources/overview-data.ts';
-import { readableQueues } from '../sources/readable.ts';
 import { lastCommit, nodeRows } from './node-rows.ts';
 import { reuseIfEqual } from './reuse-if-equal.ts';
 import { RouteTargets } from './route-targets.ts';

@@ -1,17 +1,17 @@
-/** Lists the collections and queues that the viewer may read. The nodes refuse a list that would include any others. */
+/** Lists the collections and queues that the client's user may read. The nodes refuse a list that would include any others. */
 
 import { performance } from 'node:perf_hooks';
-import { binaryText } from '../../../client/bytes.ts';
-import type { Client } from '../../../client/client.ts';
-import type { ReadOptions } from '../../../client/options.ts';
-import { COLLECTIONS } from '../../../core/machine/features/collection/collection-requests.ts';
-import type { CollectionStatus } from '../../../core/machine/features/collection/collection-types.ts';
-import type { QueueSummary } from '../../../core/machine/features/queue/queue-types.ts';
-import type { Permission } from '../../../core/machine/framework/requests.ts';
-import { QUEUE_INSPECTION } from '../../../core/machine/store/auth/auth-requests.ts';
-import { withInspection } from '../../../core/machine/store/auth/permission-names.ts';
-import { prefixEnd } from '../../../core/records/records.ts';
-import { StoreError } from '../../../lib/base/errors.ts';
+import { COLLECTIONS } from '../core/machine/features/collection/collection-requests.ts';
+import type { CollectionStatus } from '../core/machine/features/collection/collection-types.ts';
+import type { QueueSummary } from '../core/machine/features/queue/queue-types.ts';
+import type { Permission } from '../core/machine/framework/requests.ts';
+import { QUEUE_INSPECTION } from '../core/machine/store/auth/auth-requests.ts';
+import { withInspection } from '../core/machine/store/auth/permission-names.ts';
+import { prefixEnd } from '../core/records/records.ts';
+import { StoreError } from '../lib/base/errors.ts';
+import { binaryText } from './bytes.ts';
+import type { Client } from './client.ts';
+import type { ReadOptions } from './options.ts';
 
 /** One name, or all names with a prefix. The empty prefix selects all. */
 interface Names {
@@ -22,24 +22,31 @@ interface Names {
 const ALL: readonly Names[] = [{ name: '', isPrefix: true }];
 const CACHE_TTL_MS = 5_000;
 
-/** The viewers' permissions by client. Each viewer has one client. */
+/** The permissions of each client's user. */
 const cache = new WeakMap<
   Client,
   { readonly permissions: readonly Permission[]; readonly untilMs: number }
 >();
 
+/** Lists the readable collections whose name starts with the prefix, sorted by name. */
 export async function readableCollections(
   client: Client,
   read: ReadOptions,
+  prefix = '',
 ): Promise<readonly CollectionStatus[]> {
   const { collections } = client;
-  const lists = (await readableNames(client, COLLECTIONS)).map(async ({ name, isPrefix }) => {
+  const readable = await readableNames(client, COLLECTIONS);
+  const names = readable.filter(({ name }) => name.startsWith(prefix));
+  if (names.length === 0 || readable.some(({ name, isPrefix }) => isPrefix && prefix.startsWith(name)))
+    return collections.list({ ...read, prefix });
+  const lists = names.map(async ({ name, isPrefix }) => {
     const found = isPrefix ? collections.list({ ...read, prefix: name }) : collections.describe(name, read);
     return (await found.catch(ignoreInvalidName)) ?? [];
   });
   return sortedBy((await Promise.all(lists)).flat(), ({ name }) => name);
 }
 
+/** Lists the queues that the user may inspect, sorted by name. */
 export async function readableQueues(client: Client, read: ReadOptions): Promise<readonly QueueSummary[]> {
   const lists = (await readableNames(client, QUEUE_INSPECTION)).map(async ({ name, isPrefix }) => {
     const found = isPrefix ? client.queues({ ...read, prefix: name }) : client.queue(name).summary(read);
