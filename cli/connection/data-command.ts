@@ -16,6 +16,7 @@ import { addExamples, CONNECTION_GROUP } from '../output/help-page.ts';
 import { note } from '../output/output.ts';
 import { type AccessFlags, accessOf, addAccessFlags, commandTarget } from './access-flags.ts';
 import { connectTo } from './connect-to.ts';
+import { noteLoginTarget } from './note-login-target.ts';
 import { resolveFromFlag } from './read-flags.ts';
 
 /** Delay after which a command reports that it has not found the leader yet, in ms. */
@@ -99,6 +100,7 @@ export async function withClient<Result>(
 ): Promise<Result> {
   const { server, timeout: timeoutMs } = flags;
   const signal = server === undefined ? abortOnInterrupt() : new AbortController().signal;
+  noteLoginTarget(flags);
   const waiting = new LeaderWaitNotice(flags);
   const interactive: ClientOptions = {
     name: 'kvorum-cli',

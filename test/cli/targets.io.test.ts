@@ -19,6 +19,7 @@ import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { IS_THOROUGH } from '../support/cases.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { runAtTerminal } from './at-terminal.ts';
 import { run, runInTest } from './run-cli.ts';
 
 type State = 'running' | 'started' | 'stopped' | 'killed' | 'unobservable';
@@ -193,4 +194,24 @@ test('a login beside a stopped cluster applies until that has run again', async 
   ClusterRun.begin(directory.path);
   expect(await kvorum('put', 'a', '1')).toMatchObject(refused);
   expect(await kvorum('logout')).toMatchObject({ status: 0 });
+});
+
+test('a command names the cluster that a login chose, but only to a person', async () => {
+  const { root, at, env, save } = await setUp('stopped');
+  save('user', [
+    { endpoints: [at.login], clusterId: 'production', user: 'ann', token: 'secret', endsAt: '2999-01-01' },
+  ]);
+  const [put, options] = [['put', 'a', 'b'], { cwd: join(root, 'outside'), env }];
+  const flags = [[], ['--quiet'], ['--json'], ['--endpoints', at.login]];
+  const ended = await Promise.all([
+    ...flags.map((more) => runAtTerminal([...put, ...more], '', options)),
+    run(put, options),
+  ]);
+  expect(ended.map(({ stderr }) => stderr.match(/^using .*/gm) ?? [])).toEqual([
+    [`using cluster production at ${at.login}, from the login of ann`],
+    [],
+    [],
+    [],
+    [],
+  ]);
 });

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { dashboardOptions } from '../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { noteLoginTarget } from '../../connection/note-login-target.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
 import { parseListenPort } from '../../input/parsers.ts';
 import { note, print, printJson } from '../../output/output.ts';
@@ -35,6 +36,7 @@ export function addDashboardCommand(program: Command): void {
 }
 
 async function serve(flags: DashboardFlags): Promise<void> {
+  noteLoginTarget(flags);
   const { host, port, tlsCert: cert, tlsKey: key, json = false } = flags;
   const { serveDashboard } = await import('../../../src/apps/dashboard/serve-dashboard.ts');
   const { url, closed } = await serveDashboard({

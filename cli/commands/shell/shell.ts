@@ -11,6 +11,7 @@ import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
+import { noteLoginTarget } from '../../connection/note-login-target.ts';
 import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
 import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
@@ -37,6 +38,7 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
   ])
     .addHelpText('after', HELP)
     .action(async (flags: DataFlags) => {
+      noteLoginTarget(flags);
       const { endpoints, timeout, ca, cert, key, tokenFile } = flags;
       // Each command runs in its own process, so that Ctrl-C stops only that command.
       const environment = {
