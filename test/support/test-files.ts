@@ -76,6 +76,7 @@ export const DAILY: readonly string[] = [
   'test/node/values-on-disk.io.test.ts',
   'test/operations/backup/backup-scheduler.io.test.ts',
   'test/operations/backup/lineage-property.io.test.ts',
+  'test/operations/backup/lost-history.io.test.ts',
   'test/operations/backup/object-failures.io.test.ts',
   'test/operations/backup/plan-property.io.test.ts',
   'test/operations/backup/rollback.io.test.ts',

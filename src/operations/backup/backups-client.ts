@@ -3,6 +3,7 @@ import { expectKind } from '../../client/machine-client.ts';
 import type { CallOptions, ReadOptions } from '../../client/options.ts';
 import {
   BACKUP_REQUESTS,
+  type BackupHistory,
   type BackupList,
   type BackupPlan,
   type BackupReport,
@@ -10,7 +11,10 @@ import {
   type BackupSchedule,
   type ClusterIdentity,
   type LogCommand,
+  type LogDestination,
   type LogRange,
+  LOST_FILES_MAX,
+  type LostFiles,
   type PlanRetention,
 } from '../../core/machine/features/backup/backup-requests.ts';
 import { present } from '../../lib/base/assert.ts';
@@ -27,7 +31,32 @@ export class BackupsClient {
   }
 
   async list(options: ReadOptions = {}): Promise<BackupList> {
-    return (await this.#machine.query({ kind: 'list' }, options)).result;
+    return expectKind((await this.#machine.query({ kind: 'list' }, options)).result, 'list');
+  }
+
+  /** Reads the lost files of all plans, and the known names of one. Needs cluster version 17, like the next three. */
+  async history(of: { readonly plan?: string }, options: ReadOptions = {}): Promise<BackupHistory> {
+    return expectKind((await this.#machine.query({ kind: 'history', ...of }, options)).result, 'history');
+  }
+
+  /** Reserves the name of a backup, so that a crash before its report is not mistaken for a rollback. */
+  async announce(plan: string, slotMs: number, options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'announce', plan, slotMs }, options);
+  }
+
+  /** Records files of a lost history. @throws StoreError TOO_BUSY beyond `LOST_FILES_MAX` */
+  async recordLost(lost: LostFiles, options: CallOptions = {}): Promise<void> {
+    const { result } = await this.#machine.command({ kind: 'record-lost', ...lost }, options);
+    if (result.kind !== 'refused') return;
+    throw new StoreError('TOO_BUSY', `the cluster cannot record more than ${LOST_FILES_MAX} lost backups`, {
+      advice: 'Copy those that you need, and run `npx kvorum backup prune --delete-lost`.',
+      outcome: 'not-applied',
+    });
+  }
+
+  /** Records that the lost history at a destination was deleted. */
+  async forgetLost(destination: LogDestination, options: CallOptions = {}): Promise<void> {
+    await this.#machine.command({ kind: 'forget-lost', ...destination }, options);
   }
 
   /** Stores a backup schedule. Resolves to the stored plan, which includes the time at which the schedule took effect. */

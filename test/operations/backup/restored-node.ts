@@ -11,13 +11,12 @@ export interface RestoredNode extends AsyncDisposable {
   readonly client: Client;
 }
 
-/** Restores a backup, and starts its node. It releases the old backup process's locks, instead of waiting for their TTL. */
+/** Restores a backup, and starts its node. */
 export async function startRestored(backup: AsyncIterable<Uint8Array>): Promise<RestoredNode> {
   const [directory, address] = [temporaryDirectory(), `127.0.0.1:${(await freePorts(1))[0]}`];
   const { nodeId: id, clusterId } = await restoreBackup(backup, directory);
   const node = await startNode(nodeConfig({ id, clusterId, directory, address, tickMs: 5 }));
   const client = connect(address, { timeoutMs: 60_000 });
-  for (const lease of await client.leases.list()) await client.leases.revoke(lease.id);
   const close = async (): Promise<void> => {
     await client.close();
     await node.stop();

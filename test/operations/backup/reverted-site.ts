@@ -1,6 +1,7 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { expect } from 'vitest';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { isRolledBack } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';
@@ -10,16 +11,19 @@ import { replayToPoint } from '../../../src/operations/backup/log/replay-to-poin
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
 import { PipeTarget } from '../../../src/operations/backup/plan/pipe-target.ts';
 import { UserCommand } from '../../../src/operations/backup/plan/user-command.ts';
+import { type Ended, run } from '../../cli/run-cli.ts';
 import { Disks } from '../../node/disks.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
-import { FastForwardClock, folderTarget, readingOf } from './scheduler-fixture.ts';
+import { createScheduler, FastForwardClock, folderTarget, keepLast, readingOf } from './scheduler-fixture.ts';
 import { Shipping } from './shipping.ts';
 
 /** The state after a write. Each write has a key of its own, so the keys show the whole history. */
 export interface Moment extends RecoveryTarget {
   readonly keys: readonly string[];
 }
+
+export const PRUNING_WAYS = ['schedule', 'once', 'command'] as const;
 
 export interface SiteOptions {
   readonly size?: number;
@@ -36,7 +40,7 @@ export class RevertedSite implements AsyncDisposable {
   readonly #shipped = new Set<string>();
   readonly #disks: Disks;
   readonly #isBlind: boolean;
-  readonly #clock = new FastForwardClock('2026-01-01T12:00Z');
+  readonly clock: FastForwardClock = new FastForwardClock('2026-01-01T12:00Z');
   readonly #identities: string[] = [];
   readonly #recipients: string[] = [];
   #copy = { directory: '', keys: [] as readonly string[] };
@@ -85,7 +89,7 @@ export class RevertedSite implements AsyncDisposable {
       store: (task) => folder.store(this.#isBlind ? { ...task, isBase: false } : task),
       storeSegment: (task) => segments.storeSegment(task).then(() => this.#onStored?.()),
     };
-    this.shipping = new Shipping(this.client, target, { last: 99 }, this.#clock);
+    this.shipping = new Shipping(this.client, target, { last: 99 }, this.clock);
   }
 
   async write(): Promise<Moment> {
@@ -126,9 +130,14 @@ export class RevertedSite implements AsyncDisposable {
   }
 
   async copy(): Promise<void> {
+    await this.copyNodes();
+    this.ship();
+  }
+
+  /** Like `copy`, but starts no shipper. */
+  async copyNodes(): Promise<void> {
     this.#copy = { directory: temporaryDirectory(), keys: this.#keys };
     await this.#restart((data, copy) => cpSync(data, copy, { recursive: true }));
-    this.ship();
   }
 
   /** @param writes - number of writes before the shipper starts */
@@ -145,6 +154,47 @@ export class RevertedSite implements AsyncDisposable {
     });
     this.#keys = this.#copy.keys;
     for (let left = writes; left > 0; left--) await this.write();
+  }
+
+  /** Returns the paths of the backups and segments, relative to the destination. */
+  files(): readonly string[] {
+    return readdirSync(this.folder, { recursive: true, encoding: 'utf8' })
+      .filter((name) => /\.(?:backup|log)(?:\.age)?$/.test(name))
+      .sort();
+  }
+
+  /** Keeps the last backup, and the log for this time. `schedule` takes a backup first if one is due, and `once` always. */
+  async prune(way: (typeof PRUNING_WAYS)[number], logMs = 0): Promise<void> {
+    if (way === 'command') {
+      const rules = [
+        '--keep-last=1',
+        '--keep-daily=0',
+        '--keep-weekly=0',
+        '--keep-monthly=0',
+        `--keep-log=${logMs}ms`,
+      ];
+      expect(await this.run('backup', 'prune', this.folder, '--yes', ...rules)).toMatchObject({ status: 0 });
+      return;
+    }
+    const over = new AbortController();
+    const { scheduler } = createScheduler(
+      this.client,
+      folderTarget(this.client, this.folder, this.#recipients),
+      this.clock,
+      {
+        retention: { ...keepLast(1), logMs },
+        notify: (event) => {
+          expect(event).not.toMatchObject({ kind: 'bad' });
+          if (event.kind === 'waits') over.abort();
+        },
+      },
+    );
+    await (way === 'once' ? scheduler.runOnce(over.signal) : scheduler.run(over.signal));
+  }
+
+  /** Runs a command against the cluster. */
+  run(...words: readonly string[]): Promise<Ended> {
+    return run([...words, '--timeout=1m'], { endpoints: this.#disks.addresses });
   }
 
   /** Returns the restored keys. */

@@ -9,6 +9,7 @@ import { TimeZone } from '../../../src/lib/calendar/time-zone.ts';
 import { DESTINATION_MARKER } from '../../../src/lib/files/mounted-disk.ts';
 import type { BackupReading } from '../../../src/operations/backup/backup-input.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
+import { LogReader } from '../../../src/operations/backup/log/log-reader.ts';
 import {
   BackupScheduler,
   type BackupSchedulerEvent,
@@ -111,6 +112,7 @@ export function createScheduler(
     retention: { timeZone: BERLIN.name },
     request: (signal) =>
       requestBackup({ client, call: { timeoutMs: 30_000, signal }, http: () => Promise.resolve(http) }),
+    reader: new LogReader(client, http),
     notify: (each) => events.push(each),
     clock,
     ...more,

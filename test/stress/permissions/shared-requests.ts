@@ -203,11 +203,15 @@ export const BACKUP_COMMANDS: RequestGenerators<BackupCommand['kind']> = {
   retain: fixedRequest(part('write', 'backup'), { plan: 'main', retention: DEFAULT_RETENTION }),
   'check-log': fixedRequest(part('write', 'backup'), { id: 1 }),
   adopt: fixedRequest(part('write', 'backup'), { clusterId: 'c', clusterNumber: 1 }),
+  announce: fixedRequest(part('write', 'backup'), { plan: 'main', slotMs: 1 }),
+  'record-lost': fixedRequest(part('write', 'backup'), { plan: 'main', host: 'h', place: '/b', file: 'f' }),
+  'forget-lost': fixedRequest(part('write', 'backup'), LOG),
   'end-log': fixedRequest(part('write', 'backup'), { plan: 'main' }),
   'prune-log': fixedRequest(part('write', 'backup'), { ...LOG, index: 1, from: { revision: 1, wallMs: 1 } }),
 };
 export const BACKUP_QUERIES: RequestGenerators<BackupQuery['kind']> = {
   list: fixedRequest(part('read', 'backup')),
+  history: fixedRequest(part('read', 'backup')),
 };
 
 export const HOLD_COMMANDS: RequestGenerators<MaintenanceModeCommand['kind']> = {

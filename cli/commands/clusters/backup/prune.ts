@@ -5,12 +5,11 @@ import { BackupsClient, goodRunsOf } from '../../../../src/operations/backup/bac
 import { describeCluster } from '../../../../src/operations/backup/describe-cluster.ts';
 import { lineageOf } from '../../../../src/operations/backup/lineage/lineage.ts';
 import { BackupNames } from '../../../../src/operations/backup/plan/backup-names.ts';
-import { sanitizeText } from '../../../../src/operations/backup/plan/report-text.ts';
 import { DEFAULT_RETENTION } from '../../../../src/operations/backup/plan/retention.ts';
 import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { badUsage } from '../../../output/failure.ts';
-import { note, printDone } from '../../../output/output.ts';
+import { note, printDone, printStderr } from '../../../output/output.ts';
 import { describeRetention, type KeepFlags, keepOptions, rulesOf } from './keep-flags.ts';
 import { type AdoptFlags, adoptOption } from './lineage-flags.ts';
 import { openInventory } from './open-inventory.ts';
@@ -19,6 +18,7 @@ import { parsePlan } from './run-options.ts';
 interface PruneFlags extends DataFlags, ConfirmFlags, KeepFlags, AdoptFlags {
   readonly to?: string;
   readonly plan: string;
+  readonly deleteLost?: boolean;
 }
 
 const HELP = `
@@ -38,6 +38,10 @@ export function addPruneBackupsCommand(parent: Command): void {
   )
     .option('--to <dir>', "directory or S3 address (default: that of the plan's last backup)")
     .option('--plan <name>', 'name of the plan', parsePlan, 'main')
+    .option(
+      '--delete-lost',
+      'also delete the backups and log of a history that the cluster has lost in a rollback',
+    )
     .addOption(adoptOption('for this run'))
     .addHelpText('after', HELP);
   for (const option of keepOptions()) command.addOption(option);
@@ -47,7 +51,7 @@ export function addPruneBackupsCommand(parent: Command): void {
 }
 
 async function pruneBackups(
-  { client, call }: CliContext,
+  { client, call, signal, http }: CliContext,
   to: string | undefined,
   flags: PruneFlags,
 ): Promise<void> {
@@ -56,32 +60,48 @@ async function pruneBackups(
   const list = await backups.list(call);
   const [runs, rules] = [goodRunsOf(list, plan), rulesOf(flags)];
   const recorded = list.retentions?.find((each) => each.plan === plan)?.retention;
-  const destination = to ?? runs.find(isVerifiable)?.place;
-  if (destination === undefined)
+  const place = to ?? runs.find(isVerifiable)?.place;
+  if (place === undefined)
     throw badUsage(`the plan ${plan} has no backup in a directory or in S3: name one with --to`);
   if (recorded === undefined && Object.keys(rules).length === 0)
     throw badUsage(
       `the cluster knows no retention policy of the plan ${plan}: give one with --keep-daily and the like`,
     );
   const retention = { ...(recorded ?? DEFAULT_RETENTION), ...rules };
-  const inventory = await openInventory(destination);
+  const inventory = await openInventory(place);
   const cluster = await describeCluster(client);
   const names = new BackupNames(lineageOf(cluster, list, flags.adopt), plan);
   const { checkAdoption } = await import('../../../../src/operations/backup/lineage/check-adoption.ts');
   await checkAdoption(inventory, flags.adopt ?? [], cluster.revision);
   const { planPruning, prune } = await import('../../../../src/operations/backup/plan/pruning.ts');
-  const pruning = await planPruning(inventory, names, retention, runs);
-  const done = { backups: pruning.backups, segments: pruning.segments.length, kept: pruning.kept };
+  const { describeLostHistory, recordLostFiles } =
+    await import('../../../../src/operations/backup/plan/lost-history.ts');
+  const { LogReader } = await import('../../../../src/operations/backup/log/log-reader.ts');
+  const reader = new LogReader(client, await http());
+  const destination = { inventory, names, backups, reader, signal, version: cluster.version };
+  const pruning = await planPruning(destination, retention, runs, { deletesLost: flags.deleteLost });
+  const { lost, deletesLost } = pruning;
+  if (flags.dryRun !== true && !deletesLost) await recordLostFiles(destination, pruning);
+  const warning = deletesLost ? undefined : describeLostHistory(lost, destination);
+  if (warning !== undefined && flags.json !== true) printStderr(`warning: ${warning}`);
+  const done = {
+    backups: pruning.backups,
+    segments: pruning.segments.length,
+    kept: pruning.kept,
+    ...(warning !== undefined && {
+      lost: { backups: lost.backups.map(({ file }) => file), segments: lost.segments.length },
+    }),
+  };
   const what = `${plural(done.backups.length, 'backup')} and ${plural(done.segments, 'log segment')}`;
   const gone = [...done.backups, ...(done.segments > 0 ? [plural(done.segments, 'log segment')] : [])];
   if (flags.json !== true)
     note(`${inventory.place} ${describeRetention(retention)}: ${plural(done.kept, 'backup')}`);
   const isPreview = gone.length > 0 || flags.dryRun === true;
-  if (!isPreview && pruning.failures.length === 0) return printDone(flags, done, 'there is nothing to prune');
+  if (!isPreview && !deletesLost && pruning.failures.length === 0)
+    return printDone(flags, done, 'there is nothing to prune');
   if (flags.dryRun === true) for (const { message } of pruning.failures) note(`a backup stays: ${message}`);
   if (isPreview && !(await isExplicitlyConfirmed(flags, () => ({ question: `Delete ${what}?`, gone }))))
     return;
-  const place = sanitizeText(inventory.place);
-  await prune(inventory, names, pruning, (log) => backups.pruneLog({ ...log, place }, call));
+  await prune(destination, pruning, call);
   printDone(flags, done, `deleted ${what}`);
 }

@@ -6,10 +6,12 @@ import type {
   BackupList,
   BackupRun,
   LogRange,
+  LostFiles,
 } from '../../../../src/core/machine/features/backup/backup-requests.ts';
 import type { ArchiveFile } from '../../../../src/core/machine/features/shop/archive/archive-types.ts';
 import type { OrderPosition } from '../../../../src/core/machine/features/shop/order-types.ts';
 import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-requests.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { BackupsClient } from '../../../../src/operations/backup/backups-client.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 
@@ -19,6 +21,8 @@ export interface BackupCopies {
   readonly before: readonly BackupRun[];
   /** Shipped log ranges, shortened to the entries up to the erasure. */
   readonly logRanges: readonly LogRange[];
+  /** Files of histories that the cluster has lost in a rollback. Retention does not delete them. */
+  readonly lost: readonly LostFiles[];
   /** Each plan, with its first full backup after the erasure, if it has one. */
   readonly plans: readonly { readonly plan: string; readonly after: BackupRun | undefined }[];
 }
@@ -58,11 +62,21 @@ async function findBackups(
   { client, call }: CliContext,
   erasure: Erasure,
 ): Promise<BackupCopies | undefined> {
-  const list = await ifAllowed(new BackupsClient(client).list(call));
-  return list && backupCopies(list, erasure);
+  const backups = new BackupsClient(client);
+  const list = await ifAllowed(backups.list(call));
+  if (list === undefined) return undefined;
+  const history = await backups.history({}, call).catch((error: unknown) => {
+    if (error instanceof StoreError && error.code === 'VERSION_UNSUPPORTED') return undefined;
+    throw error;
+  });
+  const lost = (history?.lost ?? []).filter((each) => each.log !== undefined || !isKnownToBeDeleted(each));
+  return { ...backupCopies(list, erasure), lost };
 }
 
-function backupCopies({ plans, good, runs, logRanges = [] }: BackupList, erasure: Erasure): BackupCopies {
+function backupCopies(
+  { plans, good, runs, logRanges = [] }: BackupList,
+  erasure: Erasure,
+): Omit<BackupCopies, 'lost'> {
   const byId = new Map([...runs, ...good].map((run) => [run.id, run]));
   const stored = [...byId.values()].filter(({ fault }) => fault === undefined).sort((a, b) => a.id - b.id);
   const later = stored.filter(({ revision }) => revision >= erasure.revision);
@@ -76,7 +90,7 @@ function backupCopies({ plans, good, runs, logRanges = [] }: BackupList, erasure
 }
 
 /** The cluster does not record deletions of backups, but one in a directory of this host can be looked up. */
-function isKnownToBeDeleted({ host, place, file }: BackupRun): boolean {
+function isKnownToBeDeleted({ host, place, file }: BackupRun | LostFiles): boolean {
   return host === hostname() && existsSync(place) && !existsSync(join(place, file));
 }
 

@@ -48,7 +48,7 @@ export function printErasure(report: ErasureReport, { json = false }: { readonly
 }
 
 function backupRows(backups: BackupCopies | undefined): readonly Row[] {
-  const { before = [], logRanges = [] } = backups ?? {};
+  const { before = [], logRanges = [], lost = [] } = backups ?? {};
   return [
     ...before.map(({ host, place, file }): Row => ['backup', host, place, file]),
     ...logRanges.map(({ host, place, files, afterIndex, lastIndex }): Row => [
@@ -56,6 +56,12 @@ function backupRows(backups: BackupCopies | undefined): readonly Row[] {
       host,
       place,
       `${files}* with entries ${afterIndex + 1} to ${lastIndex}`,
+    ]),
+    ...lost.map(({ host, place, file, log }): Row => [
+      'lost history',
+      host,
+      place,
+      log === undefined ? file : `${file}* with entries ${log.afterIndex + 1} to ${log.lastIndex}`,
     ]),
   ];
 }
@@ -78,6 +84,8 @@ function describeCopies({ erasure, backups, archives, openOrders }: ErasureRepor
   );
   if (backups?.plans.length === 0)
     lines.push('There is no backup plan. Take a new backup: npx kvorum backup save FILE');
+  if (backups !== undefined && backups.lost.length > 0)
+    lines.push('Retention keeps a lost history. Delete it: npx kvorum backup prune PLACE --delete-lost');
   if (backups === undefined) lines.push('Backups are not listed: you may not read cluster:backup.');
   if (archives === undefined || openOrders === undefined)
     lines.push('Archives and open orders are not listed: you may not read the shop.');
@@ -117,6 +125,12 @@ function toJson({ erasure, isDone, members, backups, archives, openOrders }: Era
       backups?.logRanges.map(({ plan, host, place, files, afterIndex, lastIndex }) => {
         return { plan, host, place, files, firstIndex: afterIndex + 1, lastIndex };
       }) ?? null,
+    lostHistory:
+      backups?.lost.map(({ plan, host, place, file, log }) =>
+        log === undefined
+          ? { plan, host, place, file }
+          : { plan, host, place, files: file, firstIndex: log.afterIndex + 1, lastIndex: log.lastIndex },
+      ) ?? null,
     newBackups: backups?.plans.map(({ plan, after }) => ({ plan, file: after?.file ?? null })) ?? null,
     archives: archives?.files.map(({ host, path }) => ({ host, path })) ?? null,
     unlistedArchives: archives?.unlisted ?? null,

@@ -41,3 +41,29 @@ export function neededBases<Backup extends Base>(
   }
   return [...needed.values()];
 }
+
+/**
+ * Returns what a lost log needs of the cluster's own history: the full backup from which it is replayed, and the segments
+ * in between.
+ *
+ * @param backups - in log order
+ */
+export function neededForLostLog<Backup extends Base, Segment extends LogSpan>(
+  backups: readonly Backup[],
+  own: readonly Segment[],
+  lost: readonly Segment[],
+): { readonly bases: readonly Backup[]; readonly segments: ReadonlySet<Segment> } {
+  const all = unbrokenSpans([...own, ...lost].sort((one, other) => one.afterIndex - other.afterIndex));
+  const [bases, segments]: [Backup[], Set<Segment>] = [[], new Set()];
+  for (const { afterIndex, lastIndex } of unbrokenSpans(lost)) {
+    const fromIndex = all.findLast((span) => span.afterIndex <= afterIndex)?.afterIndex ?? afterIndex;
+    const connected = backups.filter(({ index }) => fromIndex <= index && index <= lastIndex);
+    // A range's first full backup may be ahead of its recorded segments.
+    const base = connected.findLast(({ index }) => index <= afterIndex) ?? connected[0];
+    if (base === undefined) continue;
+    bases.push(base);
+    for (const segment of own)
+      if (segment.lastIndex > base.index && segment.afterIndex < lastIndex) segments.add(segment);
+  }
+  return { bases, segments };
+}

@@ -12,6 +12,7 @@ const STAMP = /^(?:([0-9a-f]{8})-)?(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.back
 /** Formats and parses the backup file names of one plan of one cluster. */
 export class BackupNames {
   readonly cluster: ClusterLineage;
+  readonly plan: string;
   readonly generation: Generation;
   readonly #prefix: string;
   readonly #suffix: string;
@@ -24,6 +25,7 @@ export class BackupNames {
   ) {
     this.#suffix = isEncrypted ? `.backup${AGE_SUFFIX}` : '.backup';
     this.cluster = cluster;
+    this.plan = plan;
     this.generation = ownGeneration(cluster);
     this.#prefix = `${clusterPrefix(cluster.clusterId)}${plan}-`;
     this.#clusterNumberHex = cluster.clusterNumber?.toString(16).padStart(8, '0');

@@ -23,6 +23,12 @@ export interface LogBase extends BackupLabel {
   readonly file: string;
 }
 
+/** A full backup, as its file name describes it. */
+export interface NamedBackup {
+  readonly file: string;
+  readonly slotMs: number;
+}
+
 /** A file that could not be examined or deleted. */
 export interface FileFailure {
   readonly file: string;
@@ -67,7 +73,7 @@ export class Inventory {
   }
 
   /** Returns the names of a plan's backups, with the times at which they were due. */
-  async backups(names: BackupNames): Promise<readonly { readonly file: string; readonly slotMs: number }[]> {
+  async backups(names: BackupNames): Promise<readonly NamedBackup[]> {
     return (await this.storage.list(this.place)).flatMap((file) => {
       const slotMs = names.slotOf(file);
       return slotMs === undefined ? [] : [{ file, slotMs }];

@@ -1,6 +1,7 @@
 /** Applies a retention policy to a destination: `planPruning` decides, and `prune` deletes. Neither writes a file. */
 
 import { basename } from 'node:path';
+import type { CallOptions } from '../../../client/options.ts';
 import type {
   BackupReport,
   RecoveryPoint,
@@ -8,17 +9,26 @@ import type {
 } from '../../../core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
+import { SINCE } from '../../../lib/base/version.ts';
 import { systemCode } from '../../../lib/files/disk-error.ts';
 import { recordedRuns } from '../../../node/backup/recorded-runs.ts';
 import { AGE_SUFFIX, lacksIdentity } from '../age-stream.ts';
 import { decodeStream } from '../backup-encoding.ts';
 import { hasIdentity } from '../lineage/lineage.ts';
-import { neededBases, oldestBase } from '../log/needed-bases.ts';
+import { neededBases, neededForLostLog, oldestBase } from '../log/needed-bases.ts';
 import type { SegmentFile } from '../log/segment-names.ts';
 import { describeBackup, isReadable } from '../read-backup-header.ts';
 import { accessFailure, childPath, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
 import type { BackupNames } from './backup-names.ts';
-import { type Inventory, LABEL_SUFFIX, type LogBase, returnAccessFailure } from './inventory.ts';
+import {
+  type Inventory,
+  LABEL_SUFFIX,
+  type LogBase,
+  type NamedBackup,
+  returnAccessFailure,
+} from './inventory.ts';
+import { type Destination, type Histories, type HistoryFiles, separateHistories } from './lost-history.ts';
+import { sanitizeText } from './report-text.ts';
 import { outdatedBackups } from './retention.ts';
 
 /** File name, size and revision of a backup that the cluster has recorded. */
@@ -34,7 +44,9 @@ export interface PrunedLog {
 }
 
 /** The files that a retention policy does not keep. */
-export interface Pruning {
+export interface Pruning extends Pick<Histories, 'lost' | 'unrecorded'> {
+  /** Whether `backups` and `segments` include the lost history. */
+  readonly deletesLost: boolean;
   /** File names of full backups. */
   readonly backups: readonly string[];
   /** Number of full backups that stay. */
@@ -52,18 +64,37 @@ const DELETIONS_AT_ONCE = 32;
 const FAILURES_NAMED_MAX = 3;
 
 /**
- * A backup that cannot be examined stays, and so does whatever it may be needed for.
+ * Decides what may be deleted. A lost history stays, unless an operator asks for its deletion.
  *
  * @param runs - the good backups that the cluster has recorded, newest first
  */
 export async function planPruning(
-  inventory: Inventory,
-  names: BackupNames,
+  destination: Destination,
   retention: RetentionPolicy,
   runs: readonly StoredRun[],
+  { deletesLost = false }: { readonly deletesLost?: boolean | undefined } = {},
 ): Promise<Pruning> {
-  const { known, found: all } = await findClusterBackups(inventory, names, runs);
-  const found: (typeof all)[number][] = [];
+  const { own, lost, unrecorded } = await separateHistories(destination);
+  const outdated = await findOutdated(destination, retention, runs, own, deletesLost ? [] : lost.segments);
+  const pruning = { ...outdated, lost, unrecorded, deletesLost };
+  if (!deletesLost) return pruning;
+  return {
+    ...pruning,
+    backups: [...outdated.backups, ...lost.backups.map(({ file }) => file)],
+    segments: [...outdated.segments, ...lost.segments],
+  };
+}
+
+/** A backup that cannot be examined stays, and so does whatever it may be needed for, or a lost log needs. */
+async function findOutdated(
+  { inventory, names }: Destination,
+  retention: RetentionPolicy,
+  runs: readonly StoredRun[],
+  { backups: listed, segments }: HistoryFiles,
+  lostLog: readonly SegmentFile[],
+): Promise<Omit<Pruning, 'lost' | 'unrecorded' | 'deletesLost'>> {
+  const { known, found: all } = await findClusterBackups(inventory, names, listed, runs);
+  const found: NamedBackup[] = [];
   const unknown = new Map<string, Error>();
   for (const backup of all) {
     const state = await inventory.examine(backup.file, runs);
@@ -74,11 +105,16 @@ export async function planPruning(
   const { bases, failures: labels } = await inventory.bases(found);
   const base = oldestBase(bases, retention.logMs);
   // A backup without a known position may be the start of the retained log, unless a later one is old enough for that.
-  const isOldEnough = base !== undefined && base.wallMs <= (bases.at(-1)?.wallMs ?? 0) - retention.logMs;
+  const isOldEnough =
+    lostLog.length === 0 &&
+    base !== undefined &&
+    base.wallMs <= (bases.at(-1)?.wallMs ?? 0) - retention.logMs;
   const fromMs = isOldEnough ? (names.slotOf(base.file) ?? 0) : 0;
   for (const { file, error } of labels) if ((names.slotOf(file) ?? 0) >= fromMs) unknown.set(file, error);
-  const segments = await inventory.segments(names);
-  const needed = new Set(neededBases(bases, segments, retention.logMs).map(({ file }) => file));
+  const shared = neededForLostLog(bases, segments, lostLog);
+  const needed = new Set(
+    [...neededBases(bases, segments, retention.logMs), ...shared.bases].map(({ file }) => file),
+  );
   // The backup that was taken last stays, even if a clock that ran ahead has left files that look newer.
   const newest = runs.find((run) => found.some(({ file }) => file === run.file))?.file;
   const [backups, failures]: [string[], Error[]] = [[], [...unknown.values()]];
@@ -89,27 +125,31 @@ export async function planPruning(
     else if (isOwn) backups.push(file);
   }
   const left = unknown.size > 0 && !isOldEnough ? [] : bases.filter(({ file }) => !backups.includes(file));
+  // A range that has stopped at a rollback must not move past the lost log, or its shipping would resume.
+  const endIndex = segments.at(-1)?.lastIndex ?? 0;
+  const hasStopped = lostLog.some(({ lastIndex }) => lastIndex > endIndex);
+  const log = planLogPruning(left, segments, retention.logMs, hasStopped ? endIndex : Infinity);
   return {
     backups,
     kept: found.length - backups.length,
     failures,
-    ...planLogPruning(left, segments, retention.logMs),
+    segments: log.segments.filter((segment) => !shared.segments.has(segment)),
+    logs: log.logs,
   };
 }
 
 /**
  * Deletes the outdated files. One that cannot be deleted does not stop the others.
  *
- * @param record - tells the cluster what is left of the log, before it could name a moment that is gone
  * @throws an error with the code of the first file that could not be examined or deleted
  */
 export async function prune(
-  inventory: Inventory,
-  names: BackupNames,
-  { backups, segments, logs, failures: unexamined }: Pruning,
-  record: (log: PrunedLog) => Promise<void>,
+  { inventory, names, backups: client, version }: Destination,
+  { backups, segments, logs, failures: unexamined, deletesLost }: Pruning,
+  call: CallOptions,
 ): Promise<void> {
   const { storage, place } = inventory;
+  const recorded = { place: sanitizeText(place), files: names.prefix };
   const paths = [...backups.map((file) => childPath(place, file)), ...segments.map(({ path }) => path)];
   const failures = [...unexamined];
   let [at, deleted] = [0, 0];
@@ -126,8 +166,11 @@ export async function prune(
   // If the destination forbids all deletion, the cluster's record stays true.
   const hasDeleted = (): boolean => deleted > 0 || paths.length === 0;
   while (at < paths.length && !hasDeleted()) await deleteNext(at === 0 ? 1 : DELETIONS_AT_ONCE);
-  if (hasDeleted()) for (const log of logs) await record(log);
+  // The cluster learns what is left of the log before it could name a moment that is gone.
+  if (hasDeleted()) for (const log of logs) await client.pruneLog({ ...recorded, ...log }, call);
   while (at < paths.length) await deleteNext(DELETIONS_AT_ONCE);
+  if (deletesLost && deleted === paths.length && version >= SINCE.lostHistories)
+    await client.forgetLost(recorded, call);
   failures.push(...(await removeUnusedLabels(inventory, names)));
   const [first] = failures;
   if (first === undefined) return;
@@ -157,13 +200,15 @@ async function removeUnusedLabels(inventory: Inventory, names: BackupNames): Pro
   return failures;
 }
 
-/** Selects the segments before the oldest backup that needs its log. */
+/** Selects the segments before the oldest backup that needs its log, but none after `indexMax`. */
 function planLogPruning(
   bases: readonly LogBase[],
   all: readonly SegmentFile[],
   keepMs: number,
+  indexMax: Index,
 ): Pick<Pruning, 'segments' | 'logs'> {
-  const base = oldestBase(bases, keepMs);
+  const oldest = oldestBase(bases, keepMs);
+  const base = (oldest?.index ?? 0) <= indexMax ? oldest : bases.findLast(({ index }) => index <= indexMax);
   if (base === undefined) return { segments: [], logs: [] };
   // The shipper may not have passed the newest backup yet, and checks that its last segment is still there.
   const last = base === bases.at(-1) ? all.at(-1) : undefined;
@@ -182,12 +227,12 @@ function planLogPruning(
 async function findClusterBackups(
   inventory: Inventory,
   names: BackupNames,
+  all: readonly NamedBackup[],
   runs: readonly StoredRun[],
 ): Promise<{
   readonly known: readonly StoredRun[];
-  readonly found: Awaited<ReturnType<Inventory['backups']>>;
+  readonly found: readonly NamedBackup[];
 }> {
-  const all = await inventory.backups(names);
   const known = [...runs];
   for (let read: string | undefined; ;) {
     const files = new Set(known.map(({ file }) => file));

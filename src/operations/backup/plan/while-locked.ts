@@ -1,4 +1,5 @@
 import type { Client } from '../../../client/client.ts';
+import { BACKUP_LOCK_PREFIX } from '../../../core/machine/features/backup/backup-requests.ts';
 import { eitherSignal } from '../../../lib/process/either-signal.ts';
 
 /** TTL of the distributed lock: if this process dies, another process takes over after this time. */
@@ -17,7 +18,7 @@ export async function whileLocked<Result>(
   const options = { signal, ttlMs: LOCK_TTL_MS, program: `kvorum backup run ${process.pid}` };
   let turn = signal;
   try {
-    await using held = await client.locks.mutex(name).lock(options);
+    await using held = await client.locks.mutex(BACKUP_LOCK_PREFIX + name).lock(options);
     turn = eitherSignal([signal, held.signal]);
     return await work(turn);
   } catch (error) {

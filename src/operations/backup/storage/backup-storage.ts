@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
+import { systemCode } from '../../../lib/files/disk-error.ts';
 import { isS3Address } from '../../../lib/text/s3-address.ts';
 import { S3Error } from './s3-errors.ts';
 
@@ -62,6 +63,11 @@ export function isDamage(error: unknown): error is StoreError {
 export function isAccessFailure(error: unknown): error is Error {
   if (error instanceof S3Error) return error.code !== 'NOT_FOUND';
   return error instanceof Error && 'syscall' in error;
+}
+
+/** Whether a storage has refused a request. A destination may allow writing, but not listing. */
+export function isDenial(error: unknown): boolean {
+  return systemCode(error) === 'S3_DENIED' || systemCode(error) === 'EACCES';
 }
 
 /** Returns a failure with the code and the advice of a storage's failure, and another message. */

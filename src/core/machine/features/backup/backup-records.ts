@@ -4,6 +4,7 @@
  * - `g<plan>`: the plan's last successful run
  * - `k<plan>`: the plan's retention policy
  * - `l`: the cluster's lineage, see `lineage-records.ts`
+ * - `n<plan>`, `x…`: the plan's known names, and lost files, see `history-records.ts`
  * - `r<id>`: a run
  * - `s<id>`: a shipped range of the log, see `log-ranges.ts`
  */

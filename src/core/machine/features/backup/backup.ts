@@ -1,4 +1,5 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf, withoutEvents } from '../../framework/built-in-machine.ts';
 import type { At } from '../../framework/machine.ts';
@@ -17,11 +18,20 @@ import {
   BACKUP_PLANS_MAX,
   BACKUP_REQUESTS,
   type BackupCommand,
+  type BackupHistory,
   type BackupList,
   type BackupResult,
   type BackupSchedule,
   type PlanRetention,
 } from './backup-requests.ts';
+import {
+  addKnownName,
+  addReportedName,
+  forgetLost,
+  knownNamesOf,
+  lostFilesIn,
+  recordLost,
+} from './history-records.ts';
 import { addFormerIdentity, lineageIn, recordFork } from './lineage-records.ts';
 import {
   beginLog,
@@ -40,7 +50,8 @@ import {
  */
 export const backup: MachineOf<typeof BACKUP_REQUESTS> = defineBuiltInMachine(BACKUP_REQUESTS, {
   apply: (records, command, at) => withoutEvents(applyBackup(records, command, at)),
-  query: listBackups,
+  query: (records, query) =>
+    query.kind === 'list' ? listBackups(records) : readHistory(records, query.plan),
   // A full store still accepts these commands: operators need them most then, and the records have their own limits.
   mayGrow: () => false,
   retainsLogAfter: shippedIndex,
@@ -59,9 +70,17 @@ function applyBackup(records: Records, command: BackupCommand, at: At): BackupRe
     case 'unplan':
       endLog(records, command.plan);
       return { kind: 'unplanned', existed: deletePlan(records, command.plan) };
+    case 'announce':
+      addKnownName(records, command);
+      return { kind: 'recorded' };
+    case 'record-lost':
+      return recordLost(records, command);
+    case 'forget-lost':
+      return forgetLost(records, command);
     case 'report': {
       const { kind: _, ...report } = command;
       const { tookMs } = report;
+      if (at.clusterVersion >= SINCE.lostHistories) addReportedName(records, report);
       addRun(records, { ...report, id: at.index, wallMs: at.wallMs - tookMs, timeMs: at.timeMs - tookMs });
       return { kind: 'reported', id: at.index };
     }
@@ -118,5 +137,13 @@ function listBackups(records: ReadRecords): BackupList {
     ...(logRanges.length > 0 && { logRanges }),
     ...(retentions.length > 0 && { retentions }),
     ...(lineage !== undefined && { lineage }),
+  };
+}
+
+function readHistory(records: ReadRecords, name: string | undefined): BackupHistory {
+  return {
+    kind: 'history',
+    lost: lostFilesIn(records),
+    ...(name !== undefined && { names: knownNamesOf(records, name) }),
   };
 }

@@ -5,8 +5,12 @@ import type { ReadRecords, Records } from '../../../records/records.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
 import type { At } from '../../framework/machine.ts';
 import { readClusterNumber } from '../../framework/root-records.ts';
+import { locksAfter, requestsOf } from '../../store/lock/lock-records.ts';
+import { LOCKS } from '../../store/lock/lock-requests.ts';
+import { releaseRequest } from '../../store/lock/lock-wait-queue.ts';
 import {
   type Ancestor,
+  BACKUP_LOCK_PREFIX,
   BACKUPS,
   type ClusterIdentity,
   type Lineage,
@@ -18,6 +22,8 @@ export interface ForkCommand {
   /** The parent's id, and the time of the last state that it shares with this cluster. */
   readonly forkFrom: { readonly clusterId: string; readonly wallMs: number };
   readonly revisions: { readonly skip: number; readonly floor: number };
+  /** Whether to release the parent's backup locks. Absent in logs from before cluster version 17. */
+  readonly releasesLocks?: true;
 }
 
 const KEY = 'l';
@@ -32,7 +38,12 @@ export function readResumedRevision(spaces: ReadSpaces): number {
 }
 
 /** Records the parent. After a crash, the command may be applied again, and must then keep the fork that it recorded. */
-export function recordFork(tree: RecordTree, { forkFrom, revisions }: ForkCommand, at: At): void {
+export function recordFork(
+  tree: RecordTree,
+  { forkFrom, revisions, releasesLocks }: ForkCommand,
+  at: At,
+): void {
+  if (releasesLocks === true) releaseBackupLocks(tree.space(LOCKS), at);
   const records = tree.space(BACKUPS);
   const { ancestors = [], ...lineage } = lineageIn(records) ?? {};
   const [{ clusterId, wallMs }, revision] = [forkFrom, at.revision - 1];
@@ -47,6 +58,15 @@ export function recordFork(tree: RecordTree, { forkFrom, revisions }: ForkComman
   };
   const older = ancestors.filter((each) => each !== recorded);
   records.put(KEY, { ...lineage, ancestors: [...older, parent].slice(-LINEAGE_MAX) });
+}
+
+/** The parent's processes cannot use this cluster. No client watches it yet, so the events are dropped. */
+function releaseBackupLocks(locks: Records, at: At): void {
+  const names = Array.from(locksAfter(locks, BACKUP_LOCK_PREFIX, Infinity), ([name]) => name);
+  for (const name of names.filter((each) => each.startsWith(BACKUP_LOCK_PREFIX))) {
+    const requests = [...requestsOf(locks, 'w', name), ...requestsOf(locks, 'h', name)];
+    for (const { token } of requests) releaseRequest(locks, name, token, at, { notifiesOwner: false });
+  }
 }
 
 export function addFormerIdentity(records: Records, { clusterId, clusterNumber }: ClusterIdentity): void {

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { backupAges } from '../../../../../src/core/machine/features/backup/backup-records.ts';
 import {
+  BACKUP_NAMES_MAX,
   BACKUP_PLANS_MAX,
   BACKUP_RUNS_MAX,
+  type BackupHistory,
   type BackupList,
 } from '../../../../../src/core/machine/features/backup/backup-requests.ts';
 import { builtInMachines } from '../../../../../src/node/built-in-machines.ts';
@@ -113,4 +115,25 @@ test('a wall clock that ran ahead does not hide overdue backups', () => {
   const other = start();
   other.run(MACHINE, PLAN);
   expect(ages(other, AHEAD + other.timeMs + 3 * DAY).late).toHaveLength(1);
+});
+
+const history = (store: Store): BackupHistory => store.ask(MACHINE, { kind: 'history', plan: 'main' });
+
+test('known names begin after the last backup of cluster version 16, and the earliest are evicted', () => {
+  const store = new Store(builtInMachines());
+  store.tick({ raiseTo: 16 });
+  store.run(MACHINE, RUN);
+  expect(history(store.upgrade()).names).toEqual({ afterMs: 1, slotsMs: [] });
+  for (const slotMs of [DAY, ...Array.from({ length: BACKUP_NAMES_MAX }, (_, at) => at + 2)])
+    store.run(MACHINE, { kind: 'announce', plan: 'main', slotMs });
+  expect(history(store).names).toMatchObject({ afterMs: 2, slotsMs: { length: BACKUP_NAMES_MAX } });
+});
+
+test('a backup that an earlier release did not announce is not lost once it is reported', () => {
+  const store = start();
+  const { plan, host, place, file } = RUN;
+  store.run(MACHINE, { kind: 'record-lost', plan, host, place, file });
+  expect(history(store).lost).toHaveLength(1);
+  store.run(MACHINE, RUN);
+  expect(history(store)).toMatchObject({ lost: [], names: { slotsMs: [1] } });
 });

@@ -1,0 +1,163 @@
+/**
+ * Finds the files of a history that the cluster has lost, because all nodes were rolled back to an earlier copy. They are
+ * the only copy of those changes. The evidence fades as the cluster's log grows, so the cluster records what was found.
+ */
+
+import { hostname } from 'node:os';
+import {
+  BACKUP_RUNS_MAX,
+  type BackupList,
+  isRolledBack,
+  type KnownNames,
+  type LogRange,
+  type LostFiles,
+  ROLLED_BACK,
+} from '../../../core/machine/features/backup/backup-requests.ts';
+import { SINCE } from '../../../lib/base/version.ts';
+import { plural } from '../../../lib/text/plural.ts';
+import { shellQuote } from '../../../lib/text/shell-quote.ts';
+import { compareUnrecorded, type Comparison, type Discrepancy } from '../log/compare-unrecorded.ts';
+import { type LogSpan, type SegmentFile, unbrokenSpans } from '../log/segment-names.ts';
+import type { NamedBackup } from './inventory.ts';
+import { sanitizeText } from './report-text.ts';
+
+/** One plan's destination, and the cluster to compare it with. */
+export interface Destination extends Comparison {
+  /** The cluster's version. */
+  readonly version: number;
+}
+
+/** The files of one history. */
+export interface HistoryFiles {
+  readonly backups: readonly NamedBackup[];
+  /** Ordered by their first entry. */
+  readonly segments: readonly SegmentFile[];
+}
+
+/** The files of a plan, by the history that they belong to. */
+export interface Histories {
+  readonly own: HistoryFiles;
+  readonly lost: HistoryFiles;
+  /** The lost files that the cluster has not recorded for this destination yet. */
+  readonly unrecorded: readonly LostFiles[];
+}
+
+/** Number of backups that a message names. */
+const NAMED_MAX = 5;
+
+/**
+ * Lists a plan's files. Lost are a later backup that was neither announced nor recorded, the unrecorded segments beside
+ * it, and segments that differ from the cluster's log.
+ *
+ * @param compare - for a caller that has compared the segments already
+ */
+export async function separateHistories(
+  destination: Destination,
+  compare: (recordedIndex: number) => Promise<Discrepancy | undefined> = (index) =>
+    compareUnrecorded(index, destination),
+): Promise<Histories> {
+  const { names, backups: client, version, signal } = destination;
+  const { plan, prefix } = names;
+  const [inventory, call] = [destination.inventory.withSignal(signal), { timeoutMs: Infinity, signal }];
+  const place = sanitizeText(inventory.place);
+  // The listings come first, so that the records cover what another process stores meanwhile.
+  const [backups, segments] = [await inventory.backups(names), await inventory.segments(names)];
+  const list = await client.list(call);
+  const history = version < SINCE.lostHistories ? undefined : await client.history({ plan }, call);
+  const recorded = (history?.lost ?? []).filter(({ file }) => file.startsWith(prefix));
+  const here = recorded.filter((each) => each.place === place);
+
+  const isUnknown = unknownTo(list, history?.names ?? namesInRuns(list, plan));
+  const lostBackups = backups
+    .filter(({ file }) => file.startsWith(prefix) && !names.lacksClusterNumber(file))
+    .filter((backup) => isUnknown(backup) || recorded.some(({ file }) => file === backup.file));
+  const newBackups = lostBackups.filter((backup) => here.every(({ file }) => file !== backup.file));
+
+  const ranges = (list.logRanges ?? []).filter((range) => range.files === prefix && range.place === place);
+  const outside = segments.filter((segment) => segment.files === prefix && !endsIn(ranges, segment));
+  // A destination without a range may have been moved. Any other has segments of its own with the same indexes.
+  const spans = logsOf(ranges.length === 0 ? recorded : here);
+  const recordedIndex = Math.max(0, ...[...ranges, ...spans].map(({ lastIndex }) => lastIndex));
+  const found = outside.some(({ lastIndex }) => lastIndex > recordedIndex)
+    ? await compare(recordedIndex)
+    : undefined;
+  if (found !== undefined && (showsRollback(found, ranges) || newBackups.length > 0))
+    spans.push({ afterIndex: recordedIndex, lastIndex: Infinity });
+  const lostSegments = new Set(outside.filter((segment) => endsIn(spans, segment)));
+  const newLogs = unbrokenSpans([...lostSegments]).filter((span) => !endsIn(logsOf(here), span));
+
+  const origin = { plan, host: sanitizeText(hostname()), place };
+  return {
+    own: {
+      backups: backups.filter((backup) => !lostBackups.includes(backup)),
+      segments: segments.filter((segment) => !lostSegments.has(segment)),
+    },
+    lost: { backups: lostBackups, segments: [...lostSegments] },
+    // The log is first, since only a backup that is not recorded yet shows that an encrypted log is lost.
+    unrecorded: [
+      ...newLogs.map((log) => ({ ...origin, file: prefix, log })),
+      ...newBackups.map(({ file }) => ({ ...origin, file })),
+    ],
+  };
+}
+
+/** Records lost files in the cluster, if its version allows that. */
+export async function recordLostFiles(
+  { backups, version, signal }: Destination,
+  { unrecorded }: Pick<Histories, 'unrecorded'>,
+): Promise<void> {
+  if (version < SINCE.lostHistories) return;
+  for (const lost of unrecorded) await backups.recordLost(lost, { timeoutMs: Infinity, signal });
+}
+
+/** A reported rollback stays one after the cluster's log has outgrown the segments that showed it. */
+export function showsRollback({ kind }: Discrepancy, ranges: readonly LogRange[]): boolean {
+  return kind === 'different' || ranges.slice(-1).some(isRolledBack);
+}
+
+/** Names the files of a lost history, and the next steps; undefined if there are none. */
+export function describeLostHistory(
+  { backups, segments }: HistoryFiles,
+  { inventory, names }: Destination,
+): string | undefined {
+  const named = backups
+    .map(({ file }) => file)
+    .sort()
+    .slice(-NAMED_MAX);
+  if (backups.length > NAMED_MAX) named.push(plural(backups.length - NAMED_MAX, 'earlier backup'));
+  for (const { afterIndex, lastIndex } of unbrokenSpans(segments))
+    named.push(`the log from entry ${afterIndex + 1} to ${lastIndex}`);
+  if (named.length === 0) return undefined;
+  const place = sanitizeText(inventory.place);
+  return (
+    `files in ${place} are not pruned, because ${ROLLED_BACK} and only they have the lost changes: ${named.join(', ')}. ` +
+    `Restore what you need, and then delete them: npx kvorum backup prune ${shellQuote(place)} --plan ${names.plan} --delete-lost`
+  );
+}
+
+function unknownTo(
+  { runs, good }: BackupList,
+  { afterMs, slotsMs }: KnownNames,
+): (backup: NamedBackup) => boolean {
+  const files = new Set([...runs, ...good].map(({ file }) => file));
+  return ({ file, slotMs }) => slotMs > afterMs && !slotsMs.includes(slotMs) && !files.has(file);
+}
+
+/** Before cluster version 17, the cluster knows only the names in the runs that it has not evicted. */
+function namesInRuns({ runs, good }: BackupList, plan: string): KnownNames {
+  const slotsMs = [...runs, ...good]
+    .filter((run) => run.plan === plan && run.fault === undefined)
+    .map(({ slotMs }) => slotMs);
+  return {
+    afterMs: runs.length < BACKUP_RUNS_MAX || slotsMs.length === 0 ? 0 : Math.min(...slotsMs),
+    slotsMs,
+  };
+}
+
+function logsOf(lost: readonly LostFiles[]): LogSpan[] {
+  return lost.flatMap(({ log }) => log ?? []);
+}
+
+function endsIn(spans: readonly LogSpan[], { lastIndex }: LogSpan): boolean {
+  return spans.some((span) => span.afterIndex < lastIndex && lastIndex <= span.lastIndex);
+}
