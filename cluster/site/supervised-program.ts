@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Transform } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -73,11 +74,14 @@ export class SupervisedProgram {
   /** Aborted to start the process again at once, without a backoff. */
   #restart = new AbortController();
   #child: ChildProcess | undefined;
+  /** The contents of its recipients files when the process last started. It reads them only then. */
+  #recipients: string | undefined;
 
   /** Starts the process. Its output is labelled with its name, padded to `width`. */
   constructor(plan: PlannedProgram, options: SupervisedProgramOptions, width: number) {
     const file = encodeURIComponent(plan.name);
     this.plan = plan;
+    this.#recipients = readRecipients(plan);
     this.#log = new ProcessLog(join(options.logs, `${file}.log`), plan.name);
     this.#width = width;
     this.#options = options;
@@ -89,6 +93,14 @@ export class SupervisedProgram {
 
   get kind(): ProgramKind {
     return this.plan.kind;
+  }
+
+  /** Whether the process runs as this plan says. A file that cannot be read is no change, since a restart would fail. */
+  follows(plan: PlannedProgram | undefined): boolean {
+    const { words, environment } = this.plan;
+    if (JSON.stringify([words, environment]) !== JSON.stringify([plan?.words, plan?.environment]))
+      return false;
+    return (readRecipients(this.plan) ?? this.#recipients) === this.#recipients;
   }
 
   async #run(): Promise<number> {
@@ -173,6 +185,7 @@ export class SupervisedProgram {
     const { parent } = this.#options;
     const isNode = kind === 'node';
     const heapFlags = isNode ? HEAP_FLAGS : (PROGRAM_KINDS[kind].heapFlags ?? []);
+    this.#recipients = readRecipients(this.plan);
     const child = spawn(process.execPath, [...heapFlags, programPath(), ...words], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: {
@@ -242,6 +255,16 @@ export class SupervisedProgram {
     } catch (error) {
       this.#options.notify(`cannot record the process id of ${this.plan.name}: ${errorMessage(error)}`);
     }
+  }
+}
+
+/** Returns the contents of a process's recipients files; undefined if one cannot be read. */
+function readRecipients({ settings }: PlannedProgram): string | undefined {
+  const paths = settings.find(({ field }) => field === 'recipients-file')?.texts ?? [];
+  try {
+    return paths.map((path) => readFileSync(path, 'utf8')).join('\n');
+  } catch {
+    return undefined;
   }
 }
 

@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest';
-import { PROGRAM_KINDS, type ProgramKind, stopInOrder } from '../../../cluster/supervisor/program-kinds.ts';
+import { UNIT } from '../../../cluster/site/site-files.ts';
+import {
+  PROGRAM_KINDS,
+  type ProgramKind,
+  STOP_TIMEOUT_MS,
+  stopInOrder,
+} from '../../../cluster/supervisor/program-kinds.ts';
 
 test('processes are stopped before the processes that they depend on', async () => {
   const kinds = Object.keys(PROGRAM_KINDS) as ProgramKind[];
@@ -11,10 +17,19 @@ test('processes are stopped before the processes that they depend on', async () 
     'dashboard',
     'service',
     'shop',
-    'backups',
     'consul',
     'etcd',
     'api',
+    'backups',
     'node',
   ]);
+});
+
+const stagesFrom = (kind: ProgramKind): number =>
+  1 + Math.max(0, ...PROGRAM_KINDS[kind].needs.map(stagesFrom));
+
+test('systemd waits for all stages of a shutdown, and leaves a process without memory to the supervisor', () => {
+  const stages = Math.max(...(Object.keys(PROGRAM_KINDS) as ProgramKind[]).map(stagesFrom));
+  expect(Number(/TimeoutStopSec=(\d+)/.exec(UNIT)?.[1]) * 1_000).toBeGreaterThan(stages * STOP_TIMEOUT_MS);
+  expect(UNIT).toContain('OOMPolicy=continue');
 });

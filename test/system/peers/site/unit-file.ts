@@ -66,13 +66,13 @@ export function parseUnit(name: string, text: string): Unit {
   };
 }
 
-/** Accepted directives. Only `LimitNOFILE` is not applied, because a container may not raise it. */
+/** Accepted directives. `LimitNOFILE` and `OOMPolicy` are not applied, because a container may not set them. */
 const KNOWN: ReadonlySet<string> = new Set(
   [
     'Description Wants After StartLimitIntervalSec StartLimitBurst WantedBy',
     'User StateDirectory StateDirectoryMode EnvironmentFile Environment ExecStart',
     'Restart RestartSec RestartPreventExitStatus KillMode TimeoutStopSec ExecReload',
-    'RuntimeDirectory AmbientCapabilities LimitNOFILE',
+    'RuntimeDirectory AmbientCapabilities LimitNOFILE OOMPolicy',
   ].flatMap((line) => line.split(' ')),
 );
 

@@ -66,3 +66,39 @@ test('`install.sh` checks and installs the files that the configuration names', 
   execFileSync('sh', ['install.sh'], options);
   expect(readFileSync(log, 'utf8')).toContain('-- age/my keys.txt /etc/kvorum/age/my keys.txt\n');
 });
+
+test('a reload encrypts to new recipients, and a clean stop ships the last write', async () => {
+  const [cwd, to, address] = [
+    temporaryDirectory(),
+    temporaryDirectory(),
+    `127.0.0.1:${(await freePorts(1))[0]}`,
+  ];
+  const backups = { to, continuous: true, 'recipients-file': 'recipients.txt' };
+  writeFileSync(join(cwd, 'kvorum.yaml'), JSON.stringify({ hosts: [address], dir: 'data', backups }));
+  const rotate = async (): Promise<void> => {
+    const identity = await generateIdentity();
+    writeFileSync(join(cwd, 'key'), identity, { mode: 0o600 });
+    writeFileSync(join(cwd, 'recipients.txt'), await identityToRecipient(identity));
+  };
+  await rotate();
+  const up = start(['up'], { cwd });
+  let revision: number;
+  try {
+    await using client = connect(address, { timeoutMs: 60_000 });
+    const based = (at: number) =>
+      until('the full backup', async () => (await new BackupsClient(client).list()).logRanges?.[at]?.from);
+    await based(0);
+    await rotate();
+    up.process.kill('SIGHUP');
+    await based(1);
+    ({ revision } = await client.kv.put('last', ''));
+  } finally {
+    up.process.kill('SIGTERM');
+    await up.ended;
+  }
+  const restored = await run(
+    ['backup', 'restore', to, 'restored', `--revision=${revision}`, '--identity=key'],
+    { cwd },
+  );
+  expect(restored).toMatchObject({ status: 0 });
+});
