@@ -5,6 +5,7 @@ import type { ServeOptions } from '../../src/apps/shared/open-server.ts';
 import type { Client } from '../../src/client/client.ts';
 import { errorStack, StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
+import { parseListenHost } from '../../src/lib/process/wildcard-address.ts';
 import type { JoinOptions } from '../../src/service/join.ts';
 import { parseListenPort, parsePause, timeOption } from '../input/parsers.ts';
 import { note } from '../output/output.ts';
@@ -26,7 +27,7 @@ interface HttpServerOptions
 export function addHttpServerFlags(command: Command, port: number): Command {
   return command
     .option('--port <port>', 'port to listen on; 0 picks a free one', parseListenPort, port)
-    .option('--host <host>', 'address to listen on', '127.0.0.1')
+    .option('--host <host>', 'address to listen on', parseListenHost, '127.0.0.1')
     .option('--tls-cert <file>', 'certificate for HTTPS; reloaded when it changes')
     .option('--tls-key <file>', 'its private key')
     .option('--tls-client-ca <file>', 'client CAs for mTLS: clients then need a certificate')

@@ -1,4 +1,5 @@
 import type { SettingsIssue } from '../../src/lib/config/settings-error.ts';
+import { WILDCARD_HOSTS } from '../../src/lib/process/wildcard-address.ts';
 import { parseInstances } from '../programs/autoscaler.ts';
 import type { PlannedProgram } from './supervised-program.ts';
 
@@ -11,7 +12,6 @@ const ADDRESS_FIELDS: Readonly<Record<string, readonly string[]>> = {
   etcd: ['listen'],
 };
 const LOOPBACK = '127.0.0.1';
-const WILDCARD_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
 
 interface ListenAddress {
   readonly host: string;
@@ -68,5 +68,5 @@ function instancesOf(text: string): number {
 }
 
 function isSameHost(one: string, other: string): boolean {
-  return one === other || WILDCARD_ADDRESSES.includes(one) || WILDCARD_ADDRESSES.includes(other);
+  return one === other || WILDCARD_HOSTS.includes(one) || WILDCARD_HOSTS.includes(other);
 }

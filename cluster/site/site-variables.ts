@@ -4,6 +4,7 @@ import { errorMessage } from '../../src/lib/base/errors.ts';
 import { isRecord } from '../../src/lib/base/is-object.ts';
 import type { FieldPath, SettingsIssue } from '../../src/lib/config/settings-error.ts';
 import { systemCode } from '../../src/lib/files/disk-error.ts';
+import { WILDCARD_HOSTS } from '../../src/lib/process/wildcard-address.ts';
 import { textOf } from '../../src/lib/text/decode-text.ts';
 import { readEnvironment, type ReadEnvironment } from './read-environment.ts';
 import type { Environment, Setting } from './resolve-fields.ts';
@@ -75,9 +76,6 @@ export function variablesOf(
   return variables;
 }
 
-/** Wildcard addresses, which stand for all interfaces of a host. */
-const WILDCARD_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
-
 /**
  * Returns `KVORUM_ADVERTISE` for a process that listens on all interfaces, so that it registers under the configured
  * host name. The host's certificate covers that name, but not every address of the host.
@@ -89,7 +87,5 @@ export function advertisedHost(
 ): Readonly<Record<string, string>> {
   const listens = settings.find(({ field }) => field === 'host')?.texts[0] ?? '';
   const isGiven = environment['KVORUM_ADVERTISE'] !== undefined;
-  return host === undefined || isGiven || !WILDCARD_ADDRESSES.includes(listens)
-    ? {}
-    : { KVORUM_ADVERTISE: host };
+  return host === undefined || isGiven || !WILDCARD_HOSTS.includes(listens) ? {} : { KVORUM_ADVERTISE: host };
 }

@@ -54,6 +54,17 @@ test.each([
   }
 });
 
+test('scaling deletes no volume, and every pod has temporary space', () => {
+  const manifests = readManifests(join(FOLDER, 'kubernetes-tls'));
+  expect(manifests.find(({ kind }) => kind === 'StatefulSet')?.spec).toMatchObject({
+    persistentVolumeClaimRetentionPolicy: { whenScaled: 'Retain', whenDeleted: 'Retain' },
+  });
+  for (const { containers, volumes } of manifests.flatMap(({ spec }) => spec?.template?.spec ?? [])) {
+    expect(containers[0].volumeMounts).toContainEqual({ name: 'tmp', mountPath: '/tmp' });
+    expect(volumes).toContainEqual({ name: 'tmp', emptyDir: {} });
+  }
+});
+
 function composeStarts(): readonly ContainerCommand[] {
   const { services } = parse(readFileSync(join(FOLDER, 'compose.yaml'), 'utf8'), { merge: true }) as {
     readonly services: Readonly<
@@ -69,7 +80,7 @@ function composeStarts(): readonly ContainerCommand[] {
 function podStarts(): readonly ContainerCommand[] {
   return readManifests(join(FOLDER, 'kubernetes-tls'))
     .flatMap(({ spec }) => spec?.template?.spec.containers ?? [])
-    .map(({ args, env }) => ({ command: args, variables: env.map(({ name }) => name) }));
+    .map(({ args, env = [] }) => ({ command: args, variables: env.map(({ name }) => name) }));
 }
 
 function variablesOf(command: Command): string[] {

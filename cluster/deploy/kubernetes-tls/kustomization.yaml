@@ -11,7 +11,7 @@ secretGenerator:
 patches:
   - target: { kind: StatefulSet, name: kvorum }
     patch: |-
-      - { op: add, path: /spec/template/spec/volumes, value: [{ name: tls, secret: { secretName: kvorum-nodes, defaultMode: 0440 } }] }
+      - { op: add, path: /spec/template/spec/volumes/-, value: { name: tls, secret: { secretName: kvorum-nodes, defaultMode: 0440 } } }
       - { op: add, path: /spec/template/spec/containers/0/volumeMounts/-, value: { name: tls, mountPath: /etc/kvorum } }
       - { op: add, path: /spec/template/spec/containers/0/env/-, value: { name: KVORUM_TLS_CA, value: /etc/kvorum/ca.pem } }
       - { op: add, path: /spec/template/spec/containers/0/env/-, value: { name: KVORUM_CA_KEY, value: /etc/kvorum/ca-key.pem } }

@@ -65,9 +65,11 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
       volumes:
         # The gateway caches its configuration here, so that it can start while the nodes are unavailable.
         - { name: data, emptyDir: {} }
+        - { name: tmp, emptyDir: {} }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -16,13 +16,14 @@ metadata:
   name: kvorum
 spec:
   serviceName: kvorum
+  # kustomization.yaml overrides this.
   replicas: 3
   # A new cluster forms once all nodes have met.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app.kubernetes.io/name: kvorum-node }
-  # A node that comes back after `kubectl scale` joins with an empty volume. Its former one belongs to a removed member.
-  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
+  # The data outlives a scale-down, and the StatefulSet itself. Only an operator deletes a claim.
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Retain, whenDeleted: Retain }
   template:
     metadata:
       labels: { app.kubernetes.io/name: kvorum-node }
@@ -98,6 +99,9 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -9,7 +9,9 @@ import { assert } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
 import { poll } from '../../lib/process/retry.ts';
+import { wildcardAddress } from '../../lib/process/wildcard-address.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
+import { formatHostPort } from '../../lib/text/format-host-port.ts';
 import type { EventLog } from '../../node/event-log.ts';
 import type { RunningNode } from '../../node/running-node.ts';
 import { readIdentity } from '../../node/storage/identity.ts';
@@ -138,12 +140,13 @@ async function findLocalAddress(hosts: readonly string[], log: EventLog): Promis
 }
 
 /**
- * Returns the listen address `0.0.0.0:PORT` if the node's address is a host name, whose IP address may change. Returns
+ * Returns a wildcard listen address if the node's address is a host name, whose IP address may change. Returns
  * undefined for an IP address.
  */
 function listenFor(address: string): string | undefined {
   const host = hostOf(address);
-  return /^[\d.]+$|:/.test(host) ? undefined : `0.0.0.0:${address.slice(address.lastIndexOf(':') + 1)}`;
+  const port = Number(address.slice(address.lastIndexOf(':') + 1));
+  return /^[\d.]+$|:/.test(host) ? undefined : formatHostPort(wildcardAddress(), port);
 }
 
 /**

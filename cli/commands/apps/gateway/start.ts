@@ -6,6 +6,7 @@ import type { ConnectionEvent } from '../../../../src/client/options.ts';
 import { errorStack } from '../../../../src/lib/base/errors.ts';
 import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
+import { parseListenHost } from '../../../../src/lib/process/wildcard-address.ts';
 import { dashboardOptions } from '../../../connection/dashboard-options.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
@@ -65,7 +66,7 @@ export function addGatewayStartCommand(parent: Command): void {
       'serve /metrics and `gateway top` on this port instead of --port',
       parseListenPort,
     )
-    .option('--host <host>', 'address to listen on; 0.0.0.0 for all', '127.0.0.1')
+    .option('--host <host>', 'address to listen on; 0.0.0.0 for all', parseListenHost, '127.0.0.1')
     .option('--settings <file>', 'file with the routes; reloaded when it changes')
     .option(
       '--keep <file>',

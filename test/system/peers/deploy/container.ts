@@ -26,11 +26,11 @@ export interface ContainerOptions {
 }
 
 /**
- * Assembles the root file system: $0 is the container's directory, $1 the image layer, $2 the hosts file, and $3
+ * Assembles the root file system: $0 is the container's directory, $1 the image's files, $2 the hosts file, and $3
  * whether it is read-only.
  */
 const ASSEMBLE = `set -e
-  mount -t overlay overlay -o "lowerdir=$1:/,upperdir=$0/upper,workdir=$0/work" "$0/root"
+  mount -t overlay overlay -o "lowerdir=$1,upperdir=$0/upper,workdir=$0/work" "$0/root"
   mount --rbind /dev "$0/root/dev"
   mount -t proc proc "$0/root/proc"
   mount --bind "$2" "$0/root/etc/hosts"
@@ -56,6 +56,7 @@ export class Container {
     for (const folder of ['upper/etc', 'work', 'root'])
       mkdirSync(join(options.files, folder), { recursive: true });
     writeFileSync(join(options.files, 'upper/etc/nsswitch.conf'), 'hosts: files\n');
+    writeFileSync(join(options.files, 'upper/etc/hosts'), '');
     const log = openSync(this.#log, 'a');
     this.#child = this.#enter(options.command ?? image.command, log);
     closeSync(log);
@@ -90,15 +91,16 @@ export class Container {
   }
 
   /** Runs another command in the container, as `docker exec` does, and returns its output. */
-  async run(command: readonly string[]): Promise<string> {
+  async run(command: readonly string[], input?: Uint8Array): Promise<string> {
     const pid = this.#first;
     const { environment, folder } = this.#image;
     const [uid = '0', gid = '0'] = this.#options.user.split(':');
     const variables = { ...environment, ...this.#options.environment };
     const entered = ['--all', '--target', String(pid), '--root', `--setuid=${uid}`, `--setgid=${gid}`];
     const words = ['env', '-i', `--chdir=${folder}`, ...assignments(variables), ...command];
-    const { stdout } = await promisify(execFile)('nsenter', [...entered, ...words]);
-    return stdout;
+    const running = promisify(execFile)('nsenter', [...entered, ...words]);
+    running.child.stdin?.end(input);
+    return (await running).stdout;
   }
 
   get #log(): string {
@@ -129,11 +131,11 @@ export class Container {
       volumes,
       isReadOnly = false,
     } = this.#options;
-    const { layer, environment: preset, folder } = this.#image;
+    const { root, environment: preset, folder } = this.#image;
     const mounts = Object.entries(volumes).flat();
     const script = `hostname "$HOST"\n${ASSEMBLE}\nexec chroot --userspec=${user} "$0/root" env -i --chdir=${folder} "$@"`;
     const variables = assignments({ ...preset, HOSTNAME: name, ...environment, ...marks });
-    const args = [files, layer, names, String(isReadOnly), ...mounts, '--', ...variables, ...command];
+    const args = [files, root, names, String(isReadOnly), ...mounts, '--', ...variables, ...command];
     const own = ['--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child', 'bash', '-c', script];
     return spawn('ip', ['netns', 'exec', namespace, 'unshare', ...own, ...args], {
       cwd: '/',

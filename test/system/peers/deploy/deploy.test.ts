@@ -1,17 +1,23 @@
 /** Builds the image in cluster/deploy, and runs the Kubernetes manifests with it. */
 
-import { cpSync, mkdtempSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, type TestContext } from 'vitest';
+import { parse } from 'yaml';
+import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import { run } from '../../../cli/run-cli.ts';
 import { shell } from '../../../support/shell.ts';
+import { until } from '../../../support/until.ts';
 import { ROOT } from '../../manual/pages.ts';
 import { SiteNetwork } from '../site/site-network.ts';
 import { Sweeper } from '../sweeper.ts';
 import { buildImage, type Image } from './image.ts';
 import { readManifests } from './manifests.ts';
 import { Names } from './names.ts';
-import { Pods } from './pods.ts';
+import { Pods, type PodsOptions } from './pods.ts';
+
+const BUILD_TIMEOUT_MS = 1_800_000;
+const NODES = ['kvorum-0', 'kvorum-1', 'kvorum-2'];
 
 const sweeper = new Sweeper('deploy');
 const directory = sweeper.folder;
@@ -21,17 +27,22 @@ beforeAll(async () => {
   // Uses tmpfs, since overlay layers cannot sit on the overlay of a container in which the tests themselves may run.
   await shell('mount', '-t', 'tmpfs', 'tmpfs', directory);
   image = await buildImage(join(directory, 'image'));
-});
+}, BUILD_TIMEOUT_MS);
 
 afterAll(() => sweeper[Symbol.asyncDispose]());
 
 /** Returns the pods for a directory of manifests, running in their own network. */
-async function podsOf(folder: string, { onTestFinished }: TestContext): Promise<Pods> {
+async function podsOf(
+  folder: string,
+  { onTestFinished }: TestContext,
+  family: PodsOptions['family'] = 'IPv4',
+): Promise<Pods> {
   const files = mkdtempSync(join(directory, 'pods-'));
   const network = new SiteNetwork(sweeper.name);
   const names = new Names(join(files, 'names'));
   const pods = new Pods({
     image,
+    family,
     network,
     names,
     directory: files,
@@ -46,7 +57,19 @@ async function podsOf(folder: string, { onTestFinished }: TestContext): Promise<
   return pods;
 }
 
-// Both tests mostly wait, so they run concurrently.
+test('the image holds no build tools', () => {
+  const tools = Object.keys(
+    JSON.parse(readFileSync(join(ROOT, 'cluster/build/package.json'), 'utf8')).dependencies,
+  );
+  const installed = readdirSync(join(image.root, 'srv/kvorum/node_modules'), {
+    recursive: true,
+    encoding: 'utf8',
+  });
+  expect(installed).toContain('level');
+  expect([...tools, 'typescript'].filter((name) => installed.includes(name))).toEqual([]);
+});
+
+// These tests mostly wait, so they run concurrently.
 test.concurrent('nodes survive an upgrade, new addresses, and the loss of a volume', async (context) => {
   const pods = await podsOf(join(ROOT, 'cluster/deploy/kubernetes'), context);
   await pods.apply(['kvorum']);
@@ -71,26 +94,78 @@ test.concurrent('nodes survive an upgrade, new addresses, and the loss of a volu
   expect(voters).toHaveLength(3);
 });
 
-test.concurrent('a site with TLS serves its shop through the gateway, and every health check passes', async (context) => {
-  const folder = join(directory, 'manifests');
-  cpSync(join(ROOT, 'cluster/deploy'), folder, { recursive: true });
-  expect(await run(['cert', 'ca'], { cwd: join(folder, 'kubernetes-tls') })).toMatchObject({ status: 0 });
-  const pods = await podsOf(join(folder, 'kubernetes-tls'), context);
+test.concurrent.for(['IPv4', 'IPv6'] as const)(
+  'a site with TLS and only %s serves its shop through the gateway, and every health check passes',
+  async (family, context) => {
+    const folder = join(directory, family);
+    cpSync(join(ROOT, 'cluster/deploy'), folder, { recursive: true });
+    expect(await run(['cert', 'ca'], { cwd: join(folder, 'kubernetes-tls') })).toMatchObject({ status: 0 });
+    const pods = await podsOf(join(folder, 'kubernetes-tls'), context, family);
+    await pods.apply(['kvorum']);
+    await pods.start('shop-0');
+    await pods.start('gateway-0');
+    await pods.ready();
+    expect(
+      await pods.call(`http://${formatHostPort(pods.pod('gateway-0').address, 8080)}/v1/products`),
+    ).toMatch(/^200 /);
+    for (const [name, place] of [
+      ['kvorum-0', '7401/health'],
+      ['gateway-0', '8080/readyz'],
+      ['shop-0', '7450/readyz'],
+    ] as const) {
+      const [{ startupProbe, livenessProbe }] = pods.pod(name).spec.containers;
+      for (const probe of [startupProbe ?? livenessProbe, livenessProbe])
+        expect(await pods.passes(name, probe)).toBe(true);
+      await pods.run(name, 'node /srv/kvorum/healthy.mjs', place);
+      await pods.run(name, 'mktemp');
+    }
+    expect(await pods.run('kvorum-0', 'kvorum status')).toContain('leader');
+    for (const name of ['gateway-0', 'shop-0', 'kvorum-0']) expect(await pods.stop(name)).toBe(0);
+  },
+);
+
+test("the manual's steps recover from a lost quorum, and restore a piped backup", async (context) => {
+  const pods = await podsOf(join(ROOT, 'cluster/deploy/kubernetes'), context);
   await pods.apply(['kvorum']);
-  await pods.start('shop-0');
-  await pods.start('gateway-0');
   await pods.ready();
-  expect(await pods.call(`http://${pods.pod('gateway-0').address}:8080/v1/products`)).toMatch(/^200 /);
-  for (const [name, place] of [
-    ['kvorum-0', '7401/health'],
-    ['gateway-0', '8080/readyz'],
-    ['shop-0', '7450/readyz'],
-  ] as const) {
-    const [{ startupProbe, livenessProbe }] = pods.pod(name).spec.containers;
-    for (const probe of [startupProbe ?? livenessProbe, livenessProbe])
-      expect(await pods.passes(name, probe)).toBe(true);
-    await pods.run(name, 'node /srv/kvorum/healthy.mjs', place);
-  }
-  expect(await pods.run('kvorum-0', 'kvorum status')).toContain('leader');
-  for (const name of ['gateway-0', 'shop-0', 'kvorum-0']) expect(await pods.stop(name)).toBe(0);
+  await pods.run('kvorum-0', 'kvorum put --timeout 1m state saved');
+  await pods.run('kvorum-0', 'kvorum backup run --timeout 1m --once --pipe', 'dd of=/tmp/monday.backup');
+  const backup = Buffer.from(await pods.run('kvorum-0', 'base64 /tmp/monday.backup'), 'base64');
+  await pods.run('kvorum-0', 'kvorum put --timeout 1m state later');
+  await until('the write on the survivor', async () =>
+    (await pods.run('kvorum-2', 'kvorum get state --timeout 1m --stale --endpoints 127.0.0.1:7401')).includes(
+      'later',
+    ),
+  );
+
+  await regrow(pods, 'kvorum-2', () => pods.run('kvorum-maintenance', 'kvorum recover /data/node --yes'));
+  expect(await pods.run('kvorum-1', 'kvorum get --timeout 1m state')).toContain('later');
+
+  await regrow(pods, 'kvorum-0', async () => {
+    await pods.run('kvorum-maintenance', 'mv /data/node /data/node.old');
+    await pods
+      .pod('kvorum-maintenance')
+      .container.run('kvorum backup restore - /data/node'.split(' '), backup);
+  });
+  expect(await pods.run('kvorum-1', 'kvorum get --timeout 1m state')).toContain('saved');
 });
+
+/** Stops the nodes, repairs one volume in the maintenance pod, and starts the other nodes with empty ones. */
+async function regrow(pods: Pods, kept: string, repair: () => Promise<unknown>): Promise<void> {
+  await Promise.all(NODES.map((name) => pods.stop(name)));
+  const manifest = readFileSync(join(ROOT, 'cluster/deploy/kubernetes/maintenance.yaml'), 'utf8');
+  await pods.start('kvorum-maintenance', parse(manifest.replace('data-kvorum-0', `data-${kept}`)).spec);
+  await until('the maintenance pod', () =>
+    pods.run('kvorum-maintenance', 'test -d /data/node').catch(() => undefined),
+  );
+  await repair();
+  await pods.stop('kvorum-maintenance');
+  for (const name of NODES) if (name !== kept) pods.deleteVolume(name);
+  await pods.apply(['kvorum']);
+  await pods.ready(NODES);
+  await until(
+    'three voters',
+    async () =>
+      (await pods.run(kept, 'kvorum member list --timeout 1m')).match(/leader|voter/g)?.length === 3,
+  );
+}

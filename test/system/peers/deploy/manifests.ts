@@ -19,7 +19,7 @@ export interface PodSpec {
 
 export interface ContainerSpec {
   readonly args?: readonly string[];
-  readonly env: readonly VariableSpec[];
+  readonly env?: readonly VariableSpec[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
   readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
   readonly securityContext: { readonly readOnlyRootFilesystem: boolean };
@@ -44,6 +44,7 @@ export interface ProbeSpec {
 interface VolumeSpec {
   readonly name: string;
   readonly emptyDir?: object;
+  readonly persistentVolumeClaim?: { readonly claimName: string };
   readonly secret?: SecretSpec;
 }
 
@@ -61,7 +62,6 @@ export interface Manifest {
     readonly replicas: number;
     /** Present only for workloads that own pods. */
     readonly template?: { readonly spec: PodSpec };
-    readonly volumeClaimTemplates?: readonly { readonly metadata: { readonly name: string } }[];
   };
 }
 
@@ -120,7 +120,7 @@ function add(manifest: Manifest, { op, path, value }: Addition): void {
 
 /** Returns a container's environment variables. `$(…)` refers to an earlier variable. */
 export function variablesOf(
-  { env }: ContainerSpec,
+  { env = [] }: ContainerSpec,
   fields: Readonly<Record<string, string>>,
 ): Readonly<Record<string, string>> {
   const variables: Record<string, string> = {};

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { present } from '../../../../src/lib/base/assert.ts';
+import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import type { SiteNetwork } from '../site/site-network.ts';
 import { Container, makeVolume } from './container.ts';
 import type { Image } from './image.ts';
@@ -35,6 +36,7 @@ export interface PodsOptions {
   /** Environment variables by which the test finds all processes. */
   readonly marks: Readonly<Record<string, string>>;
   readonly manifests: readonly Manifest[];
+  readonly family: 'IPv4' | 'IPv6';
 }
 
 /** Runs the pods of manifests as Kubernetes does: with probes, volumes, and delayed DNS updates. */
@@ -58,9 +60,8 @@ export class Pods {
   }
 
   /** Starts a pod at a new address, with the volume of any earlier pod of this name. */
-  async start(name: string): Promise<void> {
+  async start(name: string, spec: PodSpec = this.#specOf(name).template.spec): Promise<void> {
     const { network, image, names, directory, marks } = this.#options;
-    const { spec } = this.#specOf(name).template;
     const [{ args, securityContext }] = spec.containers;
     const address = this.#nextAddress();
     const namespace = await network.connect(address);
@@ -74,7 +75,7 @@ export class Pods {
       command: args,
       marks,
       environment: variablesOf(spec.containers[0], fields),
-      volumes: this.#volumesOf(name, namespace),
+      volumes: this.#volumesOf(name, namespace, spec),
       isReadOnly: securityContext.readOnlyRootFilesystem,
     });
     this.#pods.set(name, { address, namespace, spec, container });
@@ -99,7 +100,7 @@ export class Pods {
 
   /** Deletes the volume that the next pod of this name would get. */
   deleteVolume(name: string): void {
-    rmSync(this.#claim(name), { recursive: true });
+    rmSync(this.#claim(`data-${name}`), { recursive: true });
   }
 
   pod(name: string): Pod {
@@ -125,7 +126,7 @@ export class Pods {
     const { path, port, scheme = 'HTTP' } = httpGet;
     const place = spec.containers[0].ports.find((each) => each.name === port);
     const { containerPort } = present(place, `there is a port ${port}`);
-    const url = `${scheme.toLowerCase()}://${address}:${containerPort}${path}`;
+    const url = `${scheme.toLowerCase()}://${formatHostPort(address, containerPort)}${path}`;
     return (await this.call(url)).startsWith('2');
   }
 
@@ -159,7 +160,7 @@ export class Pods {
   }
 
   #nextAddress(): string {
-    return `10.0.0.${++this.#addresses}`;
+    return `${this.#options.family === 'IPv4' ? '10.0.0.' : 'fd12::'}${++this.#addresses}`;
   }
 
   #specOf(name: string): OwnerSpec {
@@ -174,14 +175,16 @@ export class Pods {
     return join(this.#options.directory, 'claims', name);
   }
 
-  #volumesOf(name: string, namespace: string): Readonly<Record<string, string>> {
-    const { volumeClaimTemplates = [], template } = this.#specOf(name);
-    const { containers, volumes = [], securityContext } = template.spec;
+  #volumesOf(name: string, namespace: string, spec: PodSpec): Readonly<Record<string, string>> {
+    const { containers, volumes = [], securityContext } = spec;
     const place = (volume: string): string => {
-      const isClaimed = volumeClaimTemplates.some(({ metadata }) => metadata.name === volume);
-      const path = isClaimed ? this.#claim(name) : join(this.#options.directory, `${namespace}-${volume}`);
+      const own = volumes.find((each) => each.name === volume);
+      // A volume that the pod does not list comes from a claim template.
+      const claim = own === undefined ? `${volume}-${name}` : own.persistentVolumeClaim?.claimName;
+      const path =
+        claim !== undefined ? this.#claim(claim) : join(this.#options.directory, `${namespace}-${volume}`);
       makeVolume(path, securityContext.fsGroup);
-      const secret = volumes.find((each) => each.name === volume)?.secret;
+      const secret = own?.secret;
       if (secret !== undefined) this.#fill(path, secret, securityContext.fsGroup);
       return path;
     };
@@ -204,7 +207,7 @@ export class Pods {
 
   /** The headless service gives each node its own name, plus one name for all nodes. */
   #publish(): void {
-    const nodes = [...this.#pods].filter(([name]) => name.startsWith('kvorum-'));
+    const nodes = [...this.#pods].filter(([name]) => /^kvorum-\d+$/.test(name));
     for (const [name, { address }] of nodes)
       this.#options.names.set(`${name}.kvorum.${NAMESPACE}.svc`, [address]);
     this.#options.names.set(

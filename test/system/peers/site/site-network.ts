@@ -50,7 +50,8 @@ export class SiteNetwork implements Disposable {
   }
 
   async comeUp(name: string, address: string): Promise<void> {
-    await shell('ip', '-n', name, 'address', 'add', `${address}/24`, 'dev', 'eth0');
+    const subnet = address.includes(':') ? [`${address}/64`, 'nodad'] : [`${address}/24`];
+    await shell('ip', '-n', name, 'address', 'add', ...subnet, 'dev', 'eth0');
     await shell('ip', '-n', name, 'link', 'set', 'eth0', 'up');
   }
 
