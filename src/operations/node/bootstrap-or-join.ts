@@ -32,6 +32,8 @@ const DEFAULT_CLUSTER_ID = 'kvorum';
 
 /** An existing cluster, as discovered by a new node. */
 interface FoundCluster {
+  /** The hosts that lead to it. After disaster recovery, another one may still wait to found a cluster with the old id. */
+  readonly hosts: readonly string[];
   /** Id of the existing member that has this node's address, if any. The new node replaces that member. */
   readonly replaces: NodeId | undefined;
 }
@@ -70,13 +72,11 @@ export async function resolveHosts(
   return joining(placed, await poll({ delayMs: RETRY_MS }, () => findCluster(options, address)));
 }
 
-function joining(options: LaunchOptions, { replaces }: FoundCluster): LaunchOptions {
-  const { hosts = [], address } = options;
-  const others = hosts.filter((host) => host !== address).join(',');
+function joining(options: LaunchOptions, { hosts, replaces }: FoundCluster): LaunchOptions {
   return {
     clusterId: DEFAULT_CLUSTER_ID,
     ...options,
-    join: others,
+    join: hosts.join(','),
     ...(replaces !== undefined && { replace: replaces }),
   };
 }
@@ -156,7 +156,8 @@ function listenFor(address: string): string | undefined {
 async function findCluster(options: LaunchOptions, address: string): Promise<FoundCluster | undefined> {
   const others = (options.hosts ?? []).filter((host) => host !== address);
   const found = await Promise.all(others.map((host) => findClusterAt(host, options, address)));
-  return found.find((each) => each !== undefined);
+  const first = found.find((each) => each !== undefined);
+  return first && { ...first, hosts: found.flatMap((each) => each?.hosts ?? []) };
 }
 
 async function findClusterAt(
@@ -182,7 +183,8 @@ async function findClusterAt(
       if (found !== clusterName(clusterId))
         foreign.push(`${report.endpoint} belongs to cluster ${JSON.stringify(found)}`);
     }
-    if (foreign.length === 0) return { replaces: members.find((member) => member.address === address)?.id };
+    if (foreign.length === 0)
+      return { hosts: [host], replaces: members.find((member) => member.address === address)?.id };
   } catch (error) {
     if (error instanceof StoreError && isClusterUnavailable(error)) return undefined;
     throw error;
