@@ -28,6 +28,11 @@ const CHANGES: readonly Change[] = [
     failure: 'test/cli/replay.io.test.ts:31:',
     entry: 'Saved runs may replay with other elections',
   },
+  {
+    test: 'a role grants permissions by collection, and only an owner may drop one',
+    failure: 'test/cli/commands/apps/collection/collection.io.test.ts:297:',
+    entry: 'show what the role may read',
+  },
 ];
 
 /** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */

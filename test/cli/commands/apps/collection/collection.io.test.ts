@@ -294,7 +294,7 @@ test('a role grants permissions by collection, and only an owner may drop one', 
   );
   const lines = ['list --prefix tick', 'delete tickets t0', 'list', 'show other', 'drop tickets'];
   const ended = await Promise.all(lines.map((line) => as('ann', `collection ${line}`)));
-  expect(ended.map(({ status }) => status)).toEqual([0, 0, 5, 5, 5]);
+  expect(ended.map(({ status }) => status)).toEqual([0, 0, 0, 5, 5]);
   await root.auth.setRole('ann', { own: ['collection:tickets'] });
   expect(await as('ann', 'collection drop tickets')).toMatchObject({ status: 0 });
 });
