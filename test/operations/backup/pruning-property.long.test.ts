@@ -40,7 +40,7 @@ class Plan {
       this.#copy = { shipped: this.#shipped, backups: this.#backups() };
     } else await this.#prune(kind, pick % 2 === 0 ? 0 : DAY_MS);
     const after = this.#backups();
-    for (const [file, content] of before) expect(after.get(file) ?? content, file).toBe(content);
+    for (const [file, content] of before) expect(after.get(file) ?? content).toBe(content);
     expect([...this.#lostBackups].filter((file) => !after.has(file))).toEqual([]);
   }
 

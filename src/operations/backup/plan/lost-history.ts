@@ -18,6 +18,7 @@ import { plural } from '../../../lib/text/plural.ts';
 import { shellQuote } from '../../../lib/text/shell-quote.ts';
 import { compareUnrecorded, type Comparison, type Discrepancy } from '../log/compare-unrecorded.ts';
 import { type LogSpan, type SegmentFile, unbrokenSpans } from '../log/segment-names.ts';
+import { belongsToCluster } from './belongs-to-cluster.ts';
 import type { NamedBackup } from './inventory.ts';
 import { sanitizeText } from './report-text.ts';
 
@@ -68,9 +69,17 @@ export async function separateHistories(
   const here = recorded.filter((each) => each.place === place);
 
   const isUnknown = unknownTo(list, history?.names ?? namesInRuns(list, plan));
-  const lostBackups = backups
-    .filter(({ file }) => file.startsWith(prefix) && !names.lacksClusterNumber(file))
-    .filter((backup) => isUnknown(backup) || recorded.some(({ file }) => file === backup.file));
+  const lostBackups: NamedBackup[] = [];
+  for (const backup of backups.filter(
+    ({ file }) => file.startsWith(prefix) && !names.lacksClusterNumber(file),
+  )) {
+    const isRecorded = recorded.some(({ file }) => file === backup.file);
+    if (
+      isRecorded ||
+      (isUnknown(backup) && (await belongsToCluster(inventory, names, backup.file, [])) !== false)
+    )
+      lostBackups.push(backup);
+  }
   const newBackups = lostBackups.filter((backup) => here.every(({ file }) => file !== backup.file));
 
   const ranges = (list.logRanges ?? []).filter((range) => range.files === prefix && range.place === place);

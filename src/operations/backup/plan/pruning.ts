@@ -3,7 +3,6 @@
 import { basename } from 'node:path';
 import type { CallOptions } from '../../../client/options.ts';
 import type {
-  BackupReport,
   RecoveryPoint,
   RetentionPolicy,
 } from '../../../core/machine/features/backup/backup-requests.ts';
@@ -12,14 +11,13 @@ import type { Index } from '../../../lib/base/flavor.ts';
 import { SINCE } from '../../../lib/base/version.ts';
 import { systemCode } from '../../../lib/files/disk-error.ts';
 import { recordedRuns } from '../../../node/backup/recorded-runs.ts';
-import { AGE_SUFFIX, lacksIdentity } from '../age-stream.ts';
+import { lacksIdentity } from '../age-stream.ts';
 import { decodeStream } from '../backup-encoding.ts';
-import { hasIdentity } from '../lineage/lineage.ts';
 import { neededBases, neededForLostLog, oldestBase } from '../log/needed-bases.ts';
 import type { SegmentFile } from '../log/segment-names.ts';
-import { describeBackup, isReadable } from '../read-backup-header.ts';
 import { accessFailure, childPath, isAccessFailure, isDamage } from '../storage/backup-storage.ts';
 import type { BackupNames } from './backup-names.ts';
+import { belongsToCluster, type StoredRun } from './belongs-to-cluster.ts';
 import {
   type Inventory,
   LABEL_SUFFIX,
@@ -30,9 +28,6 @@ import {
 import { type Destination, type Histories, type HistoryFiles, separateHistories } from './lost-history.ts';
 import { sanitizeText } from './report-text.ts';
 import { outdatedBackups } from './retention.ts';
-
-/** File name, size and revision of a backup that the cluster has recorded. */
-type StoredRun = Pick<BackupReport, 'file' | 'bytes' | 'revision'>;
 
 /** What is left of a plan's segments after pruning. */
 export interface PrunedLog {
@@ -255,26 +250,4 @@ async function runsInside({ storage, place }: Inventory, file: string): Promise<
   } finally {
     await stored.return();
   }
-}
-
-/**
- * Whether a backup belongs to this cluster. A backup without a cluster number qualifies only if this cluster has a
- * record of it, because another cluster with the same id may have written the file. The header of an encrypted or archived
- * backup cannot be read here, so the cluster number in its name decides. Returns the error if any other cannot be read.
- */
-async function belongsToCluster(
-  { storage, place }: Inventory,
-  names: BackupNames,
-  name: string,
-  runs: readonly StoredRun[],
-): Promise<boolean | Error> {
-  const { header, bytes: size } = await describeBackup(storage, childPath(place, name));
-  if (header === 'encrypted' && !name.endsWith(AGE_SUFFIX)) return false;
-  if (header === 'encrypted' || systemCode(header) === 'S3_ARCHIVED')
-    return !names.lacksClusterNumber(name) || runs.some(({ file, bytes }) => file === name && bytes === size);
-  if (!isReadable(header)) return header ?? false;
-  if (header.clusterId !== names.cluster.clusterId) return false;
-  if (!names.lacksClusterNumber(name) || header.clusterNumber !== undefined)
-    return hasIdentity(names.generation, header);
-  return runs.some(({ file, revision }) => file === name && revision === header.revision);
 }
