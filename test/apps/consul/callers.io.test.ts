@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { CallerPermissions } from '../../../src/apps/consul/http/caller-permissions.ts';
+import { connect } from '../../../src/client/client.ts';
 import { tokenOf } from '../../node/guarded-cluster.ts';
 import { ConsulFixture } from './consul-fixture.ts';
 
@@ -40,4 +42,23 @@ test('callers see and change what their tokens allow', async () => {
   expect((await agent.request('/v1/kv/?recurse', { headers: ann })).status).toBe(403);
   expect((await agent.request('/v1/kv/shop/?recurse', { headers: ann })).body).toHaveLength(1);
   expect((await agent.put('/v1/session/create', {}, ann)).status).toBe(403);
+});
+
+test('more simultaneous tokens than the pool keeps all get their decision', async () => {
+  const { auth } = fixture.client;
+  const tokens = await Promise.all(
+    Array.from({ length: 120 }, async (_, at) => {
+      await auth.addUser(`user${at}`, { roles: ['ann'] });
+      return ((await auth.createToken(`user${at}`)) as { token: string }).token;
+    }),
+  );
+  const permissions = new CallerPermissions({
+    own: fixture.client,
+    connect: (token) => connect(fixture.cluster.address(1), { token, timeoutMs: 60_000 }),
+  });
+  onTestFinished(() => permissions.close());
+  const decisions = await Promise.all(
+    tokens.map((token) => permissions.mayUseKeys(token, 'read', { key: 'shop/a' })),
+  );
+  expect(new Set(decisions)).toEqual(new Set([true]));
 });
