@@ -2,6 +2,7 @@ import { QUEUES } from '../core/machine/features/queue/queue-requests.ts';
 import { STATE_LIMIT_CAUSES, STORE_FULL_SHARE } from '../core/machine/framework/limits.ts';
 import type { FailedMigration } from '../core/machine/root/versions/machines-requests.ts';
 import { describeDivergence } from '../core/replica/audits/state-audit.ts';
+import { describeIdempotencyRecords } from '../core/replica/shared/idempotency-records.ts';
 import type { RaftStatus, ReplicaStatus, SnapshotRefusal } from '../core/replica/shared/status.ts';
 import type { Index, NodeId } from '../lib/base/flavor.ts';
 import { PROTOCOL_VERSION } from '../lib/base/version.ts';
@@ -169,7 +170,8 @@ function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
       : `give node ${member} more memory, since its memory determines the limit`;
   const message =
     `the store is ${state}: its records use ${percent(stateShare)} % of stateBytesMax, which is ` +
-    `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, or ${advice}`;
+    `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, or ${advice}` +
+    describeIdempotencyRecords(status.idempotencyRecords);
   return [{ code: 'NO_SPACE', message }, ...ofMessages];
 }
 

@@ -28,6 +28,7 @@ import { historySource } from './reads/history-source.ts';
 import { Reads } from './reads/reads.ts';
 import { type HistorySource, WatchHub } from './reads/watch-hub.ts';
 import type { ReplicaContext } from './shared/context.ts';
+import { countIdempotencyRecords } from './shared/idempotency-records.ts';
 import type { Input, Now } from './shared/input.ts';
 import { Leadership } from './shared/leadership.ts';
 import type { Contradicted, Output, ReplicaReply, StateWrite } from './shared/output.ts';
@@ -237,6 +238,7 @@ export class Replica {
       watches: this.#watches.size,
       stateBytes: this.#state.tree.bytes,
       stateShare: this.stateShare,
+      idempotencyRecords: countIdempotencyRecords(this.#state.tree),
       budgetShares: budgetShares(this.#root.builtIn, this.#state.tree, this.#maintenance.stateLimit.bytes),
       stateLimit: this.#maintenance.stateLimit.status,
       diskValues: this.#maintenance.stateLimit.diskValues(this.#state.tree),

@@ -14,6 +14,7 @@ import { sessions, type SessionsCommand } from '../../machine/store/sessions/ses
 import type { RecordTree } from '../../records/record-tree.ts';
 import type { ClusterMaintenance } from '../maintenance/cluster-maintenance.ts';
 import type { ReplicaContext } from '../shared/context.ts';
+import { countIdempotencyRecords, describeIdempotencyRecords } from '../shared/idempotency-records.ts';
 import type { CommandInput } from '../shared/input.ts';
 
 /** What the leader's write path depends on. */
@@ -88,8 +89,12 @@ function lackOfSpace(
     const message = spaceReclaimer.isFullOfValues(tree)
       ? `the values on disk take more than diskValueBytesMax, which is ${stateLimit.diskBytes} bytes`
       : `the records take more than stateBytesMax, which is ${stateLimit.bytes} bytes`;
-    if (!root.usesReserve(command)) return message;
-    if (spaceReclaimer.isReserveUsed(tree)) return `${message}, and the reserve for existing work is used up`;
+    const hidden = spaceReclaimer.isFullOfValues(tree)
+      ? ''
+      : describeIdempotencyRecords(countIdempotencyRecords(tree));
+    if (!root.usesReserve(command)) return message + hidden;
+    if (spaceReclaimer.isReserveUsed(tree))
+      return `${message}, and the reserve for existing work is used up${hidden}`;
   }
   const { diskSpace } = diskReclaimer;
   if (diskSpace === 'full') return "the leader's disk is full";

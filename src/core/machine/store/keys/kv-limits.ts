@@ -26,3 +26,6 @@ export const INTERNAL_KEY_PREFIX = 'kvorum/';
 export const LOG_RECIPIENT_PREFIX = 'kvorum/restart-logs/';
 /** Approximate stored size in bytes of a key with a TTL, apart from the key and its value. */
 export const KEY_OVERHEAD_BYTES = 100;
+
+/** Prefix of the keys under which the HTTP API records its responses to an `Idempotency-Key`. */
+export const IDEMPOTENCY_KEY_PREFIX: string = `${INTERNAL_KEY_PREFIX}api/`;
