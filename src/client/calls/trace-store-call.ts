@@ -46,7 +46,15 @@ function publish<T>(
 ): Promise<T> {
   const event: StoreCallEvent = { machine, onEnd: undefined };
   calls.publish(event);
-  const { onEnd } = event;
+  return observeStoreCall(event, body, submit);
+}
+
+/** Submits a call, and reports its completion to `onEnd`. */
+export function observeStoreCall<T>(
+  { machine, onEnd }: StoreCallEvent,
+  body: () => unknown,
+  submit: (body: () => unknown) => Promise<T>,
+): Promise<T> {
   if (onEnd === undefined) return submit(body);
   let name = machine;
   const named = (): unknown => {

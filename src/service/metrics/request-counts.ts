@@ -27,7 +27,8 @@ export class RequestCounts {
     response.once('close', () => {
       this.#inFlight--;
       const status = response.headersSent ? statusClass(response.statusCode) : 'none';
-      this.#durations.note({ ...this.#labelsOf(request), status }, performance.now() - startMs);
+      const { service, route } = this.#labelsOf(request);
+      this.#durations.note({ service, route, status }, performance.now() - startMs);
     });
   }
 

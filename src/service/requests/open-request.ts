@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
+import type { StoreCallEvent } from '../../client/calls/trace-store-call.ts';
 import { routeOf } from '../name-route.ts';
 import { traceIn, type TraceContext } from '../tracing/trace-context.ts';
 import type { Tracer } from '../tracing/tracer.ts';
@@ -87,6 +88,16 @@ export class OpenRequest implements RequestIds {
     const part = { kind, name, instance: undefined, span, startMs, endMs: undefined, outcome: 'open' };
     this.#parts.push(part);
     return part;
+  }
+
+  /** Records the start of a call to the store. Returns the function that records its completion. */
+  beginStoreCall(machine: string): StoreCallEvent['onEnd'] {
+    const part = this.begin('store', machine);
+    if (part === undefined) return undefined;
+    return (name, outcome) => {
+      part.name = name;
+      endPart(part, outcome);
+    };
   }
 
   /** Records that the response has finished or was aborted. */

@@ -4,7 +4,7 @@ import { STORE_CALL_CHANNEL, type StoreCallEvent } from '../../client/calls/trac
 import type { Metric } from '../../lib/metrics/metrics-text.ts';
 import { currentRequest } from '../request-context.ts';
 import { Tracer } from '../tracing/tracer.ts';
-import { type ResponseInfo, endPart, OpenRequest, type HandlingInstance } from './open-request.ts';
+import { type ResponseInfo, OpenRequest, type HandlingInstance } from './open-request.ts';
 import { RecentRequests } from './recent-requests.ts';
 import { SpanIds } from './span-ids.ts';
 
@@ -53,12 +53,6 @@ export class ServiceRequests {
   #recordStoreCall(call: StoreCallEvent): void {
     const request = currentRequest();
     // Other instances in the same process record their own requests.
-    if (request?.owner !== this.#owner) return;
-    const part = request.begin('store', call.machine);
-    if (part === undefined) return;
-    call.onEnd = (name, outcome) => {
-      part.name = name;
-      endPart(part, outcome);
-    };
+    if (request?.owner === this.#owner) call.onEnd = request.beginStoreCall(call.machine) ?? call.onEnd;
   }
 }
