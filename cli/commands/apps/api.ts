@@ -1,6 +1,9 @@
 import type { Command } from 'commander';
+import { API_LIMITS } from '../../../src/apps/api/api-limits.ts';
 import type { ApiServerOptions } from '../../../src/apps/api/serve-api.ts';
 import { SERVER_LIMITS } from '../../../src/apps/shared/server-limits.ts';
+import { TTL_MAX_MS } from '../../../src/core/machine/store/keys/kv-limits.ts';
+import { HOUR_MS } from '../../../src/lib/base/time-units.ts';
 import { dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
 import {
   addHttpServerFlags,
@@ -9,7 +12,7 @@ import {
   untilReady,
 } from '../../connection/http-server-flags.ts';
 import { bindEnvironmentVariables } from '../../input/bind-environment-variables.ts';
-import { collect, parseTime, timeOption } from '../../input/parsers.ts';
+import { collect, parseTime, timeOption, timeParser } from '../../input/parsers.ts';
 import { CONNECTION_GROUP } from '../../output/help-page.ts';
 import { print, printJson } from '../../output/output.ts';
 
@@ -20,6 +23,7 @@ interface ApiFlags extends DataFlags, HttpServerFlags {
   readonly definitions?: string | undefined;
   readonly allowHost?: readonly string[];
   readonly service?: string;
+  readonly idempotencyTtl?: number;
 }
 
 /** Adds `kvorum api`, which serves the HTTP API until it receives a stop signal. */
@@ -44,7 +48,13 @@ export function addApiCommand(parent: Command): void {
   )
     .option('--definitions <file>', 'module that exports the collections, jobs and workflows to serve')
     .option('--allow-host <name>', 'host name at which clients reach this server, besides localhost', collect)
-    .option('--service <name>', 'name under which the server registers', SERVICE);
+    .option('--service <name>', 'name under which the server registers', SERVICE)
+    .addOption(
+      timeOption('--idempotency-ttl <time>', 'how long the store keeps the response to an Idempotency-Key', {
+        parse: timeParser({ min: 1_000, max: TTL_MAX_MS }),
+        usual: `${API_LIMITS.idempotencyMs / HOUR_MS}h`,
+      }),
+    );
   bindEnvironmentVariables(addHttpServerFlags(command, API_PORT).action(serve), 'KVORUM_API_');
 }
 
@@ -58,7 +68,7 @@ export async function apiOptions(flags: ApiFlags): Promise<Omit<ApiServerOptions
     definitions: await Definitions.load(flags.definitions),
     connect: await connectCallers(flags, { name: `${SERVICE} caller` }),
     names: flags.allowHost,
-    limits: { storeMs: flags.timeout },
+    limits: { storeMs: flags.timeout, idempotencyMs: flags.idempotencyTtl ?? API_LIMITS.idempotencyMs },
   };
 }
 

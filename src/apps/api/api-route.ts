@@ -1,14 +1,18 @@
 import type { IncomingMessage } from 'node:http';
 import type { Static, TObject, TProperties } from 'typebox';
-import type { Client } from '../../client/client.ts';
+import type { DefinedCollection } from '../../client/collection/define-collection.ts';
+import type { WriteOrder } from '../../client/collection/writes/write-order.ts';
 import type { RouteDescription, RouteResponse } from '../shared/route.ts';
 import type { ApiLimits } from './api-limits.ts';
 import type { Definitions } from './definitions.ts';
+import type { InsertChannels } from './operations/insert-channels.ts';
+import type { TracedClient } from './traced-client.ts';
+import type { RequestWarning } from './warnings/request-warnings.ts';
 
 /** An authenticated request. */
 export interface ApiCall<Query extends TProperties = TProperties> {
   /** Acts with the caller's permissions. */
-  readonly client: Client;
+  readonly client: TracedClient;
   readonly user: string;
   readonly definitions: Definitions;
   readonly limits: ApiLimits;
@@ -22,6 +26,15 @@ export interface ApiCall<Query extends TProperties = TProperties> {
   readonly call: { readonly timeoutMs: number };
   /** Returns a signal for a wait, which is aborted when the caller disconnects or the server shuts down. */
   readonly waitSignal: () => AbortSignal;
+  /** Returns a signal that is aborted only when the caller disconnects. */
+  readonly disconnectSignal: () => AbortSignal;
+  /** Orders the writes of each document among all callers of this server. */
+  readonly order: WriteOrder;
+  readonly inserts: InsertChannels;
+  /** Notes a use of a collection. See `CollectionSetup.use`. */
+  readonly setUp: (collection: DefinedCollection) => Promise<void> | undefined;
+  /** Names these fields in the response's header, and in the log. */
+  readonly report: (warnings: readonly RequestWarning[]) => void;
 }
 
 /** A route for all definitions of a kind, which `{collection}`, `{job}` or `{workflow}` in its path selects. */

@@ -59,9 +59,14 @@ export class Definitions {
     return [...this.#byName[kind].values()];
   }
 
+  /** Returns undefined for an unknown name. */
+  find<Kind extends keyof Defined>(kind: Kind, name: string): Defined[Kind] | undefined {
+    return this.#byName[kind].get(name);
+  }
+
   /** @throws Problem `unknown-path` */
   get<Kind extends keyof Defined>(kind: Kind, name: string = ''): Defined[Kind] {
-    const found = this.#byName[kind].get(name);
+    const found = this.find(kind, name);
     if (found !== undefined) return found;
     throw new Problem('unknown-path', `the definitions have no ${kind} ${JSON.stringify(name)}`, {
       advice:

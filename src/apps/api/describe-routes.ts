@@ -10,6 +10,7 @@ import type { RouteDescription } from '../shared/route.ts';
 import type { ApiRoute } from './api-route.ts';
 import type { Definitions } from './definitions.ts';
 import { type Payload, PAYLOAD_KEYWORD, tagged } from './field-schemas.ts';
+import { WARNING_HEADER } from './warnings/request-warnings.ts';
 
 /** What a route is documented for: a definition, or a signal of a workflow. */
 interface Subject {
@@ -23,10 +24,15 @@ export function describeRoutes(
   routes: readonly ApiRoute[],
   definitions: Definitions,
 ): readonly RouteDescription[] {
-  return routes.flatMap((route) => subjectsOf(route, definitions).map((subject) => describe(route, subject)));
+  const all = ['{collection}', '{job}', '{workflow}', '{workflow}{name}'].flatMap((path) =>
+    subjectsOf(path, definitions),
+  );
+  return routes.flatMap((route) =>
+    subjectsOf(route.path, definitions).map((subject) => describe(route, subject, all)),
+  );
 }
 
-function subjectsOf({ path }: ApiRoute, definitions: Definitions): readonly Subject[] {
+function subjectsOf(path: string, definitions: Definitions): readonly Subject[] {
   if (path.includes('{collection}'))
     return definitions.all('collection').map(({ name, shape }) => ({
       names: { collection: name },
@@ -57,18 +63,20 @@ function sideOf({ schema }: JobShape<unknown>, side: Side): Shape {
   return schema === undefined ? ANY : readShape(schema, side);
 }
 
-function describe(route: ApiRoute, { names, shapes }: Subject): RouteDescription {
+function describe(route: ApiRoute, subject: Subject, all: readonly Subject[]): RouteDescription {
+  const { names } = subject;
   const { operationId, body, answers, problems = [] } = route;
   const identifiers = Object.values(names).map(toIdentifier);
-  const path = route.path.replaceAll(/\{(\w+)\}/g, (all, name: string) =>
-    name in names ? encodeURIComponent(names[name] ?? '') : all,
+  const path = route.path.replaceAll(/\{(\w+)\}/g, (whole, name: string) =>
+    name in names ? encodeURIComponent(names[name] ?? '') : whole,
   );
   const fill = <Schema>(schema: Schema): Schema =>
     JSON.parse(JSON.stringify(schema), (_, value: unknown) => {
       const name = isObject(value) ? (value[PAYLOAD_KEYWORD] as Payload | undefined) : undefined;
       if (name === undefined) return value;
-      const own = toJsonSchema(shapes[name] ?? ANY);
-      return 'properties' in own ? { ...own, title: [...identifiers, name].join('.') } : own;
+      // A transaction takes the values of every definition.
+      const owners = identifiers.length > 0 ? [subject] : all.filter(({ shapes }) => name in shapes);
+      return unionOf(owners.map((owner) => payloadSchema(owner, name)));
     });
   return {
     ...route,
@@ -80,9 +88,24 @@ function describe(route: ApiRoute, { names, shapes }: Subject): RouteDescription
       Array.from(path.matchAll(/\{(\w+)\}/g), ([, name]) => [name, Type.String()]),
     ),
     ...(body && { body: fill(body) }),
+    responseHeaders: {
+      ...route.responseHeaders,
+      ...(route.headers?.['prefer'] && {
+        [WARNING_HEADER]: 'Names unknown fields, and values of the wrong kind',
+      }),
+      ...(route.headers?.['idempotency-key'] && {
+        'idempotent-replayed': 'true if an earlier request was applied instead',
+      }),
+    },
     answers: { ...answers, ...fill(answers) },
     problems: ['token-needed', 'origin-not-allowed', ...problems],
   };
+}
+
+function payloadSchema({ names, shapes }: Subject, name: Payload): TSchema {
+  const schema = toJsonSchema(shapes[name] ?? ANY);
+  const title = [...Object.values(names).map(toIdentifier), name].join('.');
+  return 'properties' in schema ? { ...schema, title } : schema;
 }
 
 /** Escapes the characters that OpenAPI does not allow in the name of a component. */
@@ -91,7 +114,10 @@ function toIdentifier(name: string): string {
 }
 
 function toJsonSchema(shape: Shape): TSchema {
-  const anyOf = shape.filter(({ kind }) => kind !== 'absent').map(variantSchema);
+  return unionOf(shape.filter(({ kind }) => kind !== 'absent').map(variantSchema));
+}
+
+function unionOf(anyOf: readonly TSchema[]): TSchema {
   return anyOf.length > 1 ? { anyOf } : (anyOf[0] ?? {});
 }
 

@@ -1,23 +1,59 @@
 /** CSS and JavaScript of the API documentation page. Both are inline strings, so that the page needs no other file. */
 
+/** Its colours are those of `page/page.css`, which a test checks. */
 export const DOCS_STYLE = `
-:root { color-scheme: light dark; font: 16px/1.5 system-ui, sans-serif }
-body { max-width: 60rem; margin: 0 auto; padding: 1rem }
-h2 { margin-top: 2rem }
-h2::first-letter { text-transform: uppercase }
-details { border: 1px solid GrayText; border-radius: 6px; margin: .4rem 0; padding: .4rem .8rem }
-summary { cursor: pointer }
-summary small { display: block; margin-left: 5.8rem }
-code, pre, textarea, .method { font-family: ui-monospace, monospace }
-.method { display: inline-block; min-width: 4.5rem; font-weight: 700 }
-label { display: block; margin: .5rem 0 }
-label small { display: block }
-input, textarea { box-sizing: border-box; width: 100%; padding: .3rem; font-size: 1rem }
-input[type=checkbox] { width: auto }
-pre { max-height: 30rem; overflow: auto; white-space: pre-wrap; overflow-wrap: anywhere }
-table { border-collapse: collapse }
-td, th { border-bottom: 1px solid GrayText; padding: .3rem .6rem; text-align: left; vertical-align: top }
-tr:target { outline: 3px solid Highlight }
+:root {
+  color-scheme: light dark; font: 14px/1.45 system-ui, sans-serif; --gutter: max(1rem, 50vw - 46rem);
+  --back: #fff; --page: #f3f5f8; --bar: #14284b; --text: #1b1f24; --dim: #57606a; --line: #d0d7de;
+  --raised: #eef4fb; --sick: #b91c1c; --warning: #8a5300; --fine: #15703a; --link: #0b5cad;
+}
+@media (prefers-color-scheme: dark) {
+  :root {
+    --back: #1a1f27; --page: #101319; --text: #e6e9ed; --dim: #a3acb8; --line: #363c45;
+    --raised: #232e3e; --sick: #ff9089; --warning: #f2bd5c; --fine: #6fd695; --link: #7cb8ff;
+  }
+}
+body { margin: 0; background: var(--page); color: var(--text); overflow-wrap: anywhere }
+header { display: flex; gap: 1rem; align-items: baseline; padding: .8rem var(--gutter); background: var(--bar); color: #fff }
+main { padding: .5rem var(--gutter) 2rem }
+h1 { margin: 0; font-size: 1.3rem }
+h2 { margin: 1.8rem 0 .5rem; font-size: 1.15rem }
+h3, h4 { margin: 1rem 0 .3rem; font-size: 1rem }
+h2::first-letter, h3::first-letter { text-transform: uppercase }
+a, .method.GET { color: var(--link) }
+small, thead { color: var(--dim); font-size: .875rem; font-weight: 400 }
+code, pre, textarea, .method { font: .93rem/1.45 ui-monospace, monospace }
+details, .problems { margin: .4rem 0; border: 1px solid var(--line); border-radius: 8px; background: var(--back) }
+summary { padding: .55rem .8rem; cursor: pointer }
+summary small { margin-left: .8rem }
+.method { display: inline-block; min-width: 3.8rem; color: var(--warning); font-weight: 700 }
+.method.POST { color: var(--fine) }
+.method.DELETE, .error b { color: var(--sick) }
+.route { display: grid; grid-template-columns: 3fr 2fr; gap: 0 2rem; padding: 0 .8rem .8rem; border-top: 1px solid var(--line) }
+.error { margin: .3rem 0 }
+label { display: block; max-width: 40rem; margin: .5rem 0 }
+input, button { font: inherit }
+input, textarea, button {
+  box-sizing: border-box; min-height: 2.2rem; padding: .2rem .7rem;
+  border: 1px solid var(--dim); border-radius: 6px; background: var(--back); color: inherit;
+}
+input, textarea { width: 100% }
+button:not([type]) { border-color: var(--link); background: var(--link); color: var(--back) }
+pre { max-height: 30rem; overflow: auto; white-space: pre-wrap }
+table { width: 100%; margin-bottom: .8rem; border-spacing: 0; table-layout: fixed }
+td, th { padding: .3rem .6rem; border-bottom: 1px solid var(--line); text-align: left; vertical-align: top }
+td small { display: inline-block }
+tbody th { background: var(--raised) }
+th:nth-child(2) { width: 22% }
+.problems th:first-child { width: 4rem }
+tr:target { outline: 3px solid var(--link) }
+@media (max-width: 50rem) {
+  .route, summary small, table, tbody { display: block }
+  thead, td:empty { display: none }
+  tr { display: flex; flex-wrap: wrap; padding: .3rem 0; border-bottom: 1px solid var(--line) }
+  td { padding: 0 .6rem; border: 0 }
+  td:last-child, th { width: 100% }
+}
 `;
 
 /** Browser script that sends the request described by a form, and shows the response as text, never as HTML. */
@@ -41,7 +77,7 @@ async function send(form, output, signal) {
   const url = new URL(path.slice(1) + (query.size > 0 ? '?' + query : ''), document.baseURI);
   const response = await fetch(url, { method: form.dataset.method, headers, body, signal });
   output.textContent = response.status + ' ' + response.statusText + '\\n';
-  for (const name of ['location', 'etag', 'retry-after'])
+  for (const name of ['location', 'etag', 'retry-after', 'kvorum-warning'])
     if (response.headers.has(name)) output.textContent += name + ': ' + response.headers.get(name) + '\\n';
   output.textContent += '\\n';
   if (response.body === null) return;

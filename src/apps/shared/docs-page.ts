@@ -1,10 +1,24 @@
 import { createHash } from 'node:crypto';
-import type { TProperties, TSchema } from 'typebox';
+import { groupBy } from '../../lib/base/group-by.ts';
 import { DOCS_SCRIPT, DOCS_STYLE } from './docs-assets.ts';
-import { escapeHtml } from './escape-html.ts';
-import type { ApiInfo } from './openapi.ts';
+import { escapeHtml, withCode } from './escape-html.ts';
+import { fieldTable, type TableSource } from './field-table.ts';
+import { exampleOf, listOf, type Part, partOf, resolved, textOf } from './openapi-parts.ts';
+import type { OpenApi } from './openapi.ts';
 import { type ProblemCode, PROBLEMS } from './problem-codes.ts';
-import type { RouteDescription } from './route.ts';
+
+interface Operation {
+  readonly method: string;
+  readonly path: string;
+  readonly operation: Part;
+}
+
+interface Page extends TableSource {
+  /** Schemas that the errors of many routes extend, by reference. The page shows each once. */
+  readonly errorSchemas: Set<string>;
+}
+
+const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 
 /** Content Security Policy of the page: it loads no resources, and sends requests only to its own origin. */
 export const DOCS_POLICY: string = [
@@ -18,18 +32,26 @@ export const DOCS_POLICY: string = [
 ].join('; ');
 
 /**
- * Renders the interactive API documentation page for `routes`. The page lists every error code, also those of the
+ * Renders the interactive API documentation page for a document. The page lists every error code, also those of the
  * gateway, since a request may fail before it reaches a route.
  */
-export function docsPage(
-  { title, version, description }: ApiInfo,
-  routes: readonly RouteDescription[],
-): string {
-  const names = [...new Set(routes.map(groupOf))];
-  const sections = names.map((name) => {
-    const group = routes.filter((route) => groupOf(route) === name);
-    return `<h2>${escapeHtml(name)}</h2>\n${group.map(routeHtml).join('\n')}`;
-  });
+export function docsPage(title: string, document: OpenApi): string {
+  const { version, description } = document.info;
+  const page = { document, schemasRead: 0, errorSchemas: new Set<string>() };
+  const groups = groupBy(
+    operationsOf(document),
+    ({ operation }) => textOf(operation['x-group']) ?? textOf(listOf(operation['tags'])[0]) ?? '',
+  );
+  const sections = Array.from(
+    groups,
+    ([name, group]) =>
+      `<h2>${escapeHtml(name)}</h2>\n${group.map((each) => operationHtml(each, page)).join('\n')}`,
+  );
+  const errorBodies = Array.from(
+    page.errorSchemas,
+    ($ref) =>
+      `<details><summary>Fields of ${nameHtml($ref)}</summary>${fieldTable({ $ref }, page)}</details>`,
+  );
   const codes = (Object.keys(PROBLEMS) as ProblemCode[]).toSorted(
     (one, other) => PROBLEMS[one].status - PROBLEMS[other].status,
   );
@@ -39,96 +61,127 @@ export function docsPage(
 <meta name="viewport" content="width=device-width">
 <title>${escapeHtml(title)}</title>
 <style>${DOCS_STYLE}</style>
-<h1>${escapeHtml(title)} <small>${escapeHtml(version)}</small></h1>
+<header><h1>${escapeHtml(title)}</h1> ${escapeHtml(version)}</header>
+<main>
 <p>${escapeHtml(description)} Machine-readable: <a href="openapi.json">openapi.json</a>.</p>
 <label>Token or service key <input id="token" type="password" autocomplete="off"></label>
 ${sections.join('\n')}
 <h2>Problems</h2>
-<table><tr><th>Status<th>Code<th>What to do</tr>
+${errorBodies.join('\n')}
+<table class="problems"><thead><tr><th>Status<th>Code<th>What to do<tbody>
 ${codes.map(problemHtml).join('\n')}
 </table>
+</main>
 <script>${DOCS_SCRIPT}</script>
 </html>
 `;
 }
 
-/** Returns the name of the resource that a route belongs to. */
-function groupOf({ group, path }: RouteDescription): string {
-  return group ?? path.split('/')[2] ?? '';
+function operationsOf({ paths }: OpenApi): readonly Operation[] {
+  return Object.entries(paths).flatMap(([path, operations]) =>
+    METHODS.flatMap((method) => {
+      const operation = operations[method.toLowerCase()];
+      return operation === undefined ? [] : [{ method, path, operation: partOf(operation) }];
+    }),
+  );
 }
 
-function routeHtml(route: RouteDescription): string {
-  const { method, path, summary, gate, parameters, query, headers, body } = route;
-  const fields = [
-    ...inputs('path', parameters),
-    ...inputs('query', query),
-    ...inputs('header', headers),
-    ...(body === undefined ? [] : [bodyHtml(body)]),
+function operationHtml({ method, path, operation }: Operation, page: Page): string {
+  const { document } = page;
+  const { summary, description, security, deprecated, requestBody, responses } = operation;
+  const text = textOf(summary) ?? textOf(description)?.split('\n', 1)[0] ?? '';
+  const [, who = listOf(security).length === 0 ? 'everyone' : 'callers with a token'] =
+    /^For (.+)\.$/.exec(textOf(description) ?? '') ?? [];
+  const parameters = listOf(operation['parameters']).map((each) => resolved(each, document));
+  const body = resolved(requestBody, document);
+  const tables = [
+    ...Array.from(
+      groupBy(parameters, (each) => textOf(each['in']) ?? ''),
+      ([place, group]) => `<h3>${escapeHtml(place)} parameters</h3>${parameterTable(group, page)}`,
+    ),
+    ...contentsOf(body).map(
+      ([type, { schema }]) =>
+        `<h3>Request <small>${escapeHtml(type)}</small></h3>${fieldTable(schema, page)}`,
+    ),
+    ...Object.entries(partOf(responses)).map(([status, each]) =>
+      responseHtml(status, resolved(each, document), page),
+    ),
   ];
-  return `<details><summary><span class="method">${method}</span> <code>${escapeHtml(path)}</code>
-<small>${escapeHtml(summary)}</small></summary>
-<p>For ${escapeHtml(gate.who ?? 'everyone')}.</p>
-<form data-method="${method}" data-path="${escapeHtml(path)}">
-${fields.join('\n')}
+  return `<details><summary><span class="method ${method}">${method}</span> <code>${escapeHtml(path)}</code>
+<small>${escapeHtml(text)}${deprecated === true ? ' (deprecated)' : ''}</small></summary>
+<div class="route"><div><p>For ${escapeHtml(who)}.</p>
+${tables.join('\n')}</div>
+<form data-method="${method}" data-path="${escapeHtml(path)}"><h3>Try it</h3>
+${parameters.map(inputHtml).join('\n')}${bodyHtml(body, document)}
 <button>Send</button> <button type="reset">Clear</button>
 <pre><output></output></pre>
-</form>
+</form></div>
 </details>`;
 }
 
-function inputs(place: 'path' | 'query' | 'header', schemas: TProperties = {}): readonly string[] {
-  return Object.entries(schemas).map(([name, schema]) => {
-    const { description } = schema as { readonly description?: string };
-    const hint = description === undefined ? '' : `<small>${escapeHtml(description)}</small>`;
-    const needed = place === 'path' ? ' required' : '';
-    return `<label>${escapeHtml(name)}${hint}<input name="${escapeHtml(name)}" data-in="${place}"${needed}></label>`;
-  });
+function contentsOf({ content }: Part): readonly (readonly [type: string, Part])[] {
+  return Object.entries(partOf(content)).map(([type, each]) => [type, partOf(each)]);
 }
 
-function bodyHtml(body: TSchema): string {
-  const example = JSON.stringify(exampleOf(body), undefined, 2);
-  const rows = example.split('\n').length;
+function parameterTable(parameters: readonly Part[], page: Page): string {
+  const fields = parameters.map(({ name, description, schema }) => [
+    textOf(name),
+    { description, ...partOf(schema) },
+  ]);
+  const required = parameters.filter((each) => each['required'] === true).map(({ name }) => name);
+  return fieldTable({ properties: Object.fromEntries(fields), required }, page);
+}
+
+function responseHtml(status: string, response: Part, page: Page): string {
+  const { document, errorSchemas } = page;
+  const description = withCode(textOf(response['description']) ?? '');
+  const contents = contentsOf(response);
+  const shared = sharedProblemOf(response);
+  if (shared !== undefined) {
+    errorSchemas.add(shared);
+    return `<p class="error"><b>${escapeHtml(status)}</b> ${description} <small>(${nameHtml(shared)})</small></p>`;
+  }
+  const headers = Object.entries(partOf(response['headers'])).map(([name, each]) => ({
+    ...resolved(each, document),
+    name,
+  }));
+  return [
+    `<h3>Response ${escapeHtml(status)} <small>${description}</small></h3>`,
+    ...contents.map(([, { schema }]) => fieldTable(schema, page)),
+    headers.length === 0 ? '' : `<h4>Headers</h4>${parameterTable(headers, page)}`,
+  ].join('');
+}
+
+/** Returns the reference to a response's problem schema, if the response only narrows its `code`. */
+function sharedProblemOf({ content }: Part): string | undefined {
+  const { schema } = partOf(partOf(content)['application/problem+json']);
+  const [base = {}, ...others] = listOf(partOf(schema)['allOf']).map(partOf);
+  const isNarrowed = others.every(({ properties }) => Object.keys(partOf(properties)).join() === 'code');
+  return isNarrowed ? textOf(base['$ref']) : undefined;
+}
+
+function nameHtml(reference: string): string {
+  return escapeHtml(reference.slice(reference.lastIndexOf('/') + 1));
+}
+
+function inputHtml({ name, in: place }: Part): string {
+  if (typeof name !== 'string' || (place !== 'path' && place !== 'query' && place !== 'header')) return '';
+  const needed = place === 'path' ? ' required' : '';
+  return `<label>${escapeHtml(name)}<input name="${escapeHtml(name)}" data-in="${place}"${needed}></label>`;
+}
+
+/** Returns an editor with an example of the body, if the body is JSON. */
+function bodyHtml(body: Part, document: OpenApi): string {
+  const [, json] = contentsOf(body).find(([type]) => /json/.test(type)) ?? [];
+  if (json === undefined) return '';
+  const example = JSON.stringify(json['example'] ?? exampleOf(json['schema'], document), undefined, 2);
+  const rows = example.split('\n').length + 1;
   return `<label>Body<textarea rows="${rows}" spellcheck="false">${escapeHtml(example)}</textarea></label>`;
-}
-
-/** Returns a sample value for a schema: its first example, or a value with only the required fields. */
-function exampleOf(schema: TSchema): unknown {
-  const {
-    examples,
-    type,
-    properties = {},
-    required = [],
-    minimum = 1,
-    enum: choices,
-  } = schema as {
-    readonly examples?: readonly unknown[];
-    readonly type?: string;
-    readonly properties?: Readonly<Record<string, TSchema>>;
-    readonly required?: readonly string[];
-    readonly minimum?: number;
-    readonly enum?: readonly unknown[];
-  };
-  const [example] = examples ?? choices ?? [];
-  if (example !== undefined) return example;
-  if (type === 'object')
-    return Object.fromEntries(
-      Object.entries(properties)
-        .filter(([name]) => required.includes(name))
-        .map(([name, each]) => [name, exampleOf(each)]),
-    );
-  if (type === 'array') return [];
-  if (type === 'integer' || type === 'number') return Math.max(1, minimum);
-  return type === 'boolean' ? true : '';
 }
 
 function problemHtml(code: ProblemCode): string {
   const { status, title, advice } = PROBLEMS[code];
   return `<tr id="${code}"><td>${status}<td><code>${code}</code><td>${escapeHtml(title)}. ${withCode(advice)}</tr>`;
-}
-
-/** Escapes a string, and renders the parts between backticks as code. */
-function withCode(text: string): string {
-  return escapeHtml(text).replaceAll(/`([^`]+)`/g, '<code>$1</code>');
 }
 
 function hashOf(text: string): string {

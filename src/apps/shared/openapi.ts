@@ -106,6 +106,7 @@ function operation(route: RouteDescription): object {
       route.operationId ??
       `${method.toLowerCase()}${path.replaceAll(/[^a-z]+([a-z]?)/gi, (_, next: string) => next.toUpperCase())}`,
     tags: [path.split('/')[2] ?? ''],
+    ...(route.group !== undefined && { 'x-group': route.group }),
     summary,
     ...(gate.who !== undefined && { description: `For ${gate.who}.`, security: [{ token: [] }] }),
     parameters: [
@@ -139,10 +140,18 @@ function required(schema: TSchema): readonly string[] {
 
 function responses(route: RouteDescription): object {
   const all: Record<string, object> = {};
-  const { contentType = 'application/json' } = route;
+  const { contentType = 'application/json', responseHeaders = {} } = route;
+  const headers = Object.entries(responseHeaders).map(([name, description]) => [
+    name,
+    { description, schema: Type.String() },
+  ]);
   for (const [status, schema] of Object.entries(route.answers)) {
     const content = schema === undefined ? {} : { content: { [contentType]: { schema } } };
-    all[status] = { description: 'Success', ...content };
+    all[status] = {
+      description: 'Success',
+      ...(headers.length > 0 && { headers: Object.fromEntries(headers) }),
+      ...content,
+    };
   }
   for (const [status, codes] of groupBy(new Set(problemsOf(route)), (code) => PROBLEMS[code].status)) {
     const schema = { allOf: [PROBLEM, { properties: { code: { enum: codes } } }] };

@@ -87,6 +87,8 @@ export interface RouteDescription extends Omit<Route, 'handle' | 'gate'> {
   readonly operationId?: string;
   /** By default, the body may be left out if none of its fields is required. */
   readonly needsBody?: boolean;
+  /** Descriptions of the headers of successful responses, by name. */
+  readonly responseHeaders?: Readonly<Record<string, string>>;
 }
 
 /** Defines a route. Its schemas type the handler's input, validate the request, and describe the route in OpenAPI. */

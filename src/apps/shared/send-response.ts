@@ -34,6 +34,10 @@ function send(
   headers: Readonly<Record<string, string>>,
   text: string,
 ): void {
-  response.writeHead(status, { ...COMMON_HEADERS, ...headers, 'content-length': Buffer.byteLength(text) });
+  // On Node 20, a field after a spread costs microseconds.
+  response.writeHead(
+    status,
+    Object.assign({}, COMMON_HEADERS, headers, { 'content-length': Buffer.byteLength(text) }),
+  );
   response.end(text);
 }

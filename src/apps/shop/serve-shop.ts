@@ -65,7 +65,10 @@ export async function serveShop(options: ShopServerOptions): Promise<ShopServer>
     const currency = new ShopCurrency(client);
     const shop: ShopDependencies = { client, gates, sessions, passwords, currency, onLoginFailed };
     const api = shopRoutes(services, shop, feed);
-    const routes = [...api, ...docsRoutes({ title: 'Shop', version, description: DESCRIPTION }, api)];
+    const routes = [
+      ...api,
+      ...docsRoutes('Kvorum shop API', { title: 'Shop', version, description: DESCRIPTION }, api),
+    ];
     const app = new HttpApp({ routes, limits, onBug });
     const opened = await openServer((...exchange) => void app.handle(...exchange), {
       host,

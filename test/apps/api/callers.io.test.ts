@@ -6,7 +6,10 @@ import { refusingPorts } from '../../support/refusing-ports.ts';
 import { ITEMS, startApi } from './api-fixture.ts';
 
 test("the nodes authorize each request by its caller's token, and records belong to its user", async () => {
-  await using guarded = await GuardedCluster.start(1, { newcomer: [] });
+  await using guarded = await GuardedCluster.start(1, {
+    newcomer: [],
+    bob: [{ machine: 'kv', may: 'read', from: 'a', to: 'b' }],
+  });
   await using api = await startApi(guarded.cluster.address(1), { token: tokenOf('root') });
   const { auth } = api.client;
   const resources = ['collection:items', 'kv:kvorum/api/ann/', 'queue:rare'];
@@ -25,9 +28,21 @@ test("the nodes authorize each request by its caller's token, and records belong
   expect((await api.request('GET /v1/jobs/rare/runs/a', undefined, ann)).body.state).toBe('ready');
   expect((await api.request('GET /v1/watch', undefined, ann)).status).toBe(403);
   expect((await insert(headersOf('newcomer'))).status).toBe(403);
+  expect(await insert(headersOf('bob'))).toMatchObject({
+    status: 403,
+    advice: expect.stringContaining('kv:kvorum/api/bob/.'),
+  });
   for (const headers of [{}, headersOf('nobody')]) expect((await insert(headers)).status).toBe(401);
   await auth.deleteUser('ann');
   expect((await insert(ann)).status).toBe(401);
+});
+
+test('a watch whose token is revoked advises a valid token', async () => {
+  await using guarded = await GuardedCluster.start(1, { ann: [{ machine: 'kv', may: 'read', from: '' }] });
+  await using api = await startApi(guarded.cluster.address(1), { token: tokenOf('root') });
+  const watch = await fetch(`${api.server.url}/v1/watch`, { headers: headersOf('ann') });
+  await api.client.auth.deleteUser('ann');
+  expect(await watch.text()).toContain('Resume the watch with a valid token');
 });
 
 test('the pool refuses a token only while all its clients are busy', async () => {

@@ -4,6 +4,7 @@ import { Definitions } from '../../../src/apps/api/definitions.ts';
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { until } from '../../support/until.ts';
+import { undocumentedFields } from '../shared/undocumented-fields.ts';
 import { APP, ITEMS, startApi } from './api-fixture.ts';
 
 const cluster = await InProcessCluster.start(1);
@@ -52,6 +53,12 @@ test.each<[string, unknown, string, Record<string, string>?]>([
   [`PATCH ${ITEMS}/fixed`, { increment: { 'name.x': 1 } }, 'body /increment/name.x'],
   [`PATCH ${ITEMS}/fixed`, { increment: { '__proto__.x': 1 } }, 'body /increment/__proto__.x'],
   ['POST /v1/collections/items/query', { index: 'none' }, 'body /index'],
+  ['POST /v1/collections/items/query', { equal: [['a', 'b']] }, 'body /equal/0'],
+  ['POST /v1/collections/items/query', { equal: [{ anyOf: ['a'] }] }, 'body /equal/0'],
+  ['POST /v1/collections/items/query', { equal: ['a', 'b'] }, 'body /equal'],
+  ['POST /v1/collections/items/query', { anyOf: ['a'] }, 'body /anyOf/0'],
+  ['POST /v1/collections/items/count', { index: 'byStock', gt: 1, lt: '7' }, 'body /lt'],
+  ['POST /v1/workflows/approval/runs/a/signals/none', {}, 'body '],
   ['POST /v1/transactions', { operations: [{ op: 'toString' }] }, 'body /operations/0/op'],
   ['POST /v1/transactions', { operations: Array.from({ length: 1_001 }, () => ({})) }, 'body /operations'],
   [
@@ -76,6 +83,7 @@ test.each<[string, unknown, string, Record<string, string>?]>([
     const { body } = await request(what, sent, headers);
     expect(body).toMatchObject({ status: 400, code: 'invalid', outcome: 'not-applied' });
     expect(`${body.errors[0].in} ${body.errors[0].pointer}`).toBe(field);
+    expect(body.advice).not.toMatch(/\w\(|npm ls/);
   },
 );
 
@@ -277,6 +285,41 @@ test('a signal needs an open run, or its start in the same transaction', async (
   expect(await statusOf(`POST ${path}/signals/decided`, { data })).toBe(409);
 });
 
+test.each(['/v1/jobs/double', '/v1/workflows/approval'])('a run of %s is cancelled once', async (path) => {
+  const { id } = (await request(`POST ${path}`, { input: { n: 1 } })).body;
+  for (const accepted of [true, false])
+    expect((await request(`POST ${path}/runs/${id}/cancel`, { reason: 'late' })).body).toEqual({ accepted });
+  expect((await request(`GET ${path}/runs/${id}`)).body.state).toBe('cancelled');
+  expect(await statusOf(`POST ${path}/runs/none/cancel`)).toBe(404);
+});
+
+test('a transaction checks a key', async () => {
+  const ifMatch = (await request('PUT /v1/keys/guard', { value: '' })).headers.get('etag');
+  const operations = [
+    { op: 'checkKey', key: 'guard', ifMatch },
+    { op: 'deleteKey', key: 'guard' },
+  ];
+  for (const status of [200, 412])
+    expect(await statusOf('POST /v1/transactions', { operations })).toBe(status);
+});
+
+test.each([8, '8', 'a/b ?ä'])('the Location of an insert leads to the document %j', async (id) => {
+  const path = '/v1/collections/mixed/documents';
+  const location = (await request(`POST ${path}`, { id })).headers.get('location')!;
+  expect(await (await fetch(new URL(location, api.server.url + path))).json()).toEqual({ id });
+});
+
+test.each([
+  ['/data', [{ url: '/data' }]],
+  ['//other.example', undefined],
+  ['', undefined],
+])('behind the prefix %j, the servers of the document are %j', async (prefix, servers) => {
+  const response = await fetch(`${api.server.url}/openapi.json`, {
+    headers: { 'x-forwarded-prefix': prefix },
+  });
+  expect(JSON.parse(await response.text()).servers).toEqual(servers);
+});
+
 test('a watch has one event for each revision, resumes, is limited, and ends with its server', async () => {
   await using own = await startApi(cluster.address(1), { limits: { eventStreamsMax: 1 } });
   const operations = [
@@ -305,6 +348,7 @@ test('a watch has one event for each revision, resumes, is limited, and ends wit
   expect((await own.request('GET /v1/watch')).body.code).toBe('too-many-streams');
   await own.server.close();
   await ended;
+  expect(text).toMatch(/^event: heartbeat\nid: \d+\n\n/);
   expect(text).not.toContain('problem');
 });
 
@@ -324,7 +368,10 @@ test("the documentation has the application's schemas", async () => {
     'double.Input': { properties: { n: { type: 'number' } } },
     'approval.decided.Data': { required: ['by'] },
   });
+  expect(paths[ITEMS].post.responses[201].headers).toHaveProperty('etag');
+  expect(components.schemas.insertOperation.properties.document.anyOf).toHaveLength(3);
   expect(await (await fetch(`${api.server.url}/docs`)).text()).toContain('/v1/jobs/double/receive');
+  expect(await undocumentedFields(api.server.url)).toEqual([]);
 });
 
 test('definitions are found in a default export, and must have distinct names', () => {

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PROBLEMS } from '../../../src/apps/shared/problem-codes.ts';
 import { serveShop } from '../../../src/apps/shop/serve-shop.ts';
+import { undocumentedFields } from '../shared/undocumented-fields.ts';
 import { TestShop } from './shop-fixture.ts';
 
 let shop: TestShop;
@@ -70,6 +71,7 @@ test('the API page shows every route and problem, and loads only its own script'
   const page = await response.text();
   for (const line of ROUTES.trim().split('\n'))
     expect(page).toContain(`data-method="${line.split(' ')[0]}" data-path="${line.split(' ')[1]}"`);
+  expect(await undocumentedFields(shop.server.url)).toEqual([]);
   expect(page).toContain('id="out-of-stock"');
   expect(page.match(/<script/g)).toHaveLength(1);
   expect(page).not.toMatch(/(?:src|href)="(?!openapi.json)/);

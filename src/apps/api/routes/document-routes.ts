@@ -1,23 +1,16 @@
 import { Type } from 'typebox';
+import { CollectionChannel } from '../../../client/collection/collection-channel.ts';
 import { own } from '../../../client/collection/plain-objects.ts';
-import { RANGE_OPTIONS } from '../../../client/collection/queries/index-range.ts';
 import { fieldShape } from '../../../client/collection/shape/check-shape.ts';
-import { PAGE_DOCUMENTS_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import type { DocumentKey } from '../../../core/machine/features/collection/collection-types.ts';
-import { StoreError } from '../../../lib/base/errors.ts';
 import { findRoundedInteger } from '../../../lib/codec/exact-json.ts';
-import { invalidBodyField, invalidFieldsProblem } from '../../shared/input-validator.ts';
+import { invalidFieldsProblem } from '../../shared/input-validator.ts';
 import type { ApiCall, ApiRoute } from '../api-route.ts';
-import { conditionalRead, etagOfDocument } from '../conditions.ts';
-import {
-  CURSOR,
-  fieldReader,
-  optionalInteger,
-  optionalText,
-  payload,
-  strictObject,
-} from '../field-schemas.ts';
+import { conditionalRead, ETAG_HEADER, etagOfText } from '../conditions.ts';
+import { payload } from '../field-schemas.ts';
 import { noDocumentProblem, TTL } from '../operations/data-operations.ts';
+import { PREFER_HEADER, refuseIfStrict } from '../warnings/request-warnings.ts';
+import { checkKind } from '../warnings/value-kinds.ts';
 import { CONDITION_HEADERS, singleRoute } from './write-routes.ts';
 
 const DOCUMENTS = '/v1/collections/{collection}/documents';
@@ -30,23 +23,14 @@ const KEY_TYPE = {
     }),
   ),
 };
-const QUERY = {
-  index: optionalText('By default, the key'),
-  ...Object.fromEntries(Object.keys(RANGE_OPTIONS).map((name) => [name, Type.Optional(Type.Unknown())])),
-  startsWith: Type.Optional(Type.String()),
-  limit: optionalInteger('Maximum number of documents', 1, PAGE_DOCUMENTS_MAX),
-  reverse: Type.Optional(Type.Boolean()),
-  cursor: optionalText('From the previous page'),
-};
 
 export function documentRoutes(): readonly ApiRoute[] {
   return [
-    singleRoute('insert', 'POST', DOCUMENTS, { status: 201, query: { ttlMs: TTL }, address }),
+    insertRoute(),
     GET_DOCUMENT,
     singleRoute('replace', 'PUT', DOCUMENT, { query: { ttlMs: TTL, ...KEY_TYPE }, address }),
     singleRoute('update', 'PATCH', DOCUMENT, { query: KEY_TYPE, address }),
     singleRoute('delete', 'DELETE', DOCUMENT, { query: KEY_TYPE, address }),
-    queryRoute(),
   ];
 }
 
@@ -56,65 +40,62 @@ const GET_DOCUMENT: ApiRoute = {
   path: DOCUMENT,
   summary: 'Read a document',
   query: KEY_TYPE,
-  headers: CONDITION_HEADERS,
+  headers: { ...CONDITION_HEADERS, ...PREFER_HEADER },
   answers: { 200: payload('Document'), 304: undefined },
   problems: ['not-found', 'changed'],
-  handle: (api) =>
-    api.client.transact(async (tx) => {
-      const key = keyIn(api);
-      const documents = tx.collection(api.definitions.get('collection', api.path['collection']));
-      const document = await documents.get(key);
-      const etag = etagOfDocument(documents, key);
-      if (etag === undefined) throw noDocumentProblem(key);
-      return conditionalRead(api.request, etag, document as object);
-    }, api.call),
+  responseHeaders: ETAG_HEADER,
+  async handle(api) {
+    const key = keyIn(api);
+    const defined = api.definitions.get('collection', api.path['collection']);
+    const warnings = refuseIfStrict(
+      api.request,
+      checkKind(defined, defined.key, key, { in: 'path', pointer: '/key' }),
+    );
+    void api.setUp(defined);
+    const channel = new CollectionChannel(api.client.channel, defined);
+    const { document } = await channel.read({ kind: 'get', ...channel.address(key) }, api.call);
+    api.report(warnings);
+    if (document === undefined) throw noDocumentProblem(key);
+    return conditionalRead(api.request, etagOfText(document), defined.shape.read(JSON.parse(document)));
+  },
 };
 
-function queryRoute(): ApiRoute {
-  const readFields = fieldReader(QUERY);
+function insertRoute(): ApiRoute {
+  const route = singleRoute('insert', 'POST', DOCUMENTS, { status: 201, query: { ttlMs: TTL }, address });
   return {
-    operationId: 'query',
-    method: 'POST',
-    path: '/v1/collections/{collection}/query',
-    summary: 'Read a page of documents by an index',
-    body: strictObject(QUERY),
-    answers: {
-      200: Type.Object({
-        documents: Type.Array(payload('Document')),
-        cursor: CURSOR,
-        previous: optionalText('The cursor of the page before this one'),
-        revision: Type.Integer(),
-      }),
-    },
-    problems: ['index-unusable'],
-    async handle({ client, definitions, path, body, call }) {
-      const defined = definitions.get('collection', path['collection']);
-      const { index: given = defined.key, ...range } = readFields(body);
-      const names = [defined.key, ...defined.indexes.map(({ name }) => name)];
-      const index = names.find((name) => name === given);
-      if (index === undefined) throw invalidBodyField('/index', `must be one of ${names.join(', ')}`);
-      const documents = client.collection(defined);
-      const query = () => documents.query(index as never, { ...range, ...call } as never);
-      // Calling `ready` first would let a failed index block the queries that its repair needs.
-      const page = await query().catch((error: unknown) => {
-        if (error instanceof StoreError && error.code === 'INDEX_UNKNOWN')
-          return documents.ready(call).then(query);
-        throw error;
-      });
-      return { status: 200, body: { ...page, cursor: page.cursor ?? null } };
+    ...route,
+    responseHeaders: { ...ETAG_HEADER, location: "The document's URL, relative to that of the request" },
+    async handle(api) {
+      const response = await route.handle(api);
+      const key = own(response.body, 'key') as DocumentKey;
+      const query = typeof key === 'number' && defaultKeyType(api) === 'text' ? '?keyType=number' : '';
+      // A relative reference is also right behind a proxy that strips a prefix.
+      const location = `documents/${encodeURIComponent(key)}${query}`;
+      return { ...response, headers: { location, ...response.headers } };
     },
   };
 }
 
 function address(call: ApiCall): Readonly<Record<string, unknown>> {
-  return { ...call.path, key: 'key' in call.path ? keyIn(call) : undefined, ttlMs: own(call.query, 'ttlMs') };
+  return {
+    collection: call.path['collection'],
+    key: 'key' in call.path ? keyIn(call) : undefined,
+    ttlMs: own(call.query, 'ttlMs'),
+  };
 }
 
-function keyIn({ definitions, path: { collection, key = '' }, query }: ApiCall): DocumentKey {
-  const { shape, key: keyField } = definitions.get('collection', collection);
+function defaultKeyType({ definitions, path }: ApiCall): 'number' | 'text' {
+  const { shape, key: keyField } = definitions.get('collection', path['collection']);
   const kinds = fieldShape(shape.stored, keyField).filter(({ kind }) => kind !== 'absent');
-  const isNumeric = kinds.length > 0 && kinds.every(({ kind }) => kind === 'number' || kind === 'integer');
-  if ((own(query, 'keyType') ?? (isNumeric ? 'number' : 'text')) === 'text') return key;
+  return kinds.length > 0 && kinds.every(({ kind }) => kind === 'number' || kind === 'integer')
+    ? 'number'
+    : 'text';
+}
+
+function keyIn(api: ApiCall): DocumentKey {
+  const { key = '' } = api.path;
+  const usual = defaultKeyType(api);
+  if ((own(api.query, 'keyType') ?? usual) === 'text') return key;
   if (JSON_NUMBER.test(key) && findRoundedInteger(key) === undefined) return Number(key);
   throw invalidFieldsProblem([{ in: 'path', pointer: '/key', detail: 'must be a number' }]);
 }

@@ -7,6 +7,7 @@ import type { QueueMessage } from '../../../client/queue/queue-message.ts';
 import { RECEIVE_MAX } from '../../../core/machine/features/queue/queue-limits.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
 import { invalidFieldsProblem } from '../../shared/input-validator.ts';
+import { Problem } from '../../shared/problem.ts';
 import type { ApiLimits } from '../api-limits.ts';
 import type { ApiRoute } from '../api-route.ts';
 import { fieldReader, optionalInteger, optionalText, payload, strictObject } from '../field-schemas.ts';
@@ -39,6 +40,7 @@ export function jobRoutes(limits: ApiLimits): readonly ApiRoute[] {
     receiveRoute(limits),
     ...(['extend', 'complete', 'fail'] as const).map((name) => singleRoute(name, 'POST', `${JOB}/${name}`)),
     GET_JOB,
+    cancelRoute('job'),
   ];
 }
 
@@ -47,6 +49,7 @@ export function workflowRoutes(): readonly ApiRoute[] {
     singleRoute('start', 'POST', WORKFLOW, { status: 202 }),
     singleRoute('signal', 'POST', `${WORKFLOW}/runs/{id}/signals/{name}`, { status: 202 }),
     GET_RUN,
+    cancelRoute('workflow'),
   ];
 }
 
@@ -113,6 +116,41 @@ async function deliver(
       .catch(() => undefined);
     return undefined;
   }
+}
+
+/** It takes no `Idempotency-Key`, since only the commit shows its result, which a record therefore cannot hold. */
+function cancelRoute(kind: 'job' | 'workflow'): ApiRoute {
+  const fields = { reason: optionalText('Shown to operators') };
+  const readFields = fieldReader(fields);
+  const read = kind === 'job' ? GET_JOB : GET_RUN;
+  const accepted = Type.Boolean({
+    description: 'False if it has ended, is being cancelled, or has begun a pivot step',
+  });
+  return {
+    operationId: kind === 'job' ? 'cancelJob' : 'cancelRun',
+    method: 'POST',
+    path: `${read.path}/cancel`,
+    summary: kind === 'job' ? 'Cancel a job' : 'Cancel a run',
+    changes: true,
+    body: strictObject(fields),
+    answers: { 200: Type.Object({ accepted }) },
+    problems: ['not-found'],
+    async handle(api) {
+      const { client, definitions, path, body, call } = api;
+      const { [kind]: name = '', id = '' } = path;
+      const runs =
+        kind === 'job'
+          ? client.job(definitions.get(kind, name))
+          : client.workflow(definitions.get(kind, name));
+      const isAccepted = await runs.cancel(toJobId(id), { ...readFields(body), ...call });
+      // The read responds with 404 for an unknown ID. A caller who may not read gets the result alone.
+      if (!isAccepted)
+        await read.handle(api).catch((error: unknown) => {
+          if (error instanceof Problem) throw error;
+        });
+      return { status: 200, body: { accepted: isAccepted } };
+    },
+  };
 }
 
 const GET_JOB: ApiRoute = {

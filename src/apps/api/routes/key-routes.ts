@@ -13,7 +13,7 @@ import { invalidFieldsProblem } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { toApiProblem } from '../api-problem.ts';
 import { type ApiRoute, apiRoute } from '../api-route.ts';
-import { conditionalRead, etagOfRevision } from '../conditions.ts';
+import { conditionalRead, ETAG_HEADER, etagOfRevision } from '../conditions.ts';
 import { BYTES, CURSOR, optionalInteger, optionalText } from '../field-schemas.ts';
 import { CONDITION_HEADERS, singleRoute } from './write-routes.ts';
 
@@ -40,6 +40,7 @@ const GET_KEY = apiRoute({
   path: KEY,
   summary: 'Read a key',
   headers: CONDITION_HEADERS,
+  responseHeaders: ETAG_HEADER,
   answers: { 200: ENTRY, 304: undefined },
   problems: ['not-found', 'changed'],
   async handle({ client, request, path: { key = '' }, call }) {
@@ -108,7 +109,11 @@ function watchRoute(): ApiRoute {
     },
     headers: { 'last-event-id': optionalInteger('Overrides `after`', 0, Number.MAX_SAFE_INTEGER) },
     contentType: 'text/event-stream',
-    answers: { 200: Type.String() },
+    answers: {
+      200: Type.String({
+        description: 'Events whose data is `{revision, changes}`; each change is `{kind, key, value}`',
+      }),
+    },
     problems: ['revision-gone', 'too-many-streams'],
     async handle({ client, request, query: { prefix = '', after: given }, call, limits, waitSignal }) {
       // This read also checks the permission while a refusal can still have its status.
@@ -127,9 +132,7 @@ function watchRoute(): ApiRoute {
           await sendChanges(watch, stream, { prefix, after, heartbeatMs: limits.heartbeatMs }).catch(
             async (error: unknown) => {
               if (!signal.aborted)
-                await stream.send([
-                  { event: 'problem', data: toApiProblem(error, { changes: false }).body(undefined) },
-                ]);
+                await stream.send([{ event: 'problem', data: watchProblem(error).body(undefined) }]);
             },
           );
           streams--;
@@ -137,6 +140,16 @@ function watchRoute(): ApiRoute {
         },
       };
     },
+  });
+}
+
+/** The nodes do not say why they no longer allow a watch that they have accepted. */
+function watchProblem(error: unknown): Problem {
+  const problem = toApiProblem(error, { changes: false });
+  if (problem.code !== 'not-allowed') return problem;
+  return problem.with({
+    advice:
+      'The token has expired, was revoked, or has lost its permission. Resume the watch with a valid token and Last-Event-ID.',
   });
 }
 
@@ -151,7 +164,8 @@ async function sendChanges(
   }: { readonly prefix: string; readonly after: number; readonly heartbeatMs: number },
 ): Promise<void> {
   let sent = after;
-  const sendPosition = (): void => void stream.send([{ id: String(sent) }]);
+  // Some libraries deliver an event without data, and would call it `message`.
+  const sendPosition = (): void => void stream.send([{ event: 'heartbeat', id: String(sent) }]);
   const heartbeat = setInterval(sendPosition, heartbeatMs);
   sendPosition();
   try {

@@ -6,12 +6,13 @@ import { InputValidator, invalidBodyField } from '../../shared/input-validator.t
 import type { Method } from '../../shared/route.ts';
 import type { ApiLimits } from '../api-limits.ts';
 import type { ApiCall, ApiRoute } from '../api-route.ts';
-import { CONDITION, etagOfRevision } from '../conditions.ts';
+import { CONDITION, ETAG_HEADER, etagOfRevision } from '../conditions.ts';
 import { fieldReader, payload, requireObject, strictObject } from '../field-schemas.ts';
-import { commit, type Committed, type Plan, type Step } from '../operations/commit.ts';
+import { commit, type Committed, type Plan } from '../operations/commit.ts';
 import { DATA_OPERATIONS } from '../operations/data-operations.ts';
 import { JOB_OPERATIONS } from '../operations/job-operations.ts';
-import type { ApiOperation } from '../operations/operation.ts';
+import type { ApiOperation, Step } from '../operations/operation.ts';
+import { PREFER_HEADER } from '../warnings/request-warnings.ts';
 
 type Name = keyof typeof DATA_OPERATIONS | keyof typeof JOB_OPERATIONS;
 
@@ -51,7 +52,7 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
     const { headers } = call.request;
     if (document && call.bytes.length === 0) throw invalidBodyField('', 'is empty: send the document');
     const fields: Record<string, unknown> = document ? { document: call.body } : requireObject(call.body, '');
-    const outside = { ...address(call), ifMatch: headers['if-match'], ifNoneMatch: headers['if-none-match'] };
+    const outside = { ifMatch: headers['if-match'], ifNoneMatch: headers['if-none-match'], ...address(call) };
     for (const [field, value] of Object.entries(outside)) {
       if (value === undefined) continue;
       if (field in fields)
@@ -68,7 +69,12 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
     changes: true,
     ...(document && { needsBody: true }),
     query,
-    headers: { ...KEY_HEADER, ...(ifMatch && CONDITION_HEADERS) },
+    headers: {
+      ...KEY_HEADER,
+      ...(ifMatch && CONDITION_HEADERS),
+      ...((operation.locate ?? operation.access) && PREFER_HEADER),
+    },
+    ...((name === 'putKey' || operation.result?.['etag']) && { responseHeaders: ETAG_HEADER }),
     ...(method !== 'DELETE' && {
       body: document ? payload('NewDocument') : strictObject(Object.fromEntries(inBody)),
     }),
@@ -83,8 +89,8 @@ export function singleRoute(name: Name, method: Method, path: string, options: S
       const etag = name === 'putKey' ? etagOfRevision(revision ?? 0) : first['etag'];
       return {
         status: first['created'] === true ? 201 : status,
-        headers: { ...replayHeader(committed), ...(typeof etag === 'string' && { etag }) },
-        body: { ...first, revision },
+        headers: typeof etag === 'string' ? { etag, ...replayHeader(committed) } : replayHeader(committed),
+        body: Object.assign({}, first, { revision }),
       };
     },
   };
@@ -119,7 +125,7 @@ export function transactionRoute({ operationsMax: maxItems }: ApiLimits): ApiRou
     path: '/v1/transactions',
     summary: 'Apply several operations atomically',
     changes: true,
-    headers: KEY_HEADER,
+    headers: { ...KEY_HEADER, ...PREFER_HEADER },
     body: strictObject({ operations: Type.Array(Type.Union(schemas), { maxItems }) }),
     answers: { 200: Type.Object({ results: Type.Array(result), ...REVISION }) },
     problems: ['key-reused', 'changed', 'unknown-path', ...all.flatMap(([, { problems = [] }]) => problems)],

@@ -1,7 +1,5 @@
 import { isRecord } from '../../../lib/base/is-object.ts';
-
-/** An object in an OpenAPI document. None of its values can be trusted to have the right type. */
-export type Part = Readonly<Record<string, unknown>>;
+import { type Part, partOf } from '../../shared/openapi-parts.ts';
 
 const REFERENCE = /^#\/components\/([^/]+)\/([^/]+)(.*)$/s;
 
@@ -46,14 +44,4 @@ export class Components {
     if (section === undefined || name === undefined) return text;
     return `#/components/${section}/${this.name(section, name, service, document)}${rest}`;
   }
-}
-
-/** Returns the value if it is an object, and an empty object otherwise. */
-export function partOf(value: unknown): Part {
-  return isRecord(value) ? value : {};
-}
-
-/** Returns the value if it is an array, and an empty array otherwise. */
-export function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : [];
 }

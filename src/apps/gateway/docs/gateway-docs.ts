@@ -7,10 +7,10 @@ import type { ApiInfo, OpenApi } from '../../shared/openapi.ts';
 import { problemOf } from '../../shared/problem.ts';
 import type { RouteTable } from '../gateway-route.ts';
 import { normalizeHost } from '../proxy/request-target.ts';
-import { documentedRoutes } from './documented-routes.ts';
 import { mergeDocuments } from './merge-documents.ts';
 import { type ServiceDocument, ServiceDocuments } from './service-documents.ts';
 
+const TITLE = 'Gateway API reference';
 const CACHE_TTL_MS = 10_000;
 /** Paths of both pages. The `/_kvorum` forms work even if a configured route shadows the short ones. */
 const PAGE = /^(?:\/_kvorum)?\/(docs|openapi\.json)(?:\?|$)/;
@@ -20,6 +20,8 @@ interface Merged {
   readonly documents: readonly ServiceDocument[];
   readonly host: string;
   readonly document: OpenApi;
+  /** The document as HTML, once it has been requested. */
+  page?: string;
 }
 
 /** Combined API documentation of the services behind a gateway: `/docs` for people, and `/openapi.json` for tools. */
@@ -45,10 +47,10 @@ export class GatewayDocs {
     const [, page] = PAGE.exec(path) ?? [];
     if (page === undefined || (method !== 'GET' && method !== 'HEAD')) return undefined;
     return this.#document(table, normalizeHost(authority))
-      .then((document) =>
+      .then((merged) =>
         page === 'docs'
-          ? responseOf('text/html; charset=utf-8', docsPage(document.info, documentedRoutes(document)))
-          : responseOf('application/json', `${JSON.stringify(document)}\n`),
+          ? responseOf('text/html; charset=utf-8', (merged.page ??= docsPage(TITLE, merged.document)))
+          : responseOf('application/json', `${JSON.stringify(merged.document)}\n`),
       )
       .catch((error: unknown) => {
         const problem = problemOf(error, { changes: false });
@@ -57,7 +59,7 @@ export class GatewayDocs {
       });
   }
 
-  async #document(table: RouteTable, host: string): Promise<OpenApi> {
+  async #document(table: RouteTable, host: string): Promise<Merged> {
     const nowMs = performance.now();
     if (this.#reading === undefined || this.#table !== table || nowMs - this.#readMs > CACHE_TTL_MS) {
       const names = table.routes.flatMap(({ targets }) => targets.map(({ service }) => service));
@@ -72,7 +74,7 @@ export class GatewayDocs {
       const document = mergeDocuments(info, documents, table, host);
       this.#merged = { documents, host, document };
     }
-    return this.#merged.document;
+    return this.#merged;
   }
 }
 

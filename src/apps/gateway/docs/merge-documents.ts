@@ -1,11 +1,12 @@
 import { isRecord } from '../../../lib/base/is-object.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
+import { listOf, type Part, partOf } from '../../shared/openapi-parts.ts';
 import type { ApiInfo, OpenApi } from '../../shared/openapi.ts';
 import type { GatewayRoute, RouteTable } from '../gateway-route.ts';
 import { isPastSunset } from '../guards/api-lifecycle.ts';
 import { clientPathsOf } from '../routes/path-rewrite.ts';
 import { VERSION_HEADER } from '../routes/path-tree.ts';
-import { Components, listOf, type Part, partOf } from './components.ts';
+import { Components } from './components.ts';
 import type { ServiceDocument } from './service-documents.ts';
 
 const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace'];

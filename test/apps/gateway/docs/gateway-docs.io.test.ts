@@ -12,6 +12,7 @@ import { serveShop } from '../../../../src/apps/shop/serve-shop.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { listen, startService } from '../../../service/fixture.ts';
+import { undocumentedFields } from '../../shared/undocumented-fields.ts';
 
 function docsHandler(docs: GatewayDocs, table: () => RouteTable): RequestListener {
   return ({ method = '', url: path = '', headers: { host: authority = '' } }, response) => {
@@ -194,6 +195,7 @@ test("one page describes both the shop and a user's own service", async () => {
   for (const name of references) expect([name, name in api.components.schemas]).toEqual([name, true]);
   const page = await fetch(`${url}/_kvorum/docs`);
   const html = await page.text();
+  expect(await undocumentedFields(url)).toEqual([]);
   expect(page.headers.get('content-security-policy')).toContain("default-src 'none'");
   expect(html).toContain('<code>/v1/orders/{id}</code>');
   expect(html).toContain('Sales &#60;b&#62;of a year');

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { docsPage } from '../../../../src/apps/shared/docs-page.ts';
+import { openApi } from '../../../../src/apps/shared/openapi.ts';
 import { type ProblemCode, PROBLEMS } from '../../../../src/apps/shared/problem-codes.ts';
 import { PlainClient, startGateway, startInstance } from './gateway-fixture.ts';
 
@@ -24,7 +25,7 @@ test('every gateway problem links to its row on the API page', async () => {
   const silent = await startInstance(() => undefined);
   const services = { a: [instance], closing: [closing], silent: [silent], gone: [] };
   const { url } = await startGateway({ services, route: { bodyBytesMax: 10 } });
-  const page = docsPage({ title: 'API', version: '1', description: '' }, []);
+  const page = docsPage('API', openApi({ title: 'API', version: '1', description: '' }, []));
   for (const [code, request] of REFUSED) {
     const answer = await new PlainClient(url).send(request).until('}\n');
     const body = JSON.parse(answer.slice(answer.indexOf('{'))) as object;

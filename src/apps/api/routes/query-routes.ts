@@ -1,0 +1,125 @@
+import { type TProperties, Type } from 'typebox';
+import { timeLeft } from '../../../client/calls/time-left.ts';
+import { CollectionChannel } from '../../../client/collection/collection-channel.ts';
+import type { Fieldset } from '../../../client/collection/plain-objects.ts';
+import { countedSpan } from '../../../client/collection/queries/index-range.ts';
+import { Pager } from '../../../client/collection/queries/pager.ts';
+import { PAGE_DOCUMENTS_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
+import type { IndexSpan } from '../../../core/machine/features/collection/collection-types.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
+import { invalidBodyField } from '../../shared/input-validator.ts';
+import type { ApiCall, ApiRoute } from '../api-route.ts';
+import { etagOfText } from '../conditions.ts';
+import {
+  CURSOR,
+  fieldReader,
+  optionalInteger,
+  optionalText,
+  payload,
+  strictObject,
+} from '../field-schemas.ts';
+import { PREFER_HEADER, refuseIfStrict } from '../warnings/request-warnings.ts';
+import { INDEX_VALUE, type QueryRange, rangeFields, readRange } from './query-range.ts';
+
+/** A way to read a range of an index. */
+interface RangeRead {
+  readonly summary: string;
+  /** Fields of the request besides those of the range. */
+  readonly options: TProperties;
+  readonly result: TProperties;
+  readonly read: (
+    channel: CollectionChannel,
+    query: QueryRange,
+    call: ApiCall['call'],
+    fields: Fieldset,
+  ) => Promise<object>;
+}
+
+/** Returns the routes that read collections by an index. */
+export function queryRoutes(): readonly ApiRoute[] {
+  return [rangeRoute('query', QUERY), rangeRoute('count', COUNT)];
+}
+
+const QUERY: RangeRead = {
+  summary: 'Read a page of documents by an index',
+  options: {
+    limit: optionalInteger('Maximum number of documents', 1, PAGE_DOCUMENTS_MAX),
+    reverse: Type.Optional(Type.Boolean()),
+    cursor: optionalText('From the previous page'),
+    etags: Type.Optional(Type.Boolean({ description: 'Whether to return the ETags too' })),
+  },
+  result: {
+    documents: Type.Array(payload('Document')),
+    etags: Type.Optional(Type.Array(Type.String(), { description: 'In the order of the documents' })),
+    cursor: CURSOR,
+    previous: optionalText('The cursor of the page before this one'),
+    revision: Type.Integer(),
+  },
+  async read(channel, { index, range }, call, fields) {
+    const { defined } = channel;
+    const pager = new Pager(defined, index, range);
+    const { documents, last, revision } = await channel.page(pager.page, call);
+    const etags =
+      fields['etags'] === true ? documents.map((json) => etagOfText(JSON.stringify(json))) : undefined;
+    const page = pager.pageOf(
+      documents.map((json) => defined.shape.read(json)),
+      last,
+      revision,
+    );
+    return { ...page, cursor: page.cursor ?? null, etags };
+  },
+};
+
+const COUNT: RangeRead = {
+  summary: 'Count documents by an index',
+  options: {},
+  result: { count: Type.Integer(), revision: Type.Integer() },
+  async read(channel, { index, range }, call) {
+    let span: IndexSpan;
+    try {
+      span = countedSpan(channel.defined, index, range);
+    } catch {
+      throw invalidBodyField(
+        '/anyOf',
+        'would count a document once for each item of its list: count one item at a time',
+      );
+    }
+    const { count, revision } = await channel.read({ kind: 'count', ...span }, call);
+    return { count, revision };
+  },
+};
+
+function rangeRoute(name: string, { summary, options, result, read }: RangeRead): ApiRoute {
+  // The client validates the values, and knows the names of their fields.
+  const readFields = fieldReader({ ...rangeFields(Type.Unknown()), ...options });
+  return {
+    operationId: name,
+    method: 'POST',
+    path: `/v1/collections/{collection}/${name}`,
+    summary,
+    headers: PREFER_HEADER,
+    body: strictObject({ ...rangeFields(INDEX_VALUE), ...options }),
+    answers: { 200: Type.Object(result) },
+    problems: ['index-unusable'],
+    async handle(api) {
+      const defined = api.definitions.get('collection', api.path['collection']);
+      const fields = readFields(api.body);
+      const query = readRange(defined, fields);
+      refuseIfStrict(api.request, query.warnings);
+      const setup = api.setUp(defined);
+      const left = timeLeft(api.call);
+      const channel = new CollectionChannel(api.client.channel, defined);
+      const body = await read(channel, query, left(), fields).catch(async (error: unknown) => {
+        const code = error instanceof StoreError ? error.code : undefined;
+        // The read may have overtaken the rebuild.
+        if (code === 'INDEX_FAILED' && setup !== undefined) await setup;
+        // This fails with the permission that the caller lacks to build the index.
+        else if (code === 'INDEX_UNKNOWN') await channel.define({ retry: false, ...left() });
+        else throw error;
+        return read(channel, query, left(), fields);
+      });
+      api.report(query.warnings);
+      return { status: 200, body };
+    },
+  };
+}

@@ -1,0 +1,184 @@
+/** Finds the fields of a request that neither a schema's input nor `derive` has, and that a write therefore loses. */
+
+import { types } from 'node:util';
+import type { DefinedCollection } from '../../../client/collection/define-collection.ts';
+import {
+  type Fieldset,
+  firstChange,
+  isPlain,
+  own,
+  patched,
+  type Place,
+  textOf,
+  valueIn,
+  withValues,
+} from '../../../client/collection/plain-objects.ts';
+import { fieldShape, isAny, itemShape } from '../../../client/collection/shape/check-shape.ts';
+import { readShape } from '../../../client/collection/shape/read-shape.ts';
+import type { JobSchema } from '../../../client/jobs/job-shape.ts';
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { groupBy } from '../../../lib/base/group-by.ts';
+import { isObject } from '../../../lib/base/is-object.ts';
+import { isStandardSchema, outputOf } from '../../../lib/codec/standard-schema.ts';
+import { ERRORS_MAX } from '../../shared/input-validator.ts';
+import { pointerTo } from '../../shared/json-pointer.ts';
+import type { RequestWarning } from './request-warnings.ts';
+
+/** The versions of a document in one write. */
+interface Versions {
+  /** What the request has. */
+  readonly given: unknown;
+  /** The result of the schema and of `derive`. */
+  readonly written: Fieldset;
+  readonly stored?: Fieldset | undefined;
+}
+
+const INPUT_SHAPES = new WeakMap<JobSchema, Shape>();
+
+/** Returns the places of the unknown fields that the write of a document loses. */
+export function findLostFields(defined: DefinedCollection, versions: Versions): readonly Place[] {
+  return withoutDerived(defined, versions, findStripped(defined.shape.input, versions));
+}
+
+/** Like `findLostFields`, for a patch, after which an unknown field may still have its stored value. */
+export function findIgnoredFields(defined: DefinedCollection, versions: Versions): readonly Place[] {
+  const { given, written, stored } = versions;
+  const { shape } = defined;
+  const isIgnored = (place: Place): boolean => {
+    const result = valueIn(written, place);
+    return textOf(patched(result, valueIn(given, place))) !== textOf(result);
+  };
+  // Without the stored document, the result shows the fields of a schema whose definition cannot be read.
+  const alone = isAny(shape.input) && isIgnored([]) ? tryCreate(defined, patched(stored, given)) : undefined;
+  const unknown = findStripped(shape.input, { given, written: alone ?? written }, { includesWritten: true });
+  return withoutDerived(defined, versions, unknown.filter(isIgnored));
+}
+
+/** Like `findLostFields`, for an input, a result or a signal, which its readers strip. `field` types refuse unknown fields. */
+export function findUnreadFields(schema: JobSchema | undefined, given: unknown): readonly Place[] {
+  if (schema === undefined || !isStandardSchema(schema)) return [];
+  const shape = INPUT_SHAPES.get(schema) ?? readShape(schema, 'input');
+  INPUT_SHAPES.set(schema, shape);
+  if (findStripped(shape, { given, written: {} }).length === 0) return [];
+  return findStripped(shape, { given, written: outputOf(schema, given) as Fieldset });
+}
+
+/** Returns the document of a PUT with the stored unknown fields that it sends back unchanged, and the places of the others. */
+export function keepUnchangedFields(
+  defined: DefinedCollection,
+  versions: Versions,
+): { readonly document: Fieldset; readonly lost: readonly Place[] } {
+  const { given, written, stored } = versions;
+  const lost = findLostFields(defined, versions);
+  if (lost.length === 0 || stored === undefined) return { document: written, lost };
+  const texts = new Set(storedTexts(stored, new Set(lost.map(pathOf)), []));
+  const unchanged = lost.filter((place) => texts.has(pathOf(place) + textOf(valueIn(given, place))));
+  const siblings = [...groupBy(unchanged, (place) => pointerTo(place.slice(0, -1))).values()];
+  const kept = new Set(siblings.filter(([first]) => isInPlace(first.slice(0, -1), versions)).flat());
+  return {
+    document: withValues(
+      written,
+      Array.from(kept, (place) => [place, valueIn(given, place)]),
+    ) as Fieldset,
+    lost: lost.filter((place) => !kept.has(place)),
+  };
+}
+
+/** @param field - the field of the operation that has these places */
+export function describeLostFields(
+  subject: string,
+  field: string,
+  places: readonly Place[],
+): readonly RequestWarning[] {
+  return places.slice(0, ERRORS_MAX).map((place) => ({
+    subject,
+    in: 'body',
+    pointer: pointerTo([field, ...place]),
+    detail: 'is not a field of the schema',
+  }));
+}
+
+function tryCreate({ shape }: DefinedCollection, input: unknown): Fieldset | undefined {
+  try {
+    return shape.created(input);
+  } catch {
+    return undefined;
+  }
+}
+
+function withoutDerived(
+  { shape }: DefinedCollection,
+  { given, written, stored }: Versions,
+  lost: readonly Place[],
+): readonly Place[] {
+  if (lost.length === 0 || !shape.hasDerive) return lost;
+  // `derive` need not declare its fields. It has those that it replaces now, or has added to the stored document.
+  const sent = withValues(
+    written,
+    lost.map((place) => [place, valueIn(given, place)]),
+  );
+  const bare =
+    stored &&
+    withValues(
+      stored,
+      lost.map((place) => [place, undefined]),
+    );
+  return [sent, bare].filter(isPlain).reduce((places, document) => {
+    const derived = shape.rederived(document) ?? document;
+    return places.filter((place) => textOf(valueIn(derived, place)) === textOf(valueIn(document, place)));
+  }, lost);
+}
+
+/** @param options - `includesWritten`: also finds the undeclared fields that are written, but perhaps with another value */
+function findStripped(input: Shape, versions: Versions, { includesWritten = false } = {}): readonly Place[] {
+  const found: Place[] = [];
+  const visit = (shape: Shape, given: unknown, written: unknown, place: Place): void => {
+    if (given === written) return;
+    if (!isPlain(given)) {
+      const [inner, items] = [itemShape(shape), itemsIn(written)];
+      for (const [at, item] of itemsIn(given).entries())
+        if (isObject(item)) visit(inner, item, items[at], [...place, at]);
+      return;
+    }
+    for (const [name, value] of Object.entries(given)) {
+      const result = own(written, name);
+      if (result === value) continue;
+      const inner = fieldShape(shape, name);
+      // Where a schema's definition cannot be read, only its result shows which fields it has.
+      const isStripped = isAny(shape)
+        ? isPlain(written) && !Object.hasOwn(written, name)
+        : inner.length === 0 && (includesWritten || result === undefined);
+      if (isStripped) found.push([...place, name]);
+      else if (isObject(value)) visit(inner, value, result, [...place, name]);
+    }
+  };
+  visit(input, versions.given, versions.written, []);
+  return found;
+}
+
+function itemsIn(value: unknown): readonly unknown[] {
+  if (types.isSet(value)) return [...value];
+  return Array.isArray(value) ? value : [];
+}
+
+/** All items of a list have the same path, since a caller may move them. */
+function pathOf(place: Place): string {
+  return JSON.stringify(place.map((name) => (typeof name === 'number' ? 0 : name)));
+}
+
+/** Returns each value at one of these paths as text, after its path. */
+function storedTexts(value: unknown, paths: ReadonlySet<string>, place: Place): readonly string[] {
+  const path = pathOf(place);
+  if (paths.has(path)) return [path + textOf(value)];
+  const parts: readonly (readonly [string | number, unknown])[] = isPlain(value)
+    ? Object.entries(value)
+    : [...itemsIn(value).entries()];
+  return parts.flatMap(([name, part]) => storedTexts(part, paths, [...place, name]));
+}
+
+/** Whether the schema has left an object where the request has it. It may rename fields, or sort a list. */
+function isInPlace(place: Place, { given, written }: Versions): boolean {
+  const item = place.slice(0, place.findLastIndex((name) => typeof name === 'number') + 1);
+  if (!isPlain(valueIn(written, place))) return false;
+  return item.length === 0 || firstChange(valueIn(given, item), valueIn(written, item)) === undefined;
+}
