@@ -1,5 +1,7 @@
 /** The guide for other languages with curl and Flask, and the OpenAPI document with a validator and a generator. */
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -78,6 +80,25 @@ test("the guide's Flask services lose and double no order or job while the leade
   } finally {
     for (const each of processes) each.process.kill('SIGTERM');
     await Promise.all(processes.map(({ ended }) => ended));
+  }
+});
+
+test("the guide's watch prints changes", async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using api = await startApi(cluster.address(1));
+  const program = guideBlock('# watch.py').replace('http://127.0.0.1:7460', api.server.url);
+  const python = spawn('/usr/bin/python3', ['-c', program], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const closed = once(python, 'close');
+  let text = '';
+  python.stdout.on('data', (data) => (text += data));
+  try {
+    await until('a change', async () => {
+      await api.client.kv.put('config/mode', 'blue');
+      return text.includes("'value': 'blue'");
+    });
+  } finally {
+    python.kill();
+    await closed;
   }
 });
 
