@@ -49,8 +49,16 @@ const KILL_POINTS = ['.draft', '.pending', '.jsonl'];
 
 /** Runs a shop on a real node whose clocks skip from day to day, and archives its old orders after each step. */
 export async function runRetention(options: RetentionOptions): Promise<RetentionResult> {
+  mkdirSync(join(options.path, 'archive'));
+  return withTimeLapseNode(options, (node, address) => runShop(options, node, address));
+}
+
+/** Runs a node, whose clocks `ask` moves forward, for the duration of `run`. */
+export async function withTimeLapseNode<Result>(
+  options: Pick<RetentionOptions, 'path' | 'dist' | 'port' | 'days' | 'stepDays' | 'stateBytesMax'>,
+  run: (node: ChildProcess, address: string) => Promise<Result>,
+): Promise<Result> {
   const { path, dist, port, days, stepDays, stateBytesMax } = options;
-  mkdirSync(join(path, 'archive'));
   const address = `127.0.0.1:${port}`;
   const behindMs = (days + stepDays) * DAY_MS;
   const settings: TimeLapseSettings = { directory: join(path, 'node'), address, stateBytesMax, behindMs };
@@ -61,7 +69,7 @@ export async function runRetention(options: RetentionOptions): Promise<Retention
   const exited = once(node, 'exit');
   const failed = exited.then(() => Promise.reject(new Error('the node has exited')));
   try {
-    return await Promise.race([failed, once(node, 'message').then(() => runShop(options, node, address))]);
+    return await Promise.race([failed, once(node, 'message').then(() => run(node, address))]);
   } finally {
     node.kill('SIGKILL');
     await exited;
@@ -105,7 +113,8 @@ async function runShop(
   return { samples, ...(await audit(client, join(path, 'archive'), placed)) };
 }
 
-async function ask(node: ChildProcess, request: TimeLapseRequest): Promise<NodeUsage> {
+/** Moves the node's clocks forward, and returns its usage. */
+export async function ask(node: ChildProcess, request: TimeLapseRequest): Promise<NodeUsage> {
   node.send(request);
   const [usage] = (await once(node, 'message')) as [NodeUsage];
   return usage;

@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { runApiRetention } from '../../stress/retention/api-retention.ts';
 import { growthOf, runRetention } from '../../stress/retention/run-retention.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { clusterPort } from '../../support/worker-ports.ts';
@@ -19,4 +20,16 @@ test('three years of orders pass through a small store, and killed runs archive 
   });
   expect({ archived, inStore, problems }).toEqual({ archived: 3_300, inStore: 300, problems: [] });
   expect(growthOf(samples, 'stateBytes')).toBeLessThan(1.2);
+});
+
+test('a month of writes through the HTTP API leaves as much behind as the manual says', async () => {
+  const problems = await runApiRetention({
+    path: temporaryDirectory(),
+    dist: fileURLToPath(new URL('../../../dist', import.meta.url)),
+    port: clusterPort(),
+    stateBytesMax: 2 ** 20,
+    rounds: 20,
+    onDay: () => undefined,
+  });
+  expect(problems).toEqual([]);
 });
