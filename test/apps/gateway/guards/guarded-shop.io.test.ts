@@ -189,5 +189,8 @@ test('the gateway shows one API page, unless a route uses the same path', async 
   const other = await startShop(client, { routes: [{ path: '/*', to: 'products' }] });
   const title = async (path: string): Promise<string | undefined> =>
     /<title>(.*)<\/title>/.exec(await (await fetch(`${other}${path}`)).text())?.[1];
-  expect([await title('/docs'), await title('/_kvorum/docs')]).toEqual(['Shop', 'API']);
+  expect([await title('/docs'), await title('/_kvorum/docs')]).toEqual([
+    'Kvorum shop API',
+    'Gateway API reference',
+  ]);
 });
