@@ -8,16 +8,16 @@ const { scripts }: { readonly scripts: Readonly<Record<string, string>> } = JSON
 );
 const PROGRAMS: Readonly<Record<string, object>> = JSON.parse(readPage('cluster/build/programs.json'));
 
-/** Returns the commands that a page tells its reader to type: the lines of `sh` blocks, and inline code. */
+/** Returns the commands that a page tells its reader to type: the lines of shell blocks, and inline code. */
 export function typedCommands(page: string): readonly string[] {
   const blocks = codeBlocks(page)
-    .filter(({ language }) => language === 'sh')
+    .filter(({ language }) => language === 'sh' || language === 'console')
     .flatMap((block) => block.text.replaceAll('\\\n', ' ').split('\n'));
   // The generated reference quotes help texts and doc comments, which name commands without `npx`.
   const text = page.startsWith('src/docs/reference/') ? handwritten(page) : prose(page);
   const inline = Array.from(text.matchAll(/`([^`\n]+)`/g), ([, code = '']) => code);
   return [...blocks, ...inline]
-    .map((line) => line.replace(/\s+#.*$/, '').trim())
+    .map((line) => line.replaceAll(/^\$ |\s+#.*$/g, '').trim())
     .filter((line) => /^(\w+=\S+ )*((npx )?kvorum(?= |$)|npm (start|test|run)\b)/.test(line));
 }
 

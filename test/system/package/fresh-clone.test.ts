@@ -59,11 +59,13 @@ test('npm start installs only what it needs', async () => {
 test('the transcript works as printed, and npx builds nothing', async () => {
   const terminal = { ...env, NO_COLOR: '1', npm_config_node_options: `--import=${TERMINAL}` };
   for (const { words, output } of steps) {
+    // A command that the minority refuses fails only at its deadline.
+    const fails = output[0]?.startsWith('error:') === true;
     // A process group, which Ctrl-C reaches as a whole.
     const child = spawn(`${words.join(' ')} 2>&1`, {
       shell: true,
       cwd: clone,
-      env: terminal,
+      env: fails ? { ...terminal, KVORUM_TIMEOUT: '15s' } : terminal,
       detached: true,
     });
     let [printed, isClosed] = ['', false];
@@ -75,7 +77,7 @@ test('the transcript works as printed, and npx builds nothing', async () => {
     const isWatch = words.includes('watch');
     await until(words.join(' '), () => isClosed || (isWatch && printed.split('\n').length > output.length));
     expect(masked(printed.trimEnd().split('\n')), `$ ${words.join(' ')}`).toEqual(masked(output));
-    expect(child.exitCode).toBe(isWatch ? null : 0);
+    expect(child.exitCode).toBe(isWatch ? null : fails ? 3 : 0);
   }
   expect(existsSync(join(clone, 'dist/src'))).toBe(false);
 });
