@@ -1,0 +1,150 @@
+/** Each push tests every area of the maturity page on real processes. The areas that no other file covers are here. */
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { betterAuth } from 'better-auth';
+import { expect, test } from 'vitest';
+import { kvorumAdapter } from '../../../src/better-auth/better-auth.ts';
+import { defineCollection, defineWorkflow, field } from '../../../src/index.ts';
+import { runAsProcess, start } from '../../cli/run-cli.ts';
+import { clientOf } from '../../client/fixture.ts';
+import { freePorts } from '../../support/free-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { DAILY } from '../../support/test-files.ts';
+import { until } from '../../support/until.ts';
+import { readPage, ROOT } from '../manual/pages.ts';
+
+/** The areas that each file tests, by the first link of their rows. */
+const AREAS = {
+  'test/system/processes/features.io.test.ts': [
+    'Raft and storage',
+    'Keys',
+    'Service registry',
+    'Shop',
+    'Gateway',
+    'Full backups',
+    'Collections',
+  ],
+  'test/system/processes/machine-failures.io.test.ts': ['Custom state machines'],
+  'test/stress/nemesis/nemesis.ts': ['Locks', 'TLS and RBAC'],
+  'test/system/processes/areas.io.test.ts': [
+    'etcd API',
+    'Consul API',
+    'HTTP API',
+    'Monitoring',
+    'Workflows',
+    'SQL',
+    'Frameworks',
+    'Values on disk',
+    'Point-in-time restore',
+  ],
+};
+
+const notes = defineCollection('notes', {
+  schema: { id: field.text({ max: 20 }), text: field.text({ max: 2_000 }) },
+  key: 'id',
+});
+
+/** Starts a cluster of one node. Its processes end with the test. */
+async function startCluster(directory: string, ...flags: readonly string[]) {
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const isNew = readdirSync(directory).length === 0;
+  const identity = isNew
+    ? ['--id', '1', '--members', `1=${address}`, '--cluster-id', 'areas']
+    : ['--address', address];
+  const node = start(['node', '--dir', directory, ...identity, ...flags]);
+  const options = { endpoints: [address], env: { KVORUM_TIMEOUT: '60s' } };
+  const client = clientOf([address], { timeoutMs: 60_000 });
+  await client.kv.get('ready');
+  const kvorum = async (...args: readonly string[]): Promise<string> => {
+    const { status, stdout, stderr } = await runAsProcess(args, options);
+    expect(status, `${args.join(' ')}: ${stderr}`).toBe(0);
+    return stdout;
+  };
+  return { node, address, options, client, kvorum };
+}
+
+test('every area except deployment has a test that each push runs', () => {
+  const listed = readPage('src/docs/concepts/maturity.md').match(/(?<=^\| \[)[^\]]+/gm);
+  expect(new Set([...Object.values(AREAS).flat(), 'Deployment'])).toEqual(new Set(listed));
+  expect(Object.keys(AREAS).filter((path) => DAILY.includes(path) || !existsSync(join(ROOT, path)))).toEqual(
+    [],
+  );
+});
+
+test('the HTTP, etcd and Consul APIs share a key, and the node reports metrics', async () => {
+  const { address, options } = await startCluster(temporaryDirectory());
+  const serve = (...args: readonly string[]): Promise<string> => {
+    const server = start(args, options);
+    return until(
+      `the URL of ${args[0]}`,
+      () => /http:\/\/127\.0\.0\.1:\d+(?=\D)/.exec(server.stdout() + server.stderr())?.[0],
+    );
+  };
+  const [api, etcd, consul] = await Promise.all([
+    serve('api', '--port', '0'),
+    serve('etcd', '--listen', '127.0.0.1:0'),
+    serve('consul', '--http', '127.0.0.1:0', '--dir', temporaryDirectory()),
+  ]);
+  expect(await fetch(`${api}/v1/keys/mode`, { method: 'PUT', body: '{"value":"blue"}' })).toMatchObject({
+    ok: true,
+  });
+  const range = await fetch(`${etcd}/v3/kv/range`, {
+    method: 'POST',
+    body: JSON.stringify({ key: btoa('mode') }),
+  });
+  expect(await range.json()).toMatchObject({ kvs: [{ value: btoa('blue') }] });
+  expect(await (await fetch(`${consul}/v1/kv/mode?raw`)).text()).toBe('blue');
+  expect(await (await fetch(`http://${address}/metrics`)).text()).toMatch(/^kvorum_\w*term\S* [1-9]/m);
+});
+
+test('a workflow signs a user up, whom SQL then finds', async () => {
+  const { client, kvorum } = await startCluster(temporaryDirectory());
+  const auth = betterAuth({
+    database: kvorumAdapter(client),
+    baseURL: 'http://127.0.0.1',
+    secret: crypto.randomUUID(),
+    emailAndPassword: { enabled: true },
+  });
+  const body = { name: 'Ann', email: 'ann@example.com', password: 'correct horse' };
+  const signUp = client.workflow(defineWorkflow('sign-up', {}));
+  signUp.work((_, run) => run.step('create', async () => void (await auth.api.signUpEmail({ body }))), {
+    signals: false,
+  });
+  await signUp.result(await signUp.start({}));
+  expect(await kvorum('sql', 'SELECT email FROM "auth.user"')).toContain(body.email);
+});
+
+test('with values on disk, an erased document is in no file', async () => {
+  const directory = temporaryDirectory();
+  const { node, client, kvorum } = await startCluster(directory, '--values-on-disk');
+  const [kept, erased] = ['kept', 'erased'].map((id) => ({ id, text: crypto.randomUUID().repeat(30) }));
+  await client.collection(notes).insertMany([kept!, erased!]);
+  await client.collection(notes).delete('erased');
+  await kvorum('erase', '--yes');
+  expect(await client.collection(notes).get('kept')).toEqual(kept);
+  await client.close();
+  node.process.kill('SIGTERM');
+  await node.ended;
+  const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) =>
+    each.isFile(),
+  );
+  const bytes = Buffer.concat(files.map(({ parentPath, name }) => readFileSync(join(parentPath, name))));
+  expect([kept, erased].map((note) => bytes.includes(note!.text.slice(0, 36)))).toEqual([true, false]);
+});
+
+test('a point-in-time restore returns the state before a mistake', async () => {
+  const [backups, restored] = [temporaryDirectory(), join(temporaryDirectory(), 'data')];
+  const { client, options, kvorum } = await startCluster(temporaryDirectory());
+  const shipper = start(['backup', 'run', '--to', backups, '--continuous'], options);
+  const hasSegment = () =>
+    readdirSync(backups, { recursive: true }).some((name) => String(name).endsWith('.log'));
+  await until('the first log segment', async () => (await client.kv.put('price', '10')) && hasSegment());
+  const { revision } = await client.kv.put('price', '12');
+  await client.kv.put('price', '0');
+  shipper.process.kill('SIGTERM');
+  expect(await shipper.ended).toMatchObject({ status: 0 });
+
+  await kvorum('backup', 'restore', backups, restored, '--revision', String(revision));
+  expect(await (await startCluster(restored)).kvorum('get', 'price')).toBe('12');
+});
