@@ -7,7 +7,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { scriptFlags } from '../cluster/script-flags.ts';
 import { BenchRun } from './bench-run.ts';
 import type { Measurements, Benchmark } from './benchmark.ts';
 import { benchmarksAgainst } from './benchmarks/against.ts';
@@ -21,6 +20,7 @@ import { formatNumber } from './report/format-number.ts';
 import { markdown } from './report/markdown.ts';
 import { noisyHostWarning } from './report/noisy-host-warning.ts';
 import { table } from './report/table.ts';
+import { scriptFlags } from './script-flags.ts';
 import { builtCommit } from './targets/built-commit.ts';
 import { installedPeers, PEER_NAMES } from './targets/peers.ts';
 

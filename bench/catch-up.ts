@@ -4,10 +4,10 @@
  * new node replaces it. The leader sends it the state while a client keeps putting keys at a moderate fixed rate.
  */
 
-import { scriptFlags } from '../cluster/script-flags.ts';
 import { CatchUpMeasurement, type CatchUpResult } from './measure/catch-up.ts';
 import { parseRtt } from './network/parse-rtt.ts';
 import { onInterrupt } from './on-interrupt.ts';
+import { scriptFlags } from './script-flags.ts';
 import { KvorumTarget } from './targets/kvorum.ts';
 
 const MIB = 1024 * 1024;

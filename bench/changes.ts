@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { joinNode } from '../cluster/join-node.ts';
 import { LocalCluster } from '../cluster/local-cluster.ts';
-import { scriptFlags } from '../cluster/script-flags.ts';
 import { waitUntil } from '../cluster/wait-until.ts';
 import { sleep } from '../src/lib/process/retry.ts';
 import { median } from './measure/statistics.ts';
 import { SteadyLoad } from './measure/steady-load.ts';
+import { scriptFlags } from './script-flags.ts';
 
 const TIMEOUT_MS = 120_000;
 const QUIET_MS = 5_000;

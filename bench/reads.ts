@@ -9,12 +9,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LocalCluster } from '../cluster/local-cluster.ts';
-import { scriptFlags } from '../cluster/script-flags.ts';
 import { type Client, connect } from '../src/client/client.ts';
 import type { ReadOptions } from '../src/client/options.ts';
 import { fill, keyOf } from './benchmarks/keys.ts';
 import { type LoadResult, runLoad } from './measure/closed-load.ts';
 import { median } from './measure/statistics.ts';
+import { scriptFlags } from './script-flags.ts';
 
 const KEYS = 10_000;
 const IN_FLIGHT = [1, 64, 256];

@@ -10,7 +10,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { applyMutant } from '../mutants/apply-mutant.ts';
 import { DECISIONS } from './action.ts';
 import { type Exploration, explore } from './explore.ts';

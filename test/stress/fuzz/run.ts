@@ -8,7 +8,7 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { fuzz, type FuzzResult } from './fuzz.ts';
 import { TARGETS } from './targets.ts';
 

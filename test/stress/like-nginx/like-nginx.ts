@@ -5,7 +5,7 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { versionsOf } from '../../system/processes/gateway/http-versions.ts';
 import { runLikeNginx } from './run-like-nginx.ts';
 

@@ -3,7 +3,7 @@
  * `stateBytesMax`, and again with twice as many documents. It fails if a peak of memory grows with them.
  */
 
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { MaintainedNode } from './maintained-node.ts';
 
 /** Share of the added bytes by which a peak may differ, since batches end at different points. */

@@ -17,7 +17,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { copyBuild, applyMutant } from './apply-mutant.ts';
 import { mutantNames, readMutant } from './mutant.ts';
 import { runTests } from './run-tests.ts';

@@ -6,7 +6,7 @@
 
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { waitUntil } from '../../../cluster/wait-until.ts';
 import { LoopDisk } from '../faults/loop-disk.ts';
 import { readFailures } from './aftermath.ts';

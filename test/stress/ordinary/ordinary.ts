@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { WebhookReceiver } from '../../apps/alerts/webhook-receiver.ts';
 import { OrdinaryLoad } from './ordinary-load.ts';

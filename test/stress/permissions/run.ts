@@ -5,7 +5,7 @@
  */
 
 import { randomInt } from 'node:crypto';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { comparePermissions } from './compare.ts';
 import { findLeaks } from './leaks.ts';
 

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
 import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { connect } from '../../../src/client/client.ts';

@@ -7,7 +7,7 @@ import { randomInt } from 'node:crypto';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { runRestores } from './run-restores.ts';
 
 const flags = scriptFlags('stress -- restores', {

@@ -13,7 +13,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
 import { runApiRetention } from './api-retention.ts';
 import { growthOf, runRetention } from './run-retention.ts';

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { createServer as createHttp1Server, get } from 'node:http';
 import { type ClientHttp2Session, connect, createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { scriptFlags } from '../../../cluster/script-flags.ts';
+import { scriptFlags } from '../../../bench/script-flags.ts';
 import { systemLimits } from '../../../src/lib/process/system-limits.ts';
 import { GatewayDeployment } from '../../system/processes/gateway/gateway-deployment.ts';
 import { formatResourceUsage } from '../aborted/find-leaks.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runSpares } from '../../../src/testing/simulation/faults/spare-runs.ts';
+import { runSpares } from './faults/spare-runs.ts';
 
 const BASE = Number(process.env['SEED']) % 1_000_000;
 const RUNS = 20;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { builtInMachines } from '../../../src/node/built-in-machines.ts';
 import { runSeed } from '../../../src/testing/simulation/run.ts';
 import { withDefinedWorkflows } from '../../../src/testing/simulation/workloads/defined-workflow/defined-workflow-workload.ts';
-import { WorkflowWorkload } from '../../../src/testing/simulation/workloads/workflow-workload.ts';
+import { WorkflowWorkload } from './workloads/workflow-workload.ts';
 
 /** `WORKFLOW_SEEDS=1000` makes a long run. */
 const SEEDS = Number(process.env['WORKFLOW_SEEDS'] ?? 5);

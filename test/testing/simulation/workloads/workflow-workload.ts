@@ -1,22 +1,22 @@
-import { QUEUES } from '../../../core/machine/features/queue/queue-requests.ts';
+import { QUEUES } from '../../../../src/core/machine/features/queue/queue-requests.ts';
 import type {
   QueueCommand,
   QueueQueryResult,
   QueueReceipt,
   QueueResult,
-} from '../../../core/machine/features/queue/queue-types.ts';
-import { findRun } from '../../../core/machine/features/queue/run-history.ts';
-import type { RecordStep, StoredStep } from '../../../core/machine/features/queue/step-types.ts';
-import type { TxnResult } from '../../../core/machine/root/txn/txn-requests.ts';
-import { fromKvRow, type KvRow } from '../../../core/machine/store/keys/kv-records.ts';
-import type { Random } from '../../../lib/base/random.ts';
-import { SINCE } from '../../../lib/base/version.ts';
-import type { SimulatedAnswer, SimulatedCall } from '../calls.ts';
-import { machineRecords } from '../machine-records.ts';
-import { claim } from '../violation.ts';
-import type { World } from '../world.ts';
-import { awkwardKey } from './awkward-text.ts';
-import type { FinishedRun, Submit, Workload } from './workload.ts';
+} from '../../../../src/core/machine/features/queue/queue-types.ts';
+import { findRun } from '../../../../src/core/machine/features/queue/run-history.ts';
+import type { RecordStep, StoredStep } from '../../../../src/core/machine/features/queue/step-types.ts';
+import type { TxnResult } from '../../../../src/core/machine/root/txn/txn-requests.ts';
+import { fromKvRow, type KvRow } from '../../../../src/core/machine/store/keys/kv-records.ts';
+import type { Random } from '../../../../src/lib/base/random.ts';
+import { SINCE } from '../../../../src/lib/base/version.ts';
+import type { SimulatedAnswer, SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
+import { machineRecords } from '../../../../src/testing/simulation/machine-records.ts';
+import { claim } from '../../../../src/testing/simulation/violation.ts';
+import { awkwardKey } from '../../../../src/testing/simulation/workloads/awkward-text.ts';
+import type { FinishedRun, Submit, Workload } from '../../../../src/testing/simulation/workloads/workload.ts';
+import type { World } from '../../../../src/testing/simulation/world.ts';
 
 const NAME = 'workflows';
 const QUEUE = 'flows';

@@ -1,17 +1,17 @@
 /** Simulated runs in which voters are unresponsive for long enough to be replaced by spares. */
 
-import { SPARE_AFTER_MS } from '../../../core/machine/features/spare/spare-requests.ts';
-import { NO_CONFIGURATION } from '../../../core/raft/configuration.ts';
-import type { NodeId } from '../../../lib/base/flavor.ts';
-import { SeededRandom } from '../../../lib/base/seeded-random.ts';
-import { execute, builtInSubject, type RunResult } from '../run.ts';
-import { quietSwarm } from '../schedule.ts';
-import { claim } from '../violation.ts';
-import { KvWorkload } from '../workloads/kv-workload.ts';
-import type { World } from '../world.ts';
-import { drawFault, type FaultAction } from './actions.ts';
-import { linksAcross } from './links.ts';
-import { drawSwarm, FAULT_KINDS, type FaultKind } from './swarm.ts';
+import { SPARE_AFTER_MS } from '../../../../src/core/machine/features/spare/spare-requests.ts';
+import { NO_CONFIGURATION } from '../../../../src/core/raft/configuration.ts';
+import type { NodeId } from '../../../../src/lib/base/flavor.ts';
+import { SeededRandom } from '../../../../src/lib/base/seeded-random.ts';
+import { drawFault, type FaultAction } from '../../../../src/testing/simulation/faults/actions.ts';
+import { linksAcross } from '../../../../src/testing/simulation/faults/links.ts';
+import { drawSwarm, FAULT_KINDS, type FaultKind } from '../../../../src/testing/simulation/faults/swarm.ts';
+import { execute, builtInSubject, type RunResult } from '../../../../src/testing/simulation/run.ts';
+import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
+import { claim } from '../../../../src/testing/simulation/violation.ts';
+import { KvWorkload } from '../../../../src/testing/simulation/workloads/kv-workload.ts';
+import type { World } from '../../../../src/testing/simulation/world.ts';
 
 export interface SpareRunOptions {
   readonly seed: number;
