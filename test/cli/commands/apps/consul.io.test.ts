@@ -1,0 +1,52 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { setUp } from '../../../client/fixture.ts';
+import { InProcessCluster } from '../../../node/in-process-cluster.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { until } from '../../../support/until.ts';
+import { runAtTerminal } from '../../at-terminal.ts';
+import { run, start } from '../../run-cli.ts';
+
+test('an agent waits until its cluster starts, and no second agent can use its directory', async () => {
+  await using cluster = await InProcessCluster.create(1);
+  const directory = temporaryDirectory();
+  const agent = start(['consul', '--http', '127.0.0.1:0', '--dir', directory], {
+    endpoints: [cluster.address(1)],
+  });
+  await until('its message', () => agent.stderr().includes('is waiting for the store'));
+  await cluster.startNode(1);
+  await until('its address', () => agent.stdout().includes('answers on http://127.0.0.1:'));
+
+  const other = run(['consul', '--http', '127.0.0.1:0', '--dir', directory], {
+    endpoints: [cluster.address(1)],
+  });
+  expect((await other).stderr).toContain(`${directory} is used by process ${agent.process.pid}`);
+  agent.process.kill('SIGTERM');
+  expect(await agent.ended).toMatchObject({ status: 0 });
+});
+
+test('an import from Consul lists the values that it would replace, and asks for confirmation', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  const directory = temporaryDirectory();
+  const file = join(directory, 'keys.json');
+  const exported = ['a', 'b', 'c'].map((key) => ({ key, flags: 0, value: btoa(`${key} of Consul`) }));
+  writeFileSync(file, JSON.stringify(exported));
+  await client.kv.put('a', 'newer');
+  await client.kv.put('b', 'b of Consul');
+  for (const answer of ['no\n', '']) {
+    const asked = await runAtTerminal(['consul', 'import', file], answer, { endpoints });
+    expect(asked.stderr).toMatch(/a: newer becomes a of Consul\n.*Overwrite this value\?/);
+    expect(asked.status).toBe(1);
+  }
+  const kept = await run(['consul', 'import', file, '--keep', '--json'], { endpoints });
+  expect(JSON.parse(kept.stdout)).toEqual({ keys: 1, kept: 2, replaced: 0, services: 0 });
+  expect((await client.kv.get('a'))?.text()).toBe('newer');
+  expect(await run(['consul', 'import', file], { endpoints })).toMatchObject({
+    status: 0,
+    stderr: '3 keys and 0 services imported, 1 had a different value\n',
+  });
+  expect((await client.kv.get('a'))?.text()).toBe('a of Consul');
+  expect(await runAtTerminal(['consul', 'import', file], '', { endpoints })).toMatchObject({ status: 0 });
+});

@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest';
+import { setUp } from '../../../client/fixture.ts';
+import { until } from '../../../support/until.ts';
+import { runAtTerminal } from '../../at-terminal.ts';
+import { run, start } from '../../run-cli.ts';
+
+test('a service is registered, listed, kept alive and deregistered', async () => {
+  const { cluster } = await setUp(1);
+  const { endpoints } = cluster;
+  const register = [
+    'service',
+    'register',
+    'api',
+    '10.0.0.7:80',
+    '--id',
+    'one',
+    '--tag',
+    'v2',
+    '--meta',
+    'zone=a',
+  ];
+  expect(await run(register, { endpoints })).toEqual({ status: 0, stdout: 'one\n', stderr: '' });
+  expect((await run(['service', 'list'], { endpoints })).stdout).toBe(
+    'SERVICE  PASSING  CRITICAL  TAGS\napi      1        0         v2\n',
+  );
+  expect((await run(['service', 'list', 'api', '--passing'], { endpoints })).stdout).toBe(
+    'ID   ADDRESS      STATUS   TAGS  META\none  10.0.0.7:80  passing  v2    zone=a\n',
+  );
+  expect(await run(['service', 'list', 'api', '--tag', 'v1'], { endpoints })).toMatchObject({ status: 1 });
+  expect(await run(['service', 'heartbeat', 'api', 'one'], { endpoints })).toMatchObject({ status: 0 });
+  expect(await run(['service', 'deregister', 'api', 'one'], { endpoints })).toMatchObject({ status: 0 });
+  expect(await run(['service', 'heartbeat', 'api', 'one'], { endpoints })).toMatchObject({ status: 1 });
+  expect(await run(['service', 'deregister', 'api', 'one'], { endpoints })).toMatchObject({ status: 1 });
+});
+
+test('register --keep exits on SIGTERM, and does not remove a newer registration', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  const keep = (address: string): ReturnType<typeof start> =>
+    start(['service', 'register', 'api', address, '--id', 'one', '--ttl', '1s', '--keep'], { endpoints });
+  const one = keep('10.0.0.1:80');
+  await until('the first registration', () => one.stderr().includes('until Ctrl-C'));
+  const two = keep('10.0.0.2:80');
+  await until('the news for the first', () =>
+    one.stderr().includes('another process has registered api/one'),
+  );
+  one.process.kill('SIGTERM');
+  expect(await one.ended).toMatchObject({ status: 0, stdout: 'one\n' });
+  expect(await client.registry.lookup('api')).toMatchObject([{ address: '10.0.0.2' }]);
+  two.process.kill('SIGTERM');
+  expect(await two.ended).toMatchObject({ status: 0 });
+  expect(await client.registry.lookup('api')).toEqual([]);
+});
+
+test('register --keep exits on Ctrl-C, and a watch reports when the instance joins and leaves', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  const watch = start(['service', 'watch', 'api'], { endpoints });
+  await until('the watch', () => cluster.node(1).watches === 1);
+  const keep = start(['service', 'register', 'api', '[::1]:80', '--id', 'one', '--keep'], { endpoints });
+  await until('the registration', () => keep.stderr().includes('until Ctrl-C'));
+  expect(await client.registry.lookup('api')).toMatchObject([{ address: '::1', port: 80 }]);
+  keep.process.kill('SIGINT');
+  expect(await keep.ended).toMatchObject({ stdout: 'one\n' });
+  await until('both events', () => watch.stdout().includes('DEREGISTER'));
+  watch.process.kill('SIGINT');
+  const { status, stdout } = await watch.ended;
+  expect(status).toBe(130);
+  expect(stdout).toBe('REGISTER api/one rev=2 [::1]:80\nDEREGISTER api/one rev=3 [::1]:80 (requested)\n');
+});
+
+test('a user must confirm before an instance is removed or replaced, or the last one is drained', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  const ask = (words: string, typed: string) =>
+    runAtTerminal(['service', ...words.split(' ')], typed, { endpoints });
+  await client.registry.registerOnce({ service: 'api', id: 'one', address: '10.0.0.1', port: 80 });
+  const lost = 'api/one at 10.0.0.1:80 (passing)';
+  const end = '; no instance of api will then accept requests';
+  const asked = await Promise.all([
+    ask('delete api one', 'no\n'),
+    ask('drain api one', ''),
+    ask('add api 10.0.0.2:80 --id one', 'n\n'),
+  ]);
+  expect(asked.map(({ status }) => status)).toEqual([1, 1, 1]);
+  expect(asked.map(({ stderr }) => stderr.split('\n', 1)[0]?.trim())).toEqual([
+    `${lost}${end}`,
+    `${lost}${end}`,
+    lost,
+  ]);
+  // A process that re-registers at the same address loses nothing.
+  expect(await ask('add api 10.0.0.1:80 --id one', '')).toMatchObject({ status: 0 });
+  expect(await ask('drain api one', 'y\n')).toMatchObject({ status: 0 });
+  const shown = await run(['service', 'show', 'api', 'one', '--json'], { endpoints });
+  expect(JSON.parse(shown.stdout)).toMatchObject({ id: 'one', status: 'draining' });
+  expect(await ask('rm api one', 'yes\n')).toMatchObject({ status: 0 });
+  expect(await client.registry.lookup('api')).toEqual([]);
+});

@@ -1,0 +1,47 @@
+/** The check of a site's files before an upgrade. */
+
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { checkSiteFiles } from '../../../../cli/commands/monitoring/upgrade/operator-tasks.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+
+const NOBODY = 65_534;
+
+/** Writes a site with a file of secrets, and returns its directory. */
+function writeSite(text: string): string {
+  const dir = temporaryDirectory();
+  chmodSync(dir, 0o755);
+  writeFileSync(join(dir, 'kvorum.yaml'), text, { mode: 0o644 });
+  writeFileSync(join(dir, 'secrets.env'), 'A=1\n', { mode: 0o600 });
+  return dir;
+}
+
+/** Root may read every file, so under root the check runs as an unprivileged user. */
+async function checkUnprivileged(dir: string): Promise<unknown> {
+  const check = (): Promise<unknown> => checkSiteFiles(join(dir, 'kvorum.yaml'), join(dir, 'unit'));
+  if (process.geteuid?.() !== 0) return check();
+  await check(); // Loads the modules, which that user may be unable to read.
+  process.seteuid?.(NOBODY);
+  try {
+    return await check();
+  } finally {
+    process.seteuid?.(0);
+  }
+}
+
+test.each(['kvorum.yaml', 'secrets.env'])(
+  'a user who may not read %s is advised to use sudo',
+  async (name) => {
+    const dir = writeSite('environment-file: secrets.env\n');
+    chmodSync(join(dir, name), 0);
+    expect(await checkUnprivileged(dir)).toMatchObject({
+      state: 'note',
+      detail: 'not known: run this with sudo',
+    });
+  },
+);
+
+test('an invalid site is reported as invalid, whatever words its error quotes', async () => {
+  expect(await checkUnprivileged(writeSite('EACCES: 1\n'))).toMatchObject({ state: 'wait' });
+});

@@ -1,0 +1,77 @@
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { connectedParent } from '../../../cli/connection/connected-parent.ts';
+import { context, withContext } from '../../../cli/context.ts';
+import { keyVariable } from '../../../src/client/access/key-variable.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const directory = temporaryDirectory();
+const [tokenFile, operatorFile] = [join(directory, 'app.token'), join(directory, 'renamed.token')];
+writeFileSync(tokenFile, 'kvt_secret\n');
+writeFileSync(operatorFile, 'kvo_secret\n');
+const ALL = { endpoints: 'a:1,b:1', ca: 'ca.pem', cert: 'app.pem', key: 'app-key.pem', tokenFile };
+
+function environmentOf(
+  env: NodeJS.ProcessEnv,
+  ...given: Parameters<typeof connectedParent>
+): NodeJS.ProcessEnv {
+  return withContext({ ...context(), env }, () => connectedParent(...given).env);
+}
+
+test('a command gets the endpoints, and the absolute paths of the CA and the credentials', () => {
+  expect(environmentOf({ HOME: '/home' }, ALL, { PORT: '80' })).toEqual({
+    HOME: '/home',
+    PORT: '80',
+    KVORUM_ENDPOINTS: 'a:1,b:1',
+    KVORUM_CA: resolve('ca.pem'),
+    KVORUM_CERT: resolve('app.pem'),
+    KVORUM_KEY: resolve('app-key.pem'),
+    KVORUM_TOKEN_FILE: tokenFile,
+  });
+});
+
+test('inherited variables stay, credentials are not mixed, and the operator token is never added', () => {
+  const names = [
+    'PORT',
+    ...['ENDPOINTS', 'CA', 'CERT', 'KEY', 'TOKEN', 'TOKEN_FILE'].map((name) => `KVORUM_${name}`),
+  ];
+  fc.assert(
+    fc.property(fc.subarray(names), fc.constantFrom(tokenFile, operatorFile), (set, file) => {
+      const inherited = Object.fromEntries(set.map((name) => [name, 'other']));
+      const env = environmentOf(inherited, { ...ALL, tokenFile: file });
+      const added = Object.keys(env).filter((name) => name.startsWith('KVORUM_') && !set.includes(name));
+      const hasNone = (...some: string[]): boolean =>
+        ['ENDPOINTS', ...some].every((name) => !set.includes(`KVORUM_${name}`));
+      expect(env).toMatchObject(inherited);
+      expect(added).toEqual([
+        ...(hasNone() ? ['KVORUM_ENDPOINTS'] : []),
+        ...(hasNone('CA') ? ['KVORUM_CA'] : []),
+        ...(hasNone('CERT', 'KEY') ? ['KVORUM_CERT', 'KVORUM_KEY'] : []),
+        ...(hasNone('TOKEN', 'TOKEN_FILE') && file === tokenFile ? ['KVORUM_TOKEN_FILE'] : []),
+      ]);
+    }),
+  );
+});
+
+test('a saved login passes on its CA, but not its token', () => {
+  const login = { endpoints: ['a:1'], user: 'ann', token: 'kvl_secret', endsAt: '' };
+  const pem = '-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n';
+  expect(
+    environmentOf({}, { endpoints: 'a:1', target: { login: { ...login, authorities: [pem] } } }),
+  ).toEqual({
+    KVORUM_ENDPOINTS: 'a:1',
+    KVORUM_CA: pem,
+  });
+  expect(environmentOf({}, { endpoints: 'a:1', target: { login: { ...login, authorities: [] } } })).toEqual({
+    KVORUM_ENDPOINTS: 'https://a:1',
+  });
+});
+
+test('under a watch, the private key has a variable of its own, unless the script sets `KVORUM_KEY`', () => {
+  const env = environmentOf({ KVORUM_KEY: ALL.key }, ALL, { KVORUM_KEY: 'a/1', KVORUM_EVENT_KEY: 'a/1' });
+  expect(env).toMatchObject({ KVORUM_KEY: 'a/1', [keyVariable(env)]: resolve(ALL.key) });
+  expect(keyVariable({ ...env, KVORUM_KEY: undefined })).toBe('KVORUM_CLIENT_KEY');
+  expect(keyVariable({ ...env, KVORUM_KEY: 'own.pem' })).toBe('KVORUM_KEY');
+});

@@ -1,0 +1,48 @@
+/** Processes whose store was recovered or restored, so that a different cluster now responds at its address. */
+
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import { present } from '../../../src/lib/base/assert.ts';
+import { setUp } from '../../client/fixture.ts';
+import { spawnService } from '../../service/spawn-service.ts';
+import { freePorts } from '../../support/free-ports.ts';
+import { start } from '../run-cli.ts';
+
+/** A program that exits with status 0 on SIGTERM, so its own status does not request a restart. */
+const PROGRAM = "setInterval(() => undefined, 1000); process.on('SIGTERM', () => process.exit(0))";
+
+test('shops, gateways, services and programs exit with status 1 if their store was replaced', async () => {
+  const { cluster, client } = await setUp(1);
+  const { endpoints } = cluster;
+  const [port] = await freePorts(1);
+  const health = new URL(`http://${endpoints[0]}`).port;
+  const programs = [
+    start(['shop', 'serve', '--notice', '0'], { endpoints }),
+    start(['gateway', '--port', String(port), '--notice', '0'], { endpoints }),
+    // The store's port is open, so the program counts as healthy.
+    start(
+      ['run', '--service', 'any', '--port', health, '--notice', '0', '--', process.execPath, '-e', PROGRAM],
+      {
+        endpoints,
+      },
+    ),
+  ];
+  const service = spawnService(endpoints, { service: 'joined', noticeMs: 1, stderr: 'pipe' });
+  const joined = once(service, 'exit');
+  const warning = text(present(service.stderr ?? undefined, 'stderr is piped'));
+  const names = new Set<string>();
+  for await (const { instance } of client.registry.watch({ fromRevision: 1 })) {
+    names.add(instance.service);
+    if (['users', 'kvorum-gateway', 'any', 'joined'].every((name) => names.has(name))) break;
+  }
+  cluster.clusterId = 'restored';
+  cluster.node(1).cut();
+  for (const { status, stderr } of await Promise.all(programs.map(({ ended }) => ended))) {
+    expect(stderr).toContain(`the store at ${endpoints[0]} is now a different cluster`);
+    expect(stderr).toContain('so that it can be restarted');
+    expect(status).toBe(1);
+  }
+  expect(await joined).toEqual([1, null]);
+  expect(await warning).toContain('[KVORUM_STORE_REPLACED]');
+});

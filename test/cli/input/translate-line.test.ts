@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest';
+import { joinArguments, resolveCommand, splitArguments } from '../../../cli/input/argument-aliases.ts';
+import { ADVICE, EQUIVALENTS } from '../../../cli/input/foreign-commands.ts';
+import { translateCommand, translateFlags } from '../../../cli/input/translate-line.ts';
+import { createProgram } from '../../../cli/program.ts';
+
+const program = await createProgram('');
+
+function translated(line: string): string {
+  const { flags, rest } = splitArguments(line.split(' '));
+  return translateFlags(program, joinArguments(program, { flags, rest: translateCommand(rest) })).join(' ');
+}
+
+test.each([
+  ['get a/ --prefix', 'get --prefix=a/'],
+  ['get a/ --prefix --keys-only -w json', 'get --prefix=a/ --keys --json'],
+  ['get --prefix --keys-only a/', 'get --prefix=a/ --keys'],
+  ['get a --from-key --order DESCEND --consistency=s', 'get a --to= --reverse --stale'],
+  ['--cacert ca.pem -w table endpoint status --cluster', 'status --ca ca.pem'],
+  ['watch a/ --prefix --rev=3 --prev-kv', 'watch --prefix=a/ --from-rev=3 --previous'],
+  ['kv get -recurse a/', 'get --prefix a/'],
+  ['kv put -cas -modify-index=7 a b', 'put --if-rev=7 a b'],
+  ['-h db -p 7401 SET a b EX 10 NX', 'set --endpoints db:7401 a b --ttl 10 --if-rev 0'],
+  ['KEYS user:*', 'ls user:'],
+  ['decrby a 5', 'add a --by -5'],
+  ['cluster sim --seed 1', 'sim --seed 1'],
+])('"%s" means "%s"', (typed, meant) => {
+  expect(translated(typed)).toBe(meant);
+});
+
+test.each([
+  'delete --prefix',
+  'delete --prefix --yes',
+  'delete a --prefix b',
+  'get --prefix -a',
+  'put a -- -w',
+  'set --ttl 5 a get',
+  'run -- node -w json --user x',
+  'token list --user ann',
+  'shop user update ada --password --json',
+])('"%s" is left alone', (line) => {
+  expect(translated(line)).toBe(line);
+});
+
+test('a command without an equivalent gets advice with its own arguments', () => {
+  const advice = expect.stringContaining('`npx kvorum put user/name ann`');
+  expect(() => translated('HSET user name ann')).toThrow(
+    expect.objectContaining({ code: 'BAD_USAGE', advice }),
+  );
+});
+
+test("no pattern hides one of Kvorum's commands, and every equivalent is one", () => {
+  const hiding = Object.keys({ ...EQUIVALENTS, ...ADVICE }).filter((pattern) => {
+    const [firsts = '', seconds = ''] = pattern.split(' ');
+    const lines = firsts.split('|').flatMap((first) => seconds.split('|').map((second) => [first, second]));
+    return lines
+      .map((line) => resolveCommand(program, line))
+      .some(
+        ({ command, length }) =>
+          length === 2 || (length === 1 && (seconds === '' || command.commands.length === 0)),
+      );
+  });
+  expect(hiding).toEqual([]);
+  const unknown = Object.values(EQUIVALENTS).filter((line) => {
+    const words = line.split(' ').filter((word) => /^[a-z]/.test(word));
+    return resolveCommand(program, words).length < words.length;
+  });
+  expect(unknown).toEqual([]);
+});

@@ -1,0 +1,127 @@
+import { createHash } from 'node:crypto';
+import { expect, test } from 'vitest';
+import type { RecordTree } from '../../../src/core/records/record-tree.ts';
+import { Permissions } from '../../../src/core/replica/shared/permissions.ts';
+import { type CheckedCertificate, Authenticator } from '../../../src/node/auth/authenticator.ts';
+import { knownCertificate } from '../../../src/node/auth/known-certificate.ts';
+import { builtInMachines } from '../../../src/node/built-in-machines.ts';
+import { Store } from '../../core/machine/store.ts';
+import { GuardedCluster, headersOf } from '../guarded-cluster.ts';
+import { refusalOf } from '../raw-client.ts';
+
+const TOKEN = 'kvt_of-ada';
+
+function guardedRecords(): RecordTree {
+  const store = new Store(builtInMachines()).upgrade();
+  const auth = (body: object): unknown => store.run('kvorum-auth', body);
+  const secret = new Uint8Array(32);
+  auth({ kind: 'put-user', name: 'ada', roles: ['admin'], secret });
+  auth({ kind: 'add-token', user: 'ada', hash: createHash('sha256').update(TOKEN).digest() });
+  expect(auth({ kind: 'set-mode', mode: 'on' })).toEqual({ kind: 'done' });
+  return store.tree;
+}
+
+test('a node without its records admits no new caller, but keeps the callers that it has authenticated', async () => {
+  const tree = guardedRecords();
+  let records: RecordTree | undefined = tree;
+  const authenticator = new Authenticator({
+    clusterId: 'test',
+    records: () => records,
+    permissions: () => new Permissions(),
+    catchUp: () => Promise.resolve(records !== undefined),
+  });
+  authenticator.follow(tree);
+  const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
+  const verdict = await authenticator.admit(ada);
+  if (!('principal' in verdict)) throw new Error(verdict.refusal);
+  records = undefined;
+  expect(await authenticator.admit(ada)).toHaveProperty('isUnsure', true);
+  expect(await authenticator.admit({ ...ada, authorization: undefined })).toHaveProperty('isUnsure', true);
+  expect(authenticator.refuse(verdict.principal, 'read', 'status')).toContain('try another one');
+  expect(verdict.principal.revalidate()).toBeUndefined();
+  records = tree;
+  expect(await authenticator.admit(ada)).toHaveProperty('principal');
+  expect(await authenticator.admit({ ...ada, authorization: undefined })).not.toHaveProperty('isUnsure');
+});
+
+test('a certificate issued before its user was deleted, or before a revocation, is no longer valid', async () => {
+  const store = new Store(builtInMachines()).upgrade();
+  const auth = (body: object): unknown => store.run('kvorum-auth', body);
+  const nowMs = (): number => store.aheadMs + store.timeMs;
+  const { checked } = authenticatorOf(store);
+  const identity = { kind: 'user', name: 'bob' } as const;
+  const made = (): CheckedCertificate => ({
+    identity,
+    problem: undefined,
+    shown: { madeMs: nowMs(), subjectHash: new Uint8Array(32) },
+  });
+  const [first, hour] = [made(), 3_600_000];
+  store.timeMs += hour;
+  auth({ kind: 'put-user', name: 'bob', roles: ['observer'] });
+  expect(await checked(first)).toBe('bob');
+  auth({ kind: 'delete-user', name: 'bob' });
+  auth({ kind: 'put-user', name: 'bob', roles: ['observer'] });
+  expect(await checked(first)).toContain('create a new one');
+  const second = made();
+  expect(await checked(second)).toBe('bob');
+  store.timeMs += hour;
+  auth({ kind: 'end-certificates', user: 'bob' });
+  expect([await checked(second), await checked(made())]).toEqual([await checked(first), 'bob']);
+});
+
+test('a certificate that names no user can be mapped to one, until the mapping is revoked', async () => {
+  const store = new Store(builtInMachines()).upgrade();
+  const auth = (body: object): unknown => store.run('kvorum-auth', body);
+  const { checked } = authenticatorOf(store);
+  const hash = new Uint8Array(32).fill(1);
+  const company = { identity: undefined, problem: undefined, shown: { madeMs: 0, subjectHash: hash } };
+  auth({ kind: 'put-user', name: 'billing', roles: ['service'] });
+  const { id } = auth({ kind: 'add-token', user: 'billing', hash, certificate: true }) as {
+    readonly id: number;
+  };
+  expect(await checked(company)).toBe('billing');
+  auth({ kind: 'end-token', id });
+  expect(await checked(company)).toBe('anonymous');
+});
+
+/** Returns a function that gives the user for a certificate, or the reason for its rejection. */
+function authenticatorOf({ tree }: Store): { checked(certificate: CheckedCertificate): Promise<string> } {
+  const records = (): RecordTree => tree;
+  const options = { clusterId: 'test', permissions: () => undefined, catchUp: async () => true };
+  const authenticator = new Authenticator({ ...options, records });
+  return {
+    checked: async (certificate) => {
+      const known = knownCertificate(certificate, records);
+      const verdict = await authenticator.admit({
+        authorization: undefined,
+        address: '::1',
+        certificate: known,
+      });
+      return 'principal' in verdict ? verdict.principal.user : verdict.refusal;
+    },
+  };
+}
+
+test('a partitioned node sends callers with a new token to another node', async () => {
+  await using guarded = await GuardedCluster.start(3, {});
+  const { cluster } = guarded;
+  const leader = await cluster.leader();
+  const lonely = (leader % 3) + 1;
+  const others = [1, 2, 3].filter((id) => id !== lonely);
+  const root = await guarded.session('root');
+  const cut = await fetch(`http://${cluster.address(lonely)}/faults`, {
+    method: 'POST',
+    headers: headersOf('root'),
+    body: JSON.stringify({ cutTo: others, cutFrom: others }),
+  });
+  expect(cut.status).toBe(200);
+  await root.run('kvorum-auth', {
+    kind: 'add-token',
+    user: 'root',
+    hash: createHash('sha256').update(TOKEN).digest(),
+  });
+  const headers = { authorization: `Bearer ${TOKEN}` };
+  const [status, message] = await refusalOf(cluster.address(lonely), headers);
+  expect([status, message]).toEqual([503, expect.stringContaining('cannot authenticate you right now')]);
+  await cluster.client(leader, headers);
+});

@@ -1,0 +1,76 @@
+import { expect, test } from 'vitest';
+import { connect } from '../../../src/client/client.ts';
+import { defineMachine, query } from '../../../src/core/machine/framework/define-machine.ts';
+import { isSteps } from '../../../src/core/machine/framework/steps.ts';
+import type { QueryInput } from '../../../src/core/replica/shared/input.ts';
+import { SlowQueries } from '../../../src/node/metrics/slow-queries.ts';
+import { InProcessCluster } from '../in-process-cluster.ts';
+
+test('puts complete while a long query runs', async () => {
+  const walked = { isOver: false };
+  const walker = defineMachine({
+    name: 'walker',
+    commands: {},
+    queries: {
+      walk: query({
+        fields: {},
+        answer: function* () {
+          let steps = 0;
+          for (; !walked.isOver; steps++) yield;
+          return steps;
+        },
+      }),
+    },
+  });
+  await using cluster = await InProcessCluster.create(1);
+  await cluster.startNode(1, { machines: [walker] });
+  await cluster.leader();
+  const client = connect([cluster.address(1)], { timeoutMs: 20_000 });
+  try {
+    let hasAnswer = false;
+    const walk = client.machine(walker).query({ kind: 'walk' });
+    void walk.then(() => (hasAnswer = true));
+    for (let put = 0; put < 20; put++) await client.kv.put('k', String(put));
+    expect((await client.kv.get('k'))?.text()).toBe('19');
+    expect(hasAnswer).toBe(false);
+    walked.isOver = true;
+    const { result, revision }: { result: number; revision: number } = await walk;
+    expect(result).toBeGreaterThan(0);
+    expect(revision).toBeLessThan(20);
+  } finally {
+    walked.isOver = true;
+    await client.close();
+  }
+});
+
+test('the status names a query of a custom state machine that blocks the node', () => {
+  let nowMs = 0;
+  const slow = new SlowQueries(() => nowMs);
+  const work = (machine: string, kind: string, ms: number): void => {
+    const sinceMs = slow.nowMs();
+    nowMs += ms;
+    const asked: QueryInput = { kind: 'query', caller: 1, machine, body: { kind }, consistency: 'stale' };
+    slow.worked(asked, sinceMs);
+  };
+  work('kv', 'range', 500);
+  work('mine', 'quick', 5);
+  expect(slow.alarms).toEqual([]);
+  work('mine', 'total', 340);
+  work('mine', 'total', 60);
+  expect(slow.alarms).toEqual([
+    {
+      code: 'TOO_BUSY',
+      message:
+        'the query total of the state machine mine blocked this node for 340 ms: write it as a generator',
+    },
+  ]);
+  for (let kind = 0; kind < 20; kind++) work('mine', `kind ${kind}`, 60);
+  expect(slow.alarms.length).toBeLessThan(10);
+  nowMs += 3_600_000;
+  expect(slow.alarms).toEqual([]);
+});
+
+test('only generators count as queries that run in steps', () => {
+  const answers = [null, undefined, 1, 'a', [1], { next: 1 }, new Uint8Array(1)];
+  expect(answers.filter(isSteps)).toEqual([]);
+});

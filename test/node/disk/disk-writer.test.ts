@@ -1,0 +1,208 @@
+import { expect, test } from 'vitest';
+import type { Position } from '../../../src/core/raft/entry.ts';
+import type { RecordChange } from '../../../src/core/records/records.ts';
+import type { Purged, Staged, StateSynced, Written } from '../../../src/core/replica/shared/input.ts';
+import type { Output } from '../../../src/core/replica/shared/output.ts';
+import { DiskWriter } from '../../../src/node/disk/disk-writer.ts';
+import type { LogStorage } from '../../../src/node/storage/log-storage.ts';
+import type { StateStorage } from '../../../src/node/storage/state-storage.ts';
+import { EMPTY_OUTPUT } from '../../core/replica/empty-output.ts';
+import { until } from '../../support/until.ts';
+import { held, StoredRecords } from '../storage/contract/stored-records.ts';
+
+const at = (index: number): Position => ({ index, term: 1 });
+const change = (key: string): RecordChange => new StoredRecords().change(key, 1);
+
+/** Storages that record each task when it starts, and finish it when the test says so. */
+class Bench {
+  readonly trace: string[] = [];
+  readonly inputs: string[] = [];
+  readonly failures: unknown[] = [];
+  readonly #pending: { readonly name: string; readonly end: (error?: Error) => void }[] = [];
+  readonly disk: DiskWriter;
+  /** Decides whether the log's `writeSync` performs the write. */
+  atOnce: () => boolean = () => false;
+
+  constructor() {
+    const log: LogStorage = {
+      open: () => Promise.reject(new Error('not here')),
+      write: ({ id }) => this.#begin(`log ${id}`),
+      writeSync: () => this.atOnce(),
+      purge: () => Promise.reject(new Error('not here')),
+      room: 'ample',
+      setPreallocation: () => undefined,
+      close: () => Promise.resolve(),
+    };
+    const state: StateStorage = {
+      open: () => Promise.reject(new Error('not here')),
+      write: (changes, applied) =>
+        this.#begin(`state ${Array.from(changes, ({ key }) => key).join('')} ${applied.index}`),
+      sync: () => this.#begin('sync'),
+      stage: (changes) => this.#begin(`stage ${changes.map(({ key }) => key).join('')}`),
+      discardStage: () => this.#begin('discard'),
+      replace: (applied) => this.#begin(`replace ${applied.index}`),
+      purge: () => Promise.reject(new Error('not here')),
+      purgedIndex: 0,
+      isFull: false,
+      collectGarbage: () => Promise.resolve(false),
+      setPreallocation: () => undefined,
+      close: () => Promise.resolve(),
+    };
+    this.disk = new DiskWriter({
+      log,
+      state,
+      applied: at(0),
+      onInput: (input) => this.inputs.push(describeInput(input)),
+      onFailure: (error) => this.failures.push(error),
+    });
+  }
+
+  async begun(name: string): Promise<void> {
+    await until(
+      `${name} is begun, after ${this.trace.join(', ')}`,
+      () => this.trace.includes(name) || undefined,
+    );
+  }
+
+  async finish(name: string, error?: Error): Promise<void> {
+    await this.begun(name);
+    const found = this.#pending.findIndex((pending) => pending.name === name);
+    this.#pending.splice(found, 1)[0]!.end(error);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+
+  #begin(name: string): Promise<void> {
+    this.trace.push(name);
+    return new Promise((resolve, reject) => {
+      this.#pending.push({ name, end: (error) => (error === undefined ? resolve() : reject(error)) });
+    });
+  }
+}
+
+function describeInput(input: Written | Staged | StateSynced | Purged): string {
+  if (input.kind === 'state-synced') return `synced ${input.index}`;
+  if (input.kind === 'purged') return 'purged';
+  return input.kind === 'written' ? `written ${input.write}` : `staged ${input.id}`;
+}
+
+const write = (id: number): Output['write'] => ({ id, entries: [] });
+
+test('log writes may overlap, and each one is reported when it is complete', async () => {
+  const bench = new Bench();
+  bench.disk.execute({ ...EMPTY_OUTPUT, write: write(1) });
+  bench.disk.execute({ ...EMPTY_OUTPUT, write: write(2) });
+  await bench.begun('log 2');
+  expect(bench.disk.logWrites).toBe(2);
+  await bench.finish('log 1');
+  await bench.finish('log 2');
+  expect(bench.inputs).toEqual(['written 1', 'written 2']);
+  await bench.disk.settle();
+});
+
+test('a synchronous log write needs an idle disk', async () => {
+  const bench = new Bench();
+  bench.atOnce = () => true;
+  const isWritten = (output: Partial<Output>): boolean =>
+    bench.disk.writeLogSync({ ...EMPTY_OUTPUT, ...output });
+  expect(isWritten({})).toBe(false);
+  expect(isWritten({ write: write(1) })).toBe(true);
+  expect(isWritten({ write: write(2), replaceState: { applied: at(9) } })).toBe(false);
+  bench.disk.execute({ ...EMPTY_OUTPUT, write: write(2) });
+  expect(isWritten({ write: write(3) })).toBe(false);
+  await bench.finish('log 2');
+  expect(isWritten({ write: write(3) })).toBe(true);
+  bench.disk.execute({ ...EMPTY_OUTPUT, replaceState: { applied: at(9) } });
+  expect(isWritten({ write: write(4) })).toBe(false);
+});
+
+test('after a failed synchronous write, the disk accepts no more writes', () => {
+  const bench = new Bench();
+  const error = new Error('input/output error');
+  bench.atOnce = () => {
+    throw error;
+  };
+  const output = { ...EMPTY_OUTPUT, write: write(1) };
+  expect(bench.disk.writeLogSync(output)).toBe(false);
+  bench.disk.execute(output);
+  bench.atOnce = () => true;
+  expect(bench.disk.writeLogSync(output)).toBe(false);
+  expect([bench.failures, bench.trace]).toEqual([[error], []]);
+});
+
+test('state writes run one after another, and a sync covers the writes before it', async () => {
+  const bench = new Bench();
+  bench.disk.execute({ ...EMPTY_OUTPUT, state: { changes: held(change('a')), applied: at(1) } });
+  bench.disk.execute({ ...EMPTY_OUTPUT, state: { changes: held(change('b')), applied: at(2) } });
+  bench.disk.execute({
+    ...EMPTY_OUTPUT,
+    state: { changes: held(change('c')), applied: at(3) },
+    syncState: true,
+  });
+  bench.disk.execute({ ...EMPTY_OUTPUT, state: { changes: held(change('d')), applied: at(4) } });
+  expect(bench.disk.stateWrites).toBe(4);
+  await bench.finish('state a 1');
+  await bench.finish('state b 2');
+  await bench.finish('state c 3');
+  await bench.finish('sync');
+  await bench.finish('state d 4');
+  expect(bench.trace).toEqual(['state a 1', 'state b 2', 'state c 3', 'sync', 'state d 4']);
+  expect(bench.inputs).toEqual(['synced 3']);
+  expect(bench.disk.stateWrites).toBe(0);
+});
+
+test('a node that stops stores its remaining state, syncs it, and then compacts the log', async () => {
+  const bench = new Bench();
+  bench.disk.execute({
+    ...EMPTY_OUTPUT,
+    state: { changes: held(change('a')), applied: at(1) },
+    write: write(1),
+  });
+  const finished = bench.disk.finish({
+    takeState: () => {
+      bench.trace.push('asked');
+      return { changes: held(change('b')), applied: at(2) };
+    },
+    compactLog: () => ({ id: 2, compactTo: 1, entries: [] }),
+  });
+  await bench.finish('log 1');
+  for (const name of ['state a 1', 'state b 2', 'sync', 'log 2']) await bench.finish(name);
+  await finished;
+  expect(bench.trace).toEqual(['log 1', 'state a 1', 'asked', 'state b 2', 'sync', 'log 2']);
+});
+
+test('log writes after a replaced state wait until that state is on disk', async () => {
+  const bench = new Bench();
+  bench.disk.execute({ ...EMPTY_OUTPUT, write: write(1) });
+  bench.disk.execute({ ...EMPTY_OUTPUT, replaceState: { applied: at(9) }, write: write(2) });
+  bench.disk.execute({
+    ...EMPTY_OUTPUT,
+    write: write(3),
+    state: { changes: held(change('a')), applied: at(10) },
+  });
+  await bench.begun('log 1');
+  await bench.begun('replace 9');
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(bench.trace.toSorted()).toEqual(['log 1', 'replace 9']);
+  await bench.finish('replace 9');
+  await bench.begun('log 3');
+  expect(bench.trace.filter((name) => name.startsWith('log'))).toEqual(['log 1', 'log 2', 'log 3']);
+  expect(bench.trace).toContain('state a 10');
+});
+
+test('after a failed write no other write starts, and the failure is reported once', async () => {
+  const bench = new Bench();
+  bench.disk.execute({ ...EMPTY_OUTPUT, replaceState: { applied: at(9) }, write: write(1) });
+  bench.disk.execute({
+    ...EMPTY_OUTPUT,
+    state: { changes: held(change('a')), applied: at(10) },
+    write: write(2),
+  });
+  const error = new Error('no space');
+  await bench.finish('replace 9', error);
+  await bench.disk.settle();
+  expect(bench.failures).toEqual([error]);
+  expect(bench.trace).toEqual(['replace 9']);
+  bench.disk.execute({ ...EMPTY_OUTPUT, state: { changes: held(change('b')), applied: at(11) } });
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(bench.trace).toEqual(['replace 9']);
+});

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import { exposureAlarm, isOpenToNodes } from '../../../src/node/tls/exposure.ts';
+import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
+import { startSecured } from '../secured-cluster.ts';
+import { TestAuthority } from '../test-authority.ts';
+
+const listen = { host: '10.0.0.1', port: 7401 };
+
+test('a node that other hosts can reach warns unless it has TLS and RBAC', () => {
+  expect(exposureAlarm({ listen, tls: 'require', rights: 'on' })).toBeUndefined();
+  expect(exposureAlarm({ listen, tls: undefined, rights: 'observe' })?.message).toBe(
+    'other hosts can reach this node at 10.0.0.1:7401, and it has no TLS (`--tls-cert`), and permissions are not enforced ' +
+      '(`npx kvorum auth enable`)',
+  );
+  expect(exposureAlarm({ listen, tls: 'accept', rights: 'on' })?.message).toContain('--tls require');
+  for (const host of ['127.0.0.1', '::1', '::ffff:127.0.0.1'])
+    expect(exposureAlarm({ listen: { ...listen, host }, tls: undefined, rights: 'off' })).toBeUndefined();
+});
+
+test('nodes on other hosts can join without a certificate unless TLS is required', () => {
+  const modes = [undefined, 'accept', 'require'] as const;
+  expect(modes.map((tls) => isOpenToNodes({ listen, tls }))).toEqual([true, true, false]);
+  expect(isOpenToNodes({ listen: { host: '127.0.0.1', port: 7401 }, tls: undefined })).toBe(false);
+});
+
+test('a node reports early that its certificate will expire, and counts its encrypted and plain connections', async () => {
+  using authority = new TestAuthority();
+  await using cluster = await startSecured(authority, 1, {}, { days: 20 });
+  await cluster.leader();
+  expect(cluster.logged('certificate')).toMatchObject([{ message: expect.stringContaining('expires on ') }]);
+  const ca = authority.pair.cert;
+  const client = await cluster.client(1, { [PROTOCOL_HEADER]: '11' }, { ca });
+  client.send({ kind: 'status-request', request: 1 });
+  expect((await client.next('status')).status).toMatchObject({
+    alarms: [{ code: 'CERTIFICATE_REFUSED', message: expect.stringContaining('needs no restart') }],
+    counts: { encryptedClients: 1, plainClients: 0, encryptedPeers: 0, plainPeers: 0 },
+  });
+  const earlier = await cluster.client(1, { [PROTOCOL_HEADER]: '8' }, { ca });
+  earlier.send({ kind: 'status-request', request: 1 });
+  expect((await earlier.next('status')).status.alarms).toEqual([]);
+});
+
+test('a node reports early that its CA will expire, since a new certificate would not help', async () => {
+  using authority = new TestAuthority('old', 20);
+  await using cluster = await startSecured(authority, 1);
+  await cluster.leader();
+  expect(cluster.logged('certificate')).toMatchObject([
+    { message: expect.stringMatching(/^the CA of the cluster ends on .*`npx kvorum cert ca`/) },
+  ]);
+});
