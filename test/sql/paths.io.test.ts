@@ -213,8 +213,8 @@ test('a cast of a mixed path converts each value from its own kind, and an absen
     (await snapshot.query(`SELECT ${expression} AS x FROM t ${rest}`)).rows.map((row) => row['x']);
   for (const path of ['v', 's.v', 'm.v', 'w.v', 'coalesce(w.none, m.v, v)', 'unnest([v])']) {
     // Through text, 2.5 would be rounded up, and true would be no number.
-    expect(await column(`TRY_CAST(${path} AS INTEGER)`), path).toEqual([2, 7, null, 1, null]);
-    expect(await column(`${path}::DOUBLE[]`, 'WHERE id = 4'), path).toEqual([[1, 2]]);
+    expect(await column(`TRY_CAST(${path} AS INTEGER)`)).toEqual([2, 7, null, 1, null]);
+    expect(await column(`${path}::DOUBLE[]`, 'WHERE id = 4')).toEqual([[1, 2]]);
     await expect(column(`${path}::DOUBLE`, 'WHERE id = 2')).rejects.toThrow('n/a');
   }
   expect(await column('TRY_CAST(v AS INT)', 'GROUP BY TRY_CAST(v AS INT) ORDER BY 1')).toEqual([

@@ -1,3 +1,4 @@
+import { performance } from '../../lib/process/node-globals.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 
 /** A warning is repeated at most this often for one subject, in ms. */

@@ -10,15 +10,15 @@ const definitions = new Definitions({ mail: defineJob('mail') });
 const SMALL = { stateBytesMax: 1_500_000 };
 
 /** Sends and completes jobs with these fields. Returns the response to the sends. */
-async function work({ request }: TestApi, sends: readonly object[]): Promise<any> {
+async function work({ request }: TestApi, sends: readonly object[]) {
   const commit = (op: string, all: readonly object[]) =>
     request('POST /v1/transactions', { operations: all.map((each) => ({ op, job: 'mail', ...each })) });
   const sent = await commit('send', sends);
   if (sent.status !== 200) return sent;
-  const { jobs } = (await request('POST /v1/jobs/mail/receive', { max: sends.length })).body as any;
+  const { jobs } = (await request('POST /v1/jobs/mail/receive', { max: sends.length })).body;
   await commit(
     'complete',
-    jobs.map(({ receipt }: any) => ({ receipt })),
+    jobs.map(({ receipt }) => ({ receipt })),
   );
   return sent;
 }

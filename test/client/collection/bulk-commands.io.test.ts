@@ -13,7 +13,7 @@ import { until } from '../../support/until.ts';
 const OLD = SINCE.bulkCommands - 1;
 const schema = z.object({ id: z.number(), email: z.number(), tags: z.array(z.number()), views: z.number() });
 const indexes = { byEmail: { on: ['email'], unique: true }, byTag: { on: [each('tags')] } };
-const open = (client: Client, name: string): any =>
+const open = (client: Client, name: string) =>
   client.collection(defineCollection(name, { schema, key: 'id', indexes } as never));
 const itemAt = (id: number, email = id) => ({
   id,
@@ -87,9 +87,9 @@ async function play(
               ],
               { ...options, replace: action.replace },
             )
-            .then((all: any[]) => all.map(({ kind, error }) => error?.message ?? kind));
+            .then((all) => all.map(({ kind, error }) => error?.message ?? kind));
     const [result] = await Promise.all([
-      made.catch(({ code, message, count, cursor }: any) => ({ code, message, count, cursor })),
+      made.catch(({ code, message, count, cursor }) => ({ code, message, count, cursor })),
       open(other, name).increment(-1, 'views', 1),
       failsOver && cluster.stop(leader).then(() => cluster.startNode(leader, { protocol })),
     ]);

@@ -13,16 +13,15 @@ import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
 import { open } from './fixture.ts';
 
-const define = (schema: unknown): any => defineCollection('teams', { key: 'id', schema } as never);
+const define = (schema: unknown) => defineCollection('teams', { key: 'id', schema } as never);
 const RAW = define(z.looseObject({ id: z.number() }));
 
 const CHANGES = {
-  sort: (list: any[]) => list.toSorted((one, other) => one.name.localeCompare(other.name)),
-  reverse: (list: any[]) => list.toReversed(),
-  filter: (list: any[]) => list.filter(({ name }) => name !== 'c'),
-  deduplicate: (list: any[]) =>
-    list.filter(({ room }, at) => list.findIndex((each) => each.room === room) === at),
-  label: (list: any[]) => list.map((item) => ({ ...item, label: `label of ${item.name}` })),
+  sort: (list) => list.toSorted((one, other) => one.name.localeCompare(other.name)),
+  reverse: (list) => list.toReversed(),
+  filter: (list) => list.filter(({ name }) => name !== 'c'),
+  deduplicate: (list) => list.filter(({ room }, at) => list.findIndex((each) => each.room === room) === at),
+  label: (list) => list.map((item) => ({ ...item, label: `label of ${item.name}` })),
 };
 
 /** Each optional value names its owner. Only another deployment knows `secret`. */
@@ -32,7 +31,7 @@ const member = fc
     room: fc.nat(3),
     fields: fc.subarray(['admin', 'secret', 'pin']),
   })
-  .map(({ fields, ...item }): any => ({
+  .map(({ fields, ...item }) => ({
     ...item,
     ...Object.fromEntries(fields.map((each) => [each, `${each} of ${item.name}`])),
   }));
@@ -47,13 +46,15 @@ const programs = fc.record({
   call: fc.constantFrom('patch', 'function', 'upsert', 'rewrite'),
 });
 
+const names = (items) => items.map(({ name }) => name).join();
+
 test('through reads, updates and rewrites, each item has its own values, and all of them', async () => {
   captureWarnings();
   const property = fc.asyncProperty(
     programs,
     async ({ members, changes, isAbove, hashes, fits, edit, call }) => {
       await using store = memoryStore({ time: 'virtual' });
-      const change = (list: any[]) => changes.reduce((each, name) => CHANGES[name](each), list);
+      const change = (list) => changes.reduce((each, name) => CHANGES[name](each), list);
       const pin = hashes ? z.string().transform((text) => `#${text}`) : z.string();
       const list = z.array(
         z.object({
@@ -72,10 +73,10 @@ test('through reads, updates and rewrites, each item has its own values, and all
       const collection = define(
         isAbove ? team.transform((each) => ({ ...each, members: change(each.members) })) : team,
       );
-      const [raw, teams]: any[] = [store.collection(RAW), store.collection(collection)];
+      const [raw, teams] = [store.collection(RAW), store.collection(collection)];
       await raw.insert({ id: 1, members, ...(fits && { title: 'old' }) });
       const added = { name: 'bb', room: 9 };
-      const expectOwnValues = (items: any[]) => {
+      const expectOwnValues = (items) => {
         for (const { label, level: _, ...item } of items) {
           expect(item).toEqual([...members, added].find(({ name }) => name === item.name));
           expect([undefined, `label of ${item.name}`]).toContain(label);
@@ -98,7 +99,6 @@ test('through reads, updates and rewrites, each item has its own values, and all
       else await store.migrate([defineMigration('001', { collection, rewrite: () => patch })]);
       const stored = (await raw.get(1)).members;
       expectOwnValues(stored);
-      const names = (items: any[]) => items.map(({ name }) => name).join();
       expect([names(change(next)), names(next) === names(members) && names(members)]).toContain(
         names(stored),
       );
@@ -123,9 +123,9 @@ test.each([
   "position counts without a function on the list, although a result equals another item's value: %s",
   async (_, schema) => {
     captureWarnings();
-    const prices: any = open().collection(define(schema));
+    const prices = open().collection(define(schema));
     await prices.insert({ id: 1, cents: [1, 2] });
-    expect(await prices.update(1, ({ id, cents }: any) => ({ id, cents: [...cents, 5] }))).toEqual({
+    expect(await prices.update(1, ({ id, cents }) => ({ id, cents: [...cents, 5] }))).toEqual({
       id: 1,
       cents: [2, 4, 10],
     });

@@ -8,10 +8,10 @@ import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
 import { open } from './fixture.ts';
 
-const define = (fields: object, more: object = {}): any =>
+const define = (fields: object, more: object = {}) =>
   defineCollection('items', { key: 'id', schema: z.object({ id: z.number(), ...fields }), ...more });
 
-async function storedAfter(document: object, lists: readonly any[][]): Promise<unknown> {
+async function storedAfter(document: object, lists): Promise<unknown> {
   await using store = memoryStore({ time: 'virtual' });
   const raw = store.collection(define({}, { schema: z.looseObject({ id: z.number() }) }));
   await raw.insert(document);
@@ -30,12 +30,12 @@ test('migrations with their own definitions store the same, however they are spl
     const all = steps.map(({ field, rewrite }, at) => {
       const [old, name] = [`v${at}`, `v${at + 1}`];
       const type = field === 'default' ? z.string().default('Default') : z.string().toLowerCase().optional();
-      const derivation = { derive: (item: any) => ({ [name]: `From ${item[old]}` }), derived: [name] };
+      const derivation = { derive: (item) => ({ [name]: `From ${item[old]}` }), derived: [name] };
       const collection = define(
         { [old]: z.string().optional(), [name]: type },
         field === 'derived' ? derivation : {},
       );
-      const move = (item: any) => ({
+      const move = (item) => ({
         ...item,
         [name]: `Was ${item[old]}`,
         ...(rewrite === 'rename' && { [old]: undefined }),
@@ -51,9 +51,11 @@ test('migrations with their own definitions store the same, however they are spl
   await fc.assert(property, { numRuns: cases(30) });
 });
 
+const today = () => define({ cents: z.number().default(0) });
+
+const rewrite = ({ euros, ...item }) => ({ cents: 100 * euros, ...item });
+
 test('equal definitions that are built twice form a chain, so no default hides a stored value', async () => {
-  const today = () => define({ cents: z.number().default(0) });
-  const rewrite = ({ euros, ...item }: any) => ({ cents: 100 * euros, ...item });
   const list = [
     defineMigration('001', { collection: today() }),
     defineMigration('002', { collection: today(), rewrite }),
@@ -62,7 +64,7 @@ test('equal definitions that are built twice form a chain, so no default hides a
 });
 
 test('an empty collection takes a mix of `change` and `rewrite`', async () => {
-  const [collection, same] = [define({}), (item: any) => item];
+  const [collection, same] = [define({}), (item) => item];
   const list = [
     defineMigration('001', { collection, change: same }),
     defineMigration('002', { collection, rewrite: same }),

@@ -86,9 +86,12 @@ test('the HTTP, etcd and Consul APIs share a key, and the node reports metrics',
     serve('etcd', '--listen', '127.0.0.1:0'),
     serve('consul', '--http', '127.0.0.1:0', '--dir', temporaryDirectory()),
   ]);
-  expect(await fetch(`${api}/v1/keys/mode`, { method: 'PUT', body: '{"value":"blue"}' })).toMatchObject({
-    ok: true,
+  const put = await fetch(`${api}/v1/keys/mode`, {
+    method: 'PUT',
+    headers: { 'content-type': 'application/json' },
+    body: '{"value":"blue"}',
   });
+  expect(put.ok).toBe(true);
   const range = await fetch(`${etcd}/v3/kv/range`, {
     method: 'POST',
     body: JSON.stringify({ key: btoa('mode') }),
@@ -137,9 +140,7 @@ test('a point-in-time restore returns the state before a mistake', async () => {
   const [backups, restored] = [temporaryDirectory(), join(temporaryDirectory(), 'data')];
   const { client, options, kvorum } = await startCluster(temporaryDirectory());
   const shipper = start(['backup', 'run', '--to', backups, '--continuous'], options);
-  const hasSegment = () =>
-    readdirSync(backups, { recursive: true }).some((name) => String(name).endsWith('.log'));
-  await until('the first log segment', async () => (await client.kv.put('price', '10')) && hasSegment());
+  await until('the first full backup', async () => /\bgood\b/.test(await kvorum('backup', 'list')));
   const { revision } = await client.kv.put('price', '12');
   await client.kv.put('price', '0');
   shipper.process.kill('SIGTERM');

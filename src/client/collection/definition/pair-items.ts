@@ -180,8 +180,7 @@ function leavesOf(
   if (typeof value === 'string') return leaves.add(`${path}\n"${value}`);
   if (types.isDate(value)) return leaves.add(`${path}\n${value.getTime()} ms`);
   if (types.isUint8Array(value)) return leaves.add(`${path}\n#${Buffer.from(value).toString('base64')}`);
-  if (!isObject(value))
-    return value === undefined ? leaves : leaves.add(`${path}\n${String(value as number)}`);
+  if (!isObject(value)) return value === undefined ? leaves : leaves.add(`${path}\n${value as string}`);
   if (parents.length > DOCUMENT_DEPTH_MAX || parents.includes(value)) return leaves;
   const inner = [...parents, value];
   if (Array.isArray(value) || types.isSet(value) || types.isMap(value))

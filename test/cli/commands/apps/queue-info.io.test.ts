@@ -245,7 +245,7 @@ test('queue show and a warning name the wait of a step for a backlog, and that o
   await client.queue('mails').configure({ bytesMax: 100 });
   orders.work(
     async (_, order) => {
-      await order.step('confirm', ({ tx }) => void tx.do(mails.op.send({}, { id: 'second' })));
+      await order.step('confirm', ({ tx }) => tx.do(mails.op.send({}, { id: 'second' })));
       await order.waitFor('go');
     },
     { signals: false },

@@ -145,6 +145,11 @@ test('a user sees what the shop would lose, with prices in its currency', async 
   expect(await client.shop.products.find('mug-1')).toBeUndefined();
 });
 
+const shows = (name: string, stderr: RegExp) => ({
+  stdout: expect.stringContaining(name),
+  stderr: expect.stringMatching(stderr),
+});
+
 test('a number that names two records causes a warning unless a flag decides, and money is shown in its currency', async () => {
   const { cluster, client } = await setUp(1);
   const shop = (line: string) => run(['shop', ...line.split(' ')], { endpoints: cluster.endpoints });
@@ -157,10 +162,6 @@ test('a number that names two records causes a warning unless a flag decides, an
     ['order add ada', 'Lamp'],
     ['order place ada', 'Pen'],
   ] as const) {
-    const shows = (name: string, stderr: RegExp) => ({
-      stdout: expect.stringContaining(name),
-      stderr: expect.stringMatching(stderr),
-    });
     expect(await shop(`${command} ${word}`)).toMatchObject(shows(usual, /Lamp.*Pen.*--product-by/));
     expect(await shop(`${command} ${word} --product-by id`)).toMatchObject(shows('Lamp', /^$/));
     expect(await shop(`${command} ${word} --product-by sku`)).toMatchObject(shows('Pen', /^$/));

@@ -17,8 +17,7 @@ function finish(jobs: Jobs, customId: string, generatedId?: string): number {
   return id;
 }
 
-const find = (jobs: Jobs, customId: string) =>
-  jobs.store.ask<any>(QUEUE, { kind: 'run', queue: 'q', customId });
+const find = (jobs: Jobs, customId: string) => jobs.store.ask(QUEUE, { kind: 'run', queue: 'q', customId });
 
 test('eviction takes only generated IDs without a result, and every ID leaves no record in the end', () => {
   const step = fc.constantFrom('own', 'with-result', 'without-result', 'evict', 'wait');
@@ -37,7 +36,8 @@ test('eviction takes only generated IDs without a result, and every ID leaves no
           const keptMs = { own: Infinity, 'with-result': RESULT_TTL_MS, 'without-result': 0 }[kind];
           model.set(`ü/${at}`, { evictableMs: timeMs + keptMs, exists: true });
         }
-        for (const [id, { exists }] of model) expect(find(jobs, id).id !== undefined, id).toBe(exists);
+        for (const [id, { exists }] of model)
+          expect([id, find(jobs, id).id !== undefined]).toEqual([id, exists]);
       }
       jobs.pass(CUSTOM_ID_TTL_MS);
       expect(jobs.records).toEqual([]);
@@ -93,7 +93,7 @@ test('an older cluster gets a generated ID as a custom one, also in a transactio
     success: [{ kind: 'command', machine: QUEUE, body: send }],
     failure: [],
   };
-  const frame: any = { kind: 'command', id: 1, machine: TXN, body: txn };
+  const frame = { kind: 'command', id: 1, machine: TXN, body: txn };
   expect(requiredVersionOf(frame)).toBe(SINCE.generatedIds);
   expect(requiredVersionOf(downgradeFrame(frame, SINCE.generatedIds - 1))).toBe(SINCE.workflowRuns);
 });
