@@ -51,8 +51,8 @@ function topicWith(word: string): string | undefined {
 }
 
 export function commandReference(topic: string): string {
-  const commands = TOP_LEVEL.filter((command) => topicOf(command) === topic);
-  return paragraphs(commands.flatMap(withSubcommands).flatMap(commandSection));
+  const commands = TOP_LEVEL.filter((command) => topicOf(command) === topic).flatMap(withSubcommands);
+  return paragraphs(commands.flatMap((command, at) => commandSection(command, commands.slice(0, at))));
 }
 
 /** Renders links to all top-level commands, and the flags that they share. */
@@ -107,20 +107,29 @@ export async function clusterSections(): Promise<string> {
   );
 }
 
-function commandSection(command: Command): readonly string[] {
+/** @param earlier - the commands above this one on its page. Flags that it shares with one of them are only named. */
+function commandSection(command: Command, earlier: readonly Command[]): readonly string[] {
   const options = visibleOptions(command);
+  const own = options.filter(
+    (option) => option.description !== 'print JSON' && !isAmong(option, COMMON_FLAGS),
+  );
+  const describerOf = (option: Option) => earlier.find((each) => isAmong(option, visibleOptions(each)));
+  const shared = earlier
+    .map((other) => ({ other, flags: own.filter((option) => describerOf(option) === other) }))
+    .filter(({ flags }) => flags.length > 1);
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
       .map((argument) => [code(argument.name()), describe(argument), defaultOf(argument), '']),
-    ...options
-      .filter((option) => option.description !== 'print JSON')
-      .map(flagRow)
-      .filter((row) => !COMMON_FLAGS.some((common) => flagRow(common).join() === row.join())),
+    ...own.filter((option) => !shared.some(({ flags }) => flags.includes(option))).map(flagRow),
   ];
   const subcommands = visibleCommands(command).map((each) => linkTo(pathOf(each)));
   const aliases = command.aliases().map(code);
-  const notes = helpTextAfter(command);
+  // Each subcommand has its own examples.
+  const notes = helpTextAfter(command).replace(
+    subcommands.length === 0 ? '' : /^Examples:\n(?: .*\n?)+/m,
+    '',
+  );
   return [
     `${TOP_LEVEL.includes(command) ? '##' : '###'} ${pathOf(command)}`,
     code(`npx kvorum ${pathOf(command)} ${command.usage()}`),
@@ -128,9 +137,19 @@ function commandSection(command: Command): readonly string[] {
     aliases.length === 0 ? '' : `Aliases: ${aliases.join(', ')}.`,
     subcommands.length === 0 ? '' : `Subcommands: ${subcommands.join(', ')}.`,
     rows.length === 0 ? '' : table(['Argument or flag', ...OPTION_HEAD], rows),
+    ...shared.map(
+      ({ other, flags }) =>
+        `As in ${linkTo(pathOf(other))}: ${flags.map(({ long }) => code(long)).join(', ')}.`,
+    ),
     subcommands.length === 0 ? missingFlags(options) : '',
     notes.trim() === '' ? '' : fenced('text', notes),
   ];
+}
+
+function isAmong(option: Option, others: readonly Option[]): boolean {
+  return others.some(
+    (other) => other.flags === option.flags && flagRow(other).join() === flagRow(option).join(),
+  );
 }
 
 /** Names the common flags that a command lacks. */

@@ -140,7 +140,9 @@ test('a point-in-time restore returns the state before a mistake', async () => {
   const [backups, restored] = [temporaryDirectory(), join(temporaryDirectory(), 'data')];
   const { client, options, kvorum } = await startCluster(temporaryDirectory());
   const shipper = start(['backup', 'run', '--to', backups, '--continuous'], options);
-  await until('the first full backup', async () => /\bgood\b/.test(await kvorum('backup', 'list')));
+  await until('the first full backup', async () =>
+    (await kvorum('backup', 'list', '--json')).includes('"lastGood":{'),
+  );
   const { revision } = await client.kv.put('price', '12');
   await client.kv.put('price', '0');
   shipper.process.kill('SIGTERM');
