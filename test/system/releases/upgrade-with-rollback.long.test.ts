@@ -31,6 +31,19 @@ async function handler(_: unknown, run: WorkflowRun<NonNullable<typeof order.typ
 const OLD_WORKER = `const { connect, defineWorkflow } = await import(process.argv[1]);
   connect().workflow(defineWorkflow('order', { signals: { packed: true } })).work(${String(handler)});`;
 
+/** Writes with one client, and reads under the leader's lease with another. Returns the revisions that a read has missed. */
+async function findStaleLeaseReads(endpoints: readonly string[], signal: AbortSignal): Promise<number[]> {
+  await using writer = connect(endpoints, { timeoutMs: 60_000 });
+  await using reader = connect(endpoints, { timeoutMs: 60_000 });
+  const missed: number[] = [];
+  while (!signal.aborted) {
+    const { revision } = await writer.kv.put('leased', '');
+    if ((await reader.kv.get('leased', { consistency: 'lease' }))?.modRevision !== revision)
+      missed.push(revision);
+  }
+  return missed;
+}
+
 test('an upgrade, a rollback and another upgrade lose no write, no open run and no moment of the backup', async () => {
   const { commit, protocol } = RELEASES.at(-1)!;
   const last = await builtCommit(commit);
@@ -66,6 +79,8 @@ test('an upgrade, a rollback and another upgrade lose no write, no open run and 
       await noteMoment();
     }
   };
+  const reading = new AbortController();
+  const staleReads = findStaleLeaseReads(endpoints, reading.signal);
   try {
     await restart([1, 2], undefined);
     await restart([2, 1], last.program);
@@ -75,8 +90,10 @@ test('an upgrade, a rollback and another upgrade lose no write, no open run and 
     await reach(cluster, PROTOCOL_VERSION);
     await Promise.all(open.map((id) => runs.signal(id, 'packed').then(() => runs.result(id))));
   } finally {
+    reading.abort();
     await bursts.stop();
   }
+  expect(await staleReads).toEqual([]);
   expect([...bursts.failures, ...(await program.stop()).failures]).toEqual([]);
   const { entries } = await client.kv.range({ prefix: 'order/' });
   expect(entries.map(({ version }) => version)).toEqual(open.flatMap(() => [1, 1]));
