@@ -164,6 +164,38 @@ test.each([
     ],
     undefined,
   ],
+  ['converted numbers', [100, 2_000, 10_000, 5], [10_000, 200_000, 1_000_000, 500], undefined],
+  ['rounded and sorted numbers', [2.5, 1], [1, 3], [1, -1]],
+  [
+    'items that are numbered where they are',
+    [
+      { k: 9, at: 1 },
+      { k: 7, at: 0 },
+    ],
+    [
+      { k: 9, at: 0 },
+      { k: 7, at: 1 },
+    ],
+    undefined,
+  ],
+  [
+    'sorted and numbered items',
+    [
+      { k: 9, at: 10 },
+      { k: 7, at: 20 },
+    ],
+    [
+      { k: 7, at: 10 },
+      { k: 9, at: 20 },
+    ],
+    [-1, -1],
+  ],
+  [
+    'optional fields',
+    [{ user: 'ann', admin: true }, { group: 'all' }],
+    [{ group: 'all' }, { user: 'ann' }],
+    [1, 0],
+  ],
   ['duplicates', ['b', 'a', 'b'], ['a', 'b', 'b'], [1, 0, 2]],
   ['a changed item that has moved', ['Zoe', 'bob'], ['bob', 'zoe'], [1, -1]],
   [

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual, types } from 'node:util';
 import { DOCUMENT_DEPTH_MAX } from '../../../core/machine/features/collection/collection-limits.ts';
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { groupBy } from '../../../lib/base/group-by.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { isPlain, own } from '../plain-objects.ts';
 import { fieldShape, isAny, itemShape } from '../shape/check-shape.ts';
@@ -22,6 +23,13 @@ export interface Pairing {
 
 /** The values in an item, each as its path, a line break and its text. The items of a nested list share their path. */
 type Leaves = ReadonlySet<string>;
+
+/** One value of the item at a position. `number` is NaN unless it is a number or a date. */
+interface Cell {
+  readonly at: number;
+  readonly text: string;
+  readonly number: number;
+}
 
 /** Average number of candidates that are compared for an item. Beyond it, partners are uncertain. */
 const COMPARISONS_MAX = 100;
@@ -88,16 +96,60 @@ export function findOrigins(
   output: readonly unknown[],
 ): readonly number[] | undefined {
   if (contains(output, input, 0)) return undefined;
-  const [before, after] = withoutComputed(
-    input.map((item) => leavesOf(item)),
+  const before = input.map((item) => leavesOf(item));
+  const after = withoutComputed(
+    before,
     output.map((item) => leavesOf(item)),
   );
+  return isInPlace(before, after) ? undefined : matchItems(before, after);
+}
+
+function isInPlace(before: readonly Leaves[], after: readonly Leaves[]): boolean {
   // A text may also have moved into a field with another name.
-  const isInPlace =
-    input.length === output.length &&
-    !hasMoved(before, after) &&
-    !hasMoved(before.map(textsOf), after.map(textsOf));
-  return isInPlace ? undefined : matchItems(before, after);
+  if (before.length !== after.length || hasMoved(before.map(textsOf), after.map(textsOf))) return false;
+  const [old, now] = [columnsOf(before), columnsOf(after)];
+  // Beside a key that stays, a number or flag that seems to move is computed from the position.
+  if ([...now].some(([path, cells]) => isKey(cells, after.length) && isDeepStrictEqual(cells, old.get(path))))
+    return true;
+  // Numbers that keep their order have been converted where they are, even if a result equals another item's input.
+  const converted = new Set(
+    [...now].filter(([path, cells]) => haveSameOrder(cells, old.get(path) ?? [])).map(([path]) => path),
+  );
+  return !hasMoved(
+    before,
+    after.map((leaves) => new Set([...leaves].filter((leaf) => !converted.has(pathOf(leaf))))),
+  );
+}
+
+/** Whether each item has its own text or number, other than a sequence number, which a sorting schema may have assigned. */
+function isKey(cells: readonly Cell[], length: number): boolean {
+  const [first = 0, second = 0] = cells.map(({ number }) => number);
+  return (
+    new Set(cells.map(({ text }) => text)).size === length &&
+    cells.every(({ at, text }, index) => at === index && /^["\d]/.test(text)) &&
+    !cells.every(({ at, number }) => number === first + at * (first || second))
+  );
+}
+
+function haveSameOrder(...columns: readonly (readonly Cell[])[]): boolean {
+  if (columns.flat().some(({ number }) => Number.isNaN(number))) return false;
+  const [one, other] = columns.map((cells) =>
+    cells.toSorted((a, b) => a.number - b.number).map(({ at }) => at),
+  );
+  return isDeepStrictEqual(one, other);
+}
+
+/** Returns the values of all items by their path. */
+function columnsOf(items: readonly Leaves[]): ReadonlyMap<string, readonly Cell[]> {
+  const cells = items.flatMap((leaves, at) =>
+    Array.from(leaves, (leaf) => ({
+      at,
+      path: pathOf(leaf),
+      text: valueOf(leaf),
+      number: Number.parseFloat(valueOf(leaf)),
+    })),
+  );
+  return groupBy(cells, ({ path }) => path);
 }
 
 /** An item's partner has each of its values that occurs in the input, or lacks that field, which may then be a default. */
@@ -105,6 +157,10 @@ function matchItems(before: readonly Leaves[], after: readonly Leaves[]): readon
   const paths = before.map((leaves) => new Set(Array.from(leaves, pathOf)));
   const [holders, pathHolders, texts] = [positionsOf(before), positionsOf(paths), before.map(joined)];
   const all = [...before.keys()];
+  const remaining = positionsOf(after);
+  const remainders = before.map((leaves) =>
+    joined(new Set([...leaves].filter((leaf) => remaining.has(leaf)))),
+  );
   const origins = after.map(() => -1);
   let left = COMPARISONS_MAX * before.length;
   // Equal outputs are interchangeable, so they are matched together.
@@ -116,9 +172,15 @@ function matchItems(before: readonly Leaves[], after: readonly Leaves[]): readon
       .reduce((fewest, each) => (each.length < fewest.length ? each : fewest), all);
     if (values.length === 0 || candidates.length > Math.max(1, left)) continue;
     left -= candidates.length;
-    const found = candidates.filter((at) =>
+    let found = candidates.filter((at) =>
       values.every((leaf) => before[at]?.has(leaf) || !paths[at]?.has(pathOf(leaf))),
     );
+    if (found.length > equals.length)
+      found = found.filter((at) => values.some((leaf) => before[at]?.has(leaf)));
+    // If no item was removed, an input with exactly these values has no other partner.
+    const exact = joined(new Set(values));
+    if (found.length > equals.length && before.length === after.length)
+      found = found.filter((at) => remainders[at] === exact);
     const areDuplicates = found.length > equals.length && new Set(found.map((at) => texts[at])).size === 1;
     if (found.length === equals.length || areDuplicates)
       for (const [rank, at] of equals.entries()) origins[at] = found[rank] ?? -1;
@@ -138,10 +200,7 @@ function matchItems(before: readonly Leaves[], after: readonly Leaves[]): readon
  * Omits the numeric fields that the schema computes, if another field identifies each item. One item's result may equal
  * another's input, as 1 and 100 euros do in cents.
  */
-function withoutComputed(
-  before: readonly Leaves[],
-  after: readonly Leaves[],
-): readonly [readonly Leaves[], readonly Leaves[]] {
+function withoutComputed(before: readonly Leaves[], after: readonly Leaves[]): readonly Leaves[] {
   const holders = positionsOf(before);
   const pathsWith = (count: number) =>
     positionsOf(
@@ -153,7 +212,7 @@ function withoutComputed(
   const computed = pathsWith(0);
   const hasKey = [...pathsWith(1).values()].some((items) => items.length === after.length);
   const isKept = (leaf: string): boolean => !computed.has(pathOf(leaf)) || !/^[^\n]*\n-?\d/.test(leaf);
-  return [before, hasKey ? after.map((leaves) => new Set([...leaves].filter(isKept))) : after];
+  return hasKey ? after.map((leaves) => new Set([...leaves].filter(isKept))) : after;
 }
 
 /** Whether a value has left one position, and has appeared at another. */
@@ -195,10 +254,12 @@ function pathOf(leaf: string): string {
   return leaf.slice(0, leaf.indexOf('\n'));
 }
 
+function valueOf(leaf: string): string {
+  return leaf.slice(leaf.indexOf('\n') + 1);
+}
+
 function textsOf(leaves: Leaves): Leaves {
-  return new Set(
-    Array.from(leaves, (leaf) => leaf.slice(leaf.indexOf('\n') + 1)).filter((text) => text.startsWith('"')),
-  );
+  return new Set(Array.from(leaves, valueOf).filter((text) => text.startsWith('"')));
 }
 
 function joined(leaves: Leaves): string {
