@@ -23,7 +23,12 @@ const STRIPPING = [
   }),
   defineCollection('opaque', { key: 'id', schema: z.preprocess((given) => given, schema) }),
 ];
+const member = z.object({ user: z.string(), group: z.string() }).partial();
 const OTHERS = [
+  defineCollection('reversing', {
+    key: 'id',
+    schema: z.object({ id: z.string(), list: z.array(member).transform((list) => list.toReversed()) }),
+  }),
   defineCollection('loose', { key: 'id', schema: flat.loose() }),
   defineCollection('open', { key: 'id', schema: flat, derive }),
   defineCollection('declared', { key: 'id', schema: flat, derive, derived: ['twice'] }),
@@ -104,6 +109,18 @@ test('a PUT keeps the unknown fields of list items that it moves', async () => {
   const moved = { ...stored, list: stored.list.toReversed() };
   await request('PUT /v1/collections/zod/documents/moved', moved, STRICT);
   expect(await newer('zod').get('moved')).toEqual(moved);
+});
+
+test.each([
+  [{ group: 'all' }, []],
+  [{ user: 'bob', admin: true }, ['/list/1/admin']],
+])("a PUT gives no item another's unknown field: %j", async (added, lost) => {
+  const ann = { user: 'ann', admin: true };
+  await newer('reversing').upsert({ id: 'a', list: [ann] }, { replace: true });
+  expect(warned(await request('PUT /v1/collections/reversing/documents/a', { list: [ann, added] }))).toEqual(
+    lost,
+  );
+  expect(await newer('reversing').get('a')).toEqual({ id: 'a', list: [member.parse(added), ann] });
 });
 
 test.each(['open', 'declared'])('a field of derive is known, and is not kept (%s)', async (name) => {

@@ -68,6 +68,8 @@ function insertRoute(): ApiRoute {
     async handle(api) {
       const response = await route.handle(api);
       const key = own(response.body, 'key') as DocumentKey;
+      // A client would resolve these path segments to another URL.
+      if (key === '.' || key === '..') return response;
       const query = typeof key === 'number' && defaultKeyType(api) === 'text' ? '?keyType=number' : '';
       // A relative reference is also right behind a proxy that strips a prefix.
       const location = `documents/${encodeURIComponent(key)}${query}`;

@@ -2,9 +2,9 @@
 
 import { types } from 'node:util';
 import type { DefinedCollection } from '../../../client/collection/define-collection.ts';
+import { pairItems } from '../../../client/collection/definition/pair-items.ts';
 import {
   type Fieldset,
-  firstChange,
   isPlain,
   own,
   patched,
@@ -13,11 +13,10 @@ import {
   valueIn,
   withValues,
 } from '../../../client/collection/plain-objects.ts';
-import { fieldShape, isAny, itemShape } from '../../../client/collection/shape/check-shape.ts';
+import { ANY, fieldShape, isAny, itemShape } from '../../../client/collection/shape/check-shape.ts';
 import { readShape } from '../../../client/collection/shape/read-shape.ts';
 import type { JobSchema } from '../../../client/jobs/job-shape.ts';
 import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
-import { groupBy } from '../../../lib/base/group-by.ts';
 import { isObject } from '../../../lib/base/is-object.ts';
 import { isStandardSchema, outputOf } from '../../../lib/codec/standard-schema.ts';
 import { ERRORS_MAX } from '../../shared/input-validator.ts';
@@ -71,15 +70,17 @@ export function keepUnchangedFields(
   const { given, written, stored } = versions;
   const lost = findLostFields(defined, versions);
   if (lost.length === 0 || stored === undefined) return { document: written, lost };
-  const texts = new Set(storedTexts(stored, new Set(lost.map(pathOf)), []));
-  const unchanged = lost.filter((place) => texts.has(pathOf(place) + textOf(valueIn(given, place))));
-  const siblings = [...groupBy(unchanged, (place) => pointerTo(place.slice(0, -1))).values()];
-  const kept = new Set(siblings.filter(([first]) => isInPlace(first.slice(0, -1), versions)).flat());
+  // The caller may have moved list items, and so may the schema.
+  const before = pairItems(given, stored, ANY).aligned;
+  const { aligned, reorder } = pairItems(given, written, ANY);
+  const isUnchanged = (place: Place): boolean =>
+    textOf(valueIn(before, place)) === textOf(valueIn(given, place));
+  const kept = new Set(
+    lost.filter((place) => isUnchanged(place) && isPlain(valueIn(aligned, place.slice(0, -1)))),
+  );
+  const values = Array.from(kept, (place) => [place, valueIn(given, place)] as const);
   return {
-    document: withValues(
-      written,
-      Array.from(kept, (place) => [place, valueIn(given, place)]),
-    ) as Fieldset,
+    document: reorder(withValues(aligned, values)) as Fieldset,
     lost: lost.filter((place) => !kept.has(place)),
   };
 }
@@ -152,33 +153,11 @@ function findStripped(input: Shape, versions: Versions, { includesWritten = fals
       else if (isObject(value)) visit(inner, value, result, [...place, name]);
     }
   };
-  visit(input, versions.given, versions.written, []);
+  visit(input, versions.given, pairItems(versions.given, versions.written, ANY).aligned, []);
   return found;
 }
 
 function itemsIn(value: unknown): readonly unknown[] {
   if (types.isSet(value)) return [...value];
   return Array.isArray(value) ? value : [];
-}
-
-/** All items of a list have the same path, since a caller may move them. */
-function pathOf(place: Place): string {
-  return JSON.stringify(place.map((name) => (typeof name === 'number' ? 0 : name)));
-}
-
-/** Returns each value at one of these paths as text, after its path. */
-function storedTexts(value: unknown, paths: ReadonlySet<string>, place: Place): readonly string[] {
-  const path = pathOf(place);
-  if (paths.has(path)) return [path + textOf(value)];
-  const parts: readonly (readonly [string | number, unknown])[] = isPlain(value)
-    ? Object.entries(value)
-    : [...itemsIn(value).entries()];
-  return parts.flatMap(([name, part]) => storedTexts(part, paths, [...place, name]));
-}
-
-/** Whether the schema has left an object where the request has it. It may rename fields, or sort a list. */
-function isInPlace(place: Place, { given, written }: Versions): boolean {
-  const item = place.slice(0, place.findLastIndex((name) => typeof name === 'number') + 1);
-  if (!isPlain(valueIn(written, place))) return false;
-  return item.length === 0 || firstChange(valueIn(given, item), valueIn(written, item)) === undefined;
 }
