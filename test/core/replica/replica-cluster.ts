@@ -333,10 +333,10 @@ export class ReplicaCluster {
     return this.node(message.to).run([{ kind: 'message', message }], this.#now);
   }
 
-  tick(times: number): void {
+  tick(times: number, idleTicks = 1): void {
     for (let n = 0; n < times; n++) {
       this.#nowMs += 10;
-      for (const node of this.nodes.values()) this.give(node, { kind: 'tick' });
+      for (const node of this.nodes.values()) this.give(node, { kind: 'tick', idleTicks });
     }
   }
 

@@ -7,9 +7,10 @@ import { retryAfterMs } from '../../../client/jobs/job-failure.ts';
 import { resultKey } from '../../../client/jobs/job-result.ts';
 import { JOB_VISIBILITY_TIMEOUT_MS } from '../../../client/jobs/job-run.ts';
 import { expectKind } from '../../../client/machine-client.ts';
+import { markGeneratedId } from '../../../client/queue/mark-generated-id.ts';
 import { acknowledgementOf, toNote } from '../../../client/queue/queue-message.ts';
 import { addressOf, type JobId } from '../../../client/queue/run-record.ts';
-import { op, type Operation } from '../../../client/txn/operations.ts';
+import { op } from '../../../client/txn/operations.ts';
 import {
   CUSTOM_ID_LENGTH_MAX,
   PRIORITY_MAX,
@@ -17,10 +18,7 @@ import {
 } from '../../../core/machine/features/queue/queue-limits.ts';
 import { QUEUES } from '../../../core/machine/features/queue/queue-requests.ts';
 import type { QueueQueryResult } from '../../../core/machine/features/queue/queue-types.ts';
-import type { GeneratedId } from '../../../core/machine/features/queue/run-types.ts';
-import { TXN } from '../../../core/machine/root/txn/txn-requests.ts';
 import { withoutUndefined } from '../../../lib/base/without-undefined.ts';
-import { setSendField } from '../../../wire/set-send-field.ts';
 import { invalidBodyField } from '../../shared/input-validator.ts';
 import { Problem } from '../../shared/problem.ts';
 import { BYTES, optionalInteger, optionalText, payload, tagged } from '../field-schemas.ts';
@@ -194,15 +192,6 @@ export function noRunProblem(id: string): Problem {
 /** A custom ID never consists of digits only. */
 export function toJobId(id: string): JobId {
   return /^\d+$/.test(id) ? Number(id) : id;
-}
-
-/** Lets the cluster evict the ID once the job and its result are gone. */
-function markGeneratedId(
-  send: Operation<number>,
-  { hasResult }: { readonly hasResult: boolean },
-): Operation<number> {
-  const mark: GeneratedId = hasResult ? 'with-result' : 'without-result';
-  return { ...send, request: setSendField(TXN, send.request, 'generatedId', mark) as object };
 }
 
 function dueAt(at: string | Date | undefined): { readonly at?: Date } {

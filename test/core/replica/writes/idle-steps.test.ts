@@ -9,7 +9,7 @@ import { put, ReplicaCluster } from '../replica-cluster.ts';
 const DOCUMENTS = 3_000;
 
 /** Runs a backfill to its end. Returns the most documents that one tick has passed. */
-function largestStep(protocols: readonly number[], { isBusy }: { readonly isBusy: boolean }): number {
+function largestStep(protocols: readonly number[], { isBusy = false, idleTicks = 1 }): number {
   const cluster = new ReplicaCluster(protocols);
   for (const node of cluster.nodes.values()) {
     node.machines = [collections];
@@ -53,7 +53,7 @@ function largestStep(protocols: readonly number[], { isBusy }: { readonly isBusy
   let largest = 0;
   for (let before = indexes()[0]!; before.state === 'building'; before = indexes()[0]!) {
     if (isBusy) write('kv', put('key'));
-    cluster.tick(1);
+    cluster.tick(1, idleTicks);
     largest = Math.max(largest, (indexes()[0]!.backfilled ?? 0) - (before.backfilled ?? 0));
   }
   cluster.tick(10);
@@ -63,6 +63,10 @@ function largestStep(protocols: readonly number[], { isBusy }: { readonly isBusy
 
 test('a backfill takes large steps only while no client writes, and once all nodes know them', () => {
   expect(largestStep([], { isBusy: false })).toBeGreaterThan(4 * BACKGROUND_STEP_RECORDS_MAX);
-  expect(largestStep([], { isBusy: true })).toBeLessThanOrEqual(2 * BACKGROUND_STEP_RECORDS_MAX);
+  // Under light load, it gets a small step besides the minimum.
+  expect(largestStep([], { isBusy: true })).toBe(BACKGROUND_STEP_RECORDS_MAX + 250);
+  expect(largestStep([], { isBusy: true, idleTicks: 0 })).toBeLessThanOrEqual(
+    2 * BACKGROUND_STEP_RECORDS_MAX,
+  );
   expect(largestStep([PROTOCOL_13], { isBusy: false })).toBeLessThanOrEqual(2 * BACKGROUND_STEP_RECORDS_MAX);
 });
