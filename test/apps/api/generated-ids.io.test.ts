@@ -18,7 +18,7 @@ async function work({ request }: TestApi, sends: readonly object[]) {
   const { jobs } = (await request('POST /v1/jobs/mail/receive', { max: sends.length })).body;
   await commit(
     'complete',
-    jobs.map(({ receipt }) => ({ receipt })),
+    jobs.map(({ receipt }: { receipt: string }) => ({ receipt })),
   );
   return sent;
 }

@@ -9,11 +9,12 @@ import { SINCE } from '../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
 import { until } from '../../support/until.ts';
+import type { Untyped } from '../../support/untyped.ts';
 
 const OLD = SINCE.bulkCommands - 1;
 const schema = z.object({ id: z.number(), email: z.number(), tags: z.array(z.number()), views: z.number() });
 const indexes = { byEmail: { on: ['email'], unique: true }, byTag: { on: [each('tags')] } };
-const open = (client: Client, name: string) =>
+const open = (client: Client, name: string): Untyped =>
   client.collection(defineCollection(name, { schema, key: 'id', indexes } as never));
 const itemAt = (id: number, email = id) => ({
   id,
@@ -87,9 +88,9 @@ async function play(
               ],
               { ...options, replace: action.replace },
             )
-            .then((all) => all.map(({ kind, error }) => error?.message ?? kind));
+            .then((all: Untyped[]) => all.map(({ kind, error }) => error?.message ?? kind));
     const [result] = await Promise.all([
-      made.catch(({ code, message, count, cursor }) => ({ code, message, count, cursor })),
+      made.catch(({ code, message, count, cursor }: Untyped) => ({ code, message, count, cursor })),
       open(other, name).increment(-1, 'views', 1),
       failsOver && cluster.stop(leader).then(() => cluster.startNode(leader, { protocol })),
     ]);

@@ -11,17 +11,19 @@ import { defineMigration } from '../../../src/client/collection/migrations/defin
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
+import type { Untyped } from '../../support/untyped.ts';
 import { open } from './fixture.ts';
 
-const define = (schema: unknown) => defineCollection('teams', { key: 'id', schema } as never);
+const define = (schema: unknown): Untyped => defineCollection('teams', { key: 'id', schema } as never);
 const RAW = define(z.looseObject({ id: z.number() }));
 
 const CHANGES = {
-  sort: (list) => list.toSorted((one, other) => one.name.localeCompare(other.name)),
-  reverse: (list) => list.toReversed(),
-  filter: (list) => list.filter(({ name }) => name !== 'c'),
-  deduplicate: (list) => list.filter(({ room }, at) => list.findIndex((each) => each.room === room) === at),
-  label: (list) => list.map((item) => ({ ...item, label: `label of ${item.name}` })),
+  sort: (list: Untyped[]) => list.toSorted((one, other) => one.name.localeCompare(other.name)),
+  reverse: (list: Untyped[]) => list.toReversed(),
+  filter: (list: Untyped[]) => list.filter(({ name }) => name !== 'c'),
+  deduplicate: (list: Untyped[]) =>
+    list.filter(({ room }, at) => list.findIndex((each) => each.room === room) === at),
+  label: (list: Untyped[]) => list.map((item) => ({ ...item, label: `label of ${item.name}` })),
 };
 
 /** Each optional value names its owner. Only another deployment knows `secret`. */
@@ -31,7 +33,7 @@ const member = fc
     room: fc.nat(3),
     fields: fc.subarray(['admin', 'secret', 'pin']),
   })
-  .map(({ fields, ...item }) => ({
+  .map(({ fields, ...item }): Untyped => ({
     ...item,
     ...Object.fromEntries(fields.map((each) => [each, `${each} of ${item.name}`])),
   }));
@@ -46,7 +48,7 @@ const programs = fc.record({
   call: fc.constantFrom('patch', 'function', 'upsert', 'rewrite'),
 });
 
-const names = (items) => items.map(({ name }) => name).join();
+const names = (items: Untyped[]) => items.map(({ name }) => name).join();
 
 test('through reads, updates and rewrites, each item has its own values, and all of them', async () => {
   captureWarnings();
@@ -54,7 +56,7 @@ test('through reads, updates and rewrites, each item has its own values, and all
     programs,
     async ({ members, changes, isAbove, hashes, fits, edit, call }) => {
       await using store = memoryStore({ time: 'virtual' });
-      const change = (list) => changes.reduce((each, name) => CHANGES[name](each), list);
+      const change = (list: Untyped[]) => changes.reduce((each, name) => CHANGES[name](each), list);
       const pin = hashes ? z.string().transform((text) => `#${text}`) : z.string();
       const list = z.array(
         z.object({
@@ -73,10 +75,10 @@ test('through reads, updates and rewrites, each item has its own values, and all
       const collection = define(
         isAbove ? team.transform((each) => ({ ...each, members: change(each.members) })) : team,
       );
-      const [raw, teams] = [store.collection(RAW), store.collection(collection)];
+      const [raw, teams]: Untyped[] = [store.collection(RAW), store.collection(collection)];
       await raw.insert({ id: 1, members, ...(fits && { title: 'old' }) });
       const added = { name: 'bb', room: 9 };
-      const expectOwnValues = (items) => {
+      const expectOwnValues = (items: Untyped[]) => {
         for (const { label, level: _, ...item } of items) {
           expect(item).toEqual([...members, added].find(({ name }) => name === item.name));
           expect([undefined, `label of ${item.name}`]).toContain(label);
@@ -123,9 +125,9 @@ test.each([
   "position counts without a function on the list, although a result equals another item's value: %s",
   async (_, schema) => {
     captureWarnings();
-    const prices = open().collection(define(schema));
+    const prices: Untyped = open().collection(define(schema));
     await prices.insert({ id: 1, cents: [1, 2] });
-    expect(await prices.update(1, ({ id, cents }) => ({ id, cents: [...cents, 5] }))).toEqual({
+    expect(await prices.update(1, ({ id, cents }: Untyped) => ({ id, cents: [...cents, 5] }))).toEqual({
       id: 1,
       cents: [2, 4, 10],
     });

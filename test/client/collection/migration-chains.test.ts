@@ -6,12 +6,13 @@ import { defineMigration } from '../../../src/client/collection/migrations/defin
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
+import type { Untyped } from '../../support/untyped.ts';
 import { open } from './fixture.ts';
 
-const define = (fields: object, more: object = {}) =>
+const define = (fields: object, more: object = {}): Untyped =>
   defineCollection('items', { key: 'id', schema: z.object({ id: z.number(), ...fields }), ...more });
 
-async function storedAfter(document: object, lists): Promise<unknown> {
+async function storedAfter(document: object, lists: readonly Untyped[][]): Promise<unknown> {
   await using store = memoryStore({ time: 'virtual' });
   const raw = store.collection(define({}, { schema: z.looseObject({ id: z.number() }) }));
   await raw.insert(document);
@@ -30,12 +31,12 @@ test('migrations with their own definitions store the same, however they are spl
     const all = steps.map(({ field, rewrite }, at) => {
       const [old, name] = [`v${at}`, `v${at + 1}`];
       const type = field === 'default' ? z.string().default('Default') : z.string().toLowerCase().optional();
-      const derivation = { derive: (item) => ({ [name]: `From ${item[old]}` }), derived: [name] };
+      const derivation = { derive: (item: Untyped) => ({ [name]: `From ${item[old]}` }), derived: [name] };
       const collection = define(
         { [old]: z.string().optional(), [name]: type },
         field === 'derived' ? derivation : {},
       );
-      const move = (item) => ({
+      const move = (item: Untyped) => ({
         ...item,
         [name]: `Was ${item[old]}`,
         ...(rewrite === 'rename' && { [old]: undefined }),
@@ -53,7 +54,7 @@ test('migrations with their own definitions store the same, however they are spl
 
 const today = () => define({ cents: z.number().default(0) });
 
-const rewrite = ({ euros, ...item }) => ({ cents: 100 * euros, ...item });
+const rewrite = ({ euros, ...item }: Untyped) => ({ cents: 100 * euros, ...item });
 
 test('equal definitions that are built twice form a chain, so no default hides a stored value', async () => {
   const list = [
@@ -64,7 +65,7 @@ test('equal definitions that are built twice form a chain, so no default hides a
 });
 
 test('an empty collection takes a mix of `change` and `rewrite`', async () => {
-  const [collection, same] = [define({}), (item) => item];
+  const [collection, same] = [define({}), (item: Untyped) => item];
   const list = [
     defineMigration('001', { collection, change: same }),
     defineMigration('002', { collection, rewrite: same }),

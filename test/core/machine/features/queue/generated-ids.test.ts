@@ -9,6 +9,7 @@ import {
 import { TXN } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import { SINCE } from '../../../../../src/lib/base/version.ts';
 import { downgradeFrame, requiredVersionOf } from '../../../../../src/wire/downgrade-frame.ts';
+import type { Untyped } from '../../../../support/untyped.ts';
 import { body, Jobs, QUEUE, receiptOf } from './jobs-driver.ts';
 
 function finish(jobs: Jobs, customId: string, generatedId?: string): number {
@@ -17,7 +18,8 @@ function finish(jobs: Jobs, customId: string, generatedId?: string): number {
   return id;
 }
 
-const find = (jobs: Jobs, customId: string) => jobs.store.ask(QUEUE, { kind: 'run', queue: 'q', customId });
+const find = (jobs: Jobs, customId: string) =>
+  jobs.store.ask<Untyped>(QUEUE, { kind: 'run', queue: 'q', customId });
 
 test('eviction takes only generated IDs without a result, and every ID leaves no record in the end', () => {
   const step = fc.constantFrom('own', 'with-result', 'without-result', 'evict', 'wait');
@@ -93,7 +95,7 @@ test('an older cluster gets a generated ID as a custom one, also in a transactio
     success: [{ kind: 'command', machine: QUEUE, body: send }],
     failure: [],
   };
-  const frame = { kind: 'command', id: 1, machine: TXN, body: txn };
+  const frame: Untyped = { kind: 'command', id: 1, machine: TXN, body: txn };
   expect(requiredVersionOf(frame)).toBe(SINCE.generatedIds);
   expect(requiredVersionOf(downgradeFrame(frame, SINCE.generatedIds - 1))).toBe(SINCE.workflowRuns);
 });
