@@ -20,7 +20,8 @@ test.each([
   { seed: 584_098_518, seconds: 30, situation: "the sessions of a workflow's workers keep expiring" },
   { seed: 479, seconds: 60, situation: 'results use up the budget while a run has children' },
   { seed: 1136, seconds: 60, situation: 'a new index shares its first step with retried ones' },
+  { seed: 1547, seconds: 30, nodes: 5, situation: 'a short transaction puts one key twice' },
   { seed: 1461, seconds: 60, situation: 'a run with large values sends a batch to a full store' },
-])('every guarantee holds if $situation', ({ seed, seconds }) => {
-  expect(runSeed({ seed, seconds }).failure).toBeUndefined();
+])('every guarantee holds if $situation', ({ seed, seconds, nodes }) => {
+  expect(runSeed({ seed, seconds, ...(nodes !== undefined && { nodes }) }).failure).toBeUndefined();
 });
