@@ -76,6 +76,8 @@ export class Browser implements AsyncDisposable {
 
   static async open(): Promise<Browser> {
     const browser = new Browser();
+    // Rejects if Chromium is not installed, where a request would wait until the test's timeout.
+    await once(browser.#process, 'spawn');
     const { targetInfos } = await browser.send('Target.getTargets');
     const { targetId } = targetInfos.find(({ type }: { readonly type: string }) => type === 'page');
     const { sessionId } = await browser.send('Target.attachToTarget', { targetId, flatten: true });
