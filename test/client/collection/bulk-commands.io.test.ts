@@ -127,7 +127,9 @@ test('a client uses the bulk commands once its cluster is upgraded', async () =>
   await using client = connect(cluster.address(1), { timeoutMs: 60_000 });
   const items = open(client, 'items');
   const transactions = async () => {
-    const metrics = await (await fetch(`http://${cluster.address(1)}/metrics`)).text();
+    // A pooled connection could be reused after the restart has closed it.
+    const headers = { connection: 'close' };
+    const metrics = await (await fetch(`http://${cluster.address(1)}/metrics`, { headers })).text();
     return /_count\{machine="kvorum-txn",kind="command"\} (\d+)/.exec(metrics)?.[1];
   };
   const usesBoth = async () => {
