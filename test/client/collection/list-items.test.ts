@@ -1,5 +1,6 @@
 /** No value passes from one list item to another, whatever a schema does with a list. */
 
+import { hash } from 'node:crypto';
 import { type } from 'arktype';
 import fc from 'fast-check';
 import * as v from 'valibot';
@@ -134,6 +135,28 @@ test.each([
   },
 );
 
+const escape = (text: string) => text.replaceAll('&', '&amp;');
+const digest = (text: string) => hash('sha256', text);
+
+test.each([
+  ['escaped', escape, ['P&amp;L'], 'P&L'],
+  ['hashed', digest, [digest('one'), digest('two')], 'one'],
+  ['escaped beside its unescaped form', escape, ['P&amp;L', 'P&L'], 'R&D'],
+])(
+  "below a function, a text is converted once although its result is another item's: %s",
+  async (_, convert, texts, added) => {
+    captureWarnings();
+    const store = open();
+    const list = texts.map((text, secret) => ({ text, secret }));
+    await store.collection(RAW).insert({ id: 1, list });
+    const item = z.object({ text: z.string().transform(convert) });
+    const schema = z.object({ id: z.number(), list: z.array(item) }).refine(({ id }) => id > 0);
+    const teams: Untyped = store.collection(define(schema));
+    await teams.update(1, { list: [...list, { text: added }] });
+    expect(await store.collection(RAW).get(1)).toEqual({ id: 1, list: [...list, { text: convert(added) }] });
+  },
+);
+
 test.each([
   [
     'a check of zod',
@@ -167,6 +190,9 @@ test.each([
     undefined,
   ],
   ['converted numbers', [100, 2_000, 10_000, 5], [10_000, 200_000, 1_000_000, 500], undefined],
+  ['prefixed texts', ['#a', 'a'], ['##a', '#a'], undefined],
+  ['sorted texts of which one contains the other', ['anna', 'ann'], ['ann', 'anna'], [1, 0]],
+  ['escaped and sorted texts', ['bobby', 'a&'], ['a&amp;', 'bobby'], [-1, 0]],
   ['rounded and sorted numbers', [2.5, 1], [1, 3], [1, -1]],
   [
     'items that are numbered where they are',

@@ -34,18 +34,30 @@ interface Cell {
 /** Average number of candidates that are compared for an item. Beyond it, partners are uncertain. */
 const COMPARISONS_MAX = 100;
 
+const NONE: ReadonlySet<string> = new Set();
+
 const unchanged = (value: unknown): unknown => value;
 
-/** @param positional - the schema's shape of that side, which is `any` wherever a function may move items */
-export function pairItems(input: unknown, output: unknown, positional: Shape, depth = 0): Pairing {
+/**
+ * @param positional - the schema's shape of that side, which is `any` wherever a function may move items
+ * @param replaced - texts that the schema is known to replace, so that in the output they are other items' results
+ */
+export function pairItems(
+  input: unknown,
+  output: unknown,
+  positional: Shape,
+  replaced: ReadonlySet<string> = NONE,
+  depth = 0,
+): Pairing {
   const same = { aligned: output, reorder: unchanged };
   if (input === output || depth > DOCUMENT_DEPTH_MAX || positional.length === 0) return same;
   if (Array.isArray(input) && Array.isArray(output))
-    return pairLists(input, output, positional, depth) ?? same;
+    return pairLists(input, output, positional, replaced, depth) ?? same;
   if (!isObject(input) || !isPlain(output)) return same;
   const moved = Object.keys(output).flatMap((name) => {
     if (!isObject(output[name])) return [];
-    const pairing = pairItems(own(input, name), output[name], fieldShape(positional, name), depth + 1);
+    const shape = fieldShape(positional, name);
+    const pairing = pairItems(own(input, name), output[name], shape, replaced, depth + 1);
     return pairing.aligned === output[name] ? [] : [{ name, ...pairing }];
   });
   if (moved.length === 0) return same;
@@ -61,19 +73,34 @@ export function pairItems(input: unknown, output: unknown, positional: Shape, de
   };
 }
 
+/** Returns the texts of a stored document that its aligned output replaces by other texts, and keeps nowhere. */
+export function replacedTexts(stored: unknown, aligned: unknown): ReadonlySet<string> {
+  const [replaced, kept] = [new Set<string>(), new Set<string>()];
+  const visit = (value: unknown, output: unknown): void => {
+    if (typeof value === 'string' && typeof output === 'string')
+      (value === output ? kept : replaced).add(value);
+    else if (isPlain(value) || Array.isArray(value))
+      for (const [name, each] of Object.entries(value)) visit(each, own(output, name));
+  };
+  visit(stored, aligned);
+  for (const text of kept) replaced.delete(text);
+  return replaced;
+}
+
 /** Returns undefined if no item has moved, at any depth. */
 function pairLists(
   input: readonly unknown[],
   output: readonly unknown[],
   positional: Shape,
+  replaced: ReadonlySet<string>,
   depth: number,
 ): Pairing | undefined {
   const origins =
-    isAny(positional) || input.length !== output.length ? findOrigins(input, output) : undefined;
+    isAny(positional) || input.length !== output.length ? findOrigins(input, output, replaced) : undefined;
   const shape = itemShape(positional);
   const items = output.map((item, at) => {
     const origin = origins?.[at] ?? at;
-    return { item, origin, ...pairItems(input[origin], item, shape, depth + 1) };
+    return { item, origin, ...pairItems(input[origin], item, shape, replaced, depth + 1) };
   });
   if (origins === undefined && items.every(({ item, aligned }) => aligned === item)) return undefined;
   const aligned: unknown[] = Array.from({ length: input.length + Number(origins !== undefined) });
@@ -94,31 +121,52 @@ function pairLists(
 export function findOrigins(
   input: readonly unknown[],
   output: readonly unknown[],
+  replaced: ReadonlySet<string> = NONE,
 ): readonly number[] | undefined {
   if (contains(output, input, 0)) return undefined;
   const before = input.map((item) => leavesOf(item));
   const after = withoutComputed(
     before,
-    output.map((item) => leavesOf(item)),
+    output.map((item) => withoutTexts(leavesOf(item), replaced)),
   );
   return isInPlace(before, after) ? undefined : matchItems(before, after);
 }
 
 function isInPlace(before: readonly Leaves[], after: readonly Leaves[]): boolean {
-  // A text may also have moved into a field with another name.
-  if (before.length !== after.length || hasMoved(before.map(textsOf), after.map(textsOf))) return false;
+  if (before.length !== after.length) return false;
   const [old, now] = [columnsOf(before), columnsOf(after)];
+  const converted = new Set(
+    [...now].filter(([path, cells]) => isConverted(old.get(path) ?? [], cells)).map(([path]) => path),
+  );
+  const rest = after.map((leaves) => new Set([...leaves].filter((leaf) => !converted.has(pathOf(leaf)))));
+  // A text may also have moved into a field with another name.
+  if (hasMoved(before.map(textsOf), rest.map(textsOf))) return false;
   // Beside a key that stays, a number or flag that seems to move is computed from the position.
   if ([...now].some(([path, cells]) => isKey(cells, after.length) && isDeepStrictEqual(cells, old.get(path))))
     return true;
-  // Numbers that keep their order have been converted where they are, even if a result equals another item's input.
-  const converted = new Set(
-    [...now].filter(([path, cells]) => haveSameOrder(cells, old.get(path) ?? [])).map(([path]) => path),
+  return !hasMoved(before, rest);
+}
+
+/**
+ * Whether a field's values have been converted where they are, even if a result equals another item's input: numbers keep
+ * their order, or texts only gain characters. Reordering alone cannot have either effect.
+ */
+function isConverted(old: readonly Cell[], now: readonly Cell[]): boolean {
+  if (haveSameOrder(now, old)) return true;
+  return (
+    old.length === now.length &&
+    !isDeepStrictEqual(old, now) &&
+    old.every(({ at, text }, index) => {
+      const result = now[index];
+      return text.startsWith('"') && result?.at === at && isSubsequence(text, result.text);
+    })
   );
-  return !hasMoved(
-    before,
-    after.map((leaves) => new Set([...leaves].filter((leaf) => !converted.has(pathOf(leaf))))),
-  );
+}
+
+function isSubsequence(part: string, whole: string): boolean {
+  let found = 0;
+  for (let at = 0; at < whole.length; at++) if (whole[at] === part[found]) found += 1;
+  return found === part.length;
 }
 
 /** Whether each item has its own text or number, other than a sequence number, which a sorting schema may have assigned. */
@@ -260,6 +308,11 @@ function valueOf(leaf: string): string {
 
 function textsOf(leaves: Leaves): Leaves {
   return new Set(Array.from(leaves, valueOf).filter((text) => text.startsWith('"')));
+}
+
+function withoutTexts(leaves: Leaves, texts: ReadonlySet<string>): Leaves {
+  const isOmitted = (value: string): boolean => value.startsWith('"') && texts.has(value.slice(1));
+  return texts.size === 0 ? leaves : new Set([...leaves].filter((leaf) => !isOmitted(valueOf(leaf))));
 }
 
 function joined(leaves: Leaves): string {
