@@ -157,6 +157,37 @@ test.each([
   },
 );
 
+test('a list that drops items hashes each of the others once', async () => {
+  captureWarnings();
+  const recent = z.array(z.string().transform(digest)).transform((list) => list.slice(-2));
+  const users: Untyped = open().collection(define(z.object({ id: z.number(), recent })));
+  await users.insert({ id: 1, recent: ['one', 'two'] });
+  await users.update(1, (user: Untyped) => ({ ...user, recent: [...user.recent, 'three'] }));
+  expect((await users.get(1)).recent).toEqual([digest('two'), digest('three')]);
+});
+
+test('a text that one field converts still identifies an item in another', async () => {
+  captureWarnings();
+  const store = open();
+  await store.collection(RAW).insert({ id: 1, tags: ['Zoe', 'Bob'], list: [{ name: 'Ann', pin: 'hashed' }] });
+  const list = z
+    .array(z.object({ name: z.string(), pin: z.string().transform(digest) }))
+    .transform(CHANGES.sort);
+  const tags = z.array(z.string().toLowerCase());
+  const teams: Untyped = store.collection(define(z.object({ id: z.number(), tags, list })));
+  await teams.update(1, (team: Untyped) => ({
+    ...team,
+    list: [
+      { ...team.list[0], name: 'Zoe' },
+      { name: 'Bob', pin: 'new' },
+    ],
+  }));
+  expect((await teams.get(1)).list).toEqual([
+    { name: 'Bob', pin: digest('new') },
+    { name: 'Zoe', pin: 'hashed' },
+  ]);
+});
+
 test.each([
   [
     'a check of zod',

@@ -24,6 +24,9 @@ export interface Pairing {
 /** The values in an item, each as its path, a line break and its text. The items of a nested list share their path. */
 type Leaves = ReadonlySet<string>;
 
+/** Returns the text by which the schema is known to replace a leaf's. The leaf's path starts at the value that is paired. */
+export type Conversions = (leaf: string) => string | undefined;
+
 /** One value of the item at a position. `number` is NaN unless it is a number or a date. */
 interface Cell {
   readonly at: number;
@@ -34,30 +37,26 @@ interface Cell {
 /** Average number of candidates that are compared for an item. Beyond it, partners are uncertain. */
 const COMPARISONS_MAX = 100;
 
-const NONE: ReadonlySet<string> = new Set();
-
 const unchanged = (value: unknown): unknown => value;
 
-/**
- * @param positional - the schema's shape of that side, which is `any` wherever a function may move items
- * @param replaced - texts that the schema is known to replace, so that in the output they are other items' results
- */
+/** @param positional - the schema's shape of that side, which is `any` wherever a function may move items */
 export function pairItems(
   input: unknown,
   output: unknown,
   positional: Shape,
-  replaced: ReadonlySet<string> = NONE,
+  conversions?: Conversions,
   depth = 0,
 ): Pairing {
   const same = { aligned: output, reorder: unchanged };
   if (input === output || depth > DOCUMENT_DEPTH_MAX || positional.length === 0) return same;
   if (Array.isArray(input) && Array.isArray(output))
-    return pairLists(input, output, positional, replaced, depth) ?? same;
+    return pairLists(input, output, positional, within(conversions, '[]'), depth) ?? same;
   if (!isObject(input) || !isPlain(output)) return same;
   const moved = Object.keys(output).flatMap((name) => {
     if (!isObject(output[name])) return [];
     const shape = fieldShape(positional, name);
-    const pairing = pairItems(own(input, name), output[name], shape, replaced, depth + 1);
+    const inner = within(conversions, JSON.stringify(name));
+    const pairing = pairItems(own(input, name), output[name], shape, inner, depth + 1);
     return pairing.aligned === output[name] ? [] : [{ name, ...pairing }];
   });
   if (moved.length === 0) return same;
@@ -73,18 +72,23 @@ export function pairItems(
   };
 }
 
-/** Returns the texts of a stored document that its aligned output replaces by other texts, and keeps nowhere. */
-export function replacedTexts(stored: unknown, aligned: unknown): ReadonlySet<string> {
-  const [replaced, kept] = [new Set<string>(), new Set<string>()];
-  const visit = (value: unknown, output: unknown): void => {
-    if (typeof value === 'string' && typeof output === 'string')
-      (value === output ? kept : replaced).add(value);
-    else if (isPlain(value) || Array.isArray(value))
-      for (const [name, each] of Object.entries(value)) visit(each, own(output, name));
+/** Collects the texts of a stored document that its aligned output replaces, and keeps in no item. */
+export function conversionsOf(stored: unknown, aligned: unknown): Conversions {
+  const [results, kept] = [new Map<string, string>(), new Set<string>()];
+  const visit = (value: unknown, output: unknown, path: string): void => {
+    if (Array.isArray(value)) value.forEach((item, at) => visit(item, own(output, at), `${path}[]`));
+    else if (isPlain(value))
+      for (const name in value) visit(value[name], own(output, name), path + JSON.stringify(name));
+    if (typeof value !== 'string' || typeof output !== 'string') return;
+    if (value === output) kept.add(textLeaf(path, value));
+    else results.set(textLeaf(path, value), output);
   };
-  visit(stored, aligned);
-  for (const text of kept) replaced.delete(text);
-  return replaced;
+  visit(stored, aligned, '');
+  return (leaf) => (kept.has(leaf) ? undefined : results.get(leaf));
+}
+
+function within(conversions: Conversions | undefined, path: string): Conversions | undefined {
+  return conversions && ((leaf) => conversions(path + leaf));
 }
 
 /** Returns undefined if no item has moved, at any depth. */
@@ -92,15 +96,15 @@ function pairLists(
   input: readonly unknown[],
   output: readonly unknown[],
   positional: Shape,
-  replaced: ReadonlySet<string>,
+  conversions: Conversions | undefined,
   depth: number,
 ): Pairing | undefined {
   const origins =
-    isAny(positional) || input.length !== output.length ? findOrigins(input, output, replaced) : undefined;
+    isAny(positional) || input.length !== output.length ? findOrigins(input, output, conversions) : undefined;
   const shape = itemShape(positional);
   const items = output.map((item, at) => {
     const origin = origins?.[at] ?? at;
-    return { item, origin, ...pairItems(input[origin], item, shape, replaced, depth + 1) };
+    return { item, origin, ...pairItems(input[origin], item, shape, conversions, depth + 1) };
   });
   if (origins === undefined && items.every(({ item, aligned }) => aligned === item)) return undefined;
   const aligned: unknown[] = Array.from({ length: input.length + Number(origins !== undefined) });
@@ -121,15 +125,38 @@ function pairLists(
 export function findOrigins(
   input: readonly unknown[],
   output: readonly unknown[],
-  replaced: ReadonlySet<string> = NONE,
+  conversions?: Conversions,
 ): readonly number[] | undefined {
   if (contains(output, input, 0)) return undefined;
   const before = input.map((item) => leavesOf(item));
+  const results = output.map((item) => leavesOf(item));
+  // A text that the schema replaces cannot be unchanged: in the output, it is another item's result.
   const after = withoutComputed(
     before,
-    output.map((item) => withoutTexts(leavesOf(item), replaced)),
+    results.map((leaves) => new Set([...leaves].filter((leaf) => conversions?.(leaf) === undefined))),
   );
-  return isInPlace(before, after) ? undefined : matchItems(before, after);
+  if (isInPlace(before, after)) return undefined;
+  const origins = matchItems(before, after);
+  if (conversions === undefined || !origins.includes(-1)) return origins;
+  // The remaining items may be identified by their known results.
+  const taken = new Set(origins);
+  const byResult = matchItems(
+    before.map((leaves) => withResults(leaves, conversions)),
+    results,
+  );
+  return origins.map((origin, at) => {
+    const candidate = byResult[at] ?? -1;
+    return origin >= 0 || taken.has(candidate) ? origin : candidate;
+  });
+}
+
+function withResults(leaves: Leaves, conversions: Conversions): Leaves {
+  return new Set(
+    Array.from(leaves, (leaf) => {
+      const result = conversions(leaf);
+      return result === undefined ? leaf : textLeaf(pathOf(leaf), result);
+    }),
+  );
 }
 
 function isInPlace(before: readonly Leaves[], after: readonly Leaves[]): boolean {
@@ -284,7 +311,7 @@ function leavesOf(
   leaves = new Set<string>(),
   parents: readonly unknown[] = [],
 ): Leaves {
-  if (typeof value === 'string') return leaves.add(`${path}\n"${value}`);
+  if (typeof value === 'string') return leaves.add(textLeaf(path, value));
   if (types.isDate(value)) return leaves.add(`${path}\n${value.getTime()} ms`);
   if (types.isUint8Array(value)) return leaves.add(`${path}\n#${Buffer.from(value).toString('base64')}`);
   if (!isObject(value)) return value === undefined ? leaves : leaves.add(`${path}\n${value as string}`);
@@ -298,6 +325,10 @@ function leavesOf(
   return leaves;
 }
 
+function textLeaf(path: string, text: string): string {
+  return `${path}\n"${text}`;
+}
+
 function pathOf(leaf: string): string {
   return leaf.slice(0, leaf.indexOf('\n'));
 }
@@ -308,11 +339,6 @@ function valueOf(leaf: string): string {
 
 function textsOf(leaves: Leaves): Leaves {
   return new Set(Array.from(leaves, valueOf).filter((text) => text.startsWith('"')));
-}
-
-function withoutTexts(leaves: Leaves, texts: ReadonlySet<string>): Leaves {
-  const isOmitted = (value: string): boolean => value.startsWith('"') && texts.has(value.slice(1));
-  return texts.size === 0 ? leaves : new Set([...leaves].filter((leaf) => !isOmitted(valueOf(leaf))));
 }
 
 function joined(leaves: Leaves): string {
