@@ -24,6 +24,7 @@ const RELEASED = [
   { commit: '96b59f8d', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '2b928a96', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
   { commit: '62c0d778', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
+  { commit: '1ff93cfb', pages: 'src/docs/gateway/*.md', timeoutFlags: ['--response-timeout=60s'] },
 ];
 
 function examplesIn(commit: string, pages: string): readonly string[] {

@@ -21,19 +21,7 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [
-  // The run no longer has a split vote, so its second leader has term 2 instead of 3.
-  {
-    test: 'a replay prints what happened, and fails if an invariant is violated',
-    failure: 'test/cli/replay.io.test.ts:31:',
-    entry: 'Saved runs may replay with other elections',
-  },
-  {
-    test: 'a role grants permissions by collection, and only an owner may drop one',
-    failure: 'test/cli/commands/apps/collection/collection.io.test.ts:297:',
-    entry: 'show what the role may read',
-  },
-];
+const CHANGES: readonly Change[] = [];
 
 /** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */
 const RACES = join(ROOT, 'test/system/releases/previous-tests.patch');

@@ -7,6 +7,7 @@ import {
   PROTOCOL_14,
   PROTOCOL_15,
   PROTOCOL_16,
+  PROTOCOL_17,
 } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
 
@@ -31,6 +32,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '96b59f8d', number: '0.14.0', protocol: PROTOCOL_14 },
   { commit: '2b928a96', number: '0.15.0', protocol: PROTOCOL_15 },
   { commit: '62c0d778', number: '0.16.0', protocol: PROTOCOL_16 },
+  { commit: '1ff93cfb', number: '0.17.0', protocol: PROTOCOL_17 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */
