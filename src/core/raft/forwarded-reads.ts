@@ -1,10 +1,18 @@
 import type { Index, Term } from '../../lib/base/flavor.ts';
 import type { ReadyRead } from './read-rounds.ts';
 
+/** How a read gets its index. */
+export interface ReadIndexOptions {
+  /** Whether a valid leader lease replaces the round of heartbeats. */
+  readonly lease: boolean;
+  /** Whether the caller can retry at another node. A follower then aborts the read when its election timeout expires. */
+  readonly isMovable?: boolean;
+}
+
 interface ForwardedBatch {
   readonly id: number;
   readonly lease: boolean;
-  readonly reads: readonly number[];
+  reads: readonly number[];
   ticks: number;
   ticksSinceSent: number;
   /** Term in which the request was last sent; undefined if it has not been sent yet. */
@@ -36,6 +44,7 @@ export class ForwardedReads {
   #linearizable: number[] = [];
   #lease: number[] = [];
   #batches: ForwardedBatch[] = [];
+  readonly #movable = new Set<number>();
 
   constructor(limits: {
     readonly retryTicks: number;
@@ -54,7 +63,8 @@ export class ForwardedReads {
     return this.#count;
   }
 
-  add(read: number, { lease }: { readonly lease: boolean }): void {
+  add(read: number, { lease, isMovable = false }: ReadIndexOptions): void {
+    if (isMovable) this.#movable.add(read);
     (lease ? this.#lease : this.#linearizable).push(read);
     this.#count += 1;
   }
@@ -111,6 +121,20 @@ export class ForwardedReads {
     this.#linearizable = [];
     this.#lease = [];
     this.#count = 0;
+    this.#movable.clear();
+    return reads;
+  }
+
+  /** Removes and returns the reads whose callers can retry at another node. */
+  takeMovable(): readonly number[] {
+    const reads = [...this.#movable];
+    const stays = (read: number): boolean => !this.#movable.has(read);
+    for (const batch of this.#batches) batch.reads = batch.reads.filter(stays);
+    this.#batches = this.#batches.filter((batch) => batch.reads.length > 0);
+    this.#linearizable = this.#linearizable.filter(stays);
+    this.#lease = this.#lease.filter(stays);
+    this.#count -= reads.length;
+    this.#movable.clear();
     return reads;
   }
 
@@ -134,6 +158,7 @@ export class ForwardedReads {
 
   #releaseReads(batches: readonly ForwardedBatch[]): readonly number[] {
     const reads = batches.flatMap((batch) => batch.reads);
+    for (const read of reads) this.#movable.delete(read);
     this.#count -= reads.length;
     return reads;
   }

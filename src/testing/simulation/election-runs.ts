@@ -120,7 +120,8 @@ function crashLeaders(world: World, random: Random): void {
 
 /**
  * Crashes the leader, sends a write to its successor, and checks the time until the reply. Promises for a lease add an election
- * timeout. So does a split vote, which needs more than three nodes: two pre-candidates may then win before either hears of the other.
+ * timeout. A split vote, which needs more than three nodes, adds an election. It also adds a timeout if it has more than two
+ * candidates, who may all lose.
  */
 function timeFailover(world: World, old: SimulatedNode, onDone: () => void): void {
   const { events, swarm, network, marks } = world;
@@ -128,17 +129,22 @@ function timeFailover(world: World, old: SimulatedNode, onDone: () => void): voi
   const oldTerm = old.replica?.inspect().term ?? 0;
   const timeoutUs = swarm.electionTicksMax * swarm.tickMs * 1000;
   const promisedUs = swarm.clients.leaseBurstMs === 0 ? 0 : timeoutUs;
-  const splitTerms = new Set<Term>();
+  const splitTerms = new Map<Term, number>();
   let write: 'unsent' | 'sent' | 'committed' = 'unsent';
   const poll = (): void => {
     if (world.calmed) return;
     if (write === 'committed') return onDone();
-    if (swarm.nodes > 3) for (const term of contestedTerms(world)) if (term > oldTerm) splitTerms.add(term);
     const roundTripUs = network.distant?.longestRoundTripUs ?? 0;
     const electionUs = FAILOVER_ROUND_TRIPS_MAX * roundTripUs + FAILOVER_LOCAL_US;
+    const rivals = swarm.nodes > 3 ? contestedTerms(world).filter((term) => term > oldTerm) : [];
+    for (const [at, term] of rivals.entries()) {
+      const costUs = electionUs + (rivals.indexOf(term) < at ? timeoutUs : 0);
+      splitTerms.set(term, Math.max(costUs, splitTerms.get(term) ?? 0));
+    }
+    const splitsUs = [...splitTerms.values()].reduce((sum, costUs) => sum + costUs, 0);
     const tookUs = events.nowUs - crashedUs;
     claim(
-      tookUs <= promisedUs + electionUs + splitTerms.size * (timeoutUs + electionUs),
+      tookUs <= promisedUs + electionUs + splitsUs,
       'failover time',
       () =>
         `no write has committed ${tookUs} µs after node ${old.id} crashed, at ${roundTripUs} µs per round trip`,
@@ -154,7 +160,7 @@ function timeFailover(world: World, old: SimulatedNode, onDone: () => void): voi
   poll();
 }
 
-/** Returns the terms in which several nodes have voted for themselves. */
+/** Returns the terms in which several nodes have voted for themselves, once for each candidate after the first. */
 function contestedTerms({ nodes }: World): readonly Term[] {
   const rafts = nodes.flatMap(({ replica }) => replica?.inspect() ?? []);
   const terms = rafts.filter(({ id, vote }) => vote === id).map(({ term }) => term);

@@ -154,3 +154,47 @@ test('a pre-candidate for which another withdraws asks all voters again that hav
   play.tick(19, [3]);
   expect(play.leader.term).toBe(2);
 });
+
+/** Makes node 2 a candidate of five nodes, whose leader has crashed, and gives it these votes. */
+function candidateWith(votes: Readonly<Record<number, boolean>>): ScriptedCluster {
+  const play = ScriptedCluster.withLeader(5, ON_DEMAND);
+  play.crash(1);
+  play.lost.add('vote-request');
+  notice(play, [2, 3, 4, 5]);
+  for (const [from, granted] of Object.entries(votes))
+    play.raft(2).step({ kind: 'vote-response', from: Number(from), to: 2, term: 2, granted });
+  return play;
+}
+
+test.for([
+  { vote: 'is split', votes: { 3: true, 4: false, 5: false }, gone: [], role: 'pre-candidate' },
+  { vote: 'loses its last voter', votes: { 3: true, 4: false }, gone: [5], role: 'pre-candidate' },
+  { vote: 'waits for a voter', votes: { 3: true, 4: false }, gone: [], role: 'candidate' },
+  { vote: 'has no refusal', votes: { 3: true }, gone: [4, 5], role: 'candidate' },
+  { vote: 'is lost', votes: { 3: false, 4: false, 5: false }, gone: [5], role: 'follower' },
+])('a candidate whose vote $vote is a $role without a tick', ({ votes, gone, role }) => {
+  const raft = candidateWith(votes).raft(2);
+  for (const id of gone) raft.peerUnreachable(id);
+  expect([raft.role, raft.term]).toEqual([role, 2]);
+});
+
+test('a split pre-vote is not repeated at once', () => {
+  const raft = candidateWith({ 3: true, 4: false, 5: false }).raft(2);
+  raft.ready();
+  raft.step({ kind: 'pre-vote-response', from: 3, to: 2, term: 3, granted: true });
+  for (const from of [4, 5]) raft.step({ kind: 'pre-vote-response', from, to: 2, term: 2, granted: false });
+  expect(raft.ready().send).toEqual([]);
+});
+
+test.for(['voter', 'learner'])('a %s aborts only movable reads when its election timeout expires', (role) => {
+  const play = ScriptedCluster.withLeader(3, { electionTicksMax: 20, readTicksMax: 50 });
+  const raft = play.raft(role === 'voter' ? 2 : play.addLearner());
+  raft.readIndex(1, { lease: false, isMovable: true });
+  raft.readIndex(2, { lease: false });
+  const aborted = Array.from({ length: 60 }, () => {
+    const { abortedReads } = raft.ready();
+    raft.tick();
+    return abortedReads;
+  });
+  expect([aborted[20], aborted[50], aborted.flat()]).toEqual([[1], [2], [1, 2]]);
+});
