@@ -28,6 +28,8 @@ export interface LinkFailures {
   readonly lastFailure: StoreError | undefined;
   /** Address of the leader, as reported by the current node; undefined if that node knows no leader. */
   readonly leaderAddress?: string | undefined;
+  /** Whether a node refuses this client, or belongs to another cluster. */
+  readonly isRefused?: boolean;
   /** Set if a different cluster now responds at this client's endpoints. */
   readonly replaced?: StoreError | undefined;
   /** Why there is no link to the leader that the current node reports; undefined if unknown. */

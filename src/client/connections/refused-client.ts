@@ -15,6 +15,11 @@ export function isRefusal({ code }: StoreError): boolean {
   return REFUSALS.has(code);
 }
 
+/** Returns whether a token, a password, a permission or a certificate was refused. */
+export function isDenied(error: unknown): boolean {
+  return error instanceof StoreError && (error.code === 'DENIED' || error.code === 'CERTIFICATE_REFUSED');
+}
+
 /** Returns the error, prefixed with the endpoint at which it occurred. */
 export function atEndpoint(endpoint: string, error: StoreError): StoreError {
   const { code, message, outcome, advice } = error;

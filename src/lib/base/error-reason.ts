@@ -1,6 +1,6 @@
 /**
  * Reasons tell errors with the same code apart. A node sends only a code and a text, and nodes of every release must be
- * understood, so these texts never change. `decodeReason` is the only code that looks for them.
+ * understood, so these texts never change. This is the only module that looks for them.
  */
 
 export type ErrorReason =
@@ -23,6 +23,14 @@ export const CHANGED_TWICE = 'a transaction changes a key only once';
 export const SKIPPED_MESSAGE = 'an operator skipped this command, because it exceeded the time limit';
 export const NO_SIGNER = 'no node has the key of the CA: start one with --ca-key';
 export const CA_EXPIRY_PREFIX = 'the CA of the cluster ends';
+
+export const CANNOT_AUTHENTICATE = 'this node cannot authenticate you right now';
+export const LACKS_STATE = 'the node is waiting for its state, so try another one';
+
+/** Whether a node refuses credentials by its own state, which it could not confirm with a quorum. */
+export function isProvisionalDenial({ message }: { readonly message: string }): boolean {
+  return message.startsWith(CANNOT_AUTHENTICATE) && !message.endsWith(LACKS_STATE);
+}
 
 /** Derives the reason of a node's error or alarm; undefined if its code says it all. */
 export function decodeReason({

@@ -24,7 +24,7 @@ export interface ClientLimits {
   readonly openFilesReserved: number;
   /** Largest message that a client may send. The node does not even read a message of more than twice this size. */
   readonly clientFrameBytesMax: number;
-  /** Timeout from accepting a socket to the end of its HTTP headers. */
+  /** Timeout from accepting a socket to the end of its HTTP headers. A TLS handshake may take six times as long. */
   readonly headersMs: number;
   /** Timeout from the WebSocket upgrade to the hello frame. */
   readonly helloMs: number;

@@ -1,9 +1,10 @@
+import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import { createSecureContext, createServer as createTlsServer } from 'node:tls';
 import { expect, test } from 'vitest';
-import { AcceptGate } from '../../../src/node/http/accept-gate.ts';
+import { AcceptGate, type Handshake } from '../../../src/node/http/accept-gate.ts';
 import { dialSecurely } from '../../../src/node/tls/secure-dialer.ts';
 import { sharePort } from '../../../src/node/tls/shared-port.ts';
 
@@ -42,6 +43,21 @@ test('handshakes of other nodes start before those of clients that came later', 
   }
   while (begun.length < names.size) await turn();
   expect(begun).toEqual(['node', 'client 3', 'client 2', 'client 1']);
+});
+
+test('the handshake of a caller that hangs up while it waits never starts', async () => {
+  const server = createHttpServer().listen(0, '127.0.0.1');
+  const secure = createTlsServer().removeAllListeners('connection');
+  const waiting: Handshake[] = [];
+  const gate = Object.assign(new AcceptGate(), {
+    wait: (handshake: Handshake) => void waiting.push(handshake),
+  });
+  sharePort(server, { secure, gate, silentMs: 3_600_000, onSecured: () => undefined });
+  const hello = await firstBytes(undefined);
+  const caller = new Socket().connect((server.address() as AddressInfo).port, '127.0.0.1');
+  await once(caller.resume().end(hello), 'close');
+  server.close();
+  expect(waiting.map((begin) => begin())).toEqual([false]);
 });
 
 /** Returns the first bytes that a node sends when it dials another node. A client sends the same without an id. */
