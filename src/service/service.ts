@@ -6,6 +6,7 @@ import type { DurationSample } from '../lib/metrics/metrics-text.ts';
 import { sleep } from '../lib/process/retry.ts';
 import { RemoteService } from './calls/remote-service.ts';
 import type { AdvertisedAddress } from './registry/advertised-address.ts';
+import { confirmationOf } from './registry/confirmation.ts';
 import type { HostPort } from './registry/reachable-address.ts';
 import { type LocalInstanceDescription, Registrations } from './registry/registrations.ts';
 import type { ServiceTls } from './service-tls.ts';
@@ -107,6 +108,16 @@ export class Service implements AsyncDisposable {
   /** Whether the instance is ready and not shutting down. */
   get isReady(): boolean {
     return this.#isReady && !this.#isLost && this.#stopping === undefined;
+  }
+
+  /**
+   * The response at `CONFIRMATION_PATH`.
+   *
+   * @internal
+   */
+  get confirmation(): string {
+    const names = this.isReady ? this.#registrations.permitted : [];
+    return names.map((name) => `${confirmationOf(name, this.id)}\n`).join('');
   }
 
   /** Returns a client for another service, by its name in the registry. */

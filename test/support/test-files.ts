@@ -38,6 +38,8 @@ export const DAILY: readonly string[] = [
   'test/cli/commands/clusters/backup/encrypted-backups.io.test.ts',
   'test/cli/commands/clusters/backup/lineage.io.test.ts',
   'test/cli/commands/clusters/backup/run.io.test.ts',
+  'test/client/busy-process.io.test.ts',
+  'test/service/outages.io.test.ts',
   'test/cli/commands/clusters/backup/undo.io.test.ts',
   'test/cli/commands/clusters/dev.io.test.ts',
   'test/cli/commands/clusters/up/service-restart.io.test.ts',

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { Registration } from '../../client/registration.ts';
 import type { RegistryClient } from '../../client/registry-client.ts';
+import { errorMessage } from '../../lib/base/errors.ts';
 import { GATEWAY_NAME } from '../../service/gateway-name.ts';
 import type { AdvertisedAddress } from '../../service/registry/advertised-address.ts';
 import type { SettingsSource } from './settings-source.ts';
@@ -40,7 +41,7 @@ export class GatewayRegistration {
   #registration: Registration | undefined;
   #publishing: Promise<void> | undefined;
   #isClosed = false;
-  #hasFailed = false;
+  #failure: unknown;
   readonly #startMs = performance.now();
 
   constructor(registry: RegistryClient, address: AdvertisedAddress, state: GatewayState) {
@@ -52,11 +53,16 @@ export class GatewayRegistration {
     void this.#publish();
   }
 
-  /** Whether the store is unavailable: the last registry update failed, or the first has taken over `CHECK_INTERVAL_MS`. */
   get isStoreUnavailable(): boolean {
-    if (this.#registration !== undefined)
-      return this.#hasFailed || this.#registration.lastError !== undefined;
-    return this.#hasFailed || performance.now() - this.#startMs > CHECK_INTERVAL_MS;
+    return this.storeProblem !== undefined;
+  }
+
+  /** Why the store is unavailable: the last registry update failed, or the first has taken over `CHECK_INTERVAL_MS`. */
+  get storeProblem(): string | undefined {
+    const failure = this.#failure ?? this.#registration?.lastError;
+    if (failure !== undefined) return errorMessage(failure);
+    const isLate = this.#registration === undefined && performance.now() - this.#startMs > CHECK_INTERVAL_MS;
+    return isLate ? 'no response yet' : undefined;
   }
 
   /** Reports to the registry which configuration is being served, and why a newer one is not. */
@@ -105,9 +111,9 @@ export class GatewayRegistration {
         // This registration replaces the previous one, whose heartbeats stop automatically.
         this.#registration = await this.#registry.register(description, { timeoutMs: REGISTER_TIMEOUT_MS });
         this.#published = text;
-        this.#hasFailed = false;
-      } catch {
-        this.#hasFailed = true;
+        this.#failure = undefined;
+      } catch (error) {
+        this.#failure = error;
         return;
       }
     }

@@ -63,6 +63,8 @@ export interface Gateway {
   readonly url: string;
   /** Settles when the gateway has closed. */
   readonly closed: Promise<void>;
+  /** Returns why the store is unavailable; undefined if it is available. */
+  storeProblem(): string | undefined;
   /** Shuts the gateway down gracefully, without failing a request. The configuration source and the client stay open. */
   close(): Promise<void>;
 }
@@ -157,7 +159,7 @@ export async function serveGateway(options: GatewayOptions): Promise<Gateway> {
     // Random jitter, so that the gateways do not all exit at once.
     if (client !== undefined) exitWhenReplaced(client, close, limits.noticeMs * Math.random());
   }
-  return { url: urlOf(bound, certificates), closed, close };
+  return { url: urlOf(bound, certificates), closed, close, storeProblem: () => registration?.storeProblem };
 }
 
 function urlOf({ address, port }: AddressInfo, { hasAny }: GatewayCertificates): string {

@@ -37,6 +37,8 @@ function noteOf<T extends Instance>(member: Member<T>, isUsed: boolean, nowMs: n
       : `unhealthy: it fails its health checks (${instance.illness})`;
     return isUsed ? `${why}; used anyway, because too few other instances are left` : why;
   }
+  if (instance.isConfirmed === true)
+    return 'grace period: its heartbeats stopped, but it confirms that it is ready';
   const warmth = member.slowStartFactor(nowMs);
   return warmth < 1 ? `new: slow start, at ${Math.round(warmth * 100)} % of its weight` : undefined;
 }

@@ -33,6 +33,8 @@ export interface CallRoute extends CallUpstream<ServiceInstance> {
   readonly timeoutMs: number;
   /** Returns what to wait for while the instances are not known yet. */
   starting(): Promise<void> | undefined;
+  /** Returns whether the instances have been read from the registry. */
+  hasList(): boolean;
   /** Called when a call is over, with the time until its response began. */
   onResult(result: string, tookMs: number): void;
 }
@@ -76,7 +78,7 @@ export function proxyCall(call: ServerCall, route: CallRoute): ServerCall {
       const detail =
         kind === 'too-many-streams'
           ? `the service ${route.name} has too many open streams; raise \`maxStreams\` of connection()`
-          : `${failureMessage(code, route.name)}${kind === 'no-response' ? `: ${reason}` : ''}`;
+          : `${failureMessage(code, route.name, { hasList: route.hasList() })}${kind === 'no-response' ? `: ${reason}` : ''}`;
       const type = call.header('content-type') ?? '';
       const response = rpcRefusal(call.rpc ?? 'connect', type, { status, detail, isUnknown });
       call.respond(response.status, response.fields, response.body);
@@ -89,9 +91,15 @@ export function proxyCall(call: ServerCall, route: CallRoute): ServerCall {
 }
 
 /** Says why a call to a service got no response. */
-export function failureMessage(code: FailureCode, service: string): string {
+export function failureMessage(
+  code: FailureCode,
+  service: string,
+  { hasList = true }: { readonly hasList?: boolean } = {},
+): string {
   switch (code) {
     case 'NO_INSTANCE':
+      if (!hasList)
+        return `the registry could not be read, so no instance of the service ${service} is known`;
       return `no instance of the service ${service} is registered and passing`;
     case 'TOO_BUSY':
       return `too many calls to the service ${service} are already waiting`;

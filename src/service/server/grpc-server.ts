@@ -83,13 +83,7 @@ export class GrpcDispatcher implements Workload {
     const register = server.register.bind(server);
     server.register = (path, handler, ...rest) => register(path, after(handler), ...rest);
     // This has no effect if the application has registered its own health handler.
-    server.register(
-      HEALTH_PATH,
-      (_, answer) => answer(null, isReady() ? SERVING : NOT_SERVING),
-      identity,
-      identity,
-      'unary',
-    );
+    serveUnary(server, HEALTH_PATH, () => (isReady() ? SERVING : NOT_SERVING));
   }
 
   get isOver(): boolean {
@@ -113,6 +107,11 @@ export class GrpcDispatcher implements Workload {
   remove(): void {
     // The health handler is harmless, so it stays registered.
   }
+}
+
+/** Adds a method that ignores its request. */
+export function serveUnary(server: GrpcServer, path: string, respond: () => Buffer): void {
+  server.register(path, (_, answer) => answer(null, respond()), identity, identity, 'unary');
 }
 
 function identity(bytes: Buffer): Buffer {

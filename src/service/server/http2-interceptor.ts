@@ -6,6 +6,7 @@ import type {
   ServerHttp2Session,
   ServerHttp2Stream,
 } from 'node:http2';
+import { CONFIRMATION_PATH } from '../registry/confirmation.ts';
 import { withContext } from '../request-context.ts';
 import type { Workload } from '../service.ts';
 import type { BuiltInPathServer } from './built-in-path-server.ts';
@@ -34,12 +35,14 @@ export class Http2Interceptor implements Workload {
   /**
    * @param onArrival - called with each request, before any other handler
    * @param own - serves the kit's built-in paths and records the requests. Undefined for a server with TLS
+   * @param confirm - returns the response at `CONFIRMATION_PATH`
    */
   constructor(
     server: Http2Server | Http2SecureServer,
     onArrival: (request: IncomingMessage) => void,
     eventStreams: EventStreams,
     own?: Http2Reporting,
+    confirm?: () => string,
   ) {
     this.#server = server;
     this.#eventStreams = eventStreams;
@@ -54,6 +57,10 @@ export class Http2Interceptor implements Workload {
         const [stream, headers] = args as [ServerHttp2Stream, IncomingHttpHeaders];
         // The stream's connection may have been opened before this interceptor was installed.
         this.#opened(stream.session as ServerHttp2Session);
+        if (confirm !== undefined && headers[':path'] === CONFIRMATION_PATH) {
+          sendText(stream, confirm());
+          return true;
+        }
         eventStreams.track(headers[':method'], headers, stream);
       }
       if (event !== 'request') return handle();
@@ -99,4 +106,11 @@ export class Http2Interceptor implements Workload {
     session.once('close', () => this.#sessions.delete(session));
     if (this.#isLeaving) session.close();
   }
+}
+
+function sendText(stream: ServerHttp2Stream, text: string): void {
+  stream.on('error', () => undefined).resume();
+  if (stream.closed || stream.destroyed) return;
+  stream.respond({ ':status': 200, 'content-type': 'text/plain', 'cache-control': 'no-store' });
+  stream.end(text);
 }

@@ -1,8 +1,8 @@
 import { join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import type { Gateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import type { SettingsSource } from '../../../../src/apps/gateway/settings-source.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
-import type { ConnectionEvent } from '../../../../src/client/options.ts';
 import { errorStack } from '../../../../src/lib/base/errors.ts';
 import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
@@ -118,18 +118,8 @@ function rejectUnknownSubcommand(command: Command): void {
 }
 
 async function start(flags: StartFlags): Promise<void> {
-  const {
-    host,
-    port,
-    httpPort,
-    metricsPort,
-    tlsCert,
-    tlsKey,
-    notice,
-    json = false,
-    log,
-    settings: file,
-  } = flags;
+  const { host, port, httpPort, metricsPort, tlsCert, tlsKey } = flags;
+  const { notice, json = false, log, settings: file } = flags;
   // Resolve the path now, because the gateway's working directory may be replaced later.
   const keep = resolve(flags.keep);
   // Imported lazily, so that client-only commands start faster.
@@ -142,73 +132,64 @@ async function start(flags: StartFlags): Promise<void> {
   const { Tracer } = await import('../../../../src/service/tracing/tracer.ts');
   note(`gateway: release ${readRelease()}`);
   const reporter = new GatewayEventReporter();
-  const onConnection = (event: ConnectionEvent): void => reporter.onConnection(event);
-  await withClient({ ...flags, server: { name: 'kvorum-gateway', onConnection } }, async ({ client }) => {
-    const settings = await (file === undefined ? followSettings(client, { keep }) : followSettingsFile(file));
-    const beside = (what: string): string => keep.replace(/(\.json)?$/, `-${what}.json`);
-    const guard = createGuard({
-      client,
-      table: () => settings.table,
-      keep: beside('keys'),
-      onProblem: note,
-    });
-    guard.prepare();
-    settings.onChange(() => guard.prepare());
-    const gateway = await serveGateway({
-      client,
-      settings,
-      guard,
-      stickyCookies: guard.stickyCookies,
-      guardMetrics: () => guard.metrics,
-      guardProblems: () => guard.problems,
-      host,
-      port,
-      ...(httpPort !== undefined && { httpPort }),
-      ...(metricsPort !== undefined && { metricsPort }),
-      ...((tlsCert ?? tlsKey) !== undefined && { certificate: { cert: tlsCert, key: tlsKey } }),
-      onCertificateFault: note,
-      onWait: note,
-      ...(log !== 'off' && { log: context().stdout, logsErrorsOnly: log === 'errors' }),
-      page: new Dashboard(await dashboardOptions(flags)),
-      tracer: Tracer.ofEnvironment(note),
-      keep: beside('instances'),
-      keepCertificates: beside('certificates'),
-      limits: { noticeMs: notice, responseMs: flags.responseTimeout, connectionsMax: flags.maxConnections },
-      onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
-    });
-    if (json) printJson({ url: gateway.url });
-    else note(`gateway: ${settings.table.routes.length} routes on ${gateway.url}`);
-    reporter.follow(settings, file);
-    await gateway.closed;
-    guard.close();
-    settings.close();
-  });
+  // The reporter replaces the client's own warning of an outage.
+  await withClient(
+    { ...flags, server: { name: 'kvorum-gateway', onConnection: () => undefined } },
+    async ({ client }) => {
+      const beside = (what: string): string => keep.replace(/(\.json)?$/, `-${what}.json`);
+      const settings = await (file === undefined
+        ? followSettings(client, { keep, keepInstances: beside('instances') })
+        : followSettingsFile(file));
+      const guard = createGuard({
+        client,
+        table: () => settings.table,
+        keep: beside('keys'),
+        onProblem: note,
+      });
+      guard.prepare();
+      settings.onChange(() => guard.prepare());
+      const gateway = await serveGateway({
+        client,
+        settings,
+        guard,
+        stickyCookies: guard.stickyCookies,
+        guardMetrics: () => guard.metrics,
+        guardProblems: () => guard.problems,
+        host,
+        port,
+        ...(httpPort !== undefined && { httpPort }),
+        ...(metricsPort !== undefined && { metricsPort }),
+        ...((tlsCert ?? tlsKey) !== undefined && { certificate: { cert: tlsCert, key: tlsKey } }),
+        onCertificateFault: note,
+        onWait: note,
+        ...(log !== 'off' && { log: context().stdout, logsErrorsOnly: log === 'errors' }),
+        page: new Dashboard(await dashboardOptions(flags)),
+        tracer: Tracer.ofEnvironment(note),
+        keep: beside('instances'),
+        keepCertificates: beside('certificates'),
+        limits: { noticeMs: notice, responseMs: flags.responseTimeout, connectionsMax: flags.maxConnections },
+        onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
+      });
+      if (json) printJson({ url: gateway.url });
+      else if (settings.isUnknown === true) note(`gateway: waiting for its configuration on ${gateway.url}`);
+      else note(`gateway: ${settings.table.routes.length} routes on ${gateway.url}`);
+      reporter.follow(gateway, settings, file);
+      await gateway.closed;
+      guard.close();
+      settings.close();
+    },
+  );
   reporter.close();
 }
 
 /** Reports the events of a running gateway on stderr: new configurations, rejected configurations and store outages. */
 class GatewayEventReporter {
-  readonly #connected = new Set<string>();
-  /**
-   * Number of consecutive polls at which no node was connected. An outage is reported only at the second such poll,
-   * because a leader failover completes sooner.
-   */
-  #disconnectedPolls = 0;
-  #reason = 'no response yet';
+  #wasUnavailable = false;
   #problem: string | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  onConnection(event: ConnectionEvent): void {
-    if (event.kind === 'connected') {
-      this.#connected.add(event.endpoint);
-      return;
-    }
-    this.#connected.delete(event.endpoint);
-    this.#reason = event.reason;
-  }
-
   /** @param file - the configuration file, if the configuration does not come from the store */
-  follow(settings: SettingsSource, file: string | undefined): void {
+  follow(gateway: Gateway, settings: SettingsSource, file: string | undefined): void {
     const warn = (): void =>
       settings.table.findWarnings?.().forEach((warning) => note(`gateway: ${warning}`));
     warn();
@@ -218,7 +199,7 @@ class GatewayEventReporter {
       note(`gateway: now using ${source}, with ${routes.length} routes`);
       warn();
     });
-    this.#timer = setInterval(() => this.#poll(settings), POLL_INTERVAL_MS);
+    this.#timer = setInterval(() => this.#poll(settings, gateway.storeProblem()), POLL_INTERVAL_MS);
     this.#timer.unref();
   }
 
@@ -226,16 +207,14 @@ class GatewayEventReporter {
     clearInterval(this.#timer);
   }
 
-  #poll({ problem }: SettingsSource): void {
+  #poll({ problem, isUnknown = false }: SettingsSource, outage: string | undefined): void {
     if (problem !== undefined && problem !== this.#problem)
       note(`gateway: keeping the current configuration, since the newest cannot be applied. ${problem}`);
     this.#problem = problem;
-    const wasUnavailable = this.#disconnectedPolls > 1;
-    this.#disconnectedPolls = this.#connected.size === 0 ? this.#disconnectedPolls + 1 : 0;
-    if (wasUnavailable && this.#disconnectedPolls === 0) note('gateway: the store is available again');
-    if (this.#disconnectedPolls === 2)
-      note(
-        `gateway: the store is unavailable (${this.#reason}); using the last known instances and configuration`,
-      );
+    if ((outage !== undefined) === this.#wasUnavailable) return;
+    this.#wasUnavailable = outage !== undefined;
+    const meanwhile = isUnknown ? 'responding with 503' : 'using the last known instances and configuration';
+    if (outage === undefined) note('gateway: the store is available again');
+    else note(`gateway: the store is unavailable (${outage}); ${meanwhile}`);
   }
 }

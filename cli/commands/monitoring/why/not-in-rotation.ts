@@ -3,9 +3,11 @@ import type { Alert } from '../../../../src/client/alerts/alerts-client.ts';
 import type { ReadOptions } from '../../../../src/client/options.ts';
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { takesRequests } from '../../../../src/http/balancing/instance.ts';
+import { isInGrace } from '../../../../src/lib/base/heartbeat-grace.ts';
 import { shellQuote } from '../../../../src/lib/text/shell-quote.ts';
 import { type GatewayView, gatewayViews } from '../../../../src/service/gateway-views.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import { formatTime } from '../../../output/output.ts';
 import { readWithStaleFallback } from '../../../shared/read-with-stale-fallback.ts';
 import { addressOf } from '../../apps/service/address.ts';
 import { type Finding, printFinding } from './finding.ts';
@@ -74,12 +76,22 @@ export function explainRotation(
       ...seen.map(({ gateway, note }) => [`${name}, at the gateway ${gateway}`, note] as const),
     ];
   });
-  const away = instances.filter((instance) => !takesRequests(instance));
+  // Without a gateway's view, it is unknown whether an instance in its grace period confirms.
+  const graced = instances.filter(
+    (each) => isInGrace(each) && !views.some(({ instance, isUsed }) => instance === each.id && !isUsed),
+  );
+  const away = instances.filter((instance) => !takesRequests(instance) && !graced.includes(instance));
   if (instances.length === 0)
     return {
       answer: `No instance of ${service} is registered.`,
       evidence,
       next: 'Start one that joins the registry, or register it with `npx kvorum service add`.',
+    };
+  if (away.length === 0 && graced[0] !== undefined)
+    return {
+      answer: `${graced.length} of ${instances.length} instances of ${service} ${graced.length === 1 ? 'is' : 'are'} critical: ${graced[0].id} ${stateOf(graced[0])}.`,
+      evidence,
+      next: 'Check that it runs and can reach the cluster. To stop its traffic, use `npx kvorum service drain`.',
     };
   if (away.length === 0) return explainGateways(service, instances, { views, evidence });
   const [first] = away;
@@ -92,7 +104,7 @@ export function explainRotation(
     next:
       first?.status === 'passing'
         ? 'Register it with the port on which it listens, and with a weight above 0.'
-        : first?.status === 'draining'
+        : first?.status === 'draining' || first?.wasDrained === true
           ? `It gets requests again once it reports that it is ready. If an operator drained it, \`npx kvorum service drain ${shellQuote(service)} ${shellQuote(first.id)} --undo\` brings it back.`
           : hasCheck
             ? 'Fix the problem that the check reports; the instance comes back automatically.'
@@ -127,6 +139,9 @@ function stateOf(instance: ServiceInstance): string {
   const failed = checks.find((check) => check.status === 'critical');
   if (status === 'draining')
     return `is draining, and accepts no new requests${failed === undefined ? '' : `: ${failed.output.trim()}`}`;
+  if (instance.wasDrained === true) return 'was drained, and is critical';
+  if (isInGrace(instance))
+    return `is in its grace period of ${formatTime(instance.deregisterAfterMs)}, and gets requests only while it confirms to its callers that it is ready`;
   if (takesRequests(instance)) return 'gets requests';
   if (status === 'passing') return port === 0 ? 'is registered without a port' : 'has weight 0';
   if (failed !== undefined)

@@ -1,5 +1,7 @@
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { serveGateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import { followSettings, readCachedSettings } from '../../../../src/apps/gateway/settings/follow-settings.ts';
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
@@ -71,4 +73,37 @@ test('a gateway reports missing permission to read the configuration, and loads 
   expect(live.problem).toBeUndefined();
   live.close();
   await Promise.all([admin?.close(), front?.close()]);
+});
+
+test('a gateway is not ready until it knows its configuration, which may be that none was applied', async () => {
+  await cluster.stop(1);
+  const keepInstances = `${keep}.instances`;
+  const settings = await followSettings(client, { keep, keepInstances, startMs: 1 });
+  const gateway = await serveGateway({ client, settings, signals: false, limits: { noticeMs: 0 } });
+  const statuses = () =>
+    Promise.all(
+      ['/livez', '/metrics', '/readyz', '/readyz?verbose', '/a'].map(
+        async (path) => (await fetch(gateway.url + path)).status,
+      ),
+    );
+  expect(await statuses()).toEqual([200, 200, 503, 503, 503]);
+  await cluster.startNode(1);
+  await until(WAIT, () => readCachedSettings(keep));
+  expect(await statuses()).toEqual([200, 200, 200, 200, 404]);
+  await gateway.close();
+  settings.close();
+
+  await cluster.stop(1);
+  const isUnknown = async (): Promise<boolean | undefined> => {
+    const source = await followSettings(client, { keep, keepInstances, startMs: 1 });
+    source.close();
+    return source.isUnknown;
+  };
+  expect(await isUnknown()).toBe(false);
+  writeFileSync(keepInstances, '{}');
+  writeFileSync(keep, 'damaged');
+  expect(await isUnknown()).toBe(true);
+  // Release 0.17 leaves only the instances.
+  rmSync(keep);
+  expect(await isUnknown()).toBe(false);
 });

@@ -91,7 +91,7 @@ test('an instance without requests is reported with the output of its failed che
   const meta = {};
   const found = explainRotation('web', [
     { ...instance, status: 'passing', meta },
-    { ...instance, id: 'b', status: 'critical', checks: [check] },
+    { ...instance, id: 'b', status: 'critical', meta, checks: [check] },
   ]);
   expect(found.answer).toBe(
     '1 of 2 instances of web gets no requests: b fails its check GET /health: HTTP 500.',

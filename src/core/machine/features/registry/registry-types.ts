@@ -53,6 +53,8 @@ export interface ServiceInstance extends HostInfo {
   /** The instance is removed after it has been critical for this long. */
   readonly deregisterAfterMs: number;
   readonly status: InstanceStatus;
+  /** Set on a critical instance with `heartbeatGraceMs` that was drained, and so gets no requests. */
+  readonly wasDrained?: true;
   /** Store revision of the last registration that changed the instance's description (address, port, tags and so on). */
   readonly registerRevision: number;
   /** Store revision at which the description or the status last changed. */
@@ -62,7 +64,7 @@ export interface ServiceInstance extends HostInfo {
 /** Description of an instance. The state machine adds the status and the revisions. */
 export interface RegisterCommand extends Omit<
   ServiceInstance,
-  'status' | 'registerRevision' | 'modRevision'
+  'status' | 'wasDrained' | 'registerRevision' | 'modRevision'
 > {
   readonly kind: 'register';
 }

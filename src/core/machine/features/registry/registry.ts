@@ -1,4 +1,5 @@
 import { present, unreachable } from '../../../../lib/base/assert.ts';
+import { isInGrace } from '../../../../lib/base/heartbeat-grace.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
@@ -140,7 +141,7 @@ function heartbeat(
   const hasChanged = hasNewChecks || status !== before.status;
   const newChecks = hasNewChecks ? { checks } : {};
   const instance: ServiceInstance = hasChanged
-    ? { ...before, ...newChecks, status, modRevision: at.revision }
+    ? withStatus({ ...before, ...newChecks }, { status, isDraining }, at)
     : before;
   const drain = isDraining ? ({ isDraining } as const) : {};
   putInstance(records, { instance, ...rest, deadlineMs: at.timeMs + graceMs, ...drain });
@@ -167,14 +168,25 @@ function expire(records: Records, at: At): readonly MachineEvent[] {
  * always has the full time to recover.
  */
 function becomeCritical(records: Records, record: InstanceRecord, at: At): MachineEvent {
-  const { instance } = record;
-  const critical: ServiceInstance = { ...instance, status: 'critical', modRevision: at.revision };
+  const { instance, isDraining = false } = record;
+  const critical = withStatus(instance, { status: 'critical', isDraining }, at);
   putInstance(records, {
     ...record,
     instance: critical,
     deadlineMs: at.timeMs + critical.deregisterAfterMs,
   });
   return event('critical', critical);
+}
+
+/** The status `critical` hides a drain, which the callers of an instance in its grace period must still respect. */
+function withStatus(
+  { wasDrained: _, ...before }: ServiceInstance,
+  { status, isDraining }: Pick<ServiceInstance, 'status'> & { readonly isDraining: boolean },
+  at: At,
+): ServiceInstance {
+  const instance = { ...before, status, modRevision: at.revision };
+  const isMarked = isDraining && at.clusterVersion >= SINCE.drainMarks && isInGrace(instance);
+  return isMarked ? { ...instance, wasDrained: true } : instance;
 }
 
 function deregister(
