@@ -80,6 +80,7 @@ export class ConsulFixture {
     const client = connect(this.#endpoints, {
       timeoutMs: TIMEOUT_MS,
       name: 'agent',
+      onConnection: () => undefined,
       token: this.#token,
     });
     const server = await serveConsul({

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
 
 /**
@@ -40,6 +41,14 @@ export class Catalog {
   /** Default revision for topics without an entry in `#revisions`. Those topics have not changed since this revision. */
   #floor = 0;
   #latest = 0;
+  #fills = 0;
+  /** Whether the cluster has filled the catalog. Until then, it has at most the copy on disk, and may lack any instance. */
+  isLive = false;
+
+  /** Number of snapshots loaded so far. Two of them may use one revision for different states, as after a wipe. */
+  get fills(): number {
+    return this.#fills;
+  }
 
   /** Latest revision that the catalog has seen; 0 before it is first filled. */
   get revision(): number {
@@ -82,6 +91,7 @@ export class Catalog {
    * Loads a snapshot of the registry. The first call marks every topic as changed; later calls mark only those that differ.
    */
   fill(instances: readonly ServiceInstance[], revision: number): void {
+    this.#fills++;
     if (this.#latest === 0 || revision < this.#latest) {
       // The store is back at an earlier revision, as after a restore from backup, so the known revisions are invalid.
       this.#revisions.clear();
@@ -95,10 +105,14 @@ export class Catalog {
       if (!now.has(keyOf(instance))) this.#apply({ instance, isGone: true, revision }, changed);
     for (const instance of instances) {
       const known = this.#services.get(instance.service)?.instances.get(instance.id);
-      if (known?.modRevision !== instance.modRevision)
-        this.#apply({ instance, isGone: false, revision }, changed);
+      if (!isDeepStrictEqual(known, instance)) this.#apply({ instance, isGone: false, revision }, changed);
     }
     this.#wake(changed, revision);
+  }
+
+  clear(): void {
+    // oxlint-disable-next-line unicorn/no-array-fill-with-reference-type -- this is no array
+    this.fill([], 0);
   }
 
   /** Applies a change, unless the catalog already has a later state. */

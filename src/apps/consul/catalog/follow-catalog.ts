@@ -15,20 +15,23 @@ export function followCatalog(
   catalog: Catalog,
   signal: AbortSignal,
   onEvent: (event: RegistryEvent) => void,
+  onError: (error: unknown) => void,
 ): Promise<void> {
   return new Promise((resolve) => {
-    void watchWithRetry(signal, async () => {
+    const follow = async (): Promise<void> => {
       // The watch starts before the read, so that no change between the two is missed.
       await using events = client.registry.watch({ signal });
       const instances = await readInstances(client.registry, undefined, { signal });
       const { revision } = await client.machine('registry').query({ kind: 'services', limit: 1 }, { signal });
       catalog.fill(instances, revision);
+      catalog.isLive = true;
       resolve();
       for await (const event of events) {
         catalog.applyChange(changeOf(event));
         onEvent(event);
       }
-    });
+    };
+    void watchWithRetry(signal, follow, onError);
   });
 }
 

@@ -20,6 +20,11 @@ export class LeaderContact {
     return this.ageMs < KNOWN_MS;
   }
 
+  /** Sets the age to that of a catalog from before the agent's start. */
+  backdate(ageMs: number): void {
+    this.#confirmedMs = Math.min(this.#confirmedMs, performance.now() - ageMs);
+  }
+
   follow(client: Client, signal: AbortSignal): void {
     void watchWithRetry(signal, async () => {
       while (!signal.aborted) {

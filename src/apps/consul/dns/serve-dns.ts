@@ -45,7 +45,8 @@ export async function serveDns({ place, zone, recursors, onBug }: DnsOptions): P
     const said = isForeign ? { rcode: RCODES.refused, items: [] } : await respondTo(message, zone, onBug);
     // Also forward a reverse lookup without a match, because the agent knows only the cluster's addresses.
     const isUnknown =
-      isForeign || (said.rcode === RCODES.noName && message.labels.at(-1)?.toLowerCase() === 'arpa');
+      isForeign ||
+      (isQuestion && said.rcode !== RCODES.ok && message.labels.at(-1)?.toLowerCase() === 'arpa');
     if (isUnknown && recursors.exist && message.wantsRecursion) {
       const found = await recursors.forward(bytes, isTcp);
       if (found !== undefined) return found;

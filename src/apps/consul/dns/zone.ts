@@ -30,8 +30,8 @@ const RANDOM: Pick<Random, 'integer'> = {
 const CACHE_SIZE_MAX = 10_000;
 
 interface HealthyInstances {
-  /** Revision of the service's last change in the catalog, at the time this list was computed. */
-  readonly index: number;
+  /** The catalog's list from which this one was computed. Each change of the service replaces it. */
+  readonly all: readonly ServiceInstance[];
   readonly instances: readonly ServiceInstance[];
   readonly addresses: readonly string[];
 }
@@ -62,7 +62,10 @@ export class Zone {
 
   /** @param type - record type, such as `SRV` */
   async answer(name: string, type: string): Promise<DnsAnswer> {
+    const { isLive } = this.#options.catalog;
     const found = await this.#answer(name, type);
+    // Resolvers cache that a name does not exist, which the copy on disk cannot prove.
+    if (!isLive && found.rcode === RCODES.noName) return { rcode: RCODES.failed, items: EMPTY };
     const record = found.items[0]?.record;
     if (record?.type !== 'CNAME' || !['A', 'AAAA', 'ANY'].includes(type)) return found;
     // Add the addresses of the CNAME's target, because stub resolvers do not follow a CNAME themselves.
@@ -114,15 +117,14 @@ export class Zone {
   /** Returns the healthy instances and their addresses. The result is cached until the service changes. */
   #healthy(service: string, tag: string | undefined): HealthyInstances {
     const { catalog } = this.#options;
-    const index = catalog.indexOf(`service/${service}`);
+    const all = catalog.instancesOf(service);
     const key = `${service}/${tag ?? ''}`;
     const before = this.#healthyCache.get(key);
-    if (before?.index === index) return before;
-    const instances = catalog
-      .instancesOf(service)
+    if (before?.all === all) return before;
+    const instances = all
       .filter(({ status }) => status === 'passing')
       .filter(({ tags }) => tag === undefined || tags.some((each) => each.toLowerCase() === tag));
-    const found = { index, instances, addresses: [...new Set(instances.map(({ address }) => address))] };
+    const found = { all, instances, addresses: [...new Set(instances.map(({ address }) => address))] };
     if (this.#healthyCache.size >= CACHE_SIZE_MAX) this.#healthyCache.clear();
     this.#healthyCache.set(key, found);
     return found;
@@ -244,7 +246,7 @@ export class Zone {
     readonly nodes: ReadonlyMap<string, string>;
   } {
     const { catalog } = this.#options;
-    const index = `${catalog.indexOf('services')} ${catalog.indexOf('nodes')}`;
+    const index = `${catalog.fills} ${catalog.indexOf('services')} ${catalog.indexOf('nodes')}`;
     if (index !== this.#names.index) {
       this.#names = { services: byLowerCase(catalog.services), nodes: byLowerCase(catalog.nodes), index };
     }

@@ -8,3 +8,8 @@ export class ConsulError extends Error {
     this.status = status;
   }
 }
+
+/** Creates the error for a request that an agent cannot serve from its copy on disk. */
+export function needsClusterError(): ConsulError {
+  return new ConsulError(500, 'No cluster leader: this agent has not read the catalog since it started');
+}

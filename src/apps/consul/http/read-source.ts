@@ -6,6 +6,7 @@ import { StoreError } from '../../../lib/base/errors.ts';
 import { readInstances } from '../../../service/registry/instance-feed.ts';
 import { Catalog } from '../catalog/catalog.ts';
 import type { LeaderContact } from '../catalog/leader-contact.ts';
+import { needsClusterError } from './consul-error.ts';
 import type { ConsulRequest, ReadSource } from './consul-request.ts';
 
 interface Sources {
@@ -50,7 +51,12 @@ export async function chooseCatalog(
     } catch (error) {
       if (!(error instanceof StoreError) || contact.ageMs >= cacheLimits.afterErrorMsMax) throw error;
     }
-  request.source = { consistency: 'stale', ageMs: contact.ageMs, ...(isCached && { cache: 'HIT' }) };
+  const isCopy = !catalog.isLive;
+  if (isCopy) {
+    const known = service === undefined ? catalog.services : catalog.instancesOf(service);
+    if (request.token !== undefined || known.length === 0) throw needsClusterError();
+  }
+  request.source = { consistency: 'stale', ageMs: contact.ageMs, isCopy, ...(isCached && { cache: 'HIT' }) };
   return catalog;
 }
 

@@ -3,7 +3,7 @@ import type { Mirror } from '../../../client/mirror/mirror.ts';
 import { isRecord } from '../../../lib/base/is-object.ts';
 import { DATACENTER } from '../catalog/shapes.ts';
 import { scopeKey } from '../keys/internal-keys.ts';
-import { ConsulError } from './consul-error.ts';
+import { ConsulError, needsClusterError } from './consul-error.ts';
 import type { ConsulRequest } from './consul-request.ts';
 import type { LowerFields } from './lower-fields.ts';
 
@@ -24,6 +24,7 @@ export class Scopes {
   readonly #shared: SharedScopes;
   /** A local copy, so that reads and heartbeats continue while the cluster is unavailable. */
   readonly #recorded: Mirror<string>;
+  #hasStarted = false;
 
   constructor(client: Client, shared: SharedScopes) {
     this.#client = client;
@@ -34,11 +35,13 @@ export class Scopes {
   /** An agent without permission to read keys still serves requests that name no scope. */
   async start(): Promise<void> {
     await this.#recorded.ready.catch(() => undefined);
+    this.#hasStarted = true;
   }
 
   /** @throws ConsulError 400 if another name is recorded */
   check(request: ConsulRequest, ...bodies: readonly LowerFields[]): void {
     for (const name of namesIn([...request.scopes, ...bodies])) {
+      if (!this.#hasStarted) throw needsClusterError();
       const recorded = this.#recorded.get(scopeKey(name[0]));
       if (recorded !== undefined) this.#requireSame(name, recorded);
     }
