@@ -7,12 +7,14 @@ import { present } from '../../../src/lib/base/assert.ts';
 import { setUp } from '../../client/fixture.ts';
 import { spawnService } from '../../service/spawn-service.ts';
 import { freePorts } from '../../support/free-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { until } from '../../support/until.ts';
 import { start } from '../run-cli.ts';
 
 /** A program that exits with status 0 on SIGTERM, so its own status does not request a restart. */
 const PROGRAM = "setInterval(() => undefined, 1000); process.on('SIGTERM', () => process.exit(0))";
 
-test('shops, gateways, services and programs exit with status 1 if their store was replaced', async () => {
+test('servers, services and commands that keep running exit with status 1 if their store was replaced', async () => {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
   const [port] = await freePorts(1);
@@ -28,6 +30,20 @@ test('shops, gateways, services and programs exit with status 1 if their store w
       },
     ),
   ];
+  const cwd = temporaryDirectory();
+  const followers = [
+    'consul --http 0 --address 127.0.0.1',
+    'alert run',
+    'gateway export nginx --out upstreams.conf --follow',
+    `service add kept ${endpoints[0]} --keep`,
+    'top',
+  ].map((line) => start([...line.split(' '), '--json'], { endpoints, cwd }));
+  for (const each of followers)
+    await until('the first output', () => each.stdout() !== '' || each.process.exitCode !== null);
+  await until('the alerts', () =>
+    cluster.seen.some(({ frame }) => frame.kind === 'hello' && frame.client === 'kvorum-alerts'),
+  );
+  programs.push(...followers);
   const service = spawnService(endpoints, { service: 'joined', noticeMs: 1, stderr: 'pipe' });
   const joined = once(service, 'exit');
   const warning = text(present(service.stderr ?? undefined, 'stderr is piped'));

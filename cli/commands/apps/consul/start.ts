@@ -8,6 +8,7 @@ import { readRelease } from '../../../../src/lib/process/release.ts';
 import { formatHostPort } from '../../../../src/lib/text/format-host-port.ts';
 import { readHostPort } from '../../../../src/lib/text/read-host-port.ts';
 import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
+import { abortWhenReplaced } from '../../../connection/abort-on-stop.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
@@ -115,11 +116,7 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
   const { serveConsul } = await import('../../../../src/apps/consul/serve-consul.ts');
   const { connect } = await import('../../../../src/client/client.ts');
   const { tls, target } = accessOf(flags);
-  const {
-    url,
-    dns: named,
-    closed,
-  } = await serveConsul({
+  const agent = await serveConsul({
     client,
     // Callers must not inherit the permissions of the agent's client certificate.
     connect: (token) =>
@@ -147,6 +144,8 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
     onNote: note,
     onBug: (error) => note(`a request failed: ${error instanceof Error ? error.stack : String(error)}`),
   });
+  const { url, dns: named, closed } = agent;
+  abortWhenReplaced(client).signal.addEventListener('abort', () => void agent.close());
   const names = named && formatHostPort(named.address, named.port);
   if (json) printJson({ url, ...(names !== undefined && { dns: names }), node });
   else print(`consul: ${node} answers on ${url}${names === undefined ? '' : `, and DNS on ${names}`}`);

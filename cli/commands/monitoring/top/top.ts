@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { onAbort } from '../../../../src/client/calls/on-abort.ts';
 import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
 import { sleep } from '../../../../src/lib/process/retry.ts';
+import { abortWhenReplaced } from '../../../connection/abort-on-stop.ts';
 import {
   dataCommand,
   type DataFlags,
@@ -40,7 +41,7 @@ export function addTopCommand(program: Command): void {
 
 async function showTraffic(
   { once = false, json = false }: TopFlags,
-  { client, call, signal }: CliContext,
+  { client, call, signal: interrupted }: CliContext,
 ): Promise<void> {
   const [{ ClusterView }, { DASHBOARD_LIMITS }, { MetricsCollector }, { viewOfCluster }] = await Promise.all([
     import('../../../../src/apps/dashboard/view/cluster-view.ts'),
@@ -50,6 +51,7 @@ async function showTraffic(
   ]);
   const state = evaluateCluster({ reports: await client.statusAll(call) });
   if (state.answering === 0) throw noResponseError(state);
+  const { signal } = abortWhenReplaced(client, interrupted);
   const aborted = new Promise<undefined>((resolve) => onAbort(signal, () => resolve(undefined)));
   const view = new ClusterView(client, DASHBOARD_LIMITS);
   const reader = new MetricsCollector(client);
