@@ -11,6 +11,7 @@ import { BenchRun } from './bench-run.ts';
 import type { Measurements, Benchmark } from './benchmark.ts';
 import { benchmarksAgainst } from './benchmarks/against.ts';
 import { BENCHMARKS } from './benchmarks/all.ts';
+import { reconnectBenchmark } from './benchmarks/reconnect.ts';
 import { measureInTurns } from './measure/turns.ts';
 import { parseRtt } from './network/parse-rtt.ts';
 import { onInterrupt } from './on-interrupt.ts';
@@ -76,7 +77,10 @@ async function benchmarksFor(commit: string | undefined): Promise<readonly Bench
   if (!(limit > 0)) refuse(`--limit must be a ratio such as ${COST_MAX}`);
   note(`building ${commit}, unless it is already built`);
   const built = await builtCommit(commit).catch((error: Error) => refuse(error.message));
-  return benchmarksAgainst({ name: commit, ...built }, limit);
+  const other = { name: commit, ...built };
+  // It compares durations instead of CPU time, so it runs only on request.
+  const requested = flags.only?.includes('reconnect') === true ? [reconnectBenchmark(other)] : [];
+  return [...benchmarksAgainst(other, limit), ...requested];
 }
 
 /** Returns the benchmarks that `--only` names. The default is all that can run with the given `--rtt`. */

@@ -24,6 +24,7 @@ import { OVERLOAD_BENCHMARK } from './overload.ts';
 import { PACED_BENCHMARK } from './paced.ts';
 import { PUT_OVER_DISK_BENCHMARK } from './put-over-disk.ts';
 import { RANGES_BENCHMARK } from './ranges.ts';
+import { reconnectBenchmark } from './reconnect.ts';
 import { SECURED_PUTS_BENCHMARK } from './secured-puts.ts';
 import { SHOP_BENCHMARK } from './shop.ts';
 import { SIMULATOR_BENCHMARK } from './simulator.ts';
@@ -64,6 +65,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   WATCHERS_BENCHMARK,
   WATCHED_KEYS_BENCHMARK,
   FAILOVER_BENCHMARK,
+  reconnectBenchmark(),
   OVERLOAD_BENCHMARK,
   MILLION_KEYS_BENCHMARK,
   CATCH_UP_BENCHMARK,

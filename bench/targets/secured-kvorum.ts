@@ -17,7 +17,7 @@ export class SecuredKvorum implements Target {
   readonly name = 'kvorum, secured';
   readonly directory: string;
   readonly cluster: LocalCluster;
-  readonly #ca: string;
+  readonly ca: string;
   readonly #connect: typeof connect;
   #client: Client | undefined;
   #access: AccessOptions = {};
@@ -25,7 +25,7 @@ export class SecuredKvorum implements Target {
   private constructor(directory: string, ca: string, cluster: LocalCluster, open: typeof connect) {
     this.#connect = open;
     this.directory = directory;
-    this.#ca = ca;
+    this.ca = ca;
     this.cluster = cluster;
   }
 
@@ -70,7 +70,7 @@ export class SecuredKvorum implements Target {
     if (created.kind !== 'token') throw new Error(created.message);
     await admin.auth.setMode('on');
     await admin.close();
-    this.#access = { tls: { ca: this.#ca }, token: created.token };
+    this.#access = { tls: { ca: this.ca }, token: created.token };
     this.#client = this.#connect(endpoints, this.#access);
     await this.#client.ready({ timeoutMs: READY_MS });
   }
