@@ -4,6 +4,7 @@
  * The state machine `kvorum-past` has these records:
  * - `epochs`: start (in log time) and first revision of each retained epoch, oldest first.
  * - `keep`: the retention limits set by an operator. If absent, the defaults apply.
+ * - `trim`: the size to which the history is being trimmed in steps, to reclaim space.
  * - `first`: first revision at which values can be read, if the store predates cluster version 11.
  * - `floor`: revision of the last compaction with `keepEvents`. Earlier revisions cannot be read.
  * - `k/<key>`: revision at which a key was deleted, as long as the delete event is retained.
