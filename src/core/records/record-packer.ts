@@ -69,6 +69,11 @@ export class PackedValue extends EncodedValue {
   open(): unknown {
     return this.#codec.decode(this.bytes);
   }
+
+  /** Decodes the nested value that lies between two offsets of `bytes`. */
+  openPart(from: number, to: number): unknown {
+    return this.#codec.decode(this.bytes.subarray(from, to));
+  }
 }
 
 /** Returns the value itself, decoded if it is packed. */

@@ -223,6 +223,8 @@ test('deleting loaded records releases all their memory', () => {
         changedBytes: 0,
         extraBytes: 0,
         largeBytes: 0,
+        readWork: 0,
+        writeWork: 0,
         heldBytes: 0,
         coldBytes: 0,
         coldEncodedBytes: 0,

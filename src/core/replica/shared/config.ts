@@ -53,7 +53,10 @@ export interface ReplicaConfig {
   readonly machineDryRunsPerSecond: number;
   /** Maximum number of open watches on one node. */
   readonly watchesMax: number;
-  /** Approximate maximum bytes of events delivered to a watch per turn (one batch of inputs). One revision may exceed it. */
+  /**
+   * Approximate bytes of events per turn (one batch of inputs) for a watch that is up to date. One revision may exceed it.
+   * All lagging watches share a budget of this size, which grows with the writes of the turn.
+   */
   readonly watchBytesPerTurnMax: number;
   /**
    * Size limit of the store, in bytes. Above it, the event history for watches is compacted. If the records exceed the

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { StoreEvent } from '../../../../src/core/machine/framework/command.ts';
-import type { EventsRead } from '../../../../src/core/machine/store/history/read-events.ts';
-import type { WantsKey } from '../../../../src/core/machine/store/history/recent-changes.ts';
-import { type HistorySource, WatchHub } from '../../../../src/core/replica/reads/watch-hub.ts';
+import type { EventsRead, EventsWanted } from '../../../../src/core/machine/store/history/read-events.ts';
+import type { HistorySource } from '../../../../src/core/replica/reads/history-source.ts';
+import { WatchHub } from '../../../../src/core/replica/reads/watch-hub.ts';
 
 const limits = { watchesMax: 6, watchBytesPerTurnMax: 4 };
 
@@ -12,6 +12,8 @@ class History implements HistorySource {
   readonly events: StoreEvent[] = [];
   compactedRevision = 0;
   wholeRevision = 0;
+  readWork = 0;
+  writeWork = 0;
   permissionState: object = {};
   /** Users who may see nothing. */
   readonly denied = new Set<string>();
@@ -32,11 +34,12 @@ class History implements HistorySource {
     }
   }
 
-  read(fromRevision: number, bytesMax: number, wants: WantsKey): EventsRead {
+  *read({ fromRevision, bytesMax, wants }: EventsWanted): Generator<undefined, EventsRead> {
+    yield;
     const read = this.events.slice(fromRevision - 1, fromRevision - 1 + bytesMax);
     const events = read.filter(({ machine, key }) => wants(machine, key));
     this.wanted += events.length;
-    return { events, reached: fromRevision - 1 + read.length };
+    return { events, reached: fromRevision - 1 + read.length, bytes: events.length };
   }
 
   withPrevious(events: readonly StoreEvent[]): readonly StoreEvent[] {
@@ -318,7 +321,7 @@ test('one message reports the progress of all watches without events', () => {
 });
 
 test('a watch for previous records is canceled immediately if the history no longer has them', () => {
-  const hub = new WatchHub(limits);
+  const hub = new WatchHub({ ...limits, watchBytesPerTurnMax: 100_000 });
   const history = new History();
   history.put('a', 'a', 'a');
   history.wholeRevision = 2;

@@ -7,9 +7,10 @@ import { Queue } from '../../../../lib/base/queue.ts';
 import type { Draft } from '../../../records/draft.ts';
 import { PACKED_BYTES_MAX as CHUNK_BYTES_MAX } from '../../../records/record-arena.ts';
 import { PackedValue } from '../../../records/record-packer.ts';
-import type { RecordSpace } from '../../../records/record-space.ts';
+import { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import { sizeOf, sizeOfRecord } from '../../../records/size-of.ts';
+import type { ReadSpaces } from '../../../records/spaces.ts';
 import { type ChangedKeys, RecentChanges } from './recent-changes.ts';
 import type { EventRecord, HistoryRecord, NewRevision, RevisionRecord } from './revision-record.ts';
 
@@ -59,6 +60,27 @@ export function firstRevisionsOf(records: RecordSpace): Queue<Revision> {
 export function endOfOldest(firsts: Queue<Revision>, last: Revision): Revision {
   const next = firsts.at(1);
   return next === undefined ? last : next - 1;
+}
+
+/** Yields the history records that have `revision` or later ones, each with its first revision. */
+export function* historyFrom(
+  spaces: ReadSpaces,
+  revision: Revision,
+): Generator<{ readonly first: Revision; readonly record: HistoryRecord }> {
+  const records = spaces.space(HISTORY);
+  // Most watches read the newest events, which the open record still has in memory.
+  const draft = records instanceof RecordSpace ? records.draft : undefined;
+  if (draft instanceof OpenRecord && revision >= draft.first) {
+    const { first, revisions } = draft;
+    if (revision < first + revisions.length) yield { first, record: revisions };
+    return;
+  }
+  const [start] = records.range<HistoryRecord>('', orderedKey(revision + 1), { limit: 1, reverse: true });
+  const [startKey, startRecord] = present(start, 'every kept revision has its record');
+  const first = fromOrderedKey(startKey);
+  if (revision < first + startRecord.length) yield { first, record: startRecord };
+  for (const [key, record] of records.range<HistoryRecord>(`${startKey}\0`, undefined))
+    yield { first: fromOrderedKey(key), record };
 }
 
 /**

@@ -45,6 +45,12 @@ export function newRevision(
   return { record, bytes: sizeOf(record) };
 }
 
+/** Returns the events of the state machine `kv` in a revision, with their values in stored form. */
+export function keyEventsOf(record: RevisionRecord = []): readonly EventRecord[] {
+  const at = record.indexOf('kv');
+  return at < 0 ? [] : (record[at + 1] as readonly EventRecord[]);
+}
+
 function byMachine(
   machine: string,
   events: readonly (MachineEvent | CrossMachineEvent)[],

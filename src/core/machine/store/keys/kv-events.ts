@@ -120,3 +120,8 @@ export function kvEventValue(
 export function absentBytes([kind, , stored]: StoredKvEvent): number {
   return kind === 'put' && Array.isArray(stored) ? (stored as unknown as PutRow)[3] : 0;
 }
+
+/** Returns the revision of the key's change before this one; 0 if it is unknown. */
+export function previousRevisionOf([, , stored]: StoredKvEvent): number {
+  return Array.isArray(stored) ? (stored as unknown as PutRow | DeleteRow)[2] : 0;
+}
