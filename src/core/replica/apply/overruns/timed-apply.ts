@@ -16,7 +16,7 @@ import type { TimedMachines } from '../../../machine/root/time-limit/timed-root.
 import type { Entry } from '../../../raft/entry.ts';
 import type { Now } from '../../shared/input.ts';
 import type { ReplicaReply } from '../../shared/output.ts';
-import { type AppliedState, readAhead } from '../applied-state.ts';
+import { type AppliedState, type MayBegin, readAhead } from '../applied-state.ts';
 import type { SkipEntries } from './skip-entries.ts';
 
 /** An entry that a node cannot apply, because a custom state machine exceeds the time limit. */
@@ -147,10 +147,16 @@ export class TimedApply {
    * Applies the waiting entries and the given ones, as far as possible.
    *
    * @param endMs - time of the watchdog's clock after which no further entry with custom code begins, except the first
-   * @returns the number of last entries that were left for lack of time; the caller must pass them again
+   * @returns the number of last entries that were left for a later turn; the caller must pass them again
    * @throws StateInterruptedError
    */
-  applyAll(entries: readonly Entry[], now: Now, replies: ReplicaReply[], endMs: number = Infinity): number {
+  applyAll(
+    entries: readonly Entry[],
+    now: Now,
+    replies: ReplicaReply[],
+    endMs: number = Infinity,
+    mayBegin: MayBegin = () => true,
+  ): number {
     if (entries.length > 0) {
       this.#entries = this.isWaiting ? [...this.#entries.slice(this.#at), ...entries] : entries;
       this.#at = 0;
@@ -162,6 +168,7 @@ export class TimedApply {
       const logged = this.#next();
       if (!state.hasCodeFor(logged)) break;
       if (this.#progress !== undefined || this.#isSpecial) this.#applyInTime(now, replies);
+      else if (!mayBegin(logged)) left = this.#entries.length - this.#at;
       else if (logged === undefined || !timed.mayCall(state.tree, logged))
         this.#applyNext(undefined, now, replies);
       else if (timed.limit.nowMs() <= endMs || state.applied.index === before)
