@@ -13,6 +13,7 @@ import type { ClientTraits } from '../http/listener.ts';
 import { MessageWriter, withScratch } from '../transport/message-writer.ts';
 import type { ClientLimits } from './client-limits.ts';
 import { frameBatches } from './frame-batches.ts';
+import type { ClientLoad } from './load-gauge.ts';
 import type { MessageMemory } from './message-memory.ts';
 import type { Receiver, SendBudget } from './send-budget.ts';
 import type { SharedEvents } from './shared-events.ts';
@@ -67,6 +68,7 @@ export class ClientConnection implements Receiver {
   readonly client: ClientTraits;
   /** Number of in-flight requests, excluding watches. */
   inFlight = 0;
+  readonly load: ClientLoad = { requests: 0, bytes: 0, meanBytes: 0 };
   /** The `inFlightMax` last sent to the client; undefined if the client does not understand a `LoadFrame`. */
   reportedInFlightMax: number | undefined;
   /** The `batchMax` last sent to the client in a `LoadFrame`. */

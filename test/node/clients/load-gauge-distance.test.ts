@@ -7,6 +7,7 @@ import { RoundTrips } from '../../../src/node/transport/round-trips.ts';
 const LIMITS = { ...CLIENT_LIMITS, ...PEER_LIMITS };
 const STEP_MS = 5;
 /** Clients with equal demand. */
+const newClient = () => ({ requests: 0, bytes: 0, meanBytes: 0 });
 const CLIENTS = 10;
 const OVERLOAD = 40_000;
 
@@ -22,6 +23,7 @@ class DistantLeader {
   readonly pings = new RoundTrips(() => this.#nowMs);
   readonly #perMs: number;
   readonly #gauge = new LoadGauge(LIMITS);
+  readonly #clients = Array.from({ length: CLIENTS }, newClient);
   readonly #responses: { readonly dueMs: number; readonly receive: () => void }[] = [];
   #nowMs = 0;
   #queueEndMs = 0;
@@ -52,12 +54,13 @@ class DistantLeader {
 
   #requestFromEach(bytes: number): void {
     this.#inFlight += CLIENTS;
-    this.#gauge.arrived(CLIENTS * bytes, this.#inFlight / CLIENTS, CLIENTS);
+    for (const client of this.#clients) this.#gauge.arrived(client, bytes);
     this.#send(CLIENTS, () => {
       this.#inFlight -= CLIENTS;
       this.#completed += CLIENTS;
-      this.#gauge.answered(CLIENTS * bytes, CLIENTS);
-      this.#limit = this.#gauge.inFlightMax(this.#nowMs, this.pings.shortestMs);
+      for (const client of this.#clients) this.#gauge.answered(client, bytes);
+      this.#gauge.update(this.#nowMs, this.pings.shortestMs);
+      this.#limit = this.#gauge.inFlightMax(this.#clients[0]!);
     });
   }
 
@@ -95,10 +98,13 @@ test('distance does not raise the bytes in flight', () => {
 
 test('a light client does not lower the limit while a busy one waits for the network', () => {
   const gauge = new LoadGauge(LIMITS);
-  gauge.arrived(400_000, 4_000, 4_000);
-  const limit = gauge.inFlightMax(1_000, 100);
-  gauge.arrived(100, 1);
-  expect(gauge.inFlightMax(1_050, 100)).toBe(limit);
+  const busy = newClient();
+  gauge.arrived(busy, 400_000, 4_000);
+  gauge.update(1_000, 100);
+  const limit = gauge.inFlightMax(busy);
+  gauge.arrived(newClient(), 100);
+  gauge.update(1_050, 100);
+  expect(gauge.inFlightMax(busy)).toBe(limit);
 });
 
 test.each([5, 100])('at %d ms, 90 s of overload do not raise the target, although pings queue', (rttMs) => {

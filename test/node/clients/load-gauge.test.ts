@@ -11,35 +11,35 @@ const LIMITS = {
 interface Demand {
   /** Requests that each client would like to have in flight. */
   readonly wants: readonly number[];
-  readonly bytes?: number;
+  readonly bytes?: number | readonly number[];
   /** Requests that the node completes every 10 ms. */
   readonly answers: number;
 }
 
-/** Simulates clients that obey the limit, for a few seconds. Returns their in-flight requests, and the limit. */
+const newClient = () => ({ requests: 0, bytes: 0, meanBytes: 0 });
+
+/** Simulates clients that obey their limits, for a few seconds. Returns their in-flight requests, and the last one's limit. */
 function play(
   { wants, bytes = 100, answers }: Demand,
-  gauge: LoadGauge = new LoadGauge(LIMITS),
+  gauge = new LoadGauge(LIMITS),
+  clients = wants.map(newClient),
 ): { readonly inFlight: readonly number[]; readonly max: number } {
-  const inFlight = wants.map(() => 0);
-  let max = LIMITS.requestsInFlightMax;
+  const bytesOf = (at: number) => (typeof bytes === 'number' ? bytes : bytes[at]!);
+  const inFlight = () => clients.map(({ requests }) => requests);
+  let limits = wants.map(() => LIMITS.requestsInFlightMax);
   for (let nowMs = 10; nowMs <= 5_000; nowMs += 10) {
-    wants.forEach((wanted, client) => {
-      while ((inFlight[client] ?? 0) < Math.min(wanted, max)) {
-        inFlight[client] = (inFlight[client] ?? 0) + 1;
-        gauge.arrived(bytes, inFlight[client]);
-      }
+    clients.forEach((client, at) => {
+      while (client.requests < Math.min(wants[at]!, limits[at]!)) gauge.arrived(client, bytesOf(at));
     });
     if (nowMs === 5_000) break;
     for (let answered = 0; answered < answers; answered++) {
-      const client = inFlight.indexOf(Math.max(...inFlight));
-      if (inFlight[client] === 0) break;
-      inFlight[client] = (inFlight[client] ?? 0) - 1;
-      gauge.answered(bytes);
+      const at = inFlight().indexOf(Math.max(...inFlight()));
+      if (clients[at]!.requests > 0) gauge.answered(clients[at]!, bytesOf(at));
     }
-    max = gauge.inFlightMax(nowMs);
+    gauge.update(nowMs);
+    limits = clients.map((client) => gauge.inFlightMax(client));
   }
-  return { inFlight, max };
+  return { inFlight: inFlight(), max: limits.at(-1)! };
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((left, right) => left + right, 0);
@@ -72,15 +72,32 @@ test('a client with few large requests learns how many more it may send at once'
   expect(play({ wants: [2], bytes: 50_000, answers: 10 }).max).toBe(20);
 });
 
+test.each([1, 4])(
+  '%d clients with large requests share the bytes, and leave a light client its limit',
+  (count) => {
+    const heavy = Array.from({ length: count }, () => 32);
+    const { inFlight, max } = play({
+      wants: [...heavy, 5],
+      bytes: [...heavy.map(() => 125_000), 100],
+      answers: 10,
+    });
+    expect(125_000 * sum(inFlight.slice(0, -1))).toBeLessThanOrEqual(1.25 * LIMITS.requestBytesAtOnce);
+    expect(sum(inFlight.slice(0, -1))).toBeGreaterThanOrEqual(6);
+    expect(max).toBe(1_024);
+  },
+);
+
 test('the limit is lifted soon after the load ends', () => {
   const gauge = new LoadGauge(LIMITS);
-  const { inFlight } = play({ wants: [1_000], answers: 10 }, gauge);
-  for (let answered = 0; answered < sum(inFlight); answered++) gauge.answered(100);
+  const client = newClient();
+  const { inFlight } = play({ wants: [1_000], answers: 10 }, gauge, [client]);
+  for (let answered = 0; answered < sum(inFlight); answered++) gauge.answered(client, 100);
   let max = 0;
   for (let nowMs = 10_000; nowMs < 11_000; nowMs += 50) {
-    gauge.arrived(100, 1);
-    gauge.answered(100);
-    max = gauge.inFlightMax(nowMs);
+    gauge.arrived(client, 100);
+    gauge.answered(client, 100);
+    gauge.update(nowMs);
+    max = gauge.inFlightMax(client);
   }
   expect(max).toBe(1_024);
 });
