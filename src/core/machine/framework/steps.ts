@@ -19,3 +19,22 @@ export function complete<Given>(answer: Given): CompleteAnswer<Given> {
   while (step.done !== true) step = answer.next();
   return step.value as CompleteAnswer<Given>;
 }
+
+/** Runs the first step now. Returns the result if that was all, so that a short query needs no snapshot. */
+export function completeIfShort<Answer>(steps: Steps<Answer>): Answer | Steps<Answer> {
+  const first = steps.next();
+  return first.done === true ? first.value : steps;
+}
+
+/** Number of cheap items that a loop handles in one step. */
+const STEP_ITEMS = 1_024;
+
+/** Like `Array.every`, in steps. */
+export function* everyInSteps<Item>(items: Iterable<Item>, test: (item: Item) => boolean): Steps<boolean> {
+  let count = 0;
+  for (const item of items) {
+    if (!test(item)) return false;
+    if (++count % STEP_ITEMS === 0) yield;
+  }
+  return true;
+}

@@ -1,5 +1,6 @@
 import { unreachable } from '../../../../lib/base/assert.ts';
 import type { CountedRecords } from '../../../records/records.ts';
+import { everyInSteps, type Steps } from '../../framework/steps.ts';
 import { compareBytes, getKv, rangeKv } from '../../store/keys/kv-records.ts';
 import type { KvRecord } from '../../store/keys/kv-types.ts';
 import type { Comparator, KeyComparison } from './txn-requests.ts';
@@ -17,17 +18,15 @@ export function evaluateComparison(
   comparison: KeyComparison,
   records: CountedRecords,
   onKey: () => void,
-): boolean {
+): boolean | Steps<boolean> {
   if ('key' in comparison) return meets(comparison, getKv(records, comparison.key));
   const { from, to, target, is, than } = comparison;
   if (target === 'count') return isOrdered(is, records.count(from, to) - than);
-  let isEmpty = true;
-  for (const [, record] of rangeKv(records, from, to, {})) {
+  if (records.count(from, to) === 0) return meets(comparison, undefined);
+  return everyInSteps(rangeKv(records, from, to, {}), ([, record]) => {
     onKey();
-    if (!meets(comparison, record)) return false;
-    isEmpty = false;
-  }
-  return !isEmpty || meets(comparison, undefined);
+    return meets(comparison, record);
+  });
 }
 
 function meets(comparison: KeyComparison, record: KvRecord | undefined): boolean {

@@ -7,7 +7,7 @@ import { AppliedAt } from '../../framework/applied-at.ts';
 import type { AnyBuiltInMachine } from '../../framework/built-in-machine.ts';
 import { EVENTS_BYTES_MAX } from '../../framework/limits.ts';
 import type { AnyMachine, Applied, At, MachineEvent } from '../../framework/machine.ts';
-import { isSteps } from '../../framework/steps.ts';
+import { complete, isSteps, type Steps } from '../../framework/steps.ts';
 import { type CrossMachineEvent, newRevision } from '../../store/history/revision-record.ts';
 import type { KvCommand, KvRead, KvResult } from '../../store/keys/kv-types.ts';
 import { isHeld } from '../../store/lock/lock-records.ts';
@@ -25,6 +25,7 @@ import {
   TXN_RANGE_KEYS_MAX,
   TXN_RESULT_BYTES_MAX,
   type TxnCommand,
+  type TxnComparison,
   type TxnDone,
   type TxnOperation,
   type TxnRefusal,
@@ -62,11 +63,11 @@ class TxnAbort extends Error {
   }
 }
 
-/** Runs a read-only transaction. */
-export function readTxn(txn: Txn, machines: Machines, spaces: ReadSpaces): TxnResult {
+/** Runs a read-only transaction. Only comparisons of large ranges take several steps. */
+export function* readTxn(txn: Txn, machines: Machines, spaces: ReadSpaces): Steps<TxnResult> {
   const run = new TxnRun(machines, spaces, undefined);
   try {
-    return run.txn(txn);
+    return yield* run.txn(txn);
   } catch (error) {
     if (!(error instanceof TxnAbort)) throw error;
     return error.result;
@@ -77,7 +78,7 @@ export function readTxn(txn: Txn, machines: Machines, spaces: ReadSpaces): TxnRe
 export function runTxn(txn: Txn, machines: Machines, at: At): Applied<TxnResult> {
   const run = new TxnRun(machines, { space: (name) => AppliedAt.space(at, name) }, at);
   try {
-    return { result: run.txn(txn), events: run.events };
+    return { result: complete(run.txn(txn)), events: run.events };
   } catch (error) {
     if (!(error instanceof TxnAbort)) throw error;
     return { result: error.result, events: [], refused: true };
@@ -113,24 +114,33 @@ class TxnRun {
   }
 
   /** @param path - path of the transaction, with a trailing dot; empty for the outermost transaction */
-  txn({ compare, success, failure }: Txn, path = ''): TxnDone {
-    const records = this.#spaces.space('kv');
+  *txn({ compare, success, failure }: Txn, path = ''): Steps<TxnDone> {
     this.#list = `${path}compare`;
-    const visit = (keys = 1): void => this.#countRangeKeys('compared', keys);
-    const succeeded = compare.every((comparison, at) => {
+    let succeeded = true;
+    for (let at = 0; succeeded && at < compare.length; at++) {
       this.#item = at;
-      if ('is' in comparison) return evaluateComparison(comparison, records, visit);
-      if (comparison.target === 'fence') return isHeld(this.#spaces.space(LOCKS), comparison);
-      const { name } = present(COMPARING.get(comparison.target), 'a parsed comparison is declared');
-      return this.#machine(name).compare?.(this.#spaces.space(name), comparison, visit) === true;
-    });
+      const holds = this.#compare(present(compare[at], 'the index is within the list'));
+      succeeded = typeof holds === 'boolean' ? holds : yield* holds;
+      if (typeof holds !== 'boolean' && this.#rangeKeys.compared > TXN_RANGE_KEYS_MAX) yield;
+    }
     const list = `${path}${succeeded ? 'success' : 'failure'}`;
-    const results = (succeeded ? success : failure).map((operation, at) => {
+    const results: unknown[] = [];
+    for (const operation of succeeded ? success : failure) {
       this.#list = list;
-      this.#item = at;
-      return this.#operation(operation);
-    });
+      this.#item = results.length;
+      results.push(
+        operation.kind === 'txn' ? yield* this.txn(operation, `${this.#part}.`) : this.#operation(operation),
+      );
+    }
     return { kind: 'txn', succeeded, results };
+  }
+
+  #compare(comparison: TxnComparison): boolean | Steps<boolean> {
+    const visit = (keys = 1): void => this.#countRangeKeys('compared', keys);
+    if ('is' in comparison) return evaluateComparison(comparison, this.#spaces.space('kv'), visit);
+    if (comparison.target === 'fence') return isHeld(this.#spaces.space(LOCKS), comparison);
+    const { name } = present(COMPARING.get(comparison.target), 'a parsed comparison is declared');
+    return this.#machine(name).compare?.(this.#spaces.space(name), comparison, visit) ?? false;
   }
 
   /** Path of the current operation or comparison, such as `success[2]`. Built only when needed, for example on a refusal. */
@@ -138,8 +148,7 @@ class TxnRun {
     return `${this.#list}[${this.#item}]`;
   }
 
-  #operation(operation: TxnOperation): unknown {
-    if (operation.kind === 'txn') return this.txn(operation, `${this.#part}.`);
+  #operation(operation: Exclude<TxnOperation, Txn>): unknown {
     const reads = operation.kind === 'get' || operation.kind === 'range';
     const result = reads
       ? this.#read(operation)
