@@ -86,7 +86,8 @@ export class LaggingWatches<Watch> {
       this.#cohorts.set(cohort.position, cohort);
       this.#continueRead(cohort, catchUp, sharedEnd);
     }
-    this.#credit += GAIN * written;
+    // Even without writes, merging spares the node one pass over the history for each position.
+    this.#credit += GAIN * written + (this.positions > 1 ? this.#budget / 2 : 0);
     const start = catchUp.work();
     const end = start + Math.min(this.#credit, GAIN_BUDGETS_MAX * this.#budget);
     while (!this.isEmpty && catchUp.work() < end) this.#continueRead(this.#furthestBehind, catchUp, end);

@@ -164,3 +164,23 @@ test('many small commands on a large document are applied over several turns', (
   expect(Math.max(...applied)).toBeGreaterThan(8);
   expect(Math.max(...applied)).toBeLessThanOrEqual(48);
 });
+
+test('earlier replies leave before a heavy entry is applied, and no turn applies two of them', () => {
+  const { cluster, write } = startedAt(1);
+  for (let at = 0; at < 600; at++) write(put(`${at % 2}/${at}`));
+  const [{ leader }, id] = [cluster, cluster.open()];
+  const turn = leader.replica.turn.bind(leader.replica);
+  const answered: number[][] = [];
+  leader.replica.turn = (...input) => {
+    const output = turn(...input);
+    if (output.replies.length > 0) answered.push(output.replies.map(({ caller }) => caller - 1_000));
+    return output;
+  };
+  const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
+  const commands = [put('a'), remove('a'), remove('0/'), remove('1/')].map((body, at) => {
+    const command = { machine: 'kv', session: { id, sequence: at + 1, ackedBelow: 1 }, body };
+    return { kind: 'command', caller: 1_000 + at, command } as const;
+  });
+  cluster.give(leader, ...commands);
+  expect(answered).toEqual([[0, 1], [2], [3]]);
+});

@@ -1,0 +1,27 @@
+import fc from 'fast-check';
+import { pack } from 'msgpackr';
+import { expect, test } from 'vitest';
+import { MsgpackCursor } from '../../../src/lib/base/msgpack-cursor.ts';
+
+const large = fc.constantFrom<unknown>(
+  'x'.repeat(70_000),
+  Buffer.alloc(300),
+  Array.from({ length: 70_000 }, () => 1),
+  -(2n ** 40n),
+);
+
+test('the cursor skips any value that msgpackr encodes, and reads the binary string after it', () => {
+  fc.assert(
+    fc.property(
+      fc.oneof(fc.anything(), fc.date(), large),
+      fc.uint8Array({ maxLength: 300, size: 'max' }),
+      (value, bytes) => {
+        const text = String.fromCharCode(...bytes);
+        const cursor = new MsgpackCursor(pack([value, text]));
+        expect(cursor.readArrayLength()).toBe(2);
+        cursor.skip(1);
+        expect(cursor.readBinaryText()).toBe(text);
+      },
+    ),
+  );
+});

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { PROTOCOL_17, PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
+import { DeletionParts } from '../../../src/node/clients/deletion-parts.ts';
+
+const FIRST = { kind: 'delete-prefix', prefix: 'k' } as const;
+
+/** Returns the size of the second part of a deletion that follows a put. */
+function secondPart({ other = 'kv', clientMs = 1, quorumMs = 0.5, version = PROTOCOL_VERSION }) {
+  const [parts, connection] = [new DeletionParts(() => quorumMs), {}];
+  const send = (body: object, nowMs: number) =>
+    parts.arrived('kv', body, nowMs) ? parts.resize(connection, body, version, nowMs) : undefined;
+  send({ kind: 'put' }, 0);
+  expect(send(FIRST, 1)).toEqual(FIRST);
+  parts.arrived(other, { kind: 'other' }, 50);
+  parts.replied(connection, 100);
+  return send({ ...FIRST, keysMax: 500 }, 100 + clientMs)?.keysMax;
+}
+
+test('later parts are small only while other requests arrive, and grow with distance', () => {
+  expect(secondPart({})).toBe(500);
+  expect(secondPart({ other: 'sessions' })).toBeUndefined();
+  expect(secondPart({ version: PROTOCOL_17 })).toBeUndefined();
+  expect(secondPart({ clientMs: 40 })).toBeGreaterThan(10_000);
+  expect(secondPart({ quorumMs: 40 })).toBeGreaterThan(10_000);
+});
