@@ -18,6 +18,7 @@ import { LEASE_KEEP_ALIVES_BENCHMARK } from './lease-keep-alives.ts';
 import { LOAD_BENCHMARKS } from './load.ts';
 import { LOCKS_BENCHMARK } from './locks.ts';
 import { NATIVE_LOAD_BENCHMARK } from './native-load.ts';
+import { NEIGHBOURS_BENCHMARK } from './neighbours.ts';
 import { OBSERVED_PUTS_BENCHMARK } from './observed-puts.ts';
 import { ORDER_LISTS_BENCHMARK } from './order-lists.ts';
 import { OVERLOAD_BENCHMARK } from './overload.ts';
@@ -67,6 +68,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   FAILOVER_BENCHMARK,
   reconnectBenchmark(),
   OVERLOAD_BENCHMARK,
+  NEIGHBOURS_BENCHMARK,
   MILLION_KEYS_BENCHMARK,
   CATCH_UP_BENCHMARK,
   BACKUP_BENCHMARK,

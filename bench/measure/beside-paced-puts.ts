@@ -9,8 +9,19 @@ export async function besidePacedPuts(
   perSecond: number,
   act: () => Promise<void>,
 ): Promise<PacedResult> {
+  const result = await besidePacedCalls(endpoints, { perSecond, getEvery: Infinity }, act);
+  if (result.failures > 0) throw new Error(`${result.failures} puts of the other client failed`);
+  return result;
+}
+
+/** Like `besidePacedPuts`, but one call in `getEvery` is a get, and failures are only counted. */
+export async function besidePacedCalls(
+  endpoints: readonly string[],
+  { perSecond, getEvery }: { readonly perSecond: number; readonly getEvery: number },
+  act: () => Promise<void>,
+): Promise<PacedResult> {
   const program = fileURLToPath(new URL('paced-writer.js', import.meta.url));
-  const child = fork(program, [String(perSecond), ...endpoints]);
+  const child = fork(program, [String(perSecond), String(getEvery), ...endpoints]);
   const exited = new AbortController();
   child.once('exit', () => exited.abort(new Error('the other client has exited')));
   const reply = async (): Promise<unknown> => (await once(child, 'message', { signal: exited.signal }))[0];
@@ -18,9 +29,7 @@ export async function besidePacedPuts(
     await reply();
     await act();
     child.send('stop');
-    const result = (await reply()) as PacedResult;
-    if (result.failures > 0) throw new Error(`${result.failures} puts of the other client failed`);
-    return result;
+    return (await reply()) as PacedResult;
   } finally {
     child.kill();
   }

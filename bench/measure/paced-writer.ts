@@ -7,22 +7,37 @@ import { runPaced } from './paced-load.ts';
 
 const WARM_UP_PUTS = 300;
 
-const [perSecond, ...endpoints] = process.argv.slice(2);
-const write = endpoints[0]?.startsWith('postgres:') === true ? await postgresWriter() : kvorumWriter();
-const put = async (at: number): Promise<void> => void (await write(`others/${at % 100}`));
+type Call = (key: string, kind: 'put' | 'get') => Promise<unknown>;
+
+const [perSecond, getEvery, ...endpoints] = process.argv.slice(2);
+const [scheme] = endpoints[0]?.split(':') ?? [];
+const call =
+  scheme === 'postgres' ? await postgresWriter() : scheme === 'http' ? await etcdCaller() : kvorumCaller();
+const operation = async (at: number): Promise<void> =>
+  void (await call(`others/${at % 100}`, (at + 1) % Number(getEvery) === 0 ? 'get' : 'put'));
 let isOver = false;
 process.once('message', () => (isOver = true));
 process.once('disconnect', () => process.exit());
-await runAll(put, { inFlight: 1, count: WARM_UP_PUTS });
+await runAll(operation, { inFlight: 1, count: WARM_UP_PUTS });
 process.send?.('started');
-process.send?.(await runPaced(put, Number(perSecond), () => isOver));
+process.send?.(await runPaced(operation, Number(perSecond), () => isOver));
 
-function kvorumWriter(): (key: string) => Promise<unknown> {
-  const client = connect(endpoints);
-  return (key) => client.kv.put(key, VALUE);
+function kvorumCaller(): Call {
+  const { kv } = connect(endpoints);
+  return (key, kind) => (kind === 'get' ? kv.get(key) : kv.put(key, VALUE));
 }
 
-async function postgresWriter(): Promise<(key: string) => Promise<unknown>> {
+async function etcdCaller(): Promise<Call> {
+  const [{ Etcd3 }, { NO_CIRCUIT_BREAKER }] = await Promise.all([
+    import('etcd3'),
+    import('../targets/etcd.ts'),
+  ]);
+  const client = new Etcd3({ hosts: endpoints, faultHandling: NO_CIRCUIT_BREAKER });
+  return (key, kind) =>
+    kind === 'get' ? client.get(key).exec() : client.put(key).value(Buffer.from(VALUE)).exec();
+}
+
+async function postgresWriter(): Promise<Call> {
   const { Pool } = await import('pg');
   const pool = new Pool({ connectionString: endpoints[0] });
   await pool.query('CREATE TABLE IF NOT EXISTS others (key text PRIMARY KEY, value bytea)');

@@ -23,7 +23,7 @@ const SIZE = 3;
  * that healthy follower for 5 s, and a half-open breaker holds all calls behind one trial call. The client then reports
  * an outage of 12 s, although etcd accepts puts again after about one.
  */
-const NO_CIRCUIT_BREAKER = {
+export const NO_CIRCUIT_BREAKER = {
   host: () => ({ execute: async (call: () => unknown) => await call() }),
 } as unknown as NonNullable<IOptions['faultHandling']>;
 
