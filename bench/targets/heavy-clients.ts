@@ -45,7 +45,8 @@ export function connectHeavyKvorum({ cluster }: KvorumTarget): HeavyClient {
     put: (key, value) => client.kv.put(key, value),
     fill: (count, keyAt, value, lease) =>
       runAll(
-        async (at) => void (await client.kv.put(keyAt(at), value, lease === undefined ? {} : { lease })),
+        async (at) =>
+          void (await client.kv.put(keyAt(at), value, lease === undefined ? {} : { lease: BigInt(lease) })),
         { count, inFlight: 1_000 },
       ),
     readPage: (prefix) => client.kv.range({ prefix }, { limit: 10_000 }),
@@ -59,8 +60,8 @@ export function connectHeavyKvorum({ cluster }: KvorumTarget): HeavyClient {
       for (let [before, bytes] = [Infinity, Number.MAX_SAFE_INTEGER]; bytes < before; await pause(500))
         [before, bytes] = [bytes, (await status()).stateBytes];
     },
-    grant: async () => (await client.leases.grant({ ttlMs: 1_000 * LEASE_SECONDS })).id,
-    revoke: (lease) => client.leases.revoke(lease),
+    grant: async () => String((await client.leases.grant({ ttlMs: 1_000 * LEASE_SECONDS })).id),
+    revoke: (lease) => client.leases.revoke(BigInt(lease)),
   };
 }
 

@@ -82,8 +82,13 @@ export const OPERATION_CASES: readonly TurnCase[] = [
   gateway.fill(
     'apply',
     120,
-    (at) => ({ document: JSON.stringify({ at, text: 'x'.repeat(250_000) }), author: 'ada', message: '' }),
-    16,
+    (at) => ({
+      document: JSON.stringify({ at, text: 'x'.repeat(250_000) }),
+      base: at,
+      author: 'ada',
+      message: '',
+    }),
+    1,
   ),
   gateway.query('history', '100 configurations of 250 KB'),
   {

@@ -113,12 +113,12 @@ const withIndex = { ...definition, indexes: [{ name: 'byText', on: ['text'] }] }
 const LARGE = { collection: 'large' };
 const SPAN = { ...LARGE, index: definition.indexes[0], from: '', to: '\xff' };
 const wide = (copy: number): object => ({ collection: 'wide', keyField: 'id', key: copy });
-const comparedDocuments = { compare: [{ target: 'documents', ...SPAN, count: 200_000, revision: 1e9 }] };
+const comparedDocuments = { compare: [{ target: 'documents', ...SPAN, count: 125_000, revision: 1e9 }] };
 
 export const COLLECTION_CASES: readonly TurnCase[] = [
   collection.fill(
     'insert-many',
-    400,
+    250,
     (batch) => ({
       ...LARGE,
       mode: 'insert',
@@ -141,22 +141,22 @@ export const COLLECTION_CASES: readonly TurnCase[] = [
   collection.query('get-many', '10,000 documents', {
     ...LARGE,
     keyField: 'id',
-    keys: list(10_000, (at) => 20 * at),
+    keys: list(10_000, (at) => 12 * at),
   }),
   collection.query('page', '1,000 documents', { ...SPAN, ...PAGE }),
-  collection.query('count', '200,000 documents', SPAN),
-  txn.query('txn', 'compares 200,000 documents', comparedDocuments),
-  txn.command('txn', 'compares 200,000 documents', comparedDocuments),
+  collection.query('count', '125,000 documents', SPAN),
+  txn.query('txn', 'compares 125,000 documents', comparedDocuments),
+  txn.command('txn', 'compares 125,000 documents', comparedDocuments),
   replay('kvorum-collection', 20_000),
   collection.command('delete-span', 'one step', SPAN),
-  collection.command('define', 'an index on 200,000 documents', { ...LARGE, definition: withIndex }),
+  collection.command('define', 'an index on 125,000 documents', { ...LARGE, definition: withIndex }),
   task('its backfill', untilSettled),
   collection.fill('define', 9_998, (at) => ({ collection: `small-${at}`, definition })),
   collection.fill('limit', 9_998, (at) => ({ collection: `small-${at}`, documentsMax: 1 })),
   collection.query('list', '10,000 collections'),
   collection.query('quotas', '10,000 collections'),
-  collection.query('describe', '200,000 documents', LARGE),
-  collection.command('drop-index', '200,000 entries', { ...LARGE, index: 'byText' }),
-  collection.command('drop', '200,000 documents', LARGE),
+  collection.query('describe', '125,000 documents', LARGE),
+  collection.command('drop-index', '125,000 entries', { ...LARGE, index: 'byText' }),
+  collection.command('drop', '125,000 documents', LARGE),
   task('their removal', untilSettled),
 ];

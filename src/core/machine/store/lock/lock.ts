@@ -3,6 +3,8 @@ import type { CountedRecords, ReadRecords, Records } from '../../../records/reco
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
 import type { Applied, At } from '../../framework/machine.ts';
+import { page } from '../../framework/page.ts';
+import type { Steps } from '../../framework/steps.ts';
 import { getLease } from '../keys/lease-records.ts';
 import { LEASES } from '../keys/lease-requests.ts';
 import {
@@ -101,7 +103,7 @@ function refusal(
   return waiters >= WAITERS_MAX ? 'too-many-waiters' : undefined;
 }
 
-function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult {
+function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult | Steps<LockQueryResult> {
   switch (query.kind) {
     case 'read': {
       const state = getLock(records, query.name);
@@ -109,11 +111,8 @@ function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult {
         ? { kind: 'read' }
         : { kind: 'read', lock: summary(records, query.name, state) };
     }
-    case 'list': {
-      const found = [...locksAfter(records, query.after, query.limit + 1)];
-      const locks = found.slice(0, query.limit).map(([name, state]) => summary(records, name, state));
-      return { kind: 'list', locks, more: found.length > query.limit };
-    }
+    case 'list':
+      return listLocks(records, query);
     case 'requests': {
       const requests = Array.from(attachedTo(records, query.lease), ({ name, token }) => ({
         name,
@@ -125,6 +124,18 @@ function queryLock(records: ReadRecords, query: LockQuery): LockQueryResult {
     default:
       return unreachable(query);
   }
+}
+
+function* listLocks(
+  records: ReadRecords,
+  { after, limit }: Extract<LockQuery, { kind: 'list' }>,
+): Steps<LockQueryResult> {
+  const { items, more } = yield* page(summariesAfter(records, after), limit);
+  return { kind: 'list', locks: items, more };
+}
+
+function* summariesAfter(records: ReadRecords, after: string): Generator<LockSummary> {
+  for (const [name, state] of locksAfter(records, after, Infinity)) yield summary(records, name, state);
 }
 
 function summary(records: ReadRecords, name: string, { holders: held, waiters }: LockState): LockSummary {
