@@ -1,7 +1,7 @@
 /** Turns an imported row into a document: it renames the fields, converts them by `--type` and by the shape, and runs the schema. */
 
 import type { DefinedCollection } from '../../client/collection/define-collection.ts';
-import { pairItems } from '../../client/collection/definition/pair-items.ts';
+import { pairItems } from '../../client/collection/frozen/pair-items.ts';
 import {
   type Fieldset,
   isPlain,

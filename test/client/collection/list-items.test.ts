@@ -7,7 +7,7 @@ import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
-import { findOrigins } from '../../../src/client/collection/definition/find-origins.ts';
+import { findOrigins } from '../../../src/client/collection/frozen/find-origins.ts';
 import { defineMigration } from '../../../src/client/collection/migrations/define-migration.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { captureWarnings } from '../../support/capture-output.ts';

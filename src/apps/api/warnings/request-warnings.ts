@@ -10,6 +10,8 @@ import { optionalText } from '../field-schemas.ts';
 export interface RequestWarning extends FieldError {
   /** Name of the definition whose schema it concerns. */
   readonly subject: string;
+  /** Set if strict handling only reports it too, because released versions accept such a request. */
+  readonly isTolerated?: true;
 }
 
 /** Maximum length of an encoded pointer in a header or a log line. */
@@ -29,10 +31,11 @@ export function refuseIfStrict(
   { headers }: IncomingMessage,
   warnings: readonly RequestWarning[],
 ): readonly RequestWarning[] {
-  if (warnings.length === 0) return warnings;
+  const refused = warnings.filter(({ isTolerated }) => !isTolerated);
+  if (refused.length === 0) return warnings;
   const [, handling] = /(?:^|,)\s*handling\s*=\s*"?([\w-]+)/i.exec(String(headers['prefer'])) ?? [];
   if (handling?.toLowerCase() !== 'strict') return warnings;
-  throw invalidFieldsProblem(warnings.slice(0, ERRORS_MAX).map(({ subject: _, ...error }) => error));
+  throw invalidFieldsProblem(refused.slice(0, ERRORS_MAX).map(({ subject: _, ...error }) => error));
 }
 
 /** The warnings of one server. */

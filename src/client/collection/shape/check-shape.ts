@@ -104,6 +104,11 @@ export function itemShape(shape: Shape): Shape {
   );
 }
 
+/** Returns what a shape allows in a field, or at a list position. */
+export function partShape(shape: Shape, name: string | number): Shape {
+  return typeof name === 'number' ? itemShape(shape) : fieldShape(shape, name);
+}
+
 /** Returns the names of the fields that a shape's objects declare. */
 export function declaredNames(shape: Shape): readonly string[] {
   return [...new Set(shape.flatMap(({ fields = {} }) => Object.keys(fields)))];

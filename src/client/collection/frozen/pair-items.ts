@@ -55,6 +55,32 @@ export function pairItems(
   };
 }
 
+/**
+ * Like `pairItems`, but position counts if no value has moved that the schema's input declares. Other values are computed,
+ * perhaps from the position, so they identify no item.
+ */
+export function pairWithOutput(
+  input: unknown,
+  output: unknown,
+  { positional, declared }: Readonly<Record<'positional' | 'declared', Shape>>,
+  conversions?: Conversions,
+): Pairing {
+  const byAll = pairItems(input, output, positional, conversions);
+  if (byAll.aligned === output) return byAll;
+  const byDeclared = pairItems(declaredFields(input, declared), output, positional, conversions);
+  return byDeclared.aligned === output ? byDeclared : byAll;
+}
+
+function declaredFields(value: unknown, shape: Shape): unknown {
+  if (isAny(shape)) return value;
+  if (Array.isArray(value)) return value.map((item) => declaredFields(item, itemShape(shape)));
+  if (!isPlain(value)) return value;
+  const names = Object.keys(value).filter((name) => fieldShape(shape, name).length > 0);
+  return Object.fromEntries(
+    names.map((name) => [name, declaredFields(value[name], fieldShape(shape, name))]),
+  );
+}
+
 /** Returns undefined if no item has moved, at any depth. */
 function pairLists(
   input: readonly unknown[],

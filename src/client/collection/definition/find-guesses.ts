@@ -1,0 +1,103 @@
+/** Finds out whether an update has to guess to which value a stored field belongs. It runs no schema, and changes no result. */
+
+import type { Shape } from '../../../core/machine/features/collection/collection-types.ts';
+import { countTexts, firstChange, missingPlaces, type Place, textOf, valueIn } from '../plain-objects.ts';
+import { isAny, partShape } from '../shape/check-shape.ts';
+
+/** `known` and `output` are the schema's aligned outputs for `stored` and `changed`. `result` is `output` with the kept fields. */
+export type Versions = Readonly<Record<'stored' | 'known' | 'changed' | 'output' | 'result', unknown>>;
+
+/** A stored field that the schema drops, and what may happen to it, with the cure. */
+export interface Guess {
+  readonly place: Place;
+  readonly problem: string;
+}
+
+interface Update extends Versions {
+  readonly input: Shape;
+  /** Is `any` wherever a function of the schema sees a value. */
+  readonly positional: Shape;
+  /** A rewrite stores what it returns, so only the schema's own changes make its result uncertain. */
+  readonly isRewrite: boolean;
+}
+
+const PROBLEMS = {
+  changedList:
+    'is unknown to a schema that changes its list, so an item may lose or gain it: change the list in derive()',
+  consumed:
+    'stays stored although the schema drops it, and may override new values: remove it with a rewrite',
+  equalItems:
+    'is unknown to the schema, and its item equals another in all known fields: give each item an ID',
+  moved:
+    'is unknown to the schema, so it does not move there: declare it in all deployments before one writes it',
+} as const;
+
+export function findGuesses(update: Update): readonly Guess[] {
+  const { stored, known, changed, output, result, input, positional, isRewrite } = update;
+  const unknown = missingPlaces(stored, known);
+  const isChanged = oncePerPlace(
+    (place) => firstChange(valueIn(changed, place), valueIn(output, place)) !== undefined,
+  );
+  const isAmbiguous = oncePerPlace((list) => hasEqualItems(update, list));
+  const problemAt = (place: Place): string | undefined => {
+    const [first, last] = [place.findIndex(isPosition), place.findLastIndex(isPosition)];
+    const [list, parent] = [place.slice(0, Math.max(0, first)), place.slice(0, -1)];
+    if (first >= 0 && isAny(place.slice(0, last).reduce(partShape, positional)) && isChanged(list))
+      return PROBLEMS.changedList;
+    const isRemoved = isRewrite && valueIn(changed, place) === undefined;
+    if (!isRemoved && isAny(parent.reduce(partShape, positional))) {
+      const isUnreadable = isAny(parent.reduce(partShape, input));
+      if (isUnreadable ? isChanged(list) : place.reduce(partShape, input).length > 0)
+        return PROBLEMS.consumed;
+    }
+    return !isRewrite && first >= 0 && isAmbiguous(list) ? PROBLEMS.equalItems : undefined;
+  };
+  const guesses = unknown.flatMap((place) => {
+    const problem = problemAt(place);
+    return problem === undefined ? [] : [{ place, problem }];
+  });
+  if (isRewrite) return guesses;
+  const fields = new Set(unknown.map((place) => describeField(stored, place)));
+  const moved = missingPlaces(changed, output).filter((place) => {
+    const field = describeField(changed, place);
+    return fields.has(field) && describeField(result, place) !== field;
+  });
+  return [...guesses, ...moved.map((place) => ({ place, problem: PROBLEMS.moved }))];
+}
+
+/** Whether a stored item with unknown fields is not passed back, and the items that equal it in the others may be other ones. */
+function hasEqualItems(versions: Versions, list: Place): boolean {
+  const textsOf = (version: keyof Versions): readonly string[] => {
+    const items = valueIn(versions[version], list);
+    return Array.isArray(items) ? items.map(textOf) : [];
+  };
+  const [stored, known, output] = [textsOf('stored'), textsOf('known'), textsOf('output')];
+  const isRebuilt =
+    missingPlaces(valueIn(versions.changed, list), valueIn(versions.output, list)).length === 0;
+  if (isRebuilt && known.join() === output.join()) return false;
+  const [inStored, inChanged] = [countTexts(stored), countTexts(textsOf('changed'))];
+  const [inKnown, inOutput] = [countTexts(known), countTexts(output)];
+  return stored.some((whole, at) => {
+    const part = known[at] ?? '';
+    if (whole === part || inChanged(whole) >= inStored(whole) || inOutput(part) === 0) return false;
+    return !isRebuilt || inKnown(part) > 1 || inOutput(part) > 1;
+  });
+}
+
+/** Caches a test of a list, which each of its items needs. */
+function oncePerPlace(test: (place: Place) => boolean): (place: Place) => boolean {
+  const results = new Map<string, boolean>();
+  return (place) => {
+    const name = JSON.stringify(place);
+    if (!results.has(name)) results.set(name, test(place));
+    return results.get(name) === true;
+  };
+}
+
+function describeField(document: unknown, place: Place): string {
+  return `${place.at(-1)} ${textOf(valueIn(document, place))}`;
+}
+
+function isPosition(name: string | number): boolean {
+  return typeof name === 'number';
+}
