@@ -3,10 +3,12 @@
  * - `I<queue><custom ID>`: see `CustomIdRow`.
  * - `G<log time><queue><id>`: the evictable IDs, in the order in which they expire. `C`: the size of all their records.
  *
- * A generated ID deduplicates nothing. Once its job has ended, it counts with the job's result, and is evictable after that.
+ * A generated ID deduplicates nothing. Once its job has ended, it counts with the results of all queues for as long as the job's
+ * result is stored, and is evictable after that.
  */
 
 import { ORDERED_KEY_LENGTH, orderedKey } from '../../../../lib/base/binary-string.ts';
+import { SINCE } from '../../../../lib/base/version.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import type { CountedRecords, ReadRecords, Records } from '../../../records/records.ts';
 import { sizeOf } from '../../../records/size-of.ts';
@@ -30,6 +32,8 @@ type CustomIdRow = readonly [
   outcome?: RunOutcome,
   /** Log time at which a generated ID expires, if its timer is that of the result. */
   expiresMs?: number,
+  /** Set if that ID counts only in the shared budget, and not in its queue's. */
+  isShared?: true,
 ];
 
 /** The internal command that evicts generated IDs down to this size, in bytes. */
@@ -64,7 +68,17 @@ export function retainCustomId(records: Records, message: MessageRecord, outcome
   const expiresMs = at.timeMs + (getQueueMetadata(records, queue).idTtlMs ?? CUSTOM_ID_TTL_MS);
   if (generatedId === undefined) putCustomId(records, queue, customId, [id, expiresMs]);
   else if (generatedId === 'without-result') putCustomId(records, queue, customId, [id, expiresMs, outcome]);
-  else putCustomId(records, queue, customId, [id, at.timeMs + RESULT_TTL_MS, outcome, expiresMs]);
+  else
+    putCustomId(
+      records,
+      queue,
+      customId,
+      rowBesideResult([id, at.timeMs + RESULT_TTL_MS, outcome, expiresMs], at),
+    );
+}
+
+function rowBesideResult(row: readonly [number, number, RunOutcome, number], at: At): CustomIdRow {
+  return at.clusterVersion < SINCE.sharedResultIds ? row : [...row, true];
 }
 
 /** Frees the custom ID of a job that has ended. Returns whether there was one. */
@@ -84,7 +98,8 @@ export function expireCustomId(records: Records, queue: string, encoded: string,
   if (outcome === undefined || expiresMs === undefined) return;
   // A handler may acknowledge its job long before it returns the result.
   const resultMs = jobResultExpiryMs(at, queue, id) ?? 0;
-  if (resultMs > at.timeMs) putCustomId(records, queue, customId, [id, resultMs, outcome, expiresMs]);
+  if (resultMs > at.timeMs)
+    putCustomId(records, queue, customId, rowBesideResult([id, resultMs, outcome, expiresMs], at));
   else if (expiresMs > at.timeMs) putCustomId(records, queue, customId, [id, expiresMs, outcome]);
 }
 
@@ -129,11 +144,11 @@ function trackGeneratedId(
   { queue, customId, row }: { readonly queue: string; readonly customId: string; readonly row: CustomIdRow },
   sign: 1 | -1,
 ): void {
-  const [id, dueMs = 0, outcome, expiresMs] = row;
+  const [id, dueMs = 0, outcome, expiresMs, isShared] = row;
   if (outcome === undefined) return;
   const timer = timerOf(queue, customId);
   const bytes = recordBytes(keyOf(queue, customId), row) + recordBytes(timerKey(timer, dueMs), timer);
-  if (expiresMs !== undefined) return addResultBytes(records, queue, sign * bytes);
+  if (expiresMs !== undefined) return addResultBytes(records, isShared ? '' : queue, sign * bytes);
   const key = `G${orderedKey(dueMs)}${queue}${orderedKey(id)}`;
   if (sign > 0) records.put(key, customId);
   else records.delete(key);
