@@ -327,7 +327,7 @@ test('invalid YAML is rejected with its line number', () => {
       "gateway.yaml: line 1: cannot be parsed; a comma, a quote or a bracket may be missing there or before",
       "gateway.yaml: line 1: a \`[\` has no \`]\`",
       "gateway.yaml: line 2: is not UTF-8: save the file in this encoding",
-      "gateway.yaml: expands too many YAML aliases",
+      "gateway.yaml: expands too many YAML aliases: at most 20000 may stand for 4000000 characters",
       "gateway.yaml: is larger than 4 MiB",
     ]
   `);
