@@ -31,7 +31,7 @@ export interface ApiCall<Query extends TProperties = TProperties> {
   /** Orders the writes of each document among all callers of this server. */
   readonly order: WriteOrder;
   readonly inserts: InsertChannels;
-  /** Notes a use of a collection. See `CollectionSetup.use`. */
+  /** Notes a write of a collection, or a query that lacks its index. See `CollectionSetup.use`. */
   readonly setUp: (collection: DefinedCollection) => Promise<void> | undefined;
   /** Names these fields in the response's header, and in the log. */
   readonly report: (warnings: readonly RequestWarning[]) => void;
