@@ -2,6 +2,7 @@ import type { DocumentKey, Shape } from '../core/machine/features/collection/col
 import type { JsonObject } from '../core/machine/features/collection/document-json.ts';
 import { StoreError } from '../lib/base/errors.ts';
 import { DocumentBlocks, type Writes } from './document-blocks.ts';
+import { NamedKeys } from './named-keys.ts';
 import { ValueSurvey, type Visit } from './value-survey.ts';
 
 /** Maximum number of different top-level fields in a collection. */
@@ -14,7 +15,7 @@ export class StoredCollection {
   readonly blocks: DocumentBlocks;
   survey: ValueSurvey;
   #shape: Shape = [];
-  readonly #named = new Set<string>();
+  readonly #named = new NamedKeys();
   readonly #unplaced = new Set<ValueSurvey>();
 
   constructor(name: string, keyField: string) {
@@ -48,9 +49,8 @@ export class StoredCollection {
 
   /** Includes these keys of wide objects in the survey. */
   surveyKeys(names: ReadonlySet<string>): void {
-    const { size } = this.#named;
-    for (const name of names) this.#named.add(name);
-    if (this.#named.size > size && this.survey.isPartial()) this.#surveyAgain();
+    const skipped = [...names].filter((name) => this.#named.add(name));
+    if (skipped.length > 0 && this.survey.isPartial()) this.#surveyAgain();
   }
 
   /** @throws StoreError VALUE_TOO_LARGE */

@@ -8,6 +8,7 @@ import type { DocumentKey, Shape, ShapeKind } from '../core/machine/features/col
 import type { JsonObject } from '../core/machine/features/collection/document-json.ts';
 import { parseDate } from '../lib/codec/iso-date.ts';
 import { compareKeys } from './document-blocks.ts';
+import type { NamedKeys } from './named-keys.ts';
 
 /** The kinds of value, in the order of a union's members. */
 const KINDS = [
@@ -36,7 +37,7 @@ export interface Visit {
   /** Whether the document follows all that were added before. */
   readonly isLast: boolean;
   /** The keys that are surveyed however many siblings they have, in lower case. */
-  readonly named: ReadonlySet<string>;
+  readonly named: NamedKeys;
   /** Collects the paths that have lost their first document. */
   readonly unplaced: Set<ValueSurvey>;
   /** Number of paths that this pass has placed. */
@@ -189,7 +190,7 @@ export class ValueSurvey {
     for (const name in object) {
       // After a skip, a new key may be one whose earlier values were not counted.
       const hasCapacity = !this.#hasSkippedFields && this.fields.size < SURVEYED_FIELDS_MAX;
-      if (hasCapacity || this.fields.has(name) || visit.named.has(name.toLowerCase()))
+      if (hasCapacity || this.fields.has(name) || visit.named.admit(name.toLowerCase()))
         this.field(name).#count(object[name], visit);
       else this.#hasSkippedFields = true;
     }

@@ -67,7 +67,7 @@ export async function rewriteStatement(
 }
 
 function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Columns {
-  const { cte_map: defined, from_table: from, select_list: items = [], ...clauses } = query;
+  const { cte_map: defined, from_table: from, select_list: items = [], having, ...clauses } = query;
   const sources = new Map(outer.sources);
   const scope = { ...outer, sources };
   for (const { key, value } of defined?.map ?? [])
@@ -81,6 +81,13 @@ function rewriteQuery(rewrite: Rewrite, query: SyntaxNode, outer: Scope): Column
   const selected: Columns[number][] = [];
   const inner = innerScope(innerScope(scope, selected), columns, tables);
   for (const item of items) selected.push(...rewriteSelected(rewrite, item, inner));
+  const grouped = new Set(
+    query.group_expressions?.map(({ column_names: path }) => path?.at(-1)?.toLowerCase()),
+  );
+  const aliases = selected.filter(
+    ([name]) => !grouped.has(name) && items.some(({ alias }) => alias?.toLowerCase() === name),
+  );
+  if (having) rewrite.expressions.rewrite(having, { ...inner, aliases });
   rewrite.expressions.rewriteWithin(clauses, inner);
   keepSortColumns(rewrite, query, columns, selected);
   keepGroupsReadable(rewrite, query, columns);

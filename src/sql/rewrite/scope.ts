@@ -9,6 +9,8 @@ export interface Scope {
   readonly sources: ReadonlyMap<string, Columns>;
   readonly tables: ReadonlyMap<string, Columns>;
   readonly columns: Columns;
+  /** The aliases that a bare name means instead of a column, as in HAVING outside aggregates. */
+  readonly aliases?: Columns;
   readonly outer?: Scope;
 }
 
@@ -26,6 +28,8 @@ export function findColumn(
 ): { readonly length: number; readonly layout?: Layout | undefined } {
   if (scope === undefined) return { length: path.length };
   const names = path.map((name) => name.toLowerCase());
+  const alias = names.length === 1 ? scope.aliases?.find(([name]) => name === names[0]) : undefined;
+  if (alias !== undefined) return { length: 1, layout: alias[1] };
   for (const length of [3, 2, 1]) {
     const columns = length === 1 ? scope.columns : scope.tables.get(names.slice(0, length - 1).join('.'));
     const column = columns?.find(([name]) => name === names[length - 1]);
