@@ -6,13 +6,13 @@
 import { equalBytes } from '../../../lib/base/equal-bytes.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import type { Index } from '../../../lib/base/flavor.ts';
-import type { LogChunk } from '../../../node/backup/log-chunk.ts';
 import { AGE_SUFFIX } from '../age-stream.ts';
 import type { BackupsClient } from '../backups-client.ts';
 import type { BackupNames } from '../plan/backup-names.ts';
 import type { Inventory } from '../plan/inventory.ts';
 import { childPath } from '../storage/backup-storage.ts';
 import type { LogReader } from './log-reader.ts';
+import type { SegmentFile } from './segment-names.ts';
 import { SegmentReader } from './segment-reader.ts';
 
 /** A file whose entries the cluster lacks, or that cannot be compared with the cluster's log. */
@@ -47,12 +47,10 @@ export async function compareUnrecorded(
   const endIndex = await backups.appendBarrier(call);
   const full = bases.map(({ file, index }) => ({ path: childPath(inventory.place, file), lastIndex: index }));
   const beyond = [...segments, ...full].find(({ lastIndex }) => lastIndex >= endIndex);
-  const stored = new SegmentReader({ storage: inventory.storage, identities: [] });
   let unknown: Discrepancy | undefined;
   for (const segment of segments.filter(({ lastIndex }) => lastIndex < endIndex).toReversed()) {
     const { path } = segment;
-    const chunks = path.endsWith(AGE_SUFFIX) ? undefined : await stored.tryRead(segment);
-    const kind = chunks === undefined ? 'unknown' : await compareWithLog(chunks, recordedIndex, comparison);
+    const kind = await compareWithLog(segment, recordedIndex, comparison);
     if (kind === 'different') return { kind, path };
     if (kind !== 'same') unknown = { kind: 'unknown', path };
     // The earlier segments are compacted too. At a destination that was moved, they are the whole retained log.
@@ -61,11 +59,15 @@ export async function compareUnrecorded(
   return beyond === undefined ? unknown : { kind: 'different', path: beyond.path };
 }
 
-async function compareWithLog(
-  chunks: readonly LogChunk[],
+/** Compares a segment's entries after an index with the cluster's log, which must have reached the segment's end. */
+export async function compareWithLog(
+  segment: SegmentFile,
   afterIndex: Index,
-  { reader, signal }: Comparison,
-): Promise<'different' | 'same' | 'compacted'> {
+  { inventory, reader, signal }: Comparison,
+): Promise<'different' | 'same' | 'compacted' | 'unknown'> {
+  const stored = new SegmentReader({ storage: inventory.withSignal(signal).storage, identities: [] });
+  const chunks = segment.path.endsWith(AGE_SUFFIX) ? undefined : await stored.tryRead(segment);
+  if (chunks === undefined) return 'unknown';
   const entries = chunks.flatMap((chunk) => [...chunk.entries()]).filter(({ index }) => index > afterIndex);
   try {
     for (let at = 0, next = entries[0]; next !== undefined; next = entries[at]) {
