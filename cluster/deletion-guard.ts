@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { RUN_FILE } from '../src/client/target/project-cluster.ts';
+import { isUnlinked } from '../src/lib/files/is-unlinked.ts';
 import { type ProcessIdentity, signal } from '../src/lib/process/process-identity.ts';
 import type { LocalCluster } from './local-cluster.ts';
 import type { LocalPart } from './local-part.ts';
@@ -24,12 +25,16 @@ export class DeletionGuard implements Disposable {
   check(): boolean {
     // The PID files are read first: if the directory is the same afterwards, they are not those of a later start.
     const found = this.#cluster.parts.map((part) => [part.id, identityOf(part)] as const);
-    const now = statSync(this.#cluster.directory.path, { bigint: true, throwIfNoEntry: false });
-    if (now?.ino === fstatSync(this.#directory, { bigint: true }).ino) {
-      for (const [id, identity] of found) if (identity !== undefined) this.#processes.set(id, identity);
-      return false;
+    try {
+      const now = statSync(this.#cluster.directory.path, { bigint: true, throwIfNoEntry: false });
+      if (now?.ino === fstatSync(this.#directory, { bigint: true }).ino) {
+        for (const [id, identity] of found) if (identity !== undefined) this.#processes.set(id, identity);
+        return false;
+      }
+      if (!isUnlinked(fstatSync(this.#file))) return false;
+    } catch (error) {
+      if (!isUnlinked({ error })) return false;
     }
-    if (fstatSync(this.#file).nlink > 0) return false;
     for (const identity of this.#processes.values()) signal(identity, 'SIGKILL');
     return true;
   }

@@ -1,6 +1,7 @@
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import type { LocalProcess } from './local-process.ts';
 import { isOpen } from './ports.ts';
+import { probeStatus } from './probe-status.ts';
 import { PROGRAM_KINDS, type ProgramKind } from './supervisor/program-kinds.ts';
 import { waitUntil } from './wait-until.ts';
 
@@ -26,9 +27,7 @@ export async function isReady(kind: ProgramKind, address: string): Promise<boole
   if (readyPath === undefined) return isOpen(Number(address.split(':').at(-1)));
   try {
     const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-    const response = await fetch(`http://${address}${readyPath}`, { signal });
-    await response.body?.cancel();
-    return response.ok;
+    return (await probeStatus(`http://${address}${readyPath}`, signal)) < 300;
   } catch {
     return false; // the process is down, paused or still starting
   }

@@ -1,5 +1,7 @@
+import { json, text } from 'node:stream/consumers';
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
+import { sendRequest } from '../src/lib/process/send-request.ts';
 import type { NodeStatus } from '../src/wire/client-frames.ts';
 import { ClusterError } from './cluster-error.ts';
 
@@ -14,8 +16,13 @@ export async function fetchStatus(address: string, token?: string): Promise<Node
   try {
     for (const headers of authHeaderCandidates(token)) {
       const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-      const response = await fetch(`http://${address}/health`, { headers, signal });
-      const found: unknown = await response.json();
+      const response = await sendRequest({
+        url: new URL(`http://${address}/health`),
+        headers,
+        signal,
+        agent: false,
+      });
+      const found: unknown = await json(response);
       if (isStatus(found)) return found;
     }
   } catch {
@@ -47,9 +54,10 @@ export async function postCut(
   for (const way of authHeaderCandidates(token)) {
     const headers = { 'content-type': 'application/json', ...way };
     const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
-    const response = await fetch(`http://${address}/faults`, { method: 'POST', headers, body, signal });
-    if (response.ok) return;
-    refusal = `${response.status} ${await response.text()}`;
+    const url = new URL(`http://${address}/faults`);
+    const response = await sendRequest({ url, method: 'POST', headers, body, signal, agent: false });
+    refusal = `${response.statusCode} ${await text(response)}`;
+    if (refusal.startsWith('2')) return;
   }
   throw new ClusterError('node-failed', `the node at ${address} refused the partition: ${refusal}`);
 }

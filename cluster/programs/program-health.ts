@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { HEALTH_PATH, NO_RESPONSE } from '../../src/http/grpc-health.ts';
 import { formatHostPort } from '../../src/lib/text/format-host-port.ts';
 import { isOpen } from '../ports.ts';
+import { probeStatus } from '../probe-status.ts';
 import type { HealthCheck } from '../supervisor/instance-report.ts';
 
 const LOCAL = '127.0.0.1';
@@ -72,13 +73,13 @@ export class ProgramHealth {
     const absolute = path.startsWith('/') ? path : `/${path}`;
     const url = `http://${formatHostPort(host, port)}${absolute}`;
     if (protocol === 'grpc' || protocol === 'h2') return http2Fault(host, port, absolute, protocol);
+    const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
     try {
-      const response = await fetch(url, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });
-      await response.body?.cancel();
-      return response.ok ? undefined : `${url} responds with ${response.status}`;
-    } catch (error) {
+      const status = await probeStatus(url, signal);
+      return status < 300 ? undefined : `${url} responds with ${status}`;
+    } catch {
       const silence = `${url} does not respond`;
-      if (error instanceof Error && error.name === 'TimeoutError') return silence;
+      if (signal.aborted) return silence;
       const fault = await http2Fault(host, port, absolute, 'grpc', silence);
       if (fault === undefined || (await http2Fault(host, port, absolute, 'h2')) === undefined)
         return undefined;
