@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { op } from '../../../src/client/txn/operations.ts';
 import type { Transaction } from '../../../src/client/txn/transact.ts';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
+import { setUp } from '../fixture.ts';
 
 const key = fc.constantFrom('a', 'a\0', 'aa', 'ab', 'b', 'ba', 'c', 'd');
 /** Each is a put, or a deletion if it has no value. */
@@ -93,3 +94,17 @@ test.each([{ limit: 0 }, { limit: 1.5 }, { limit: '1' }, { max: 1 }])(
 function taskKey(number: number): string {
   return `task/${String(number).padStart(5, '0')}`;
 }
+
+test('a node answers many read-only transactions with large results or comparisons at once', async () => {
+  const { client } = await setUp(1);
+  await client.kv.put('large', 'x'.repeat(900_000));
+  await Promise.all(Array.from({ length: 3_000 }, (_, at) => client.kv.put(`k/${at}`, '')));
+  const wide = { from: 'k/', to: 'k0', target: 'version', is: '>', than: 0 };
+  for (const compare of [[], [wide]]) {
+    const txn = { kind: 'txn', compare, success: [{ kind: 'get', key: 'large' }] };
+    const replies = await Promise.all(
+      Array.from({ length: 16 }, () => client.machine('kvorum-txn').query(txn)),
+    );
+    expect(replies.every(({ result }) => (result as { succeeded: boolean }).succeeded)).toBe(true);
+  }
+});

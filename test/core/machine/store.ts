@@ -4,6 +4,8 @@ import type { MachineMonitor } from '../../../src/core/machine/framework/machine
 import type { AnyMachine } from '../../../src/core/machine/framework/machine.ts';
 import { readRootState } from '../../../src/core/machine/framework/root-records.ts';
 import type { ChangeObserver } from '../../../src/core/machine/root/applied-change.ts';
+import { isBuiltIn } from '../../../src/core/machine/root/built-in-requests.ts';
+import type { QueryOutcome } from '../../../src/core/machine/root/execute-query.ts';
 import { createRoot, type Root } from '../../../src/core/machine/root/root.ts';
 import type { EventHistoryLimits } from '../../../src/core/machine/store/history/history.ts';
 import { RecordTree } from '../../../src/core/records/record-tree.ts';
@@ -86,9 +88,19 @@ export class Store {
   ask<Answer>(machine: string, body: unknown): Answer {
     const parsed = this.root.parseQuery(machine, body);
     if (parsed.kind !== 'parsed') throw new Error(parsed.message);
-    const outcome = this.root.query(this.tree, machine, parsed.value);
+    const outcome = isBuiltIn(machine)
+      ? this.#askSnapshot(machine, parsed.value)
+      : this.root.query(this.tree, machine, parsed.value);
     if (outcome.kind !== 'answered') throw new Error(outcome.message);
     return outcome.result as Answer;
+  }
+
+  /** A busy node postpones any query, and then runs it on a snapshot of the spaces that it names. */
+  #askSnapshot(machine: string, body: unknown): QueryOutcome {
+    const open = this.root.openQuery(this.tree, machine, body);
+    const outcome = open.advance(Infinity)!;
+    open.close();
+    return outcome;
   }
 
   /** Restarts the store: all records are encoded and decoded again. */
