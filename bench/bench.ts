@@ -105,9 +105,10 @@ async function runBenchmark(question: Benchmark): Promise<BenchmarkResult> {
   const rounds: Record<string, Measurements>[] = [];
   try {
     const subjects = await question.begin(bench);
+    const width = Math.max(16, ...subjects.map(({ name }) => name.length + 2));
     for (let round = 1; round <= count; round++) {
       const onMeasured = (name: string, measurements: Measurements): void =>
-        note(`  ${round}/${count}  ${name.padEnd(16)}${formatMeasurements(measurements)}`);
+        note(`  ${round}/${count}  ${name.padEnd(width)}${formatMeasurements(measurements)}`);
       rounds.push(await measureInTurns(subjects, { round, turns: question.turns ?? 1, onMeasured }));
     }
     return evaluateBenchmark(

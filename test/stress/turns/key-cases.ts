@@ -56,6 +56,7 @@ export const KEY_CASES: readonly TurnCase[] = [
   kv.query('list', '10,000 keys', { prefix: 'k/0/b/', delimiter: '/', limit: 10_000 }),
   quota.command('limit-keys', '60,000 keys', (copy) => ({ prefix: `k/${copy}/`, keysMax: 1e6 })),
   quota.fill('limit-keys', 1_000 - COPIES, (at) => ({ prefix: `other/${at}/`, keysMax: 1 })),
+  new Machine('kvorum-auth').fill('put-user', 1_000, (at) => ({ name: `user-${at}`, roles: [] })),
   quota.fill('limit-requests', 1_000, (at) => ({ of: 'user', name: `user-${at}`, perSecond: 1 })),
   quota.query('list', '2,000 quotas'),
   quota.command('free-keys', '60,000 keys', (copy) => ({ prefix: `k/${copy}/` })),

@@ -38,3 +38,10 @@ export function* everyInSteps<Item>(items: Iterable<Item>, test: (item: Item) =>
   }
   return true;
 }
+
+/** Like `Array.from`, in steps. */
+export function* collectInSteps<Item>(items: Iterable<Item>): Steps<readonly Item[]> {
+  const all: Item[] = [];
+  for (const item of items) if (all.push(item) % STEP_ITEMS === 0) yield;
+  return all;
+}

@@ -165,6 +165,8 @@ test('many small commands on a large document are applied over several turns', (
   expect(Math.max(...applied)).toBeLessThanOrEqual(48);
 });
 
+const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
+
 test('earlier replies leave before a heavy entry is applied, and no turn applies two of them', () => {
   const { cluster, write } = startedAt(1);
   for (let at = 0; at < 600; at++) write(put(`${at % 2}/${at}`));
@@ -176,7 +178,6 @@ test('earlier replies leave before a heavy entry is applied, and no turn applies
     if (output.replies.length > 0) answered.push(output.replies.map(({ caller }) => caller - 1_000));
     return output;
   };
-  const remove = (prefix: string) => ({ kind: 'delete-prefix', prefix });
   const commands = [put('a'), remove('a'), remove('0/'), remove('1/')].map((body, at) => {
     const command = { machine: 'kv', session: { id, sequence: at + 1, ackedBelow: 1 }, body };
     return { kind: 'command', caller: 1_000 + at, command } as const;

@@ -1,7 +1,7 @@
 import { withoutUndefined } from '../../../../lib/base/without-undefined.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import { page } from '../../framework/page.ts';
-import type { Steps } from '../../framework/steps.ts';
+import { completeIfShort, type Steps } from '../../framework/steps.ts';
 import { queuesWithResults } from '../../store/keys/job-results.ts';
 import { messagesOf } from './find-messages.ts';
 import { queueBytes, waitsForSpace } from './message-budget.ts';
@@ -17,7 +17,7 @@ import {
   toListed,
 } from './queue-records.ts';
 import type { ListedMessage, QueueQueryResult, QueueQuery, QueueSummary } from './queue-types.ts';
-import { findRun, listHistory } from './run-history.ts';
+import { findRunInSteps, listHistory } from './run-history.ts';
 import { stepsOf } from './workflow/describe-run.ts';
 import { queryWorkflow } from './workflow/query-workflow.ts';
 import { queuesWithRunResults } from './workflow/run-results.ts';
@@ -31,7 +31,7 @@ export function queryQueue(
 ): QueueQueryResult | Steps<QueueQueryResult> {
   if (query.kind === 'steps') return { kind: 'steps', steps: getSteps(records, query) };
   if (query.kind === 'messages') return listMessages(records, query);
-  if (query.kind === 'run') return findRun(records, query);
+  if (query.kind === 'run') return completeIfShort(findRunInSteps(records, query));
   if (query.kind === 'history') return listHistory(records, query);
   if (query.kind !== 'queues') return queryWorkflow(records, query);
   if (query.queue !== undefined)
@@ -111,7 +111,10 @@ function* withSteps(
     else {
       const address = { queue, id: message.id };
       const run = message.workflowVersion === undefined ? undefined : StoredWorkflow.open(records, address);
-      const all = run === undefined ? getSteps(records, address) : stepsOf(run, LISTED_CALLS_MAX);
+      const all =
+        run === undefined
+          ? getSteps(records, address)
+          : stepsOf(run, run.calls(Math.max(0, run.head.activated - LISTED_CALLS_MAX)));
       const stored = all.filter(({ state }) => state !== 'input');
       yield { ...message, steps: stored.map(({ value, dueMs, ...step }) => step) };
     }

@@ -37,10 +37,11 @@ export function leftoverOf(
 export function leftovers(
   run: Run,
   options: { readonly isStopped: boolean; readonly isOpen?: boolean },
+  calls: Iterable<StoredCall> = run.calls(),
 ): Pick<WorkflowDetails, Leftover['list']> {
   const lists = { inDoubt: new Set<string>(), notUndone: new Set<string>() };
   for (const { list, name } of run.values<Leftover>('n')) lists[list].add(name);
-  for (const call of run.calls()) {
+  for (const call of calls) {
     const left = leftoverOf(call, options);
     const { state, doubts = 0 } = call.task ?? {};
     // In an open run, the attempt that is running is not yet in doubt.
@@ -51,7 +52,11 @@ export function leftovers(
 }
 
 /** @param state - whether the run is still in its queue, has ended, or is being deleted */
-export function detailsOf(run: Run, state: 'open' | 'ended' | 'deleted'): WorkflowDetails {
+export function detailsOf(
+  run: Run,
+  state: 'open' | 'ended' | 'deleted',
+  calls: Iterable<StoredCall>,
+): WorkflowDetails {
   const { version = 0, restarts, parent, ending, isResultInParent } = run.head;
   const isOver = state === 'ended' || run.message.state === 'failed';
   const isStopped = state === 'deleted' || (isOver && ending?.outcome !== undefined);
@@ -61,17 +66,17 @@ export function detailsOf(run: Run, state: 'open' | 'ended' | 'deleted'): Workfl
     restarts,
     ...(parent && { parent: { queue: parent.queue, id: parent.id } }),
     ...(state === 'ended' && isResultInParent && { isResultInParent }),
-    ...leftovers(run, { isStopped, isOpen: state === 'open' }),
+    ...leftovers(run, { isStopped, isOpen: state === 'open' }, calls),
     unreadSignals,
   };
 }
 
-/** Returns the run's last `count` calls that have begun, and why it was stopped. Values beyond a total size are left out. */
-export function stepsOf(run: Run, count: number = Infinity): readonly StoredStep[] {
-  const { activated, ending } = run.head;
+/** Returns those of these calls that have begun, and why the run was stopped. Values beyond a total size are left out. */
+export function stepsOf(run: Run, calls: Iterable<StoredCall>): readonly StoredStep[] {
+  const { ending } = run.head;
   const steps: StoredStep[] = [];
   let bytes = 0;
-  for (const call of run.calls(Math.max(0, activated - count))) {
+  for (const call of calls) {
     if (call.task === undefined) break;
     const value = call.signal?.value ?? call.value;
     bytes += value?.length ?? 0;
