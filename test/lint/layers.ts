@@ -46,7 +46,12 @@ export const LAYERS: readonly Layer[] = [
   { path: 'src/http', imports: PURE_LIB, deterministic: true },
   { path: 'src/http/forwarding', imports: ['src/lib', 'src/http'] },
   { path: 'src/http/sockets', imports: ['src/lib', 'src/http'] },
-  { path: 'src/service', imports: ['src/lib', 'src/client', 'src/http'], declarations: true },
+  {
+    path: 'src/service',
+    imports: ['src/lib', 'src/client', 'src/http'],
+    packages: ['undici'],
+    declarations: true,
+  },
   { path: 'src/testing', imports: ['src/lib', 'src/core', 'src/wire', 'src/node', 'src/client'] },
   {
     path: 'src/testing/simulation',

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
-const VERSIONS = ['20', '24', '26'];
+const VERSIONS = ['20', '22', '24', '26'];
 const ROOT = resolve(import.meta.dirname, '../..');
 /** The npm package that contains Node for this platform. */
 const PACKAGE = `node-${process.platform}-${process.arch}`.replace('darwin-arm64', 'bin-darwin-arm64');

@@ -174,6 +174,7 @@ export const NODES: readonly string[] = [
   'test/node/tls/tls.io.test.ts',
   'test/node/tls/tls-peers.io.test.ts',
   'test/service/calls.io.test.ts',
+  'test/service/dispatchers.io.test.ts',
   'test/service/http-interceptor.io.test.ts',
   'test/service/tls.io.test.ts',
 ];
