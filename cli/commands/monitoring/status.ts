@@ -184,9 +184,11 @@ function cellsOf({ name = '-', endpoint, condition, role, status }: EvaluatedNod
 
 /** Returns notes on the store's usage, each node's problems, the quorum, and the age of the last backup. */
 export function statusNotes({ leader, nodes, isAtRisk }: ClusterState): readonly string[] {
-  const lacksVoter = nodes.some(
-    (node) => hasFailed(node) && node.member !== undefined && node.member.role !== 'learner',
-  );
+  // Only the leader's member list, which has the progress, shows whether a node that this host cannot reach is down.
+  const hasProgress = nodes.some(({ member }) => member?.progress !== undefined);
+  const lacksVoter = nodes
+    .filter(({ status }) => hasProgress || status !== undefined)
+    .some((node) => hasFailed(node) && node.member !== undefined && node.member.role !== 'learner');
   const statuses = nodes.flatMap(({ status }) => status ?? []);
   const { counts } = leader?.status ?? statuses[0] ?? {};
   const ages = statuses.flatMap((status) => status.counts['backupAgeMs'] ?? []);

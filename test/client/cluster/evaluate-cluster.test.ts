@@ -144,3 +144,10 @@ test('a local cluster has no leader if the leader has exited, although its follo
   const reports = [down(1), up(2), up(3)];
   expect(evaluateCluster({ reports, isLocal: true }).leader).toBeUndefined();
 });
+
+test("`status` calls the quorum at risk only if the leader's member list shows that a node is down", () => {
+  const reports = [up(1), up(2), down(3)];
+  const listed = [1, 2, 3].map((id) => member(id, { progress: { recentlyActive: id < 3 } as never }));
+  const notes = [THREE, listed].map((members) => statusNotes(evaluateCluster({ reports, members })).join());
+  expect(notes.map((text) => text.includes('quorum at risk'))).toEqual([false, true]);
+});

@@ -44,6 +44,8 @@ export class UsedFiles {
 
   /** Takes over obsolete files. Retains full-length files for reuse, up to `bytesMax` in total, and removes the others. */
   async add(files: ReadonlyMap<number, number>, bytesMax: number): Promise<void> {
+    // On macOS, LevelDB's sync leaves the writes that made these files obsolete in the drive's cache. Node's sync flushes that.
+    if (files.size > 0) await syncDirectory(this.#directory);
     const retained = new Map<number, number>();
     let left = bytesMax;
     for (const [file, bytes] of [...this.#files, ...files]) {
