@@ -1,5 +1,8 @@
+import { DuckDBInstance } from '@duckdb/node-api';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { NamedKeys } from '../../src/sql/named-keys.ts';
+import { AGGREGATES } from '../../src/sql/rewrite/expression-rewriter.ts';
 import { openSnapshot, sql } from '../../src/sql/sql.ts';
 import { memoryStore } from '../../src/testing/memory/memory-store.ts';
 import { open } from '../client/collection/fixture.ts';
@@ -226,4 +229,46 @@ test('a cast of a mixed path converts each value from its own kind, and an absen
   expect(await column('max(coalesce(w.none, m.none.deeper, w.n))')).toEqual([20]);
   expect(await column('e.value->>0', ", json_each(m->'/$map') e WHERE t.id = 0")).toEqual(['v']);
   for (const unknown of ['none_such', 's.none']) await expect(column(unknown)).rejects.toThrow('none');
+});
+
+test('in HAVING, a name is an alias, except in an aggregate or if it is grouped', async () => {
+  const client = open();
+  await store(client, 't', [
+    { id: 1, total: 2 },
+    { id: 2, total: 'n/a' },
+  ]);
+  for (const end of [
+    'HAVING total::INT > 0',
+    'HAVING max(try_cast(total AS INT)) = 2',
+    'GROUP BY total HAVING total.number = 2',
+  ])
+    expect((await sql(client, `SELECT max(total.number) AS total FROM t ${end}`)).rows).toEqual([
+      { total: 2 },
+    ]);
+});
+
+test('the rewriter knows every aggregate function of DuckDB, and takes no scalar one for it', async () => {
+  const connection = await (await DuckDBInstance.create()).connect();
+  onTestFinished(() => connection.closeSync());
+  const namesOf = async (type: string) => {
+    const statement = `SELECT DISTINCT function_name FROM duckdb_functions() WHERE function_type = '${type}'`;
+    return (await connection.runAndReadAll(statement)).getRows().map(String);
+  };
+  // HAVING allows no window functions.
+  const windows = /rank|_value$|^(?:cume_dist|fill|lag|lead|ntile|row_number)$/;
+  expect(
+    (await namesOf('aggregate')).filter((name) => !AGGREGATES.test(name) && !windows.test(name)),
+  ).toEqual([]);
+  expect((await namesOf('scalar')).filter((name) => AGGREGATES.test(name))).toEqual([]);
+});
+
+test('only a name that a wide object may have needs another pass over the documents', () => {
+  const named = new NamedKeys();
+  const keys = Object.keys(manyKeys(1_000));
+  expect(keys.some((key) => named.admit(key))).toBe(false);
+  expect([named.add('total'), keys.every((key) => named.add(key)), named.add('k1')]).toEqual([
+    false,
+    true,
+    false,
+  ]);
 });

@@ -3,6 +3,7 @@ import { connect } from '../../../src/client/client.ts';
 import { GuardedCluster, headersOf, tokenOf } from '../../node/guarded-cluster.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { refusingPorts } from '../../support/refusing-ports.ts';
+import { until } from '../../support/until.ts';
 import { ITEMS, startApi } from './api-fixture.ts';
 
 test("the nodes authorize each request by its caller's token, and records belong to its user", async () => {
@@ -73,4 +74,21 @@ test('in an outage, only a write with a key has an unknown outcome', async () =>
     outcome: 'unknown',
   });
   expect((await api.request('POST /v1/collections/items/query', {}, key)).body.outcome).toBe('not-applied');
+});
+
+test("a throttled user's requests do not hold up another user's write of the same document", async () => {
+  await using guarded = await GuardedCluster.start(1, { importer: [] });
+  await using api = await startApi(guarded.cluster.address(1), { token: tokenOf('root') });
+  await api.client.auth.setRole('importer', { read: ['collection:items'], write: ['collection:items'] });
+  await api.request(`PUT ${ITEMS}/a`, {}, headersOf('importer'));
+  await api.client.quotas.setRequests({ user: 'importer' }, 1);
+  const increment = (user: string) =>
+    api.request(`PATCH ${ITEMS}/a`, { increment: { stock: 1 } }, headersOf(user));
+  let imported = 0;
+  const imports = Array.from({ length: 40 }, () => increment('importer').then(() => imported++));
+  await until('the first import', () => imported > 0);
+  expect([(await increment('root')).status, imported < 30]).toEqual([200, true]);
+  await api.client.quotas.setRequests({ user: 'importer' }, 100_000);
+  await Promise.all(imports);
+  expect((await api.request(`GET ${ITEMS}/a`, undefined, headersOf('root'))).body.stock).toBe(41);
 });

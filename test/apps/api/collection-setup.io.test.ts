@@ -28,7 +28,7 @@ test('a failed index does not block its repair, and the next process builds it a
   expect((await api.request(`POST ${ITEMS}`, { name: 'same' })).status).toBe(409);
 });
 
-test('the first caller who may write publishes the shape', async () => {
+test('the first write publishes the shape, and no read does', async () => {
   await using guarded = await GuardedCluster.start(1, {});
   await using api = await startApi(guarded.cluster.address(1), { token: tokenOf('root') });
   const { auth, collections } = api.client;
@@ -37,7 +37,9 @@ test('the first caller who may write publishes the shape', async () => {
   await auth.addUser('ann', { roles: ['viewer-of-items'] });
   const { token } = (await auth.createToken('ann')) as { token: string };
   expect((await api.request(...QUERY, { authorization: `Bearer ${token}` })).status).toBe(200);
-  expect(await collections.shapeOf('items')).toEqual([{ kind: 'any' }]);
   await api.request(`GET ${ITEMS}/a`, undefined, headersOf('root'));
+  await api.request(...QUERY, headersOf('root'));
+  expect(await collections.shapeOf('items')).toEqual([{ kind: 'any' }]);
+  await api.request(`PUT ${ITEMS}/a`, {}, headersOf('root'));
   await until('the shape', async () => (await collections.shapeOf('items'))[0]?.kind === 'object');
 });

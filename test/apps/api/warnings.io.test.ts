@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { Definitions } from '../../../src/apps/api/definitions.ts';
 import { defineCollection } from '../../../src/client/collection/define-collection.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { captureWarnings } from '../../support/capture-output.ts';
 import { cases } from '../../support/cases.ts';
 import type { Reply } from '../shop/shop-fixture.ts';
 import { APP, ITEMS, startApi } from './api-fixture.ts';
@@ -28,6 +29,20 @@ const OTHERS = [
   defineCollection('reversing', {
     key: 'id',
     schema: z.object({ id: z.string(), list: z.array(member).transform((list) => list.toReversed()) }),
+  }),
+  defineCollection('discounted', {
+    key: 'id',
+    schema: flat.transform((cart) => (cart.n >= 10 ? { ...cart, discount: 20 } : cart)),
+  }),
+  defineCollection('paid', {
+    key: 'id',
+    schema: z.object({
+      id: z.string(),
+      by: z.discriminatedUnion('kind', [
+        z.object({ kind: z.literal('card'), last4: z.string() }),
+        z.object({ kind: z.literal('transfer'), iban: z.string() }),
+      ]),
+    }),
   }),
   defineCollection('loose', { key: 'id', schema: flat.loose() }),
   defineCollection('open', { key: 'id', schema: flat, derive }),
@@ -68,6 +83,7 @@ function documentWith(n: number, values: readonly (number | undefined)[]) {
 }
 
 test('an unknown field is kept or reported, and strict handling then changes nothing', async () => {
+  captureWarnings();
   const values = fc.array(fc.constantFrom(undefined, 1, 2), { minLength: 3, maxLength: 3 });
   const names = fc.constantFrom(...STRIPPING.map(({ name }) => name));
   const property = fc.asyncProperty(
@@ -197,4 +213,37 @@ test('the header and the log are escaped and bounded, and the log names a field 
     /^[ -~]{1,2000}"and more"$/,
   );
   expect(logged).toHaveLength(2);
+});
+
+test('a PUT keeps no field that the schema has computed, and now removes', async () => {
+  await newer('discounted').insert({ id: 'a', n: 10, discount: 20, note: 'newer' });
+  const reply = await request(
+    'PUT /v1/collections/discounted/documents/a',
+    { n: 1, discount: 20, note: 'newer' },
+    STRICT,
+  );
+  expect([reply.status, await newer('discounted').get('a')]).toEqual([200, { id: 'a', n: 1, note: 'newer' }]);
+});
+
+test('a field of another union branch and an unknown name in `unset` only warn, also under strict handling', async () => {
+  const path = '/v1/collections/paid/documents';
+  const replies = [
+    await request(`POST ${path}`, { id: 'a', by: { kind: 'card', last4: '1234', iban: 'X' } }, STRICT),
+    await request(`PATCH ${path}/a`, { set: { by: { iban: 'X' } }, unset: ['nmae'] }, STRICT),
+    await request(`PUT ${path}/a`, { by: { kind: 'transfer', last4: '1234', iban: 'X' } }, STRICT),
+  ];
+  expect(replies.map((reply) => [reply.status, ...warned(reply)])).toEqual([
+    [201, '/by/iban'],
+    [200, '/set/by/iban', '/unset/0'],
+    [200],
+  ]);
+  expect(await newer('paid').get('a')).toEqual({ id: 'a', by: { kind: 'transfer', iban: 'X' } });
+});
+
+test.each([
+  ['POST /v1/collections/items/query', { limt: 1 }, 'limit'],
+  [`PATCH ${ITEMS}/a`, { name: 'a' }, 'unset'],
+  ['POST /v1/collections/item/documents', {}, 'items'],
+])('the error for an unknown name lists the accepted ones: %s', async (what, body, name) => {
+  expect((await request(what, body)).text).toMatch(new RegExp(`\\(accepted: [^)]*${name}`));
 });

@@ -62,7 +62,11 @@ test('a non-Latin user name is rejected with advice, and all invalid fields are 
       }),
       expect.objectContaining({ in: 'body', pointer: '/email' }),
       { in: 'body', pointer: '/password', detail: 'must not be empty' },
-      { in: 'body', pointer: '/age', detail: 'is not a known field' },
+      {
+        in: 'body',
+        pointer: '/age',
+        detail: expect.stringMatching(/^is not a known field \(accepted: .*email/),
+      },
     ]),
   );
   expect(problem.errors).toHaveLength(4);

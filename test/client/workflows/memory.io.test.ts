@@ -135,3 +135,21 @@ test('a worker keeps the values of waiting runs up to a size, and none of runs t
   for (const id of ids) await (id % 2 === 0 ? flow.cancel(id) : queue.remove(id));
   await until('nothing is left', async () => (await countKept()) === 0);
 });
+
+test('the sends of steps to a queue that waits for space leave small queues their reserve', async () => {
+  const warnings = captureWarnings();
+  await using cluster = await InProcessCluster.start(1, { stateBytesMax: 4_000_000 });
+  await using client = connect(cluster.address(1));
+  const [pages, orders] = [client.workflow(defineWorkflow('page')), client.workflow(defineWorkflow('order'))];
+  await client.queue('page').configure({ bytesMax: 10_000 });
+  pages.work(() => 'x'.repeat(20_000), ALONE);
+  await pages.result(await pages.start({}));
+  await Promise.all(Array.from({ length: 60 }, () => orders.start({})));
+  const start = client.queue('page').op.send('x'.repeat(40_000));
+  orders.work((_, run) => run.step('print', ({ tx }) => tx.do(start)), { ...ALONE, stopMs: 1 });
+  await until('a refused step', () =>
+    warnings.some(({ message }) => message.startsWith('a step of "order"')),
+  );
+  expect((await client.queue('page').summary()).bytes).toBeGreaterThan(1_000_000);
+  await client.queue('mails').send('hello');
+});

@@ -1,6 +1,6 @@
 /** No ordinary operation destroys the only copy of what a reverted cluster has lost. */
 
-import { renameSync } from 'node:fs';
+import { renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { BACKUP_NAMES_MAX } from '../../../src/core/machine/features/backup/backup-requests.ts';
@@ -111,4 +111,21 @@ test("a restored cluster has its users' locks, but not those of its predecessor'
   await standby;
   await using restored = await startRestored(storedBackup(join(folder, report!.file)));
   expect(await restored.client.locks.list()).toMatchObject([{ name: 'mine' }]);
+});
+
+test('under another path of the destination, only the lost history is deleted', async () => {
+  await using site = await RevertedSite.start({ isEncrypted: true });
+  await site.copyNodes();
+  await site.write();
+  const { file } = (await createScheduler(site.client, site.folder, site.clock).scheduler.runOnce(signal))!;
+  await site.revert();
+  const current = await site.write();
+  expect(await site.isShipped(current)).toBe(true);
+  await site.shipping.stop();
+  const share = join(temporaryDirectory(), 'share');
+  symlinkSync(site.folder, share);
+  expect(await site.run('backup', 'prune', share, '--delete-lost', '--yes')).toMatchObject({ status: 0 });
+  expect(site.files()).not.toContain(file);
+  expect(await site.restore()).toEqual(current.keys);
+  expect((await new BackupsClient(site.client).history({})).lost).toEqual([]);
 });

@@ -6,6 +6,7 @@ import {
   CUSTOM_ID_TTL_MS,
   RESULT_TTL_MS,
 } from '../../../../../src/core/machine/features/queue/queue-limits.ts';
+import { runResultBytes } from '../../../../../src/core/machine/features/queue/workflow/run-results.ts';
 import { TXN } from '../../../../../src/core/machine/root/txn/txn-requests.ts';
 import { SINCE } from '../../../../../src/lib/base/version.ts';
 import { downgradeFrame, requiredVersionOf } from '../../../../../src/wire/downgrade-frame.ts';
@@ -57,7 +58,8 @@ test('generated IDs take nothing of the budget, and the oldest go when the budge
   expect(records.settledBytes - bytes).toBe(23);
   expect(messagesShare(records, bytes)).toBeLessThan(0.01);
   expect(dueEviction(records, 10 * bytes, bytes)).toBeUndefined();
-  expect(dueEviction(records, 10 * bytes, 9 * bytes)).toEqual({ evictIds: 0 });
+  expect(dueEviction(records, 10 * bytes, 8 * bytes)).toEqual({ evictIds: Math.floor(0.05 * bytes) });
+  expect(dueEviction(records, 10 * bytes, 10 * bytes)).toEqual({ evictIds: 0 });
   jobs.store.tick(dueEviction(records, bytes, bytes));
   expect([find(jobs, 'id-50').outcome, find(jobs, 'id-60').outcome]).toEqual([undefined, 'completed']);
 });
@@ -66,7 +68,7 @@ test('a generated ID counts with its result, and lasts as long, even if that is 
   const jobs = new Jobs();
   jobs.run('configure', { idTtlMs: 1 });
   const id = finish(jobs, 'late', 'with-result');
-  expect((jobs.summary as { bytes: number }).bytes).toBeGreaterThan(100);
+  expect(runResultBytes(jobs.store.tree.space(QUEUE))).toBeGreaterThan(100);
   jobs.pass(60_000);
   jobs.store.run('kv', { kind: 'put', key: `kvorum/jobs/q/${id}`, value: body, ttlMs: RESULT_TTL_MS });
   jobs.pass(RESULT_TTL_MS - 1);
@@ -98,4 +100,17 @@ test('an older cluster gets a generated ID as a custom one, also in a transactio
   const frame: Untyped = { kind: 'command', id: 1, machine: TXN, body: txn };
   expect(requiredVersionOf(frame)).toBe(SINCE.generatedIds);
   expect(requiredVersionOf(downgradeFrame(frame, SINCE.generatedIds - 1))).toBe(SINCE.workflowRuns);
+});
+
+test("from protocol 18, the ID of a result counts in the shared budget, but not in its queue's", () => {
+  const jobs = new Jobs(SINCE.sharedResultIds - 1);
+  const sizes = () => ['q', ''].map((queue) => runResultBytes(jobs.store.tree.space(QUEUE), queue));
+  finish(jobs, 'old', 'with-result');
+  const [bytes = 0] = sizes();
+  expect(bytes).toBeGreaterThan(100);
+  jobs.store.tick({ raiseTo: SINCE.sharedResultIds });
+  finish(jobs, 'new', 'with-result');
+  expect(sizes()).toEqual([bytes, 2 * bytes + 1]);
+  jobs.pass(RESULT_TTL_MS);
+  expect(sizes()).toEqual([0, 0]);
 });
