@@ -90,7 +90,7 @@ test('a wait ends by its deadline or a disconnect, and frees the documents that 
     signal = new AbortController().signal,
   ) =>
     takeTurn(
-      { order, client, call: { timeoutMs }, disconnectSignal: () => signal } as ApiCall,
+      { order, client, call: { timeoutMs }, disconnectSignal: () => signal } as unknown as ApiCall,
       keys.map((key) => ({ operation: DATA_OPERATIONS.update, fields: { collection: 'items', key } })),
       write,
     );
