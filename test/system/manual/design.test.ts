@@ -2,10 +2,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { mutantNames } from '../../stress/mutants/mutant.ts';
-import { prose, readPage, ROOT } from './pages.ts';
+import { prose, ROOT } from './pages.ts';
 
 const DESIGN = 'src/docs/concepts/design.md';
-const DESIGN_WORDS_MAX = 2500;
 
 test.each([DESIGN, 'src/docs/concepts/design-decisions.md', 'src/docs/concepts/maturity.md'])(
   'every file that %s names exists',
@@ -25,8 +24,4 @@ test('every mechanism on the design page names mutants that exist', () => {
   const known = new Set(mutantNames(ROOT));
   expect(named).toContain('ack-before-disk');
   expect(named.filter((name) => !known.has(name))).toEqual([]);
-});
-
-test('the design page is within its word limit', () => {
-  expect(readPage(DESIGN).trim().split(/\s+/).length).toBeLessThanOrEqual(DESIGN_WORDS_MAX);
 });

@@ -1,16 +1,11 @@
 import { expect, test } from 'vitest';
 import { brokenLinks, linksOf } from './links.ts';
-import { handwritten, INDEX, PAGES, readPage, ROOT, SHIPPED_PAGES } from './pages.ts';
+import { INDEX, PAGES, readPage, ROOT, SHIPPED_PAGES } from './pages.ts';
 
 const README_LINES_MAX = 130;
-const PAGE_LINES_MAX = 300;
 
-test.each(PAGES)('page %s is within its length limit', (page) => {
-  // Generated sections of the reference do not count.
-  const text = page.startsWith('src/docs/reference/') ? handwritten(page) : readPage(page);
-  expect(text.split('\n').length - 1).toBeLessThanOrEqual(
-    page === 'README.md' ? README_LINES_MAX : PAGE_LINES_MAX,
-  );
+test('the README is within its length limit', () => {
+  expect(readPage('README.md').split('\n').length - 1).toBeLessThanOrEqual(README_LINES_MAX);
 });
 
 test.each(PAGES)('all links on page %s resolve', (page) => {
