@@ -5,7 +5,7 @@ import { defineConfig } from 'vitest/config';
 import type { UserWorkspaceConfig, ViteUserConfig } from 'vitest/config';
 import { parseCLI } from 'vitest/node';
 import { BUILT, builtModules } from './support/built-modules.ts';
-import { IS_THOROUGH } from './support/cases.ts';
+import { IS_THOROUGH, PARTITION_CASES } from './support/cases.ts';
 import { ListReporter } from './support/list-reporter.ts';
 import { LongestFirst } from './support/longest-first.ts';
 import { ProgressReporter } from './support/progress-reporter.ts';
@@ -103,7 +103,7 @@ const config: ViteUserConfig = defineConfig({
       project('package', 2, { include: [...PACKAGE, ...SAMPLES], exclude: DEFERRED, ...LONG_TIMEOUTS }),
       project('partitions', 2, {
         include: [...PARTITIONS],
-        env: { ...shared.env, CASES: process.env['CASES'] ?? '30' },
+        env: { ...shared.env, CASES: process.env['CASES'] ?? String(PARTITION_CASES) },
       }),
       project('long', 2, { include: [...LONG], exclude: HAS_FILTER ? [] : [...RELEASES], ...LONG_TIMEOUTS }),
       project('peers', 3, {

@@ -8,3 +8,6 @@ const QUICK_SHARE = 1 / 3;
 export function cases(full: number): number {
   return IS_THOROUGH ? full : Math.ceil(full * QUICK_SHARE);
 }
+
+/** Schedules for each cluster size in `npm run test:partitions`, unless `CASES` is set. */
+export const PARTITION_CASES = 100;

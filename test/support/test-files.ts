@@ -129,6 +129,7 @@ export const PARTITIONS: readonly string[] = [
   'test/node/peers/failover.io.test.ts',
   'test/node/peers/slow-link.long.test.ts',
   'test/system/processes/minority.long.test.ts',
+  'test/system/partitions/*.test.ts',
 ];
 
 /** Run by `npm run test:releases`: they build and run earlier releases. */

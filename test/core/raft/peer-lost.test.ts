@@ -198,3 +198,23 @@ test.for(['voter', 'learner'])('a %s aborts only movable reads when its election
   });
   expect([aborted[20], aborted[50], aborted.flat()]).toEqual([[1], [2], [1, 2]]);
 });
+
+test('a heartbeat that asks for no promise leaves the earlier one in force', () => {
+  const play = ScriptedCluster.withLeader(3, ON_DEMAND);
+  play.tick(3);
+  leaseRead(play);
+  play.tick(34);
+  play.isolate(1);
+  notice(play, [2, 3]);
+  expect([play.stateOf(1).holdsLease, play.leader.term]).toEqual([true, 1]);
+});
+
+test('a lease does not resume after a transfer has timed out, since its target may still campaign', () => {
+  const play = ScriptedCluster.withLeader(3, ON_DEMAND);
+  play.tick(3);
+  leaseRead(play);
+  play.lost.add('timeout-now');
+  play.raft(1).transferLeadership(2);
+  play.tick(15);
+  expect(play.stateOf(1)).toMatchObject({ role: 'leader', transfer: undefined, holdsLease: false });
+});

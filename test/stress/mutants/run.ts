@@ -8,6 +8,8 @@
  * run, because a simulator that misses it proves nothing.
  *
  * `--sample N` runs N mutants that are marked as quick. The commit hash chooses them, so CI covers all of them over time.
+ *
+ * `--by partitions` runs only the partition properties, with `CASES` cases, and fails if they find too few mutants.
  */
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -20,6 +22,7 @@ import { fileURLToPath } from 'node:url';
 import { scriptFlags } from '../../../bench/script-flags.ts';
 import { copyBuild, applyMutant } from './apply-mutant.ts';
 import { mutantNames, readMutant } from './mutant.ts';
+import { nodesFor, scoredMutants, seekInBuild, seekMutant } from './partition-score.ts';
 import { runTests } from './run-tests.ts';
 import type { SearchResult } from './seek.ts';
 
@@ -31,8 +34,10 @@ interface MutantResult extends SearchResult {
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 /** A seed takes about a second. A seed that takes this long is considered to hang. */
 const ENDLESS_SECONDS = 30;
+const PARTITION_SCORE_MIN = 0.75;
 
 const flags = scriptFlags('stress -- mutants', {
+  by: { type: 'string' },
   only: { type: 'string' },
   sample: { type: 'string' },
   // The rarest bugs appear in one of several thousand seeds.
@@ -44,7 +49,28 @@ const flags = scriptFlags('stress -- mutants', {
 /** Caches whether the correct build passes a set of tests or a seed, because many mutants are detected by the same ones. */
 const passes = new Map<string, Promise<boolean>>();
 
-await main();
+if (flags.by === undefined) await main();
+else if (flags.by === 'partitions' && flags.sample === undefined) await scorePartitions();
+else throw new Error('--by takes only the value partitions, and excludes --sample');
+
+async function scorePartitions(): Promise<void> {
+  const names = flags.only?.split(',') ?? scoredMutants(ROOT);
+  const survivors: string[] = [];
+  await inParallel(names, async (name) => {
+    const { cases, violation } = await seekMutant(ROOT, name, flags.seed);
+    if (violation === undefined) survivors.push(name);
+    console.info(`${name.padEnd(40)} ${String(cases).padStart(5)} cases  ${violation ?? 'NOT FOUND'}`);
+  });
+  for (const nodes of new Set(names.map((name) => nodesFor(ROOT, name)))) {
+    console.info(`checking that ${nodes} nodes pass without a mutant`);
+    const { violation } = await seekInBuild(ROOT, nodes, flags.seed);
+    if (violation !== undefined) throw new Error(`the correct build fails too: ${violation}`);
+  }
+  const found = names.length - survivors.length;
+  console.info(`${found} of ${names.length} mutants found`);
+  if (survivors.length > 0) console.info(`not found: ${survivors.join(', ')}`);
+  if (found < PARTITION_SCORE_MIN * names.length) process.exitCode = 1;
+}
 
 async function main(): Promise<void> {
   const names =

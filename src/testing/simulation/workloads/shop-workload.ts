@@ -47,7 +47,7 @@ export class ShopWorkload implements Workload {
 
   #command(random: Random, submit: Submit, order: Order): void {
     const channel = this.#channel;
-    const choice = random.integer(1, 27);
+    const choice = random.integer(1, 29);
     if (choice <= 5) buy(channel, random, submit);
     else if (choice === 6) setLine(channel, random, submit, order);
     else if (choice <= 8) checkOut(channel, random, submit, order);
@@ -60,6 +60,7 @@ export class ShopWorkload implements Workload {
     else if (choice <= 23) this.#registering.next(random, submit);
     else if (choice <= 25) this.#loggingIn.next(random, submit);
     else if (choice === 26) archive(channel, random, submit, order);
+    else if (choice <= 28) channel.send(random, submit, this.#amend(random, order));
     else channel.repeat(random, submit);
   }
 
@@ -72,6 +73,15 @@ export class ShopWorkload implements Workload {
       { kind: 'confirm-order', orderId },
       { kind: 'cancel-order', orderId },
       { kind: 'cancel-order', orderId, by: 'customer' },
+    ]);
+  }
+
+  /** Draws a command that moves neither stock nor money. */
+  #amend(random: Random, { orderId }: Order): ShopCommand {
+    return random.pick<ShopCommand>([
+      { kind: 'change-address', orderId, address: { street: `${this.#channel.fresh()} Side Street` } },
+      { kind: 'confirm-receipt', orderId },
+      { kind: 'set-currency', currency: random.pick(['EUR', 'USD']) },
     ]);
   }
 

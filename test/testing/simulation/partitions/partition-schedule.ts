@@ -1,96 +1,145 @@
-/** Schedules that split a simulated cluster while clients call. They are plain data, so fast-check can shrink them. */
+/** Schedules of faults and calls for a simulated cluster. They are plain data, so fast-check can shrink them. */
 
 import fc from 'fast-check';
 import type { SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
-import { linksAcross } from '../../../../src/testing/simulation/faults/links.ts';
-import type { NetworkSwarm } from '../../../../src/testing/simulation/faults/swarm.ts';
-import { toText } from '../../../../src/testing/simulation/violation.ts';
-import type { World } from '../../../../src/testing/simulation/world.ts';
-
-/** Completes a generated call with what only the run knows, such as the ID of a product. */
-export type CompleteCall = (call: SimulatedCall) => SimulatedCall;
+import type { MemberAction } from '../../../../src/testing/simulation/faults/actions.ts';
+import { reads, writes } from './partition-calls.ts';
 
 export interface Schedule {
-  /** Decides latencies and election timeouts. */
+  /** Decides latencies, election timeouts, and the nodes of transfers and membership changes. */
   readonly seed: number;
-  readonly links: keyof typeof LINKS;
-  readonly splits: readonly Split[];
+  readonly links: 'local' | 'distant' | 'distant and slow';
+  /** The longest time of a sync. */
+  readonly syncMs: number;
+  /** Time for which a leader renews its lease after a lease read. */
+  readonly leaseIdleMs: number;
+  readonly steps: readonly Step[];
 }
 
-interface Split {
-  /** The minority, as offsets from the leader's ID: 0 is the leader. */
-  readonly minority: readonly number[];
-  /** The calls during the split, each `afterMs` after the previous one. */
-  readonly calls: readonly {
-    readonly afterMs: number;
-    readonly client: number;
-    readonly call: SimulatedCall;
-  }[];
-  /** Time from the last call until the split heals. */
-  readonly healAfterMs: number;
-  /** The nodes that crash as it heals. They lose what they have not synced. */
-  readonly crash: 'none' | 'leader' | 'all';
-  /** Time until the next split. */
-  readonly pauseMs: number;
+export interface Step {
+  /** Time in ms since the previous step, or a moment to wait for. */
+  readonly after: number | Moment;
+  readonly act: Fault | Calls;
 }
 
-const DOWN_MS = 200;
+export type Moment =
+  | 'a candidate'
+  | 'a new leader'
+  | 'a transfer'
+  | 'a request to take over'
+  | 'an uncommitted configuration'
+  | 'a joint configuration';
 
-/** The links between the nodes. The election timeout is four of the longest round trips. */
-export const LINKS: Readonly<Record<'local' | 'distant' | 'distant and slow', Partial<NetworkSwarm>>> = {
-  local: {},
-  distant: { roundTripMaxUs: 100_000, resetsConnections: true },
-  'distant and slow': { roundTripMaxUs: 100_000, bytesPerSecondMin: 4000 },
+/** A node, as an offset among the nodes. 0 is the leader, or the node of the step's moment, such as a transfer's target. */
+type Offset = number;
+
+/** Affects the links between some nodes and the others. A partial fault spares one of the others. */
+export interface LinkFault {
+  readonly kind: 'cut' | 'refuse' | 'reset' | 'delay';
+  readonly nodes: readonly Offset[];
+  readonly shape: 'both ways' | 'outgoing' | 'incoming' | 'partial';
+  readonly lastsMs: number;
+}
+
+export interface NodeFault {
+  readonly kind: 'restart' | 'pause';
+  readonly nodes: readonly Offset[];
+  readonly lastsMs: number;
+}
+
+export type Fault = LinkFault | NodeFault | MemberAction;
+
+/** A call that is repeated while later steps run. A write has a client, which retries it. A read goes to one node. */
+export interface Calls {
+  readonly kind: 'calls';
+  readonly call: SimulatedCall;
+  /** The client of a write, or the `Offset` of a read. */
+  readonly at: number;
+  readonly times: number;
+  readonly everyMs: number;
+}
+
+const TRANSFER: MemberAction = {
+  kind: 'membership',
+  change: 'transfer',
+  count: 1,
+  transition: 'auto',
+  when: 'now',
 };
 
-/** Every schedule, however far it is shrunk, has a split with a call during it. */
-export function schedules(nodes: number, call: fc.Arbitrary<SimulatedCall>): fc.Arbitrary<Schedule> {
-  const split = fc.record({
-    minority: fc.uniqueArray(fc.nat(nodes - 1), { minLength: 1, maxLength: Math.floor(nodes / 2) }),
-    calls: fc.array(fc.record({ afterMs: timeMs(0, 300), client: fc.nat(2), call }), { minLength: 1 }),
-    healAfterMs: timeMs(50, 2000),
-    crash: fc.constantFrom('none', 'none', 'leader', 'all'),
-    pauseMs: timeMs(0, 1500),
-  });
+const memberChanges: fc.Arbitrary<MemberAction> = fc.record({
+  kind: fc.constant('membership'),
+  change: fc.constantFrom('demote', 'add', 'promote', 'replace', 'replace', 'remove', 'remove-leader'),
+  count: fc.integer({ min: 1, max: 2 }),
+  transition: fc.constantFrom('auto', 'joint', 'explicit'),
+  when: fc.constantFrom('now', 'now', 'twice'),
+});
+
+/** A schedule has rounds. Each starts some calls and a fault, and may add faults at the moments that this one leads to. */
+export function schedules(size: number): fc.Arbitrary<Schedule> {
+  const fault = faults(size);
+  const next = fc.oneof({ arbitrary: fault, weight: 5 }, fc.constant(TRANSFER), memberChanges);
+  const chain = (
+    first: fc.Arbitrary<Fault>,
+    ...moments: (Moment | number)[]
+  ): fc.Arbitrary<readonly Step[]> =>
+    fc
+      .tuple(
+        fc.record({ after: timeMs(0, 600), act: first }),
+        fc.array(fc.record({ after: fc.constantFrom(...moments), act: next }), { maxLength: 3 }),
+      )
+      .map(([step, later]) => [step, ...later]);
+  const round = fc.tuple(
+    fc.record({ after: timeMs(0, 2500), act: calls(size) }),
+    fc.array(fc.record({ after: fc.constant(0), act: calls(size) }), { maxLength: 4 }),
+    fc.oneof(
+      { withCrossShrink: true },
+      { arbitrary: chain(fault, 0, 300, 'a candidate', 'a new leader'), weight: 2 },
+      chain(fc.constant(TRANSFER), 'a transfer', 'a request to take over', 'a new leader'),
+      chain(memberChanges, 0, 'an uncommitted configuration', 'a joint configuration'),
+    ),
+  );
   return fc.record({
     seed: fc.noShrink(fc.nat()),
-    splits: fc.array(split, { minLength: 1, maxLength: 4 }),
-    links: fc.constantFrom('local', 'distant', 'distant and slow'),
+    steps: fc.array(round, { minLength: 1, maxLength: 6 }).map((rounds) => rounds.flat(2)),
+    links: fc.constantFrom('local', 'local', 'distant', 'distant', 'distant and slow'),
+    syncMs: fc.constantFrom(5, 40),
+    leaseIdleMs: fc.constantFrom(60_000, 100),
+  });
+}
+
+function faults(size: number): fc.Arbitrary<Fault> {
+  const some = (maxLength: number): fc.Arbitrary<readonly Offset[]> =>
+    fc.oneof(
+      { withCrossShrink: true },
+      fc.constant([0]),
+      fc.uniqueArray(fc.nat(size - 1), { minLength: 1, maxLength }),
+    );
+  const ofLinks: fc.Arbitrary<LinkFault> = fc.record({
+    kind: fc.constantFrom('cut', 'cut', 'refuse', 'refuse', 'reset', 'delay', 'delay'),
+    nodes: some(Math.floor(size / 2)),
+    shape: fc.constantFrom('both ways', 'both ways', 'outgoing', 'incoming', 'partial'),
+    lastsMs: timeMs(50, 2500),
+  });
+  const ofNodes: fc.Arbitrary<NodeFault> = fc.record({
+    kind: fc.constantFrom('restart', 'restart', 'pause'),
+    nodes: some(size),
+    lastsMs: fc.constantFrom(10, 50, 300, 1500),
+  });
+  return fc.oneof({ arbitrary: ofLinks, weight: 2 }, ofNodes);
+}
+
+function calls(size: number): fc.Arbitrary<Calls> {
+  return fc.record({
+    kind: fc.constant('calls'),
+    call: fc.oneof(writes, reads),
+    at: fc.nat(size - 1),
+    times: fc.constantFrom(1, 3, 10, 20),
+    everyMs: fc.constantFrom(100, 20, 300),
   });
 }
 
 /** Coarse times shrink in a few steps. */
 function timeMs(min: number, max: number): fc.Arbitrary<number> {
   return fc.integer({ min: min / 50, max: max / 50 }).map((steps) => steps * 50);
-}
-
-/** Runs the splits, and passes a line for each step to `log` before it takes effect. */
-export function runSplits(
-  world: World,
-  { splits }: Schedule,
-  complete: CompleteCall,
-  log: (line: string) => void,
-): void {
-  const note = (text: string): void =>
-    log(`${(world.events.nowUs / 1000).toFixed(0).padStart(6)} ms  ${text}`);
-  const ids = world.nodes.map(({ id }) => id);
-  for (const { minority, calls, healAfterMs, crash, pauseMs } of splits) {
-    const leader = world.leader?.id;
-    const side = new Set(minority.map((offset) => (((leader ?? 1) - 1 + offset) % ids.length) + 1));
-    const lastsMs = calls.reduce((sum, { afterMs }) => sum + afterMs, healAfterMs);
-    note(
-      `partition ${[...side].join()}/${ids.filter((id) => !side.has(id)).join()} (leader: ${leader ?? 'none'})`,
-    );
-    world.perform({ kind: 'partition', links: linksAcross(ids, side), lastsMs });
-    for (const { afterMs, client, call } of calls) {
-      world.run(afterMs);
-      note(`client ${client + 1}: ${call.machine} ${toText(call.body)}`);
-      world.clients[client]!.submit(complete(call));
-    }
-    world.run(healAfterMs);
-    note(crash === 'none' ? 'heal' : `heal, and crash: ${crash}`);
-    if (crash === 'leader') world.perform({ kind: 'crash', target: 'leader', downMs: DOWN_MS });
-    if (crash === 'all') world.perform({ kind: 'power-cut', downMs: DOWN_MS });
-    world.run(pauseMs);
-  }
 }

@@ -1,12 +1,23 @@
 import { expect, test } from 'vitest';
-import { checkProperty, CHECKS } from './check-property.ts';
+import { PARTITION_CASES } from '../../../support/cases.ts';
+import { checkSchedules, CLUSTER_SIZES } from './check-schedules.ts';
+import { PROPERTIES } from './partition-properties.ts';
 
-for (const check of CHECKS) {
-  test(check.name, async ({ annotate }) => {
-    const { cases, observed, failure } = checkProperty(check, process.env);
-    if (failure !== undefined) throw new Error(failure);
-    // A few cases may observe nothing, but a whole run that does has checked nothing.
-    if (cases >= 20) expect(observed).toBeGreaterThan(0);
-    await annotate(`${cases} cases, ${observed} ${check.observations}`);
-  });
+// `CASES` may ask for any number, so the test has no timeout.
+test.for(CLUSTER_SIZES)('%i nodes keep their guarantees', { timeout: 0 }, async (nodes, { annotate }) => {
+  const { cases, observed, faults, failure } = checkSchedules(nodes, process.env);
+  if (failure !== undefined) throw new Error(failure);
+  // A few cases may observe nothing, but a whole run that does has checked nothing.
+  if (cases >= PARTITION_CASES) expect(Object.values({ ...observed, ...faults })).not.toContain(0);
+  const rows = [
+    ...PROPERTIES.map(({ name, observations }) => row(observed[name], `${observations}: ${name}`)),
+    ...Object.keys(faults)
+      .toSorted()
+      .map((name) => row(faults[name], name)),
+  ];
+  await annotate([`${cases} cases`, ...rows].join('\n'));
+});
+
+function row(count: number | undefined, text: string): string {
+  return `${String(count).padStart(14)} ${text}`;
 }

@@ -4,12 +4,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startNode } from '../../../cli/run-cli.ts';
 import { applyMutant } from '../../../stress/mutants/apply-mutant.ts';
 import { ROOT } from '../../../system/manual/pages.ts';
-import type { Report } from './check-property.ts';
+import type { Report } from './check-schedules.ts';
 
 const FOLDER = 'dist/test/testing/simulation/partitions';
-const PROGRAM = `import { checkProperty, CHECKS } from './${FOLDER}/check-property.js';
-const check = CHECKS.find(({ name }) => name === process.argv[1]);
-console.log(JSON.stringify(checkProperty(check, process.env)));`;
+const PROGRAM = `import { checkSchedules } from './${FOLDER}/check-schedules.js';
+console.log(JSON.stringify(checkSchedules(parseInt(process.argv[1]), process.env)));`;
 
 async function checkIn(cwd: string, name: string, env: Record<string, string>): Promise<Report> {
   const { stdout, stderr } = await startNode(['--input-type=module', '--eval', PROGRAM, name], { cwd, env })
@@ -23,13 +22,13 @@ test('a planted Raft bug is found, shrunk and replayed', async ({ annotate }) =>
   onTestFinished(() => rmSync(planted, { recursive: true }));
   cpSync(join(ROOT, FOLDER), join(planted, FOLDER), { recursive: true });
 
-  const { failure = '' } = await checkIn(planted, '3 nodes: no acknowledged write is lost', {
+  const { failure = '' } = await checkIn(planted, '3 nodes', {
     SEED: '1',
     CASES: '100',
   });
   const [summary = '', ...found] = failure.split('\n');
   expect(summary).toMatch(/shrunk [1-9]\d* times/);
-  expect(failure.match(/(?<= ms {2})\w+/g)).toEqual(['partition', 'client', 'heal']);
+  expect(failure.match(/ ms {2}leader /g)?.length).toBeLessThanOrEqual(4);
 
   const [, SEED = '', REPLAY = '', name = ''] =
     /^Replay: SEED=(\S+) REPLAY=(\S+) .* -t '(.+)'$/m.exec(failure) ?? [];

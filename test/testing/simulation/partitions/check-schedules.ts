@@ -1,0 +1,111 @@
+import fc from 'fast-check';
+import type { NetworkSwarm, Swarm } from '../../../../src/testing/simulation/faults/swarm.ts';
+import { builtInSubject, execute } from '../../../../src/testing/simulation/run.ts';
+import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
+import { PROPERTIES } from './partition-properties.ts';
+import { type Schedule, schedules } from './partition-schedule.ts';
+import { ScheduleRunner } from './schedule-runner.ts';
+
+export interface Report {
+  readonly cases: number;
+  /** For each property, how many of its `observations` all cases had. */
+  readonly observed: Record<string, number>;
+  /** How often each fault and moment occurred. */
+  readonly faults: Record<string, number>;
+  /** The violation, the shrunk schedule, and the command that replays it. */
+  readonly failure: string | undefined;
+}
+
+export const CLUSTER_SIZES: readonly number[] = [3, 5];
+/** The number of cases in `npm test`. */
+const SHORT_CASES = 8;
+const FIRST_ELECTION_MS = 1200;
+
+/** The election timeout is four of the longest round trips. */
+const LINKS: Readonly<Record<Schedule['links'], Partial<NetworkSwarm>>> = {
+  local: {},
+  distant: { roundTripMaxUs: 100_000 },
+  'distant and slow': { roundTripMaxUs: 100_000, bytesPerSecondMin: 4000 },
+};
+
+/** The simulator's counters of the requests that a leader may refuse, and their names in the report. */
+const OUTCOMES = {
+  'leadership transferred': 'transfers',
+  'leader transfer failed': 'failed transfers',
+  'members changed': 'membership changes',
+};
+
+/** Runs `CASES` schedules of `SEED`, and shrinks the first that fails. `REPLAY` is fast-check's path to a single one. */
+export function checkSchedules(
+  nodes: number,
+  { SEED, CASES, REPLAY }: NodeJS.ProcessEnv,
+  { shrinks = true }: { readonly shrinks?: boolean } = {},
+): Report {
+  const counts = { observed: {}, faults: {} };
+  const details = fc.check(
+    fc.property(schedules(nodes), (schedule) => runCase(nodes, schedule, counts)),
+    {
+      seed: Number(SEED),
+      numRuns: Number(CASES ?? SHORT_CASES),
+      unbiased: true,
+      endOnFailure: !shrinks,
+      ...(REPLAY !== undefined && { path: REPLAY, numRuns: 1, endOnFailure: true }),
+    },
+  );
+  const { failed, numRuns: cases, numShrinks, errorInstance, counterexamplePath } = details;
+  if (!failed) return { cases, ...counts, failure: undefined };
+  const failure = [
+    `Case ${cases} failed, and was shrunk ${numShrinks} times.`,
+    (errorInstance as Error).message,
+    `Replay: SEED=${SEED} REPLAY=${counterexamplePath} npm run test:partitions -- partitions.test -t '${nodes} nodes'`,
+  ].join('\n');
+  return { cases, ...counts, failure };
+}
+
+/** A violation throws, with the steps that led to it. */
+function runCase(
+  nodes: number,
+  schedule: Schedule,
+  { observed, faults }: Pick<Report, 'observed' | 'faults'>,
+): void {
+  const { seed, links, syncMs, leaseIdleMs } = schedule;
+  const swarm = swarmOf(nodes, schedule);
+  const steps: string[] = [];
+  let checkAll: () => void;
+  const workload = { name: 'partitions', next: () => undefined, check: () => checkAll() };
+  const { failure, marks } = execute(
+    { seed },
+    swarm,
+    { ...builtInSubject(swarm), workloads: [workload] },
+    (world) => {
+      world.run(FIRST_ELECTION_MS);
+      const runner = new ScheduleRunner(world, {
+        log: (line) => steps.push(line),
+        count: (what) => add(faults, what, 1),
+      });
+      for (const step of schedule.steps) runner.run(step);
+      const recoveryMs = runner.heal();
+      checkAll = () => PROPERTIES.forEach(({ name, check }) => add(observed, name, check(world, recoveryMs)));
+    },
+  );
+  for (const [mark, name] of Object.entries(OUTCOMES)) add(faults, name, marks[mark] ?? 0);
+  if (failure === undefined) return;
+  const conditions = `Links: ${links}. Syncs: up to ${syncMs} ms. Unused leases: ${leaseIdleMs} ms.`;
+  throw new Error([failure.detail, conditions, 'Schedule:', ...steps].join('\n'));
+}
+
+function swarmOf(nodes: number, { links, syncMs, leaseIdleMs }: Schedule): Swarm {
+  const quiet = quietSwarm({ nodes });
+  const network = { ...quiet.network, tailMaxUs: 0, ...LINKS[links] };
+  return {
+    ...quiet,
+    upgradeChance: 0,
+    leaseIdleMs,
+    network,
+    disk: { ...quiet.disk, writeMaxUs: syncMs * 1000 },
+  };
+}
+
+function add(counts: Record<string, number>, name: string, count: number): void {
+  counts[name] = (counts[name] ?? 0) + count;
+}
