@@ -124,6 +124,7 @@ export class ClusterSupervisor {
     const { id, process: supervised } = part;
     while (!stop.aborted && !supervised.hasDied) {
       if (!hasWorked && supervised.state === 'running') hasWorked = await isReady(part.kind, part.address());
+      await supervised.throttleWhileSlow(stop);
       await sleep(POLL_INTERVAL_MS, { signal: stop });
     }
     const isRemoved = typeof id === 'number' && (await this.#cluster.hasRecordedRemoval(id));

@@ -30,6 +30,7 @@ import { SECURED_PUTS_BENCHMARK } from './secured-puts.ts';
 import { SHOP_BENCHMARK } from './shop.ts';
 import { SIMULATOR_BENCHMARK } from './simulator.ts';
 import { FIVE_NODES_BENCHMARK, LARGE_VALUES_BENCHMARK, MILLION_KEYS_BENCHMARK } from './sizes.ts';
+import { SLOW_LEADER_BENCHMARK } from './slow-leader.ts';
 import { SQL_BENCHMARK, SQL_REFRESH_BENCHMARK } from './sql.ts';
 import { START_BENCHMARK } from './start.ts';
 import { TXNS_BENCHMARK } from './txns.ts';
@@ -67,6 +68,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   WATCHED_KEYS_BENCHMARK,
   FAILOVER_BENCHMARK,
   reconnectBenchmark(),
+  SLOW_LEADER_BENCHMARK,
   OVERLOAD_BENCHMARK,
   NEIGHBOURS_BENCHMARK,
   MILLION_KEYS_BENCHMARK,

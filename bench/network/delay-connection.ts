@@ -8,15 +8,22 @@ const WINDOW_BYTES = 16 * 1024 * 1024;
  * Connects an accepted socket to a local port, as if that were `rttMs` away. Data, closes and resets take half a round
  * trip, and the caller's data first waits one round trip for the TCP handshake. The kernel has already accepted the
  * caller, so a refusal reaches it as a reset, after one round trip.
+ *
+ * @param addedRttMs - returns what a slow link now adds to the round trip of data
  */
-export function delayConnection(caller: Socket, port: number, rttMs: number): void {
+export function delayConnection(
+  caller: Socket,
+  port: number,
+  rttMs: number,
+  addedRttMs: () => number = () => 0,
+): void {
   const server = new Socket({ allowHalfOpen: true }).setNoDelay();
   new DelayLine(rttMs / 2).send(() => server.connect(port, '127.0.0.1'));
-  forward(caller, server, new DelayLine(rttMs / 2, rttMs));
-  forward(server, caller, new DelayLine(rttMs / 2));
+  forward(caller, server, new DelayLine(rttMs / 2, rttMs), addedRttMs);
+  forward(server, caller, new DelayLine(rttMs / 2), addedRttMs);
 }
 
-function forward(from: Socket, to: Socket, line: DelayLine): void {
+function forward(from: Socket, to: Socket, line: DelayLine, addedRttMs: () => number): void {
   let inFlightBytes = 0;
   from.on('data', (chunk) => {
     inFlightBytes += chunk.length;
@@ -25,7 +32,7 @@ function forward(from: Socket, to: Socket, line: DelayLine): void {
       inFlightBytes -= chunk.length;
       if (inFlightBytes <= WINDOW_BYTES) from.resume();
     };
-    line.send(() => to.write(chunk, onWritten));
+    line.send(() => to.write(chunk, onWritten), addedRttMs() / 2);
   });
   from.on('end', () => line.send(() => to.end()));
   from.on('error', () => line.send(() => reset(to)));

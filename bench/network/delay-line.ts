@@ -15,8 +15,11 @@ export class DelayLine {
     this.#opensMs = performance.now() + handshakeMs;
   }
 
-  send(deliver: () => void): void {
-    this.#queue.push({ dueMs: Math.max(performance.now(), this.#opensMs) + this.#delayMs, deliver });
+  send(deliver: () => void, addedMs = 0): void {
+    this.#queue.push({
+      dueMs: Math.max(performance.now(), this.#opensMs) + this.#delayMs + addedMs,
+      deliver,
+    });
     if (this.#queue.length === 1) this.#deliverDue();
   }
 

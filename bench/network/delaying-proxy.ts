@@ -13,6 +13,15 @@ export interface ProxyRoute {
   readonly peerPrefix?: string;
 }
 
+/** The links between one node and its peers. */
+export interface SlowLinks {
+  /** Port on which the node listens. */
+  readonly serverPort: number;
+  /** Text in the first write of each connection that the node opens. */
+  readonly callerMark: string;
+  readonly addedRttMs: number;
+}
+
 /**
  * A TCP proxy on 127.0.0.1 that puts a round trip between the nodes of a store. It has neither packet loss nor slow
  * start. It runs in a worker thread, so that the load generator cannot delay it.
@@ -29,6 +38,11 @@ export class DelayingProxy {
   async add(route: ProxyRoute): Promise<void> {
     this.#worker.postMessage(route, []);
     await once(this.#worker, 'message');
+  }
+
+  /** Lengthens the round trip of a node's links, including its open connections. */
+  slow(links: SlowLinks): void {
+    this.#worker.postMessage(links, []);
   }
 
   /** Closes all ports and connections. */

@@ -8,6 +8,7 @@ import { freePorts } from './free-ports.ts';
 import { pidsOf, ServerProcess } from './server-process.ts';
 import type {
   FailureSignal,
+  LeaderProcess,
   LeasingTarget,
   LockingTarget,
   RangedTarget,
@@ -168,6 +169,19 @@ export class EtcdTarget
   /** Returns the leader's client URL. */
   async leaderEndpoint(): Promise<string> {
     return this.#members[await this.#leader()]?.client ?? '';
+  }
+
+  async leaderProcess(): Promise<LeaderProcess> {
+    const at = await this.#leader();
+    const [pid, member] = [this.#processes[at]?.pid, this.#members[at]];
+    if (pid === undefined || member === undefined) throw new Error('etcd has no leader');
+    // A member sends its own URL in the header X-PeerURLs.
+    const links = { serverPort: Number(new URL(member.peer).port), callerMark: member.advertised };
+    return {
+      pid,
+      syncsByWriting: false,
+      slowLinks: (addedRttMs) => this.#proxy?.slow({ ...links, addedRttMs }),
+    };
   }
 
   async failLeader(signal: FailureSignal): Promise<number> {

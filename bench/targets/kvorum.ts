@@ -16,6 +16,7 @@ import type {
   FailureSignal,
   JobsTarget,
   JobWork,
+  LeaderProcess,
   LeasingTarget,
   LockingTarget,
   RangedTarget,
@@ -188,6 +189,19 @@ export class KvorumTarget
     const port = await this.cluster.freePort();
     if (this.#proxy === undefined) return { address: `127.0.0.1:${port}` };
     return proxiedAddress(this.#proxy, await freePorts(port, 2));
+  }
+
+  async leaderProcess(): Promise<LeaderProcess> {
+    const [{ leader }, pid] = [await this.roles(), await this.leaderPid()];
+    const links = {
+      serverPort: Number(this.cluster.listenOf(leader).split(':')[1]),
+      callerMark: `?from=${leader} `,
+    };
+    return {
+      pid,
+      syncsByWriting: true,
+      slowLinks: (addedRttMs) => this.#proxy?.slow({ ...links, addedRttMs }),
+    };
   }
 
   async failLeader(signal: FailureSignal): Promise<number> {

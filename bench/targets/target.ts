@@ -34,6 +34,15 @@ export interface StoreTarget extends Target {
   revive(): Promise<void>;
 }
 
+/** A store's leader, for a benchmark that slows it down. */
+export interface LeaderProcess {
+  readonly pid: number;
+  /** Whether its main thread syncs by writing to a file that is opened with O_DSYNC. */
+  readonly syncsByWriting: boolean;
+  /** Lengthens its round trip to the other nodes. The store must have been created with a round trip. */
+  readonly slowLinks: (addedRttMs: number) => void;
+}
+
 /** A store that can change several keys atomically. */
 export interface TransactionalTarget extends StoreTarget {
   /** If the first key exists, puts both keys and reads the second. Resolves to whether the condition held. */

@@ -1,5 +1,6 @@
 import { commandCount } from '../core/machine/root/built-in-requests.ts';
 import type { Input } from '../core/replica/shared/input.ts';
+import { SLOW_WRITE_MS } from './disk/disk-writer.ts';
 
 /** Number of consecutive turns (see `TurnLoop`) with exactly one request after which the load counts as serial. */
 const TURNS_MIN = 4;
@@ -8,8 +9,6 @@ const TURNS_MIN = 4;
  * must have arrived during that turn, possibly with others.
  */
 const WAITED_MS = 0.04;
-/** Threshold in ms for a slow synchronous write. After one, log writes move back to the log's own thread. */
-const SLOW_WRITE_MS = 50;
 /**
  * After a slow write, this many extra single-request turns (see `TurnLoop`) must pass before writes are synchronous again.
  */

@@ -1,10 +1,12 @@
 import { performance } from 'node:perf_hooks';
 import type { ClientHub } from './clients/client-hub.ts';
 import type { NodeConfig } from './config.ts';
+import type { Core } from './core.ts';
 import type { EventLog } from './event-log.ts';
 import { StatusMonitor } from './node-status.ts';
 import type { NodeView } from './node-view.ts';
 import type { Readiness } from './readiness.ts';
+import { describeSlowness } from './slow-alarm.ts';
 
 export interface TickerDependencies {
   readonly config: NodeConfig;
@@ -12,6 +14,8 @@ export interface TickerDependencies {
   readonly view: NodeView;
   readonly hub: ClientHub;
   readonly readiness: Readiness;
+  /** Sends the clients the members, the leader, and whether this node is slow. */
+  readonly announce: () => void;
 }
 
 /** Drives the periodic work of a node's components on each tick. */
@@ -22,6 +26,8 @@ export class Ticker {
   #tickedMs = 0;
   /** Total idle time of the event loop at the last tick. */
   #idleMs = 0;
+  /** Total CPU time of the process at the last tick. */
+  #cpuMs = 0;
 
   constructor(parts: TickerDependencies) {
     this.#dependencies = parts;
@@ -49,7 +55,22 @@ export class Ticker {
     const status = core.replica.raftStatus();
     this.#monitor.tick(status, core.replica.stateShare, core.replica.snapshotRefusal);
     readiness.tick(status);
+    this.#detectSlowness(core);
     if (this.#monitor.leaderless) hub.endWatches('NO_LEADER', 'this node knows no leader: try another one');
+  }
+
+  #detectSlowness({ detector }: Core): void {
+    const { log, hub } = this.#dependencies;
+    const { user, system } = process.cpuUsage();
+    const cpuMs = (user + system) / 1000;
+    detector.tick({ monotonicMs: this.#tickedMs, wallMs: Date.now() }, cpuMs - this.#cpuMs);
+    this.#cpuMs = cpuMs;
+    const { slowness } = detector;
+    if (hub.isSlow === (slowness !== undefined)) return;
+    hub.isSlow = slowness !== undefined;
+    if (slowness === undefined) log.info('node no longer slow');
+    else log.warn('node slow', { reason: describeSlowness(slowness) });
+    this.#dependencies.announce();
   }
 
   /**

@@ -69,7 +69,7 @@ export const ADMIN_REQUESTS: column.FrameTable<AdminFrame> = {
 export const ADMIN_RESPONSES: column.FrameTable<MembersFrame | PlacedFrame | ClusterFrame> = {
   members: { request, nodeId, term: column.integer(), leader: optionalNode, settled: column.flag, members },
   placed: { request, clusterId: column.text(CLUSTER_ID_LENGTH_MAX), nodeId, members },
-  cluster: { members: memberAddresses, leader: optionalNode },
+  cluster: { members: memberAddresses, leader: optionalNode, isSlow: column.trailing(column.flag) },
 };
 
 function changeRow(change: MemberChange): FrameFields {

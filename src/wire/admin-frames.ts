@@ -123,4 +123,6 @@ export interface ClusterFrame {
   readonly kind: 'cluster';
   readonly members: readonly MemberAddress[];
   readonly leader: NodeId | undefined;
+  /** Set if readers should prefer another node. Only sent to clients that support protocol version 18. */
+  readonly isSlow?: boolean | undefined;
 }

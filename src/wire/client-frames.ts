@@ -88,6 +88,8 @@ export interface WelcomeFrame {
   readonly nodeId: NodeId;
   readonly members: readonly MemberAddress[];
   readonly leader: NodeId | undefined;
+  /** Set if readers should prefer another node. Only sent to clients that support protocol version 18. */
+  readonly isSlow?: boolean | undefined;
 }
 
 export interface ResultFrame {

@@ -212,6 +212,8 @@ export class ScriptedNode {
   dropsNextEvents = false;
   /** Whether the node accepts connections but sends nothing. */
   silent = false;
+  /** Set if the node reports that it is slow. */
+  isSlow: true | undefined;
   onConnection: () => void = () => undefined;
 
   constructor(cluster: ScriptedCluster, id: number, server: WebSocketServer) {
@@ -262,7 +264,7 @@ export class ScriptedNode {
   announce(members: readonly MemberAddress[] = this.#cluster.nodes): void {
     const named = members.map(({ id, address }) => ({ id, address }));
     for (const socket of this.#server.clients) {
-      this.send(socket, { kind: 'cluster', members: named, leader: this.leader });
+      this.send(socket, { kind: 'cluster', members: named, leader: this.leader, isSlow: this.isSlow });
     }
   }
 
@@ -410,6 +412,7 @@ export class ScriptedNode {
       nodeId: this.id,
       members,
       leader: this.leader,
+      isSlow: this.isSlow,
     };
   }
 

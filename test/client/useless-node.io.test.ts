@@ -93,3 +93,25 @@ test.for([
   await clientOf(cluster.endpoints).kv.put('a', '1');
   expect((await event).value?.text()).toBe('1');
 });
+
+test('reads from any node leave each slow one, unless all are slow, and those from a given node stay', async () => {
+  const { cluster, client } = await setUp(3, { ...PATIENT, timeoutMs: HOUR_MS });
+  using clock = StoppedClock.ofClients();
+  const read = (): Promise<number> => servingNode(cluster, client, 'any');
+  await servingNode(cluster, client, 2);
+  for (const isLast of [false, false, true]) {
+    const node = cluster.node(await read());
+    node.isSlow = true;
+    node.announce();
+    cluster.seen.length = 0;
+    clock.advance(5000);
+    if (!isLast) await until('a fast node', async () => cluster.node(await read()).isSlow === undefined);
+    else
+      await until(
+        'a search',
+        async () => (await read()) === node.id && receivers(cluster, 'hello').length >= 2,
+      );
+    expect((await read()) === node.id).toBe(isLast);
+  }
+  expect(await servingNode(cluster, client, 2)).toBe(2);
+});

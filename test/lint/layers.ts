@@ -123,6 +123,7 @@ export const ORDERED: Readonly<Record<string, readonly string[]>> = {
     'writes',
     'apply',
     'replica.ts',
+    'health',
   ],
 };
 

@@ -42,6 +42,8 @@ async function startLoop(): Promise<(...inputs: readonly Input[]) => Promise<rea
     onOutput: () => undefined,
     onRefused: () => undefined,
     onInterrupted: () => expect.fail('there is no time limit'),
+    isLowOnSpace: () => false,
+    sendProbe: () => undefined,
     onDiskFailure: (error) => expect.fail(String(error)),
   });
   const turn = vi.spyOn(replica, 'turn');

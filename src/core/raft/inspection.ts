@@ -100,6 +100,12 @@ export class Inspection {
     return part.kind === 'leader' ? part.followers.get(follower)?.matchIndex : undefined;
   }
 
+  /** Whether this node leads, and has taken office by a transfer. */
+  get leadsByTransfer(): boolean {
+    const { part } = this.#state;
+    return part.kind === 'leader' && part.isByTransfer;
+  }
+
   /** The leadership transfer that this node has begun, if any. */
   get transfer(): Readonly<Transfer> | undefined {
     const { part } = this.#state;

@@ -65,7 +65,8 @@ export interface RaftConfig {
   readonly unappliedBytesMax: number;
   /**
    * Disk stall timeout: the disk counts as stalled if a write is in progress and none completes for this many ticks.
-   * A stalled leader transfers its leadership, and any other stalled node does not campaign. 0 disables the check.
+   * A stalled leader transfers its leadership if another voter's disk is ahead, and any other stalled node does not
+   * campaign. 0 disables the check.
    */
   readonly diskStallTicks: number;
 }

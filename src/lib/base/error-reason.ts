@@ -12,6 +12,7 @@ export type ErrorReason =
   | 'skipped' // an operator has skipped the command
   | 'no-signer' // the node lacks the key of the CA
   | 'ca-expiry' // the cluster's CA expires, which every node reports
+  | 'slow-node' // the node is much slower than a majority without it, or its state writes hang
   | 'no-status' // no node has reported its status
   | 'other-project'; // something other than the project's cluster has its port
 
@@ -22,6 +23,7 @@ export const NO_DELEGATION = 'cannot act on behalf of';
 export const CHANGED_TWICE = 'a transaction changes a key only once';
 export const SKIPPED_MESSAGE = 'an operator skipped this command, because it exceeded the time limit';
 export const NO_SIGNER = 'no node has the key of the CA: start one with --ca-key';
+export const IS_SLOW = ' is slow: ';
 export const CA_EXPIRY_PREFIX = 'the CA of the cluster ends';
 
 export const CANNOT_AUTHENTICATE = 'this node cannot authenticate you right now';
@@ -54,6 +56,8 @@ export function decodeReason({
       return message === NO_SIGNER ? 'no-signer' : undefined;
     case 'CERTIFICATE_REFUSED':
       return message.startsWith(CA_EXPIRY_PREFIX) ? 'ca-expiry' : undefined;
+    case 'TIMEOUT':
+      return message.includes(IS_SLOW) ? 'slow-node' : undefined;
     default:
       return undefined;
   }

@@ -26,7 +26,7 @@ export interface ClientConnectionHandler {
   readonly sendBudget: SendBudget;
   readonly messages: MessageMemory;
   /** Returns the response to a hello; throws a `StoreError` to reject it. */
-  onHello(hello: HelloFrame): ServerFrame;
+  onHello(hello: HelloFrame, client: ClientTraits): ServerFrame;
   /** Announces the frames of a message, before they are handled one by one. */
   onMessage?(frames: readonly ClientFrame[]): void;
   /** @param bytes - approximate size of the frame */
@@ -329,7 +329,7 @@ export class ClientConnection implements Receiver {
       case 'hello':
         if (this.#greeted) throw new StoreError('PROTOCOL_VIOLATION', 'a second hello');
         if (this.#refusal !== undefined) throw this.#refusal;
-        this.push(this.#handler.onHello(frame));
+        this.push(this.#handler.onHello(frame, this.client));
         this.#greeted = true;
         this.name = frame.client.slice(0, NAME_LENGTH_MAX);
         clearTimeout(this.#helloTimer);

@@ -84,7 +84,11 @@ function withoutFaults(swarm: Swarm, random: Random): Swarm {
   const faults = { ...swarm.faults, enabled: [] };
   const clients = { ...swarm.clients, surplus: undefined };
   const limits = { ...swarm.limits, ...LIMITS };
-  return withDistance({ ...swarm, upgradeChance: 0, network, faults, clients, limits }, random, 1);
+  return withDistance(
+    { ...swarm, upgradeChance: 0, slowNodes: undefined, network, faults, clients, limits },
+    random,
+    1,
+  );
 }
 
 function watchLeader(world: World): void {

@@ -30,7 +30,7 @@ import { driveHistoryReads } from './clients/history-reads.ts';
 import { driveMirrors } from './clients/simulated-mirror.ts';
 import { failoverSubject, loadSubject } from './election-runs.ts';
 import { drawFault } from './faults/actions.ts';
-import { withDistance, withTraffic } from './faults/conditions.ts';
+import { EAGER_DETECTION, withDistance, withTraffic } from './faults/conditions.ts';
 import { driveErasures, settleErasures } from './faults/erasures.ts';
 import { drawSwarm, FAULT_KINDS, type FaultKind, type Swarm } from './faults/swarm.ts';
 import { settle } from './monitors/liveness.ts';
@@ -167,7 +167,7 @@ export function runSeed(
   const isBuiltInRun = subjectOf === builtInSubject;
   const { nodes, faults = FAULT_KINDS, canary = false } = options;
   const placed = withDistance(drawSwarm(random, { nodes, faults }), conditions);
-  const drawn = isBuiltInRun ? withTraffic(placed, conditions) : placed;
+  const drawn = isBuiltInRun ? { ...withTraffic(placed, conditions), slowNodes: EAGER_DETECTION } : placed;
   // With `canary`, the disk acknowledges writes before they are durable. Nodes must process inputs without delay
   // (`turnDelayUs: 0`), or a fast disk would finish each write before the node acts on the acknowledgement.
   const swarm = canary ? { ...drawn, turnDelayUs: 0, disk: { ...drawn.disk, lies: true } } : drawn;

@@ -6,6 +6,7 @@ import type { ClusterState, NodeStatus } from '../../../src/client/cluster/clust
 import { evaluateCluster } from '../../../src/client/cluster/evaluate-cluster.ts';
 import type { ServiceInstance } from '../../../src/core/machine/features/registry/registry-types.ts';
 import { CA_EXPIRY_PREFIX } from '../../../src/lib/base/error-reason.ts';
+import { slowAlarm } from '../../../src/node/slow-alarm.ts';
 
 /** Returns the result of a poll in which some nodes do not respond. */
 function pollResult(
@@ -190,5 +191,15 @@ test('failed jobs and missed runs are reported per queue, and queues beyond the 
     '3 jobs of mails failed, and will not be retried.',
     'Other queues with the same problem: 1.',
     'No worker has started the run of report that was due at 1970-01-02 00:00:00 UTC.',
+  ]);
+});
+
+test('a slow node is the subject of one condition, which names the cause', () => {
+  const alarms = [slowAlarm(2, { cause: 'disk', ms: 300 })];
+  const conditions = new NodeConditions(1, [{ name: 'node-slow', subject: 'n2' }]);
+  expect(
+    conditions.evaluate(pollResult(3, [], { 2: { alarms, counts: { logSyncs: 9, slowLogSyncs: 9 } } })),
+  ).toMatchObject([
+    { name: 'node-slow', subject: 'n2', text: 'n2 is slow: its log writes wait 300 ms for the disk' },
   ]);
 });

@@ -44,7 +44,14 @@ export class ScriptedCluster {
     id: NodeId,
   ): Omit<
     RaftInspection,
-    'matchOf' | 'entries' | 'lastIndex' | 'entryAt' | 'termAt' | 'holdsLeaseAt' | 'isStateLost'
+    | 'matchOf'
+    | 'entries'
+    | 'lastIndex'
+    | 'entryAt'
+    | 'termAt'
+    | 'holdsLeaseAt'
+    | 'isStateLost'
+    | 'leadsByTransfer'
   > {
     const raft = this.raft(id).inspect();
     const { role, term, vote, leader, commitIndex, appliedIndex, stableIndex } = raft;

@@ -149,7 +149,8 @@ test('a leader whose disk stalls for an election timeout transfers the leadershi
   play.tick(40, [1]);
   expect(play.raft(1).role).toBe('follower');
   play.freeDisk(1);
-  play.tick(20, [1]);
+  // The wait for the disk has extended the election timeout.
+  play.tick(100, [1]);
   expect(play.raft(1).role).toBe('pre-candidate');
 });
 
@@ -212,4 +213,38 @@ test('a follower that is asked to forget its leader can help to elect another', 
   // A leader does not forget itself.
   play.raft(2).forgetLeader();
   expect(play.raft(2).leader).toBe(2);
+});
+
+test('a leader whose disk stalls stays until another disk is ahead', () => {
+  const play = ScriptedCluster.withLeader(3);
+  for (const id of [1, 2, 3]) play.stallDisk(id);
+  play.propose(1);
+  play.tick(50);
+  expect(play.stateOf(1)).toMatchObject({ role: 'leader', transfer: undefined });
+  for (const id of [2, 3]) play.freeDisk(id);
+  play.tick(10);
+  expect(play.leader.term).toBe(2);
+});
+
+test.for([2, 3])(
+  "a transfer among %i nodes waits for the leader's disk for half an election timeout",
+  (size) => {
+    const play = ScriptedCluster.withLeader(size);
+    play.stallDisk(1);
+    play.propose(1);
+    play.raft(1).transferLeadership(2);
+    play.tick(4);
+    expect(play.raft(2).term).toBe(1);
+    play.tick(1);
+    expect(play.raft(2).term).toBe(2);
+  },
+);
+
+test.for([
+  { unfit: [2], to: 3 },
+  { unfit: [2, 3], to: 2 },
+])('a leader that must go chooses node $to if $unfit are unfit', ({ unfit, to }) => {
+  const { leader } = ScriptedCluster.withLeader(3);
+  leader.unfit = unfit;
+  expect(leader.transferLeadership(undefined, { isForced: true })).toEqual({ kind: 'accepted', to });
 });

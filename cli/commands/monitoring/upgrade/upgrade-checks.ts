@@ -1,5 +1,6 @@
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
+import { decodeReason } from '../../../../src/lib/base/error-reason.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
 import { formatTime } from '../../../output/output.ts';
@@ -84,7 +85,9 @@ function reportsCounts({ counts }: NodeStatus): boolean {
 
 function checkAlarms(statuses: readonly NodeStatus[]): UpgradeCheck {
   const alarms = statuses.flatMap(({ nodeId, alarms: each }) =>
-    each.filter(({ code }) => code !== 'UNPROTECTED').map(({ code }) => `${code} on node ${nodeId}`),
+    each
+      .filter((alarm) => alarm.code !== 'UNPROTECTED' && decodeReason(alarm) !== 'slow-node')
+      .map(({ code }) => `${code} on node ${nodeId}`),
   );
   if (alarms.length === 0) return nothingFound('alarms', 'none', statuses);
   return {

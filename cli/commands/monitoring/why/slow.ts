@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { fetchStages } from '../../../../cluster/node-stages.ts';
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
+import { decodeReason } from '../../../../src/lib/base/error-reason.ts';
 import type { StageReport } from '../../../../src/node/metrics/stage-histograms.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { type Finding, printFinding } from './finding.ts';
@@ -65,9 +66,26 @@ export function addSlowCommand(parent: Command): void {
       const state = evaluateCluster({ reports });
       if (nodes.length === 0) throw noResponseError(state);
       if (state.leader === undefined) return printFinding(NO_LEADER, flags);
-      printFinding(explainDisks(before, reports) ?? explainSpeed(nodes), flags);
+      printFinding(explainAlarms(reports) ?? explainDisks(before, reports) ?? explainSpeed(nodes), flags);
     }),
   );
+}
+
+/** Names a node that has found itself slow, the leader first. Returns undefined if none has. */
+function explainAlarms(reports: readonly NodeReport[]): Finding | undefined {
+  const slow = reports
+    .flatMap((report) => ('status' in report ? report.status : []))
+    .flatMap(({ nodeId, role, alarms }) => alarms.map((alarm) => ({ ...alarm, nodeId, role })))
+    .filter((alarm) => decodeReason(alarm) === 'slow-node');
+  const first = slow.find(({ role }) => role === 'leader') ?? slow[0];
+  if (first === undefined) return undefined;
+  const repair = `Check the host of n${first.nodeId} for other load and for quotas, or replace the node.`;
+  return {
+    answer: `${first.message}.`,
+    evidence: slow.map(({ nodeId, role }) => [`role of n${nodeId}`, role]),
+    next:
+      first.role === 'leader' ? `Move the leadership with \`npx kvorum leader transfer\`. ${repair}` : repair,
+  };
 }
 
 /** Window over which the disks are compared, in ms. */

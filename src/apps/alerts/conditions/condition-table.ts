@@ -72,7 +72,7 @@ export const ALERT_RULES: Readonly<Record<ConditionName, Rule>> = {
     next: 'npx kvorum why unready SUBJECT',
   },
   'node-slow': {
-    means: "a node's disk or network links are slow",
+    means: "a node's disk, processor or network links are slow",
     severity: 'warning',
     waitMs: MINUTE_MS,
     next: 'npx kvorum why slow',

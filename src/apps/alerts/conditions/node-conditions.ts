@@ -47,7 +47,10 @@ const KINDS: Readonly<Record<string, AlarmKind>> = {
   STATE_CORRUPT: { name: 'node-damaged', isOwn: false },
   TIMEOUT: { name: 'node-slow', isOwn: false },
 };
-const CA: AlarmKind = { name: 'certificate', isOwn: false };
+const KINDS_BY_REASON: Readonly<Record<string, AlarmKind>> = {
+  'ca-expiry': { name: 'certificate', isOwn: false },
+  'slow-node': { name: 'node-slow', isOwn: true },
+};
 const DEFAULT_KIND: AlarmKind = { name: 'node-busy', isOwn: true };
 
 /** Evaluates the health of the nodes. It retains their earlier state, because some problems only show over time. */
@@ -111,7 +114,7 @@ export class NodeConditions {
   }
 
   /** Reports a disk as slow if most of its log writes since the last sample were slow. */
-  #evaluateDisk({ nodeId, counts }: NodeStatus): readonly Condition[] {
+  #evaluateDisk({ nodeId, counts, alarms }: NodeStatus): readonly Condition[] {
     const { logSyncs: syncs, slowLogSyncs: slow } = counts;
     if (syncs === undefined || slow === undefined) return [];
     const atMs = performance.now();
@@ -127,7 +130,8 @@ export class NodeConditions {
     }
     if (isDue) this.#disks.set(nodeId, { atMs, syncs, slow, isSlow });
     const text = `The disk of n${nodeId} takes more than 100 ms for most log writes.`;
-    return isSlow ? [conditionOf('node-slow', `n${nodeId}`, text)] : [];
+    const isReported = alarms.some((alarm) => decodeReason(alarm) === 'slow-node');
+    return isSlow && !isReported ? [conditionOf('node-slow', `n${nodeId}`, text)] : [];
   }
 }
 
@@ -160,8 +164,8 @@ function alarmConditions(statuses: readonly NodeStatus[]): readonly Condition[] 
       if (IGNORED_ALARMS.has(code)) continue;
       // Store, quota and disk alarms share one code, so their position in the list tells them apart.
       const full = at < storeAlarms ? STORE_FULL : at < storeAlarms + quotaAlarms ? QUOTA : undefined;
-      const isOfAll = decodeReason({ code, message }) === 'ca-expiry';
-      const { name, isOwn: isNodeLocal } = full ?? (isOfAll ? CA : KINDS[code]) ?? DEFAULT_KIND;
+      const kind = KINDS_BY_REASON[decodeReason({ code, message }) ?? ''] ?? KINDS[code];
+      const { name, isOwn: isNodeLocal } = full ?? kind ?? DEFAULT_KIND;
       const subject = isNodeLocal ? `n${nodeId}` : '';
       const key = `${name} ${subject}`;
       if (!found.has(key)) found.set(key, conditionOf(name, subject, message));

@@ -8,6 +8,13 @@ const ROUND_TRIP_MAX_US = 200_000;
 /** Size of the largest messages, unless a run has larger values: see `appendBytesMax` in node-config.ts. */
 export const MESSAGE_BYTES: number = 100_000;
 
+/** Limits with which slow leaders hand over during short faults, and repeatedly. */
+export const EAGER_DETECTION: Swarm['slowNodes'] = {
+  slowProbeMs: 200,
+  slowNodeMs: 1000,
+  slowHandoverMs: 10_000,
+};
+
 /** Gives some runs distance, and shortens the time for which leaders keep an unused lease. */
 export function withDistance(swarm: Swarm, random: Random, share: number = DISTANT_SHARE): Swarm {
   const electionMs = swarm.electionTicksMin * swarm.tickMs;

@@ -1,4 +1,5 @@
 import type { RaftConfig } from '../../../core/raft/raft-config.ts';
+import type { SlowNodeLimits } from '../../../core/replica/health/slow-node-limits.ts';
 import type { ReplicaConfig } from '../../../core/replica/shared/config.ts';
 import type { Random } from '../../../lib/base/random.ts';
 
@@ -57,6 +58,8 @@ export interface Swarm extends Pick<
    * With 0, the notification waits for the next tick.
    */
   readonly commitNoticeDelayUs: number;
+  /** If set, the nodes detect slow ones, with these limits instead of the defaults. */
+  readonly slowNodes?: Partial<SlowNodeLimits> | undefined;
   readonly network: NetworkSwarm;
   readonly disk: DiskSwarm;
   readonly faults: FaultSwarm;

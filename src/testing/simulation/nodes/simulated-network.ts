@@ -29,6 +29,8 @@ export class SimulatedNetwork {
   onFlight: ((message: Message, arrivesUs: number) => (deliver: () => void) => void) | undefined;
   /** Called with each message that a link drops. */
   onLoss: ((message: Message) => void) | undefined;
+  /** For each node with slow links, the time in µs that they add in each direction. */
+  readonly slowLinksUs: Map<NodeId, number> = new Map();
   /** Number of partitions that cut each link now. */
   readonly #cut = new Map<number, number>();
   readonly #lastArrivalUs = new Map<number, number>();
@@ -100,9 +102,19 @@ export class SimulatedNetwork {
     else this.#cut.delete(key);
   }
 
+  roundTripUs(from: NodeId, to: NodeId): number {
+    return (
+      (this.distant?.roundTripUs(from, to) ?? 2 * this.#settings.latencyMaxUs) + 2 * this.#addedUs(from, to)
+    );
+  }
+
+  #addedUs(from: NodeId, to: NodeId): number {
+    return Math.max(this.slowLinksUs.get(from) ?? 0, this.slowLinksUs.get(to) ?? 0);
+  }
+
   /** Resets the connection from a node to its peer. The node dials again, which fails unless `accepts` returns true. */
   reset(id: NodeId, peer: NodeId, accepts: () => boolean): void {
-    const roundTripUs = this.distant?.roundTripUs(id, peer) ?? 2 * this.#settings.latencyMaxUs;
+    const roundTripUs = this.roundTripUs(id, peer);
     this.#events.after(roundTripUs / 2, () => this.#give(id, { kind: 'peer-lost', peer }));
     this.#events.after(1.5 * roundTripUs, () => {
       if (!accepts()) this.#give(id, { kind: 'peer-unreachable', peer });
@@ -117,6 +129,7 @@ export class SimulatedNetwork {
   /** Restores all links. From now on, no message is dropped, duplicated, delayed or throttled. */
   calm(): void {
     this.#cut.clear();
+    this.slowLinksUs.clear();
     this.change(RELIABLE_NETWORK);
   }
 
@@ -146,7 +159,7 @@ export class SimulatedNetwork {
 
   #deliverAfter(message: Message, latencyUs: number): void {
     const { tailChance, tailMaxUs, inOrder } = this.#settings;
-    let delayUs = latencyUs;
+    let delayUs = latencyUs + this.#addedUs(message.from, message.to);
     if (tailChance > 0 && this.#random.chance(tailChance)) {
       this.#marks.count('message delayed');
       delayUs += this.#random.integer(0, tailMaxUs);

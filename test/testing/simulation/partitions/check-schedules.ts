@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { EAGER_DETECTION } from '../../../../src/testing/simulation/faults/conditions.ts';
 import type { NetworkSwarm, Swarm } from '../../../../src/testing/simulation/faults/swarm.ts';
 import { builtInSubject, execute } from '../../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
@@ -32,6 +33,7 @@ const LINKS: Readonly<Record<Schedule['links'], Partial<NetworkSwarm>>> = {
 const OUTCOMES = {
   'leadership transferred': 'transfers',
   'leader transfer failed': 'failed transfers',
+  'slow leader handed over': 'handovers of slow leaders',
   'members changed': 'membership changes',
 };
 
@@ -100,6 +102,7 @@ function swarmOf(nodes: number, { links, syncMs, leaseIdleMs }: Schedule): Swarm
   return {
     ...quiet,
     upgradeChance: 0,
+    slowNodes: EAGER_DETECTION,
     leaseIdleMs,
     network,
     disk: { ...quiet.disk, writeMaxUs: syncMs * 1000 },

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import type { SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import type { MemberAction } from '../../../../src/testing/simulation/faults/actions.ts';
 import { reads, writes } from './partition-calls.ts';
+import { SLOW_PARTS, type SlowPart } from './slow-node.ts';
 
 export interface Schedule {
   /** Decides latencies, election timeouts, and the nodes of transfers and membership changes. */
@@ -41,8 +42,9 @@ export interface LinkFault {
   readonly lastsMs: number;
 }
 
+/** Restarts or pauses some nodes, or slows down a part of them. */
 export interface NodeFault {
-  readonly kind: 'restart' | 'pause';
+  readonly kind: 'restart' | 'pause' | SlowPart;
   readonly nodes: readonly Offset[];
   readonly lastsMs: number;
 }
@@ -126,7 +128,12 @@ function faults(size: number): fc.Arbitrary<Fault> {
     nodes: some(size),
     lastsMs: fc.constantFrom(10, 50, 300, 1500),
   });
-  return fc.oneof({ arbitrary: ofLinks, weight: 2 }, ofNodes);
+  const slow: fc.Arbitrary<NodeFault> = fc.record({
+    kind: fc.constantFrom(...SLOW_PARTS),
+    nodes: some(1),
+    lastsMs: timeMs(1000, 4000),
+  });
+  return fc.oneof({ arbitrary: ofLinks, weight: 6 }, { arbitrary: ofNodes, weight: 3 }, slow);
 }
 
 function calls(size: number): fc.Arbitrary<Calls> {

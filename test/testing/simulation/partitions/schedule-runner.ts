@@ -8,6 +8,7 @@ import { toText } from '../../../../src/testing/simulation/violation.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';
 import { type CompleteCall, openShop } from './partition-calls.ts';
 import type { Calls, LinkFault, Moment, NodeFault, Step } from './partition-schedule.ts';
+import { slowDown } from './slow-node.ts';
 
 export interface ScheduleObserver {
   /** Receives a line for each step, before it takes effect. */
@@ -37,6 +38,7 @@ const LINK_FAULT_NAMES = {
 const MOMENT_WAIT_MS = 1000;
 /** Time from the last step until all faults end. */
 const HEAL_AFTER_MS = 1200;
+const SLOW_BY_MS = 250;
 const PROBE_EVERY_MS = 100;
 const PROBES_MAX = 300;
 const READER = { user: 'reader', address: 'simulated' };
@@ -133,6 +135,11 @@ export class ScheduleRunner {
 
   #disturbNode({ kind, lastsMs }: NodeFault, target: NodeId): void {
     if (!this.#world.node(target).up) return;
+    if (kind !== 'restart' && kind !== 'pause') {
+      this.#note(`slow ${kind} of ${target} for ${lastsMs} ms`);
+      this.#observer.count('slow nodes');
+      return this.#world.events.after(lastsMs * 1000, slowDown(this.#world, target, kind, SLOW_BY_MS));
+    }
     this.#note(`${kind} ${target} for ${lastsMs} ms`);
     this.#observer.count(`${kind}s`);
     if (kind === 'restart') this.#world.perform({ kind: 'crash', target, downMs: lastsMs });

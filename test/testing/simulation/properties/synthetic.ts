@@ -39,6 +39,7 @@ export function raft(id: number, changes: Partial<RaftInspection> = {}): RaftIns
     stableIndex: base.index + entries.length,
     matchOf: () => undefined,
     transfer: undefined,
+    leadsByTransfer: false,
     holdsLease: false,
     holdsLeaseAt: () => false,
     configuration: THREE,

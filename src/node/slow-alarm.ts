@@ -1,0 +1,19 @@
+import type { Slowness } from '../core/replica/health/slow-node-detector.ts';
+import { IS_SLOW } from '../lib/base/error-reason.ts';
+import type { NodeId } from '../lib/base/flavor.ts';
+import type { Alarm } from '../wire/client-frames.ts';
+
+/** Returns the alarm with which a slow node names itself. */
+export function slowAlarm(id: NodeId, slowness: Slowness): Alarm {
+  return { code: 'TIMEOUT', message: `n${id}${IS_SLOW}${describeSlowness(slowness)}` };
+}
+
+export function describeSlowness({ cause, ms }: Slowness): string {
+  const time = `${Math.round(ms)} ms`;
+  return {
+    disk: `its log writes wait ${time} for the disk`,
+    processor: `its process waits ${time} at a time for a processor`,
+    link: `its network links add ${time} to a round trip`,
+    state: `a write of its state to the disk has been hanging for ${Math.round(ms / 1000)} s`,
+  }[cause];
+}

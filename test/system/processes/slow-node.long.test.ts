@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { LocalCluster } from '../../../cluster/local-cluster.ts';
+import { stateOf } from '../../../src/lib/process/process-identity.ts';
+import { run } from '../../cli/run-cli.ts';
+import { until } from '../../support/until.ts';
+import { usePerTestCluster } from './per-test-cluster.ts';
+
+const own = usePerTestCluster();
+/** Polls that together outlast several periods of the throttling. */
+const STEADY_POLLS = 40;
+
+test('a throttled leader hands over and is named, until a command ends the throttling', async () => {
+  const act = async (...words: string[]): Promise<void> =>
+    expect(await own.cluster(...words)).toMatchObject({ status: 0 });
+  await act('start', '--detach', '--port', own.port);
+  const local = LocalCluster.open({ path: own.dir });
+  const id = await until('a leader', () => local.leader());
+  const node = local.processFor(id);
+  const staysIn = (state: string): Promise<unknown> => {
+    let polls = 0;
+    return until(
+      `a process that stays ${state}`,
+      () => (polls = stateOf(node.identity!) === state ? polls + 1 : 0) > STEADY_POLLS,
+    );
+  };
+  await act('slow', 'leader');
+  await until('another leader', async () => ((await local.leader()) ?? id) !== id);
+  const { stdout } = await run(['why', 'slow', `--endpoints=${local.endpoints.join()}`]);
+  expect(stdout).toMatch(new RegExp(`^n${id} is slow: .* for a processor`));
+  for (const [state, ...words] of [
+    ['running', 'heal'],
+    ['paused', 'pause', `${id}`],
+    ['running', 'restart', `${id}`],
+    ['stopped', 'kill', `${id}`],
+  ] as const) {
+    await act('slow', `${id}`);
+    for (const each of ['running', 'paused'])
+      await until('throttling', () => stateOf(node.identity!) === each);
+    expect(node.state).toBe('running');
+    await act(...words);
+    await staysIn(state);
+    expect([node.state, node.isSlow]).toEqual([state, false]);
+  }
+  await act('slow', `${(id % 3) + 1}`);
+  await act('stop');
+  expect(local.isUp).toBe(false);
+});

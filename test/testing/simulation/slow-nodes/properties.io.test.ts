@@ -1,0 +1,46 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { cases } from '../../../support/cases.ts';
+import { SLOW_PARTS, slowDown } from '../partitions/slow-node.ts';
+import { LoadedCluster } from './loaded-cluster.ts';
+
+const RUNS = { numRuns: cases(24), unbiased: true, endOnFailure: true };
+const clusters = fc.record({ seed: fc.nat(), nodes: fc.constantFrom(3, 5) });
+const faults = fc.record({ part: fc.constantFrom(...SLOW_PARTS), byMs: fc.integer({ min: 150, max: 500 }) });
+
+test('one slow node stops slowing the cluster within 15 s, and is named with the cause', () => {
+  const property = fc.property(clusters, faults, fc.constantFrom(0, 0, 1), (options, { part, byMs }, nth) =>
+    LoadedCluster.run(options, (cluster) => {
+      const id = [cluster.leader, ...cluster.followers][nth]!;
+      const { term } = cluster;
+      slowDown(cluster.world, id, part, byMs);
+      expect(cluster.leaderAfter(15_000)).not.toBe(id);
+      expect(cluster.named).toEqual([`${id} ${part}`]);
+      expect(cluster.putMsDuring(4000)).toBeLessThan(30);
+      if (nth > 0) expect(cluster.term).toBe(term);
+    }),
+  );
+  fc.assert(property, RUNS);
+});
+
+test('equally slow nodes keep their leader, and none is named', () => {
+  const stalls = fc.record({ part: fc.constant('disk' as const), byMs: fc.integer({ min: 800, max: 3000 }) });
+  const property = fc.property(clusters, fc.oneof(faults, stalls), (options, { part, byMs }) =>
+    LoadedCluster.run(options, (cluster) => {
+      const { term, world } = cluster;
+      for (const id of world.endpoints) slowDown(world, id, part, byMs);
+      world.run(15_000);
+      expect(cluster.putMsDuring(8000)).toBeLessThan(Infinity);
+      expect([cluster.term, cluster.named]).toEqual([term, []]);
+    }),
+  );
+  fc.assert(property, {
+    ...RUNS,
+    examples: [
+      [
+        { seed: 1, nodes: 3 },
+        { part: 'disk', byMs: 2000 },
+      ],
+    ],
+  });
+});
