@@ -66,7 +66,8 @@ function subjectOf(
 async function measureFault({ isQuick }: Bench, store: Store, fault: Fault): Promise<Measurements> {
   const healthyMs = median(await medianOfEachSecond(store, isQuick ? 1 : HEALTHY_SECONDS));
   const end = fault(await store.leaderProcess());
-  const seconds = await medianOfEachSecond(store, isQuick ? 1 : SLOW_SECONDS).finally(end);
+  const seconds = await medianOfEachSecond(store, isQuick ? 1 : SLOW_SECONDS);
+  await end();
   const afterMs = median(seconds.slice(-HEALTHY_SECONDS));
   return {
     HealthyMs: healthyMs,

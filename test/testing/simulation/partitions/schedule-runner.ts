@@ -56,8 +56,9 @@ export class ScheduleRunner {
     this.#complete = openShop(world);
     // The delay is decided on arrival, so that it also affects the messages that have led to a step's moment.
     world.network.onFlight = (message) => (deliver) => {
-      const isUsed = ([from, to]: NodeLink): boolean => from === message.from && to === message.to;
-      const delay = [...this.#delays].find(({ links }) => links.some(isUsed));
+      const delay = [...this.#delays].find(({ links }) =>
+        links.some(([from, to]) => from === message.from && to === message.to),
+      );
       if (delay === undefined) deliver();
       else world.events.after(delay.byMs * 1000, deliver);
     };
@@ -100,7 +101,10 @@ export class ScheduleRunner {
 
   /** Waits, and returns the node that the moment concerns. */
   #wait(after: Step['after']): NodeId | undefined {
-    if (typeof after === 'number') return void this.#world.run(after);
+    if (typeof after === 'number') {
+      this.#world.run(after);
+      return undefined;
+    }
     const find = (): NodeId | undefined =>
       this.#world.nodes
         .map(({ replica }) => replica !== undefined && MOMENTS[after](replica.inspect()))
