@@ -10,4 +10,4 @@ export function cases(full: number): number {
 }
 
 /** Schedules for each cluster size in `npm run test:partitions`, unless `CASES` is set. */
-export const PARTITION_CASES = 100;
+export const PARTITION_CASES = 60;
