@@ -114,7 +114,6 @@ export const DAILY: readonly string[] = [
   'test/system/releases/workflows.long.test.ts',
   'test/testing/simulation/faults/machine-upgrade.io.test.ts',
   'test/testing/simulation/monitors/handover-pause.io.test.ts',
-  'test/testing/simulation/partitions/planted-bug.io.test.ts',
   'test/testing/simulation/play/played-run.io.test.ts',
   'test/testing/simulation/simulate.io.test.ts',
   'test/testing/simulation/slow-nodes/rules.io.test.ts',

@@ -6,6 +6,7 @@ import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
 import { PROPERTIES } from './partition-properties.ts';
 import { type Schedule, schedules } from './partition-schedule.ts';
 import { ScheduleRunner } from './schedule-runner.ts';
+import { ShrinkingSchedules } from './shrinking-schedules.ts';
 
 export interface Report {
   readonly cases: number;
@@ -45,11 +46,10 @@ export function checkSchedules(
 ): Report {
   const counts = { observed: {}, faults: {} };
   const details = fc.check(
-    fc.property(schedules(nodes), (schedule) => runCase(nodes, schedule, counts)),
+    fc.property(new ShrinkingSchedules(schedules(nodes)), (schedule) => runCase(nodes, schedule, counts)),
     {
       seed: Number(SEED),
       numRuns: Number(CASES ?? SHORT_CASES),
-      unbiased: true,
       endOnFailure: !shrinks,
       ...(REPLAY !== undefined && { path: REPLAY, numRuns: 1, endOnFailure: true }),
     },

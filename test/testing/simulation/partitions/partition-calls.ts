@@ -14,7 +14,7 @@ export type CompleteCall = (call: SimulatedCall) => SimulatedCall;
 export const STOCK = 8;
 
 const key = fc.constantFrom('k1', 'k2', 'k3');
-const value = fc.noShrink(fc.nat(999)).map((number) => new TextEncoder().encode(`v${number}`));
+const value = fc.nat(999).map((number) => new TextEncoder().encode(`v${number}`));
 const put = fc.record({ key, value }).map((fields) => command('kv', { kind: 'put', ...fields }));
 const write = fc.oneof(
   put,
@@ -43,13 +43,7 @@ const order = fc
   .integer({ min: 1, max: 3 })
   .map((quantity) => command('shop', { kind: 'create-order', quantity }));
 
-export const writes: fc.Arbitrary<SimulatedCall> = fc.oneof(
-  { withCrossShrink: true },
-  put,
-  write,
-  order,
-  registryCall,
-);
+export const writes: fc.Arbitrary<SimulatedCall> = fc.oneof(put, write, order, registryCall);
 
 const level = fc.oneof(
   {

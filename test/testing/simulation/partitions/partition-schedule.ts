@@ -95,14 +95,13 @@ export function schedules(size: number): fc.Arbitrary<Schedule> {
     fc.record({ after: timeMs(0, 2500), act: calls(size) }),
     fc.array(fc.record({ after: fc.constant(0), act: calls(size) }), { maxLength: 4 }),
     fc.oneof(
-      { withCrossShrink: true },
       { arbitrary: chain(fault, 0, 300, 'a candidate', 'a new leader'), weight: 2 },
       chain(fc.constant(TRANSFER), 'a transfer', 'a request to take over', 'a new leader'),
       chain(memberChanges, 0, 'an uncommitted configuration', 'a joint configuration'),
     ),
   );
   return fc.record({
-    seed: fc.noShrink(fc.nat()),
+    seed: fc.nat(),
     steps: fc.array(round, { minLength: 1, maxLength: 6 }).map((rounds) => rounds.flat(2)),
     links: fc.constantFrom('local', 'local', 'distant', 'distant', 'distant and slow'),
     syncMs: fc.constantFrom(5, 40),
@@ -112,11 +111,7 @@ export function schedules(size: number): fc.Arbitrary<Schedule> {
 
 function faults(size: number): fc.Arbitrary<Fault> {
   const some = (maxLength: number): fc.Arbitrary<readonly Offset[]> =>
-    fc.oneof(
-      { withCrossShrink: true },
-      fc.constant([0]),
-      fc.uniqueArray(fc.nat(size - 1), { minLength: 1, maxLength }),
-    );
+    fc.oneof(fc.constant([0]), fc.uniqueArray(fc.nat(size - 1), { minLength: 1, maxLength }));
   const ofLinks: fc.Arbitrary<LinkFault> = fc.record({
     kind: fc.constantFrom('cut', 'cut', 'refuse', 'refuse', 'reset', 'delay', 'delay'),
     nodes: some(Math.floor(size / 2)),
@@ -146,7 +141,7 @@ function calls(size: number): fc.Arbitrary<Calls> {
   });
 }
 
-/** Coarse times shrink in a few steps. */
+/** Round times are easier to read. */
 function timeMs(min: number, max: number): fc.Arbitrary<number> {
   return fc.integer({ min: min / 50, max: max / 50 }).map((steps) => steps * 50);
 }

@@ -1,0 +1,45 @@
+import fc from 'fast-check';
+import type { Schedule, Step } from './partition-schedule.ts';
+
+/**
+ * Generates schedules, and shrinks them as flat lists of steps. Shrinking them in the shape in which they were generated
+ * would take many more runs, and keep steps that only that shape requires.
+ */
+export class ShrinkingSchedules extends fc.Arbitrary<Schedule> {
+  readonly #source: fc.Arbitrary<Schedule>;
+
+  constructor(source: fc.Arbitrary<Schedule>) {
+    super();
+    this.#source = source;
+  }
+
+  generate(random: fc.Random): fc.Value<Schedule> {
+    return this.#source.generate(random, undefined);
+  }
+
+  canShrinkWithoutContext(_value: unknown): _value is Schedule {
+    return false;
+  }
+
+  shrink(schedule: Schedule): fc.Stream<fc.Value<Schedule>> {
+    return fc.stream(simplerSchedules(schedule)).map((each) => new fc.Value(each, undefined));
+  }
+}
+
+function* simplerSchedules(schedule: Schedule): Generator<Schedule> {
+  const { steps, links } = schedule;
+  for (let count = steps.length >> 1; count > 0; count >>= 1)
+    for (let at = steps.length - count; at >= 0; at -= count)
+      yield { ...schedule, steps: steps.toSpliced(at, count) };
+  if (links !== 'local') yield { ...schedule, links: 'local' };
+  for (const [at, step] of steps.entries())
+    for (const simpler of simplerSteps(step)) yield { ...schedule, steps: steps.with(at, simpler) };
+}
+
+function* simplerSteps({ after, act }: Step): Generator<Step> {
+  if (after !== 0) yield { after: 0, act };
+  if (act.kind === 'calls' && act.times > 1) yield { after, act: { ...act, times: 1 } };
+  if ('shape' in act && act.shape !== 'both ways') yield { after, act: { ...act, shape: 'both ways' } };
+  if ('nodes' in act && act.nodes.length > 1)
+    for (const at of act.nodes.keys()) yield { after, act: { ...act, nodes: act.nodes.toSpliced(at, 1) } };
+}
