@@ -145,3 +145,21 @@ test('an unresponsive node in maintenance mode is shown with a warning and the r
   const text = 'n1 is the leader, 1 of 2 nodes respond, and n2 is in maintenance mode.';
   expect(summarize({ state, nodes, services: [], others: [] })).toEqual({ health: 'warning', text });
 });
+
+test('an alarm about another member marks that member, and not its reporter', () => {
+  const alarms = [
+    { code: 'UNREACHABLE', message: 'node 3 at h3:1 has not responded for 3 min: start it' },
+    { code: 'LEARNER_BEHIND', message: 'node 2 is not catching up: it is 9 entries behind' },
+  ];
+  const reports = [
+    answering(1, { role: 'leader', leader: 1, alarms }),
+    answering(2, { leader: 1 }),
+    silent(3),
+  ];
+  expect(nodeRows(evaluateCluster({ reports, members }), []).map(({ health }) => health)).toEqual([
+    'fine',
+    'sick',
+    'sick',
+  ]);
+  expect(sentence(reports).match(/n3|node 3|n1 reports/g)).toEqual(['n3']);
+});

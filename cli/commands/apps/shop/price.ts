@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
-import { minorDigits } from '../../../../src/apps/shop/csv/currency.ts';
 import { formatPrice } from '../../../../src/apps/shop/csv/format-products.ts';
 import { CellFault, readPriceMinor } from '../../../../src/apps/shop/csv/product-cells.ts';
+import { minorDigits } from '../../../../src/lib/text/minor-digits.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { badUsage } from '../../../output/failure.ts';

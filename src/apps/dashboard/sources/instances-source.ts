@@ -1,5 +1,6 @@
 import type { RegistryClient } from '../../../client/registry-client.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { connectionsTo } from '../../../service/calls/instance-connections.ts';
 import { fetchJson } from '../../../service/fetch-json.ts';
 import { GATEWAY_NAME } from '../../../service/gateway-name.ts';
@@ -78,7 +79,7 @@ function rowOf(instance: ServiceInstance, state: GatewayState | undefined): Inst
     name: hostId ?? id,
     health: status === 'critical' ? 'sick' : isFine ? 'fine' : 'warning',
     status,
-    address: port === 0 ? address : `${address}:${port}`,
+    address: port === 0 ? address : formatHostPort(address, port),
     note: truncateNote(said ?? ''),
     weight: weights?.passing ?? Number(meta['weight'] ?? 1),
     ...(state && { inFlight: state.inFlight, responseMs: Math.round(state.responseMs) }),

@@ -27,6 +27,11 @@ export interface LowProduct {
   readonly reserved: number;
 }
 
+export interface ProductRow extends LowProduct {
+  readonly priceMinor: number;
+  readonly isActive: boolean;
+}
+
 /** Number of orders in one state. */
 export interface StateCount {
   readonly state: OrderState;
@@ -64,6 +69,10 @@ export interface ShopData extends FoundUsers {
   readonly stuck: readonly StuckOrder[];
   /** Active products with low stock, lowest first. */
   readonly low: readonly LowProduct[];
+  /** The first products, in the order of their IDs. */
+  readonly listed: readonly ProductRow[];
+  /** Names of the users of the shown orders, by ID, if the viewer may read them. */
+  readonly userNames: Readonly<Record<number, string>>;
   readonly rules: readonly ShopRule[];
   /** Number of products that were scanned for low stock and invariant violations. */
   readonly products: number;

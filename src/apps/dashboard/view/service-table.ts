@@ -1,5 +1,6 @@
 import type { RegistryEvent } from '../../../client/registry-client.ts';
 import type { ServiceInstance } from '../../../core/machine/features/registry/registry-types.ts';
+import { formatHostPort } from '../../../lib/text/format-host-port.ts';
 import { DASHBOARD_LIMITS } from '../dashboard-limits.ts';
 import type { Health, ServiceRow } from '../dashboard-update.ts';
 import { instanceProblem } from './instance-problem.ts';
@@ -96,5 +97,7 @@ function healthOf(passing: number, critical: number, notes: number): Health {
 function noteOn(instance: ServiceInstance): string | undefined {
   const { id, hostId, address, port } = instance;
   const reason = instanceProblem(instance);
-  return reason === undefined ? undefined : truncateNote(`${hostId ?? id} at ${address}:${port} ${reason}`);
+  return reason === undefined
+    ? undefined
+    : truncateNote(`${hostId ?? id} at ${formatHostPort(address, port)} ${reason}`);
 }

@@ -1,23 +1,7 @@
-/** The number of decimal places of currencies, and the symbols that denote them. */
-
-/**
- * ISO 4217 decimal places of the currencies that do not have two. `Intl` is not used, because it reports too few for
- * some currencies, such as the Iraqi dinar.
- */
-const DIGITS: readonly (readonly [digits: number, currencies: string])[] = [
-  [0, 'BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF'],
-  [3, 'BHD IQD JOD KWD LYD OMR TND'],
-  [4, 'CLF UYW'],
-];
-const CENTS_DIGITS = 2;
+/** The symbols that denote currencies. */
 
 const ALL_CODES = new Set(Intl.supportedValuesOf('currency'));
 const NAMES: Readonly<Record<string, readonly string[]>> = { EUR: ['EURO'] };
-
-/** Returns the number of decimal places: 2 for cents, 0 for a currency without a minor unit. */
-export function minorDigits(currency: string): number {
-  return DIGITS.find(([, currencies]) => currencies.split(' ').includes(currency))?.[0] ?? CENTS_DIGITS;
-}
 
 /** Whether a word is the code or symbol of any currency, such as `EUR`, `€` or `US$`. */
 export function isCurrency(word: string): boolean {

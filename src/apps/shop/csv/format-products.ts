@@ -1,5 +1,5 @@
 import type { Product } from '../../../core/machine/features/shop/shop-types.ts';
-import { minorDigits } from './currency.ts';
+import { minorDigits } from '../../../lib/text/minor-digits.ts';
 import type { DecimalSign } from './decimal-number.ts';
 import { formatExportedRow } from './exported-row.ts';
 import { EXPORTED_HEADING } from './list-columns.ts';

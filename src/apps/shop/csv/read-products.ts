@@ -1,5 +1,5 @@
+import { minorDigits } from '../../../lib/text/minor-digits.ts';
 import { ROWS_MAX, ROWS_TO_HEADER_MAX } from './csv-limits.ts';
-import { minorDigits } from './currency.ts';
 import type { DecimalSign } from './decimal-number.ts';
 import { decodeList } from './decode-list.ts';
 import { type ExportedRow, parseExportedRow } from './exported-row.ts';

@@ -363,7 +363,7 @@ test("find a shop's user, open their order, and see a refund arrive, within the 
   });
 
   await open('root', '?view=shop');
-  await see(email);
+  expect(await see(email)).toMatch(/Newest orders[^]*\bann\s+paid[^]*Products \(1\)[^]*MUG[^]*12\.50/);
   await checkPage();
   await enter('User', 'nobody@');
   await see('Users (0)');

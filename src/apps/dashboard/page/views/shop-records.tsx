@@ -15,8 +15,16 @@ export function shopUrl(parameters: Readonly<Record<string, string>>): string {
   return urlWith(new URLSearchParams({ view: 'shop' }), parameters);
 }
 
-export function ShopLink({ to, id }: { readonly to: 'user' | 'order'; readonly id: number }): JSX.Element {
-  return <a href={shopUrl({ [to]: String(id) })}>{id}</a>;
+export function ShopLink({
+  to,
+  id,
+  name,
+}: {
+  readonly to: 'user' | 'order';
+  readonly id: number;
+  readonly name?: string | undefined;
+}): JSX.Element {
+  return <a href={shopUrl({ [to]: String(id) })}>{name ?? id}</a>;
 }
 
 export function orderStateText({ state, refunded }: Pick<Order, 'state' | 'refunded'>): string {
@@ -42,6 +50,7 @@ export function Users({
           cellOf: ({ userId, name }) => <a href={shopUrl({ user: String(userId) })}>{name}</a>,
         },
         { title: 'Email', cellOf: ({ email }) => email },
+        { title: 'ID', kind: 'optional', cellOf: ({ userId }) => userId },
         { title: 'Role', kind: 'optional', cellOf: ({ role = 'customer' }) => role },
         {
           title: 'Registered',
@@ -70,8 +79,9 @@ export function SelectedUser({ user }: Pick<ShopData, 'user'>): JSX.Element {
 
 export function SelectedOrder({
   order,
+  userNames,
   money,
-}: Pick<ShopData, 'order'> & { readonly money: Money }): JSX.Element {
+}: Pick<ShopData, 'order' | 'userNames'> & { readonly money: Money }): JSX.Element {
   if (order === false) return <p>This order does not exist.</p>;
   if (order === 'archived')
     return (
@@ -82,7 +92,7 @@ export function SelectedOrder({
   const lines: readonly OrderLine[] = order.lines ?? [order];
   return (
     <>
-      <Facts title={`Order ${order.orderId}`} facts={orderFacts(order, money)} />
+      <Facts title={`Order ${order.orderId}`} facts={orderFacts(order, userNames[order.userId], money)} />
       <DataTable
         title="Lines"
         rows={lines}
@@ -129,10 +139,10 @@ function Payments({ order, money }: { readonly order: Order; readonly money: Mon
 
 type FactList = Readonly<Record<string, ComponentChildren>>;
 
-function orderFacts(order: Order, money: Money): FactList {
+function orderFacts(order: Order, userName: string | undefined, money: Money): FactList {
   return {
     State: orderStateText(order),
-    User: <ShopLink to="user" id={order.userId} />,
+    User: <ShopLink to="user" id={order.userId} name={userName} />,
     Total: money(order.totalMinor),
     Shipping: formatIfSet(order.shippingMinor, money),
     Tax: formatIfSet(order.taxMinor, money),
