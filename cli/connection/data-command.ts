@@ -166,9 +166,11 @@ async function explain(error: StoreError, flags: ClientFlags): Promise<CommandFa
 /** Returns advice that is more specific than the error's own; undefined if there is none. */
 async function adviceOn(
   { code, reason }: StoreError,
-  { target: { endpoints, project, refusal }, server }: ClientFlags,
+  { target, server }: ClientFlags,
 ): Promise<string | undefined> {
   if (reason === 'unauthenticated' && server !== undefined) return SERVER_CREDENTIALS_ADVICE;
+  if (code === 'NO_LEADER') return partitionAdvice({ target });
+  const { endpoints, project, refusal } = target;
   if (code !== 'UNREACHABLE' || refusal !== undefined) return undefined;
   try {
     const { localAdvice } = await import('./local-advice.ts');
@@ -180,6 +182,12 @@ async function adviceOn(
   } catch {
     return undefined; // No advice: the local cluster's directory or the files of this Kvorum release cannot be read.
   }
+}
+
+/** Names the stored partition if the command uses a local cluster that has one. */
+export async function partitionAdvice({ target }: Pick<DataFlags, 'target'>): Promise<string | undefined> {
+  const local = await import('./local-advice.ts').catch(() => undefined);
+  return local?.localPartitionAdvice(local.projectDirectoryOf(target) ?? DEFAULT_DIRECTORY, target.endpoints);
 }
 
 /** After `WAIT_NOTICE_DELAY_MS`, reports on stderr that the leader has not been found yet, and why. */

@@ -1,8 +1,12 @@
+import { relative } from 'node:path';
 import { ClusterDirectory } from '../../cluster/cluster-file.ts';
 import { dirFlag } from '../../cluster/dir-flag.ts';
 import { LocalCluster } from '../../cluster/local-cluster.ts';
 import { LocalShop } from '../../cluster/local-shop.ts';
+import { describeGroups } from '../../cluster/partition.ts';
 import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
+import { findProjectClusters } from '../../src/client/target/project-cluster.ts';
+import { addressesIn, type Target } from '../../src/client/target/resolve-target.ts';
 import { splitList } from '../../src/lib/text/split-list.ts';
 
 /**
@@ -27,6 +31,29 @@ export function localAdvice(
   }
   if (isTried) return undefined;
   return `The cluster in ${dir} uses other ports: \`export KVORUM_ENDPOINTS=${cluster.endpoints.join(',')}\``;
+}
+
+/** Returns the directory of the project's cluster if a command uses it, also by naming its endpoints. */
+export function projectDirectoryOf({ project, endpoints }: Target): string | undefined {
+  const named = addressesIn(endpoints);
+  const used =
+    project ??
+    findProjectClusters().find((each) => addressesIn(each.endpoints).some((own) => named.includes(own)));
+  return used && relative('.', used.directory);
+}
+
+/** Names the stored partition of the local cluster in the directory, if it has one, and one of the endpoints is its own. */
+export function localPartitionAdvice(dir: string, endpoints: string): string | undefined {
+  try {
+    if (new ClusterDirectory(dir).read() === undefined) return undefined;
+    const cluster = LocalCluster.open({ path: dir });
+    const groups = cluster.network.partitioned;
+    if (groups === undefined || !addressesIn(endpoints).some((each) => cluster.endpoints.includes(each)))
+      return undefined;
+    return `The cluster is partitioned into ${describeGroups(groups)}; \`npx kvorum cluster heal${dirFlag({ dir })}\` heals it.`;
+  } catch {
+    return undefined; // The directory cannot be read.
+  }
 }
 
 /** Returns advice for an unresponsive node, if it belongs to the local cluster in the directory and has exited. */

@@ -32,6 +32,7 @@ const COMMON_FLAGS: Readonly<Record<string, { readonly hasValue: boolean }>> = {
   '--dial-timeout': { hasValue: true },
   '--order': { hasValue: true },
   '--password': { hasValue: true },
+  '--rev': { hasValue: true },
   '--sort-by': { hasValue: true },
   '--user': { hasValue: true },
   '--write-out': { hasValue: true },

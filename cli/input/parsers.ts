@@ -113,6 +113,7 @@ export function isWithin({ since = 0, until = Infinity }: PeriodFlags, timeMs: n
 
 /** Parses the start of a time range: a timestamp, a day (UTC), or a duration ago, such as `2h`. */
 export function parseStart(text: string): number {
+  if (text.trim().toLowerCase() === 'now') return Date.now();
   const daysAgo = DAYS.get(text.trim().toLowerCase());
   if (daysAgo !== undefined) return (Math.floor(Date.now() / DAY_MS) - daysAgo) * DAY_MS;
   // Lower-case the text for backward compatibility: the first release with this flag read `90M` as minutes.

@@ -1,6 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
+import { shellQuote } from '../../src/lib/text/shell-quote.ts';
 import { context } from '../context.ts';
+import { EXIT } from '../output/exit-status.ts';
+import { CommandFailure } from '../output/failure.ts';
 
 /**
  * Resolves a value argument: `-` reads standard input, and `@file` reads that file. Any other value is literal, as is a
@@ -9,8 +12,17 @@ import { context } from '../context.ts';
 export async function readValue(word: string): Promise<string | Uint8Array> {
   if (isLiteral(context().args)) return word;
   if (word === '-') return buffer(context().stdin);
-  if (word.startsWith('@')) return readFile(word.slice(1));
-  return word;
+  if (!word.startsWith('@')) return word;
+  return readFile(word.slice(1)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+    const advice = `A value that starts with @ names a file. To use the text itself, end the command with: -- ${shellQuote(word)}`;
+    throw new CommandFailure(
+      error.code,
+      EXIT.badUsage,
+      `no such file: ${JSON.stringify(word.slice(1))}`,
+      advice,
+    );
+  });
 }
 
 /**

@@ -38,6 +38,7 @@ export const DAILY: readonly string[] = [
   'test/cli/commands/clusters/backup/encrypted-backups.io.test.ts',
   'test/cli/commands/clusters/backup/lineage.io.test.ts',
   'test/cli/commands/clusters/backup/run.io.test.ts',
+  'test/cli/input/as-typed.io.test.ts',
   'test/client/busy-process.io.test.ts',
   'test/service/outages.io.test.ts',
   'test/cli/commands/clusters/backup/undo.io.test.ts',

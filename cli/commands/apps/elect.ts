@@ -2,9 +2,10 @@ import type { Command } from 'commander';
 import type { ListedLock } from '../../../src/client/lock/locks-client.ts';
 import { formatTimestamp } from '../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster, withClient } from '../../connection/data-command.ts';
+import { warnIfIgnored } from '../../input/ignored-flags.ts';
 import { addLimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
-import { print, printJson, printTable } from '../../output/output.ts';
+import { print, printJson, printTable, printWarning } from '../../output/output.ts';
 import { addBreakCommand } from './lock/lock.ts';
 
 /** Adds `kvorum elect`, which takes part in a leader election and shows the leader. */
@@ -26,7 +27,7 @@ interface LeadFlags extends DataFlags {
  * of a subcommand.
  */
 function addLeadCommand(parent: Command): void {
-  dataCommand(
+  const command = dataCommand(
     parent,
     'lead <name> [value]',
     'Campaign for leadership, and hold it until Ctrl-C; `elect NAME` is short for this',
@@ -43,9 +44,12 @@ function addLeadCommand(parent: Command): void {
         usual: '10s',
       }),
     )
-    .action((name: string, value: string | undefined, flags: LeadFlags) =>
-      flags.watch === true ? watch(name, flags) : lead(name, value ?? '', flags),
-    );
+    .action((name: string, value: string | undefined, flags: LeadFlags) => {
+      if (flags.watch !== true) return lead(name, value ?? '', flags);
+      if (value !== undefined) printWarning('the value has no effect with --watch, which does not campaign');
+      return watch(name, flags);
+    });
+  warnIfIgnored<LeadFlags>(command, 'with --watch', ['--ttl'], (flags) => flags.watch === true);
 }
 
 function watch(name: string, flags: LeadFlags): Promise<void> {

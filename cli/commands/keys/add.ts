@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { toKey } from '../../../src/client/bytes.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { parseSigned, parseTime, parseWhole } from '../../input/parsers.ts';
 import { EXIT } from '../../output/exit-status.ts';
@@ -36,12 +37,17 @@ export function addAddCommand(parent: Command): void {
   onCluster(command, async (work, key: string, { by, min, max, ttl, ifRev, ...flags }: AddFlags) => {
     const limits = { ...(min !== undefined && { min }), ...(max !== undefined && { max }) };
     const ends = ttl !== undefined && { endsAfterMs: ttl };
-    const { value, changed } =
+    const adding =
       ifRev === undefined
-        ? await work.client.locks
+        ? work.client.locks
             .counter(key)
             .add(by, { ...limits, ...(ttl !== undefined && { ttlMs: ttl }), ...work.call })
-        : await ifUnchanged(work, ifRev, { kind: 'add', key: toKey(key), by, ...limits, ...ends });
+        : ifUnchanged(work, ifRev, { kind: 'add', key: toKey(key), by, ...limits, ...ends });
+    const { value, changed } = await adding.catch((error: unknown) => {
+      if (!(error instanceof StoreError) || !error.message.endsWith('is not an integer')) throw error;
+      const advice = 'Use another key, or set this one to a number with `npx kvorum put`.';
+      throw new StoreError(error.code, `the value of ${JSON.stringify(key)} is not an integer`, { advice });
+    });
     if (!changed) {
       const message = `${JSON.stringify(key)} is ${value}, and the sum would be beyond the limit; nothing was changed`;
       throw new CommandFailure('CONDITION_FALSE', EXIT.notFoundOrFalse, message);

@@ -14,6 +14,7 @@ import { parseWhole } from '../../input/parsers.ts';
 import { badUsage, conditionFalse, noKey, notFound } from '../../output/failure.ts';
 import { note, printResult, shorten, toLine, toWord } from '../../output/output.ts';
 import { printPrevious } from '../../output/print-value.ts';
+import { atOneRevision } from '../../shared/at-one-revision.ts';
 import {
   countInternalKeys,
   type TextRange,
@@ -145,11 +146,13 @@ export async function keysToDelete(
   return parts.flat();
 }
 
-async function keysIn({ client, call }: CliContext, range: TextRange): Promise<readonly string[]> {
-  const keys: string[] = [];
-  for await (const { keyBytes } of client.kv.scan(range, { ...call, keysOnly: true }))
-    keys.push(toWord(keyBytes));
-  return keys;
+function keysIn({ client, call }: CliContext, range: TextRange): Promise<readonly string[]> {
+  return atOneRevision(undefined, async (at) => {
+    const keys: string[] = [];
+    for await (const { keyBytes } of client.kv.scan(range, { ...call, ...at, keysOnly: true }))
+      keys.push(toWord(keyBytes));
+    return keys;
+  });
 }
 
 function describeRange(range: TextRange): string {

@@ -1,11 +1,15 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import type { Bytes } from '../../../src/client/bytes.ts';
+import type { Client } from '../../../src/client/client.ts';
 import type { PutOptions } from '../../../src/client/kv/key-types.ts';
 import type { LeaseId } from '../../../src/client/lease/lease-id.ts';
+import { op } from '../../../src/client/txn/operations.ts';
 import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../connection/data-command.ts';
 import { parseTime, parseWhole } from '../../input/parsers.ts';
 import { readValue } from '../../input/read-value.ts';
-import { badUsage, conditionFalse } from '../../output/failure.ts';
+import { EXIT } from '../../output/exit-status.ts';
+import { badUsage, conditionFalse, CommandFailure } from '../../output/failure.ts';
 import { printResult } from '../../output/output.ts';
 import { printPrevious } from '../../output/print-value.ts';
 import { IF_REV_HELP } from '../../shared/if-unchanged.ts';
@@ -18,6 +22,8 @@ interface PutFlags extends DataFlags, IfLockedFlag {
   readonly ttl?: number;
   readonly lease?: LeaseId;
   readonly keepTtl?: boolean;
+  /** As in etcdctl: like `keepTtl`, but the key must exist. */
+  readonly ignoreLease?: boolean;
   readonly previous?: boolean;
 }
 
@@ -47,6 +53,7 @@ export function addPutCommand(parent: Command): void {
     .option('--lease <id>', 'attach the key to this lease, so that they expire together', parseLeaseId)
     .option('--keep-ttl', "keep the key's current TTL or lease")
     .option('--previous', 'print the value that the key had, instead of the revision')
+    .addOption(new Option('--ignore-lease').implies({ keepTtl: true }).hideHelp())
     .description(DESCRIPTION);
   addIfLockedFlag(command);
   const { outputError } = command.configureOutput();
@@ -64,7 +71,9 @@ export function addPutCommand(parent: Command): void {
     };
     const result =
       flags.ifRev === undefined
-        ? await client.kv.put(key, value, options)
+        ? await (flags.ignoreLease === true
+            ? putExisting(client, key, value, options)
+            : client.kv.put(key, value, options))
         : await client.kv.compareAndSet(key, { modRevision: flags.ifRev }, value, options);
     if (result.kind === 'condition-failed') throw conditionFalse(key, result.current?.modRevision);
     const { revision, createRevision, version } = result;
@@ -72,6 +81,22 @@ export function addPutCommand(parent: Command): void {
     if (flags.previous === true) printPrevious(flags, put, result.previous);
     else printResult(flags, put, `revision ${revision}`);
   });
+}
+
+async function putExisting(
+  client: Client,
+  key: string,
+  value: Bytes,
+  { keepTtl = true, previous = false, ...call }: PutOptions,
+) {
+  const outcome = await client
+    .txn()
+    .if(key, 'exists')
+    .do(op.put(key, value, { keepTtl, previous }))
+    .commit(call);
+  if (outcome.kind === 'refused') throw new CommandFailure('TXN_REFUSED', EXIT.conflict, outcome.message);
+  if (outcome.kind === 'failure') throw conditionFalse(key, undefined);
+  return outcome.results[0];
 }
 
 function expiryOptionsOf({ ttl, lease, keepTtl }: PutFlags): Pick<PutOptions, 'ttlMs' | 'lease' | 'keepTtl'> {

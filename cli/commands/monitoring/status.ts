@@ -13,7 +13,13 @@ import { StoreError } from '../../../src/lib/base/errors.ts';
 import { plural } from '../../../src/lib/text/plural.ts';
 import { rewordStored } from '../../../src/lib/text/reword-stored.ts';
 import { sizeText } from '../../../src/lib/text/size.ts';
-import { type CliContext, dataCommand, type DataFlags, withClient } from '../../connection/data-command.ts';
+import {
+  type CliContext,
+  dataCommand,
+  type DataFlags,
+  withClient,
+  partitionAdvice,
+} from '../../connection/data-command.ts';
 import { context } from '../../context.ts';
 import { NODE_FORMS, parseNode } from '../../input/node-name.ts';
 import { notFound } from '../../output/failure.ts';
@@ -71,6 +77,9 @@ export function addStatusCommand(parent: Command): void {
         printTable(headings, rows);
         note(`endpoints from ${reason}`);
         for (const line of statusNotes(state)) note(line);
+        // Without a leader, the advice of the failure names it.
+        const partition = state.fault?.code === 'NO_LEADER' ? undefined : await partitionAdvice(flags);
+        if (partition !== undefined) note(partition);
         // Spares are listed only if there is a learner and a leader, since a spare is a learner that a leader promotes.
         const hasSpare = state.leader && state.members?.some(({ role }) => role === 'learner');
         const stale = { ...call, consistency: 'stale' } as const;

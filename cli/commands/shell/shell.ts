@@ -16,13 +16,20 @@ import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
 import { context } from '../../context.ts';
 import { EXIT } from '../../output/exit-status.ts';
 import { reportFailure } from '../../output/failure.ts';
-import { note } from '../../output/output.ts';
+import { note, printWarning } from '../../output/output.ts';
 import { candidatesFor, type CreateProgram } from './completion/candidates.ts';
 
 /** Maximum number of history lines that persist between sessions. */
 const HISTORY_MAX = 1_000;
 const PROMPT = 'kvorum> ';
 const END = /^(?:exit|quit|q)$/;
+
+const NEWLINE = 0x0a;
+
+/** The output of a script. `get` ends a value without a newline, which the shell adds if more output follows. */
+interface PipedOutput {
+  isLineOpen: boolean;
+}
 
 const HELP = `
 Type commands without the word kvorum. Tab completes them, and the names of keys and services. Quotes and backslashes
@@ -39,6 +46,9 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
     .addHelpText('after', HELP)
     .action(async (flags: DataFlags) => {
       noteLoginTarget(flags);
+      if (flags.json === true)
+        printWarning('--json has no effect on the commands of the shell: add it to each of them');
+      const output = { isLineOpen: false };
       const { endpoints, timeout, ca, cert, key, tokenFile } = flags;
       // Each command runs in its own process, so that Ctrl-C stops only that command.
       const environment = {
@@ -54,7 +64,7 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
       if (context().stdin.isTTY) await runInteractive(flags, environment, create);
       else
         for await (const line of createInterface({ input: context().stdin })) {
-          const status = await runLine(line, flags, environment);
+          const status = await runLine(line, flags, environment, context().stdout.isTTY ? undefined : output);
           if (status !== 0) context().setExitStatus(status);
         }
     });
@@ -78,7 +88,12 @@ async function runInteractive(
 }
 
 /** Runs the command of a line, and resolves to its exit status. A line that begins with # is a comment. */
-async function runLine(line: string, flags: DataFlags, environment: NodeJS.ProcessEnv): Promise<number> {
+async function runLine(
+  line: string,
+  flags: DataFlags,
+  environment: NodeJS.ProcessEnv,
+  output?: PipedOutput,
+): Promise<number> {
   const { words, isQuoted } = splitLine(line);
   if (isQuoted) {
     note('a closing quote is missing');
@@ -90,7 +105,7 @@ async function runLine(line: string, flags: DataFlags, environment: NodeJS.Proce
   } catch (error) {
     return reportFailure(error, {});
   }
-  return run(words[0] === 'kvorum' ? words.slice(1) : words, environment);
+  return run(words[0] === 'kvorum' ? words.slice(1) : words, environment, output);
 }
 
 interface PromptResult {
@@ -150,18 +165,29 @@ function startOfLast(line: string): number {
   return start - 1;
 }
 
-function run(words: readonly string[], environment: NodeJS.ProcessEnv): Promise<number> {
+function run(
+  words: readonly string[],
+  environment: NodeJS.ProcessEnv,
+  output: PipedOutput | undefined,
+): Promise<number> {
   const input = context().stdin.isTTY ? 'inherit' : 'ignore';
   const child = spawn(process.execPath, [programPath(), ...words], {
-    stdio: [input, 'inherit', 'inherit'],
+    stdio: [input, output === undefined ? 'inherit' : 'pipe', 'inherit'],
     env: environment,
   });
+  if (output !== undefined)
+    child.stdout
+      ?.once('data', () => output.isLineOpen && context().stdout.write('\n'))
+      .on('data', (bytes: Buffer) => {
+        output.isLineOpen = bytes.at(-1) !== NEWLINE;
+        context().stdout.write(bytes);
+      });
   return new Promise((resolve) => {
     child.on('error', (error) => {
       note(error.message);
       resolve(EXIT.badUsage);
     });
-    child.on('exit', (status, signal) => resolve(status ?? exitStatusOfSignal(signal, false)));
+    child.on('close', (status, signal) => resolve(status ?? exitStatusOfSignal(signal, false)));
   });
 }
 

@@ -3,6 +3,7 @@ import { joinArguments, resolveCommand, splitArguments } from '../../../cli/inpu
 import { ADVICE, EQUIVALENTS } from '../../../cli/input/foreign-commands.ts';
 import { translateCommand, translateFlags } from '../../../cli/input/translate-line.ts';
 import { createProgram } from '../../../cli/program.ts';
+import { PAGES, readPage } from '../../system/manual/pages.ts';
 
 const program = await createProgram('');
 
@@ -23,6 +24,11 @@ test.each([
   ['-h db -p 7401 SET a b EX 10 NX', 'set --endpoints db:7401 a b --ttl 10 --if-rev 0'],
   ['KEYS user:*', 'ls user:'],
   ['decrby a 5', 'add a --by -5'],
+  ['decrby a -5', 'add a --by 5'],
+  ['SET a @b NX', 'set a --if-rev 0 -- @b'],
+  ['kv get -keys a/', 'ls --delimiter=/ a/'],
+  ['watch a --rev 0', 'watch a'],
+  ['get a --prefix --limit 2 --keys-only', 'get --prefix=a --limit 2 --keys'],
   ['cluster sim --seed 1', 'sim --seed 1'],
 ])('"%s" means "%s"', (typed, meant) => {
   expect(translated(typed)).toBe(meant);
@@ -34,6 +40,9 @@ test.each([
   'delete a --prefix b',
   'get --prefix -a',
   'put a -- -w',
+  'set a @b',
+  'del a b',
+  'get --prefix a --limit 0',
   'set --ttl 5 a get',
   'run -- node -w json --user x',
   'token list --user ann',
@@ -66,4 +75,16 @@ test("no pattern hides one of Kvorum's commands, and every equivalent is one", (
     return resolveCommand(program, words).length < words.length;
   });
   expect(unknown).toEqual([]);
+});
+
+test.each(['kv put -cas a b', 'kv get /a', 'keys a', 'del a b -w json', 'put a - --prev-kv'])(
+  '"%s" is refused',
+  (line) => {
+    expect(() => translated(line)).toThrow(expect.objectContaining({ code: 'BAD_USAGE' }));
+  },
+);
+
+test('no advice and no page of the manual pipes get into put', () => {
+  const texts = [...Object.values(ADVICE), ...PAGES.map((page) => readPage(page))];
+  expect(texts.flatMap((text) => /kvorum get [^`\n]*\| *(?:npx )?kvorum put.*/.exec(text) ?? [])).toEqual([]);
 });

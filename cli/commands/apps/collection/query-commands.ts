@@ -79,25 +79,26 @@ export function addQueryCommands(parent: Command): void {
 
   const updating = dataCommand(
     parent,
-    'update-many <collection> <index>',
+    'update-many <collection> [index]',
     'Set fields in all documents of a query',
     [`npx kvorum collection update-many tickets byStatus --equal pending --set '{"status":"open"}'`],
   ).requiredOption('--set <json>', 'the fields to merge into each document, as typed JSON');
   onCollection(
     addForceFlag(addConfirmFlags(addQueryFlags(updating))),
-    (work, name: string, index: string, flags: WriteFlags & { readonly set: string }) =>
+    (work, name: string, index: string | undefined, flags: WriteFlags & { readonly set: string }) =>
       writeMany(work, name, index, flags, parseFields('--set', flags.set)),
   );
 
   const deleting = dataCommand(
     parent,
-    'delete-many <collection> <index>',
+    'delete-many <collection> [index]',
     'Delete all documents of a query',
     ['npx kvorum collection delete-many tickets byStatus --equal done --lt 2026-01-01'],
   ).option('--force', 'accept a --where whose field or value is unknown');
   onCollection(
     addConfirmFlags(addQueryFlags(deleting)),
-    (work, name: string, index: string, flags: WriteFlags) => writeMany(work, name, index, flags, undefined),
+    (work, name: string, index: string | undefined, flags: WriteFlags) =>
+      writeMany(work, name, index, flags, undefined),
   );
 }
 
@@ -150,10 +151,12 @@ async function watch(
 async function writeMany(
   work: CliContext,
   name: string,
-  given: string,
+  given: string | undefined,
   flags: WriteFlags,
   patch: Readonly<Record<string, unknown>> | undefined,
 ): Promise<void> {
+  if ((given ?? flags.where) === undefined)
+    throw badUsage('name an index, or select the documents with --where');
   const selected = await selectDocuments(work, name, given, flags, ({ message, isWide }) => {
     if (patch !== undefined || !isWide || flags.force === true) return printWarning(message);
     throw badUsage(

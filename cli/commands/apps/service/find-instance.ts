@@ -1,15 +1,21 @@
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
-import { notFound } from '../../../output/failure.ts';
+import { notFound, badUsage } from '../../../output/failure.ts';
 import { addressOf } from './address.ts';
 
-/** Finds an instance of a service; undefined if there is none with this id. */
+/** Finds an instance by its id in the registry, or else at its agent. Throws CommandFailure BAD_USAGE if several agents use the id. */
 export async function findInstance(
   { client, call }: CliContext,
   service: string,
   id: string,
 ): Promise<ServiceInstance | undefined> {
-  return (await client.registry.lookup(service, call)).find((instance) => instance.id === id);
+  const all = await client.registry.lookup(service, call);
+  const exact = all.find((instance) => instance.id === id);
+  const hosted = all.filter(({ hostId }) => hostId === id);
+  if (exact !== undefined || hosted.length <= 1) return exact ?? hosted[0];
+  throw badUsage(
+    `several hosts have ${service}/${id}; name one of ${hosted.map((each) => each.id).join(', ')}`,
+  );
 }
 
 /** Whether this is the only instance of the service that accepts requests. */

@@ -1,13 +1,15 @@
 import type { Command } from 'commander';
+import type { LookupOptions } from '../../../../src/client/registry-client.ts';
 import type {
   ServiceInstance,
   ServiceSummary,
 } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { addReadFlags, type ReadFlags, readOptions } from '../../../connection/read-flags.ts';
+import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { addLimitFlag, collect } from '../../../input/parsers.ts';
 import { notFound } from '../../../output/failure.ts';
-import { printJson, printTable, shorten } from '../../../output/output.ts';
+import { printJson, printTable, shortenCell } from '../../../output/output.ts';
 import { addressOf } from './address.ts';
 import { parseMeta } from './instance-flags.ts';
 
@@ -37,6 +39,7 @@ export function addServiceListCommand(parent: Command): void {
     .option('--checks', 'show the checks of each instance with their last output');
   addReadFlags(command);
   addLimitFlag(command);
+  warnIfIgnored(command, 'without a service', ['--checks'], (_, operands) => operands.length === 0);
   onCluster(command, (work, service: string | undefined, flags: ListFlags) =>
     service === undefined ? listServices(work, flags) : listInstances(work, service, flags),
   );
@@ -44,7 +47,14 @@ export function addServiceListCommand(parent: Command): void {
 
 async function listServices({ client, call }: CliContext, flags: ListFlags): Promise<void> {
   const found = await client.registry.services({ ...call, ...readOptions(flags) });
-  const services = found.slice(0, flags.limit);
+  const isFiltered = (flags.tag ?? flags.meta ?? flags.passing) !== undefined;
+  const lookup = { ...call, ...lookupOptions(flags) };
+  const services: ServiceSummary[] = [];
+  for (const summary of found) {
+    if (services.length === flags.limit) break;
+    if (!isFiltered || (await client.registry.lookup(summary.service, lookup)).length > 0)
+      services.push(summary);
+  }
   if (flags.json === true) printJson({ services });
   else if (services.some(({ draining }) => draining > 0))
     printTable(['SERVICE', 'PASSING', 'DRAINING', 'CRITICAL', 'TAGS'], services.map(fullRow));
@@ -57,13 +67,7 @@ export async function listInstances(
   service: string,
   flags: ListFlags,
 ): Promise<void> {
-  const found = await client.registry.lookup(service, {
-    ...call,
-    ...readOptions(flags),
-    tags: flags.tag ?? [],
-    meta: parseMeta(flags.meta ?? []),
-    passingOnly: flags.passing === true,
-  });
+  const found = await client.registry.lookup(service, { ...call, ...lookupOptions(flags) });
   const instances = found.slice(0, flags.limit);
   if (flags.json === true) printJson({ service, instances });
   else if (flags.checks === true)
@@ -71,6 +75,11 @@ export async function listInstances(
   else if (instances.length > 0)
     printTable(['ID', 'ADDRESS', 'STATUS', 'TAGS', 'META'], instances.map(instanceRow));
   if (found.length === 0) throw notFound(`service ${service} has no matching instance`);
+}
+
+function lookupOptions(flags: ListFlags): LookupOptions {
+  const { tag: tags = [], meta = [], passing: passingOnly = false } = flags;
+  return { ...readOptions(flags), tags, meta: parseMeta(meta), passingOnly };
 }
 
 function serviceRow({ service, passing, critical, tags }: ServiceSummary): readonly string[] {
@@ -113,7 +122,7 @@ export function checkRows(instance: ServiceInstance): readonly Row[] {
 }
 
 function onOneLine(output: string): string {
-  return shorten(output.trim().replaceAll(/\s+/g, ' '), OUTPUT_LENGTH_MAX);
+  return shortenCell(output.trim().replaceAll(/\s+/g, ' '), OUTPUT_LENGTH_MAX);
 }
 
 export function listed(words: readonly string[]): string {

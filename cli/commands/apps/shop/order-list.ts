@@ -9,6 +9,7 @@ import type {
   OrderState,
 } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { addPeriodFlags, parseWhole, type PeriodFlags } from '../../../input/parsers.ts';
 import { printJson } from '../../../output/output.ts';
 import { userIdOf, namingOption } from './named-records.ts';
@@ -33,6 +34,7 @@ export function addListOrdersCommand(parent: Command): void {
     .option('--limit <count>', 'at most this many orders, the newest ones', parseWhole);
   addPeriodFlags(command);
   command.addOption(namingOption('user'));
+  warnIfIgnored(command, 'without a user', ['--user-by'], (_, operands) => operands.length === 0);
   onCluster(command, async (work, user: string | undefined, flags: ListFlags) => {
     const { client, call } = work;
     const { state, since: fromWallMs, until, limit = Infinity, json } = flags;

@@ -1,11 +1,16 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type Command, Option } from 'commander';
-import type { PaymentState } from '../../../../src/core/machine/features/shop/shop-types.ts';
-import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
+import { ifAllowed } from '../../../../src/client/if-allowed.ts';
+import type { ShopOrders } from '../../../../src/client/shop/shop-orders.ts';
+import type { PaymentState, Order } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
+import { warnIfIgnored } from '../../../input/ignored-flags.ts';
+import { printWarning } from '../../../output/output.ts';
 import { namedLines, parseId, namingOption } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
 import { parsePrice, PRICE_HELP, toMinor, type TypedPrice } from './price.ts';
-import { accepted } from './refusal.ts';
-import { printMovement } from './rows.ts';
+import { acceptedIn } from './refusal.ts';
+import { printMovement, printOrder } from './rows.ts';
 
 /** Adds the commands for payments and refunds of orders. */
 export function addPaymentCommands(order: Command): void {
@@ -24,8 +29,11 @@ function addPayCommand(parent: Command): void {
   ]).option('--reference <text>', 'reference of the payment in another system, such as an invoice number');
   onCluster(command, async (work, id: string, flags: PayFlags) => {
     const payment = flags.reference === undefined ? {} : { paymentReference: flags.reference };
-    const reply = await work.client.shop.orders.pay(parseId(id), { ...work.call, ...payment });
-    const { order } = accepted(reply);
+    const orderId = parseId(id);
+    const order = await recordOnce(work, orderId, flags, () =>
+      work.client.shop.orders.pay(orderId, { ...work.call, ...payment }),
+    );
+    if (order === undefined) return;
     const amountMinor = order.payments?.at(-1)?.amountMinor ?? order.totalMinor;
     await printMovement(order, { what: 'recorded a payment of', amountMinor }, flags, work);
   });
@@ -65,15 +73,36 @@ function addRecordPaymentCommand(parent: Command): void {
     ) => {
       const orderId = parseId(id);
       const payment = { provider, reference, amountMinor: await toMinor(work, amount), state: flags.state };
-      const reply = await work.client.shop.orders.recordPayment(orderId, payment, work.call);
+      const order = await recordOnce(work, orderId, flags, () =>
+        work.client.shop.orders.recordPayment(orderId, payment, work.call),
+      );
+      if (order === undefined) return;
       await printMovement(
-        accepted(reply).order,
+        order,
         { ...payment, what: `recorded as ${flags.state} a payment of` },
         flags,
         work,
       );
     },
   );
+}
+
+/** Records a payment, and returns the order. If the shop has ignored the payment, reports that, and returns undefined. */
+async function recordOnce(
+  work: CliContext,
+  orderId: number,
+  flags: DataFlags,
+  record: () => ReturnType<ShopOrders['pay']>,
+): Promise<Order | undefined> {
+  // The reply does not say whether the order has changed.
+  const before = await ifAllowed(work.client.shop.orders.get(orderId, work.call));
+  const { order, revision } = await acceptedIn(work, record());
+  if ((order.modRevision ?? revision) === revision && !isDeepStrictEqual(order, before)) return order;
+  await printOrder(order, flags, work);
+  printWarning(
+    `order ${orderId} is unchanged: it already has this payment or a later state of it, or costs nothing`,
+  );
+  return undefined;
 }
 
 interface RefundFlags extends DataFlags {
@@ -94,6 +123,12 @@ function addRefundCommand(parent: Command): void {
       collectLines,
     );
   command.addOption(namingOption('product'));
+  warnIfIgnored<RefundFlags>(
+    command,
+    'without --restock',
+    ['--product-by'],
+    ({ restock }) => restock === undefined,
+  );
   onCluster(command, async (work, id: string, amount: TypedPrice, flags: RefundFlags) => {
     const { reason, restock } = flags;
     const { client, call } = work;
@@ -103,7 +138,7 @@ function addRefundCommand(parent: Command): void {
       ...(reason !== undefined && { reason }),
       ...(restock !== undefined && { restock: await namedLines(work, restock, flags) }),
     };
-    const { order } = accepted(await client.shop.orders.refund(orderId, refund, call));
+    const { order } = await acceptedIn(work, client.shop.orders.refund(orderId, refund, call));
     await printMovement(order, { ...refund, what: 'recorded a refund of' }, flags, work);
   });
 }

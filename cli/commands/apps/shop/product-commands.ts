@@ -3,6 +3,7 @@ import type { Product } from '../../../../src/core/machine/features/shop/shop-ty
 import { withoutUndefined } from '../../../../src/lib/base/without-undefined.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
+import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { addLimitFlag, parseSigned, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
 import { printDone, printJson } from '../../../output/output.ts';
@@ -10,7 +11,7 @@ import { findProduct, productIdOf, namingOption } from './named-records.ts';
 import { parsePrice, PRICE_HELP, toMinor, type TypedPrice } from './price.ts';
 import { addExportProductsCommand } from './product-export.ts';
 import { addImportProductsCommand } from './product-import.ts';
-import { accepted } from './refusal.ts';
+import { accepted, acceptedIn } from './refusal.ts';
 import { printProduct, printProducts } from './rows.ts';
 
 /** Adds `kvorum shop product`, the commands for the products of a shop. */
@@ -103,7 +104,8 @@ function addDeleteProductCommand(parent: Command): void {
   ).aliases(['remove', 'rm']);
   addConfirmFlags(command);
   command.addOption(namingOption('product'));
-  onCluster(command, async ({ client, call }, word: string, flags: DataFlags & ConfirmFlags) => {
+  onCluster(command, async (work, word: string, flags: DataFlags & ConfirmFlags) => {
+    const { client, call } = work;
     const id = await productIdOf({ client, call }, word, flags);
     const look = async () => {
       const { productId, name, sku, stock } = await findProduct({ client, call }, String(id), {
@@ -115,7 +117,7 @@ function addDeleteProductCommand(parent: Command): void {
       return { question: 'Delete this product?', gone };
     };
     if (!(await isConfirmed(flags, look))) return;
-    const { productId } = accepted(await client.shop.products.delete(id, call));
+    const { productId } = await acceptedIn(work, client.shop.products.delete(id, call));
     printDone(flags, { productId, deleted: true }, `deleted product ${productId}`);
   });
 }
@@ -131,6 +133,7 @@ function addShowProductCommand(parent: Command): void {
     'npx kvorum shop product show 23 --json',
   ]).option('--sku', 'treat a number as an article number, even if it is also an id');
   command.addOption(namingOption('product'));
+  warnIfIgnored<ShowFlags>(command, 'with --sku', ['--product-by'], ({ sku }) => sku === true);
   onCluster(command, async (work, word: string, flags: ShowFlags) => {
     const product = await findProduct(
       work,

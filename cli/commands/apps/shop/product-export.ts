@@ -5,6 +5,7 @@ import { encodeList, LIST_ENCODINGS, type ListEncoding } from '../../../../src/a
 import { formatProducts } from '../../../../src/apps/shop/csv/format-products.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
+import { warnIfIgnored } from '../../../input/ignored-flags.ts';
 import { printDone } from '../../../output/output.ts';
 import { writeOutputFile } from '../../../output/write-output-file.ts';
 import { readShopCatalog } from './shop-catalog.ts';
@@ -45,6 +46,7 @@ export function addExportProductsCommand(parent: Command): void {
     .addOption(new Option('--encoding <name>', 'encoding').choices(LIST_ENCODINGS).default('utf-8'))
     .option('--force', 'replace the file if it exists')
     .addHelpText('after', HELP);
+  warnIfIgnored(command, 'without a file', ['--force', '--json'], (_, [file = '-']) => file === '-');
   onCluster(command, async (work, file: string, flags: Flags) => {
     if (file === '-') {
       context().stdout.write((await exported(work, flags)).bytes);

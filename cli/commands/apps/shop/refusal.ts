@@ -1,6 +1,8 @@
 import type { ShopRefusal } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import type { CliContext } from '../../../connection/data-command.ts';
 import { EXIT, type ExitStatus } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
+import { moneyFormat } from './price.ts';
 
 const EXIT_STATUS: Readonly<Record<ShopRefusal, ExitStatus>> = {
   'unknown-user': EXIT.notFoundOrFalse,
@@ -37,6 +39,9 @@ const EXIT_STATUS: Readonly<Record<ShopRefusal, ExitStatus>> = {
   'currency-in-use': EXIT.conflict,
 };
 
+/** Matches the end of each refusal that names amounts, which are in minor units. */
+const AMOUNTS = /(?:holds only|was recorded with|costs|(?:costs|come to) at most) \d+(?:, not \d+)?$/;
+
 interface Refused {
   readonly kind: 'refused';
   readonly reason: ShopRefusal;
@@ -49,9 +54,38 @@ export function accepted<T extends { readonly kind: string }>(reply: T | Refused
   if (isRefused(reply)) {
     if (reply.archived === true) throw archivedOrder(reply.message);
     const code = reply.reason.toUpperCase().replaceAll('-', '_');
-    throw new CommandFailure(code, EXIT_STATUS[reply.reason], reply.message);
+    throw new CommandFailure(code, EXIT_STATUS[reply.reason], inUnits(reply.message));
   }
   return reply as Exclude<T, Refused>;
+}
+
+/** Like {@link accepted}, but a refusal gives amounts in the shop's currency, and products by their SKU. */
+export async function acceptedIn<T extends { readonly kind: string }>(
+  work: CliContext,
+  call: Promise<T | Refused>,
+): Promise<Exclude<T, Refused>> {
+  const reply = await call;
+  if (!isRefused(reply)) return accepted(reply);
+  let { message } = reply;
+  if (AMOUNTS.test(message)) {
+    const money = await moneyFormat(work);
+    message = message.replace(AMOUNTS, (text) => text.replaceAll(/\d+/g, (minor) => money(Number(minor))));
+  }
+  for (const [, id] of message.matchAll(/(?:^| of )product (\d+)\b/g)) {
+    const product = await work.client.shop.products.get(Number(id), work.call).catch(() => undefined);
+    const sku = product?.sku;
+    if (sku !== undefined)
+      message = message.replace(new RegExp(`product ${id}\\b`), (text) => `${text} (${sku})`);
+  }
+  return accepted<T>({ ...reply, message });
+}
+
+/** Rewords a replicated message, which the state machine cannot change. */
+function inUnits(message: string): string {
+  return message
+    .replace(/^pieces come back/, 'units return to stock')
+    .replace('pieces can come back', 'pieces can return to stock')
+    .replaceAll(/(?<=\d )pieces\b/g, 'units');
 }
 
 /** Returns the failure for an order that was archived. */

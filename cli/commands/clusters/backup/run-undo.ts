@@ -26,7 +26,7 @@ import type { CliContext, DataFlags } from '../../../connection/data-command.ts'
 import { type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
-import { note, print, printJson, printStderr, printTable, shorten } from '../../../output/output.ts';
+import { note, print, printJson, printStderr, printTable, shortenCell } from '../../../output/output.ts';
 import { burstsJson, printBursts } from '../../../output/print-bursts.ts';
 import { printable } from '../../../output/printable.ts';
 import { readingOf } from './backup-source.ts';
@@ -206,7 +206,7 @@ function printPreview({ items, bursts, hasOtherChanges }: UndoPlan, subject: Und
   printBursts(bursts, ['CHANGE']);
   print('');
   const rows = byAction(items).map(([action, own]) => {
-    const samples = own.slice(0, SAMPLES_MAX).map(({ id }) => shorten(subject.nameOf(id), 30));
+    const samples = own.slice(0, SAMPLES_MAX).map(({ id }) => shortenCell(subject.nameOf(id), 30));
     return [
       action,
       String(own.length),

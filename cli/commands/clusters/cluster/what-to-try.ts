@@ -21,6 +21,8 @@ interface CurlOptions {
 
 /** Prints example commands for a cluster that is ready. */
 export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
+  printConsulHint(cluster);
+  printEtcdHint(cluster);
   note(`\nThe cluster is ready at ${cluster.endpoints.join(', ')}. Try it in another terminal:`);
   if (!isDefaultCluster(cluster)) note(`  export KVORUM_ENDPOINTS=${cluster.endpoints.join(',')}`);
   note('  npx kvorum put greeting hi');
@@ -30,8 +32,6 @@ export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
     note(`  npx kvorum cluster kill leader${dirFlag(flags)}      # then put again`);
   if (flags.shop !== true) note(`  npx kvorum dashboard      # nodes and services in a browser`);
   if (flags.detach === true) note(`  npx kvorum cluster stop${dirFlag(flags)}`);
-  printConsulHint(cluster);
-  printEtcdHint(cluster);
 }
 
 /** Prints an example `etcdctl` command if the cluster serves the etcd API. */
@@ -60,8 +60,8 @@ export function isDefaultCluster({ endpoints }: Pick<LocalCluster, 'endpoints'>)
   }
 }
 
-/** Prints the shop's URL, example requests and the credentials of a new admin, then records that the password was shown. */
-export function printShopHints({ shop }: LocalCluster, { admin, product }: OpenShop): void {
+/** Prints the shop's URL and example requests. */
+export function printShopHints({ shop }: LocalCluster, { product }: OpenShop): void {
   const url = shop.gatewayUrl ?? shop.urls[0] ?? '';
   const toTry = product === undefined ? '' : ' Register, log in, order and pay:';
   note(`\nThe shop is ready at ${url}.${toTry}`);
@@ -69,6 +69,10 @@ export function printShopHints({ shop }: LocalCluster, { admin, product }: OpenS
   const lines = product === undefined ? [] : curlLines({ url, keyPath, ...product });
   for (const line of lines) note(`  ${line}`);
   note(`The API documentation is at ${url}/docs.`);
+}
+
+/** Prints the dashboard's address and the credentials of a new admin, then records that the password was shown. */
+export function printShopAccess({ shop }: LocalCluster, { admin }: OpenShop): void {
   if (shop.gatewayUrl !== undefined) note(`Nodes and services are shown at ${shop.gatewayUrl}/_kvorum/.`);
   if (admin === undefined) return;
   note(`The admin is ${admin.name}, with the password ${admin.password}. It is shown only this once.`);

@@ -5,7 +5,7 @@ import type { TxnDone } from '../../../../src/core/machine/root/txn/txn-requests
 import { errorMessage } from '../../../../src/lib/base/errors.ts';
 import { parseTime, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
-import { toJsonBytes, toLine, toWord } from '../../../output/output.ts';
+import { toJsonBytes, toLine, toWord, printWarning } from '../../../output/output.ts';
 import { type TextRange, withoutInternalKeys } from '../../../shared/internal-keys.ts';
 import { parseLeaseId } from '../lease/lease-id.ts';
 
@@ -82,6 +82,8 @@ const TARGETS = {
 } as const;
 
 function readCondition(line: string): Condition {
+  if (/^(?:get|put|del|delete|command)\s/.test(line))
+    throw new Error('an empty line must precede the operations, also if there is no comparison');
   const [, name = '', quotedKey = '', is, quotedThan] = CONDITION.exec(line) ?? [];
   const key = unquoted(quotedKey);
   if (is === undefined && (name === 'exists' || name === 'missing')) return (txn) => txn.if(key, name);
@@ -135,6 +137,8 @@ function readKeys(verb: string, flags: OperationArguments): string | TextRange {
 function readGet(flags: OperationArguments): Step {
   const limit = flags.take('--limit', parseWhole);
   const keys = readKeys('get', flags);
+  if (typeof keys === 'string' && limit !== undefined)
+    printWarning('--limit has no effect on the get of one key');
   if (typeof keys === 'string')
     return step(
       op.get(keys),

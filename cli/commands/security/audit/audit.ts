@@ -7,7 +7,7 @@ import type { AuditFilter } from '../../../../src/node/audit/audit-filter.ts';
 import type { AuditedKey, AuditEntry } from '../../../../src/node/audit/audit-line.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { parseEnd, parseStart, parseWhole } from '../../../input/parsers.ts';
-import { note, printJson, printTable, shorten, toWord } from '../../../output/output.ts';
+import { note, printJson, printTable, shortenCell, toWord } from '../../../output/output.ts';
 import { burstsJson, printBursts } from '../../../output/print-bursts.ts';
 import { readAuditEntries } from './read-audit-entries.ts';
 
@@ -138,7 +138,7 @@ function byName(changes: readonly AuditedKey[]): readonly AuditedKey[] {
 }
 
 function describeChange({ machine, kind, key }: AuditedKey): string {
-  return `${machine} ${kind} ${shorten(toWord(Buffer.from(key)))}`;
+  return `${machine} ${kind} ${shortenCell(toWord(Buffer.from(key)))}`;
 }
 
 async function explainEmptyResult({ client, call }: CliContext): Promise<string> {

@@ -119,6 +119,9 @@ test('commands select by list items, alternatives and other fields, and write ma
     endedWith(2, 'ignores case'),
     endedWith(2, 'needs an object'),
   ]);
+  expect(await kvorum('collection delete-many posts --where id!=null --dry-run')).toMatchObject({
+    status: 0,
+  });
   expect(await atTerminal('collection delete-many posts byTag --equal 2', 'n\n')).toMatchObject({
     stderr: expect.stringContaining('2 documents of posts'),
   });

@@ -1,0 +1,80 @@
+/** Handles the keys and values that etcdctl, consul and redis-cli read differently from Kvorum. */
+
+import type { Command } from 'commander';
+import { badUsage } from '../output/failure.ts';
+import type { Word } from './argument-aliases.ts';
+import { rangeAdvice } from './key-range.ts';
+
+/** For each Redis command that stores a value, the position of that value. Lower-case `set` is Kvorum's own. */
+const REDIS_VALUES = new Map(Object.entries({ set: 2, setnx: 2, getset: 2, setex: 3, psetex: 3 }));
+
+/** Matches the flags, with their values, that only etcdctl has. */
+const ETCDCTL_FLAG =
+  /^(?:-w|--(?:write-out|cacert|command-timeout|dial-timeout|count-only|from-key|ignore-lease|keys-only|order|prev-kv|print-value-only|sort-by|consistency=[ls]))(?:=|$)/;
+
+/** Returns the position of a value that the other tool stores literally, but that Kvorum would read as a file or a flag. */
+export function literalValueIn(typed: readonly string[]): number | undefined {
+  const [first = '', second = ''] = typed;
+  if (first === 'set' || typed.includes('--')) return undefined;
+  const at = REDIS_VALUES.get(first.toLowerCase());
+  if (at !== undefined)
+    return !second.startsWith('-') && /^(?:@|-(?!-[a-z]))/.test(typed[at] ?? '') ? at : undefined;
+  if (first !== 'kv' || second !== 'put') return undefined;
+  // Consul reads `-` and `@file` as Kvorum does, but no flag after the key except for help.
+  const last = typed.length - 1;
+  return consulKeyIn(typed) === last - 1 && /^-(?!h$|-?help$)./.test(typed[last] ?? '') ? last : undefined;
+}
+
+/**
+ * Checks a command of `consul kv`, and translates `get -keys`, which lists one level.
+ *
+ * @throws CommandFailure BAD_USAGE
+ */
+export function adaptConsulLine(line: readonly string[]): readonly string[] {
+  const [first, verb, ...rest] = line;
+  if (first !== 'kv' || verb === 'import') return line;
+  if (line[consulKeyIn(line)]?.startsWith('/') === true)
+    throw badUsage("Consul drops a key's leading slash, but Kvorum keeps it: omit the slash, or the word kv");
+  if (verb !== 'get' || !rest.some((word) => /^--?keys(?:=true)?$/.test(word))) return line;
+  return ['ls', '--delimiter=/', ...rest.filter((word) => !/^--?(?:keys|recurse)(?:=true)?$/.test(word))];
+}
+
+/** Returns the position of the first operand. Of the flags that are translated, the listed ones take a value. */
+function consulKeyIn(line: readonly string[]): number {
+  const takesValue =
+    /^--?(?:modify-index|ca-file|client-cert|client-key|token-file|endpoints|timeout|ca|cert|key)$/;
+  return line.findIndex(
+    (word, at) => at > 1 && !word.startsWith('-') && !takesValue.test(line[at - 1] ?? ''),
+  );
+}
+
+/**
+ * Checks the words of a key command that has another tool's flags. Returns them without etcdctl's `--limit 0` and
+ * `--rev 0`, which mean no limit and the latest revision.
+ *
+ * @throws CommandFailure BAD_USAGE if Kvorum would select other keys, store other bytes, or drop a condition
+ */
+export function adaptKeyWords(command: Command, words: readonly Word[]): readonly Word[] {
+  const name = command.name();
+  const has = (pattern: RegExp): boolean =>
+    words.some(({ flag, typed }) => flag !== undefined && pattern.test(typed.join('=')));
+  if (has(/^--?cas(?:=true)?$/) && !has(/^--?(?:modify-index|if-rev)\b/))
+    throw badUsage('-cas needs -modify-index; with 0, a put succeeds only if the key does not exist');
+  const operands = words.flatMap(({ flag, typed }) => (flag === undefined ? typed : []));
+  const isEtcdctl = has(ETCDCTL_FLAG) || (name === 'watch' && has(/^--rev\b/));
+  if (!isEtcdctl) return words;
+  if (['get', 'delete'].includes(name) && operands.length === 2 && !has(/^--prefix/))
+    throw badUsage(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(name, operands)}`);
+  if (name === 'put' && /^(?:@|-$)/.test(operands[1] ?? '') && words.at(-2)?.flag !== '--')
+    throw badUsage(
+      `etcdctl stores ${operands[1]} literally, but Kvorum reads from it: write -- before the value, or use only Kvorum's flags`,
+    );
+  return withoutZeroFlags(words);
+}
+
+/** Removes etcdctl's `--limit 0` and `--rev 0`. */
+export function withoutZeroFlags(words: readonly Word[]): readonly Word[] {
+  return words.filter(
+    ({ flag, typed }) => flag === undefined || !/^--(?:limit|rev)=0$/.test(typed.join('=')),
+  );
+}
