@@ -1,3 +1,5 @@
+/** Locks a data directory against the first build of 0.1.0 (commit 29fe4d5), which is "the earlier release" here. */
+
 import { rmSync } from 'node:fs';
 import { mkdir, readdir, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,8 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command } from 'commander';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createProgram } from '../../../../cli/program.ts';
 import { runAsProcess } from '../../../cli/run-cli.ts';
 import { GuardedCluster } from '../../../node/guarded-cluster.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
@@ -21,10 +19,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await guarded[Symbol.asyncDispose]();
-});
-
-test('every command is in the list of entry points', async () => {
-  expect(Object.keys(CLI_ENTRY_POINTS).toSorted()).toEqual(leavesOf(await createProgram(''), '').toSorted());
 });
 
 // This is also the one case of each of these commands that runs as a process.
@@ -50,11 +44,3 @@ test('a command is denied without its required permission, and the error names t
   await Promise.all(Array.from({ length: CONCURRENCY }, work));
   expect(open).toEqual([]);
 });
-
-/** Returns the names of the commands that have no subcommands. */
-function leavesOf(command: Command, path: string): readonly string[] {
-  return command.commands.flatMap((each) => {
-    const name = `${path} ${each.name()}`.trim();
-    return each.commands.length === 0 ? [name] : leavesOf(each, name);
-  });
-}

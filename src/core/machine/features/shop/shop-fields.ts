@@ -2,9 +2,20 @@
 
 import { withDefault, type Field, field, pageLimit, readFields } from '../../framework/field.ts';
 import { readText } from '../../framework/parse.ts';
-import type { PermissionCheck } from '../../framework/requests.ts';
+import type { PermissionCheck, RequestDeclarations } from '../../framework/requests.ts';
 import type { WantedLine } from './order-types.ts';
 import * as limits from './shop-limits.ts';
+
+/** What the shop declares about a command, besides its fields and permissions. */
+interface CommandRules {
+  /** The space that it needs. `reserve` lets existing users log in and finish their orders in a full store. */
+  readonly space: 'regular' | 'reserve' | 'none';
+  /** The record that it changes, whose expected revisions it accepts as `ifRevisions`. */
+  readonly subject: 'order' | 'product' | 'user' | 'none';
+}
+
+export type CommandDeclarations<Command extends { readonly kind: string }> = RequestDeclarations<Command> &
+  Readonly<Record<Command['kind'], CommandRules>>;
 
 export const id: Field<number> = field.integer({ min: 1 });
 /** Non-negative integer of any size, such as a revision or a timestamp. */

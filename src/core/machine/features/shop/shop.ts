@@ -14,7 +14,7 @@ import { refuse, type Refused } from './refusal.ts';
 import { applySettingsCommand } from './settings.ts';
 import { expireShop, nextShopDeadlineMs, upgradeShop } from './shop-maintenance.ts';
 import { queryShop } from './shop-query.ts';
-import { SHOP_REQUESTS } from './shop-requests.ts';
+import { SHOP_COMMANDS, SHOP_REQUESTS } from './shop-requests.ts';
 import type { ShopCommand, ShopResult } from './shop-types.ts';
 import { getUser, readLastUserDeletion } from './user-records.ts';
 import { applyUserCommand } from './users.ts';
@@ -34,39 +34,13 @@ export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_R
   expire: expireShop,
   nextDeadlineMs: nextShopDeadlineMs,
   upgrade: upgradeShop,
-  mayGrow: ({ kind }) => !NON_GROWING_COMMANDS.includes(kind),
-  usesReserve: ({ kind }) => RESERVE_COMMANDS.includes(kind),
+  mayGrow: ({ kind }) => SHOP_COMMANDS[kind].space !== 'none',
+  usesReserve: ({ kind }) => SHOP_COMMANDS[kind].space === 'reserve',
   actorOf: (command) => ('actor' in command ? command.actor : undefined),
   // Among the due tasks may be the removal of a deleted user's address from orders.
   pendingRemoval: (records, timeMs) => ((earliestMs(records) ?? Infinity) <= timeMs ? 'orders' : undefined),
   lastPersonalDeletion: readLastUserDeletion,
 });
-
-/** Commands that let existing users log in, and finish existing orders. */
-const RESERVE_COMMANDS: readonly ShopCommand['kind'][] = [
-  'start-session',
-  'renew-session',
-  'update-user',
-  'issue-reset',
-  'reset-password',
-  'pay-order',
-  'record-payment',
-  'change-address',
-  'confirm-order',
-  'confirm-receipt',
-  'refund-order',
-  'settle-refund',
-  'update-product',
-];
-
-const NON_GROWING_COMMANDS: readonly ShopCommand['kind'][] = [
-  'delete-product',
-  'cancel-order',
-  'archive-orders',
-  'delete-user',
-  'end-session',
-  'end-sessions',
-];
 
 /** A record that a command changes, and its name in error messages. */
 interface Subject {
@@ -121,11 +95,12 @@ function refuseChanged(records: ReadRecords, command: ShopCommand): Refused | un
 }
 
 function subjectOf(records: ReadRecords, command: ShopCommand): Subject {
-  if ('orderId' in command)
+  const { subject } = SHOP_COMMANDS[command.kind];
+  if (subject === 'order' && 'orderId' in command)
     return { name: `order ${command.orderId}`, record: readOrder(records, command.orderId) };
-  if (command.kind === 'update-product' || command.kind === 'delete-product')
+  if (subject === 'product' && 'productId' in command)
     return { name: `product ${command.productId}`, record: readProduct(records, command.productId) };
-  if (command.kind === 'update-user' || command.kind === 'delete-user')
+  if (subject === 'user' && 'userId' in command)
     return { name: `user ${command.userId}`, record: getUser(records, command.userId) };
   return { name: '', record: undefined };
 }

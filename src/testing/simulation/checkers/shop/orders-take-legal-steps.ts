@@ -46,6 +46,9 @@ function checkStep(step: ShopStep, { before, after }: Change<Order>): void {
   const to = after?.state ?? 'none';
   const command = commandFor(step, orderId);
   const what = (): string => `${command?.kind ?? 'time'} made order ${orderId} ${to} after ${from}`;
+  if (command?.kind === 'change-address') claimAt(from === 'created' || from === 'paid', step, what);
+  if (command?.kind === 'confirm-receipt')
+    claimAt(from === 'confirmed' && before?.receivedWallMs === undefined, step, what);
   if (from === to) {
     claimAt(command === undefined || !ONCE.includes(command.kind), step, what);
     return;
