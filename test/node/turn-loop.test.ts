@@ -11,6 +11,8 @@ import { DiskWriter } from '../../src/node/disk/disk-writer.ts';
 import { SILENT_LOG } from '../../src/node/event-log.ts';
 import { AcceptGate } from '../../src/node/http/accept-gate.ts';
 import { Metrics } from '../../src/node/metrics/metrics.ts';
+import { TurnLoop } from '../../src/node/turn-loop.ts';
+import type { Untyped } from '../support/untyped.ts';
 import { MemoryDirectory } from './memory-storages.ts';
 
 const TICK: Input = { kind: 'tick' };
@@ -103,4 +105,23 @@ test('while connections wait, commands run in small batches', async () => {
   }));
   const [first = ''] = await turns(...commands);
   expect(first.split(' ')).toHaveLength(16);
+});
+
+test('a busy node reads its sockets after each turn, however many late heartbeats it has sent', async () => {
+  let turns = 0;
+  const loop = new TurnLoop({
+    replica: { hasMore: true, turn: () => ({}) },
+    disk: { execute: () => undefined },
+    gate: {},
+    limits: {},
+    onOutput: () => turns++,
+  } as Untyped);
+  onTestFinished(() => loop.stop());
+  for (let heartbeat = 0; heartbeat < 5; heartbeat++) {
+    loop.push({ kind: 'tick', idleTicks: 0 });
+    loop.runNow();
+  }
+  expect(turns).toBe(5);
+  await nextRound();
+  expect(turns).toBe(6);
 });
