@@ -11,6 +11,8 @@ import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/pro
 import { present } from '../../../src/lib/base/assert.ts';
 import { code, escapeHtml, fenced, linkTo, paragraphs, type Row, table } from './markdown.ts';
 
+/** A command refers to an earlier one only if they share more flags than this. */
+const REPEATED_FLAGS_MAX = 4;
 const OPTION_HEAD = ['Description', 'Default', 'Environment variable'];
 
 /** Top-level commands in the order of the help page, each with all its subcommands. */
@@ -116,7 +118,7 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
   const describerOf = (option: Option) => earlier.find((each) => isAmong(option, visibleOptions(each)));
   const shared = earlier
     .map((other) => ({ other, flags: own.filter((option) => describerOf(option) === other) }))
-    .filter(({ flags }) => flags.length > 1);
+    .filter(({ flags }) => flags.length > REPEATED_FLAGS_MAX);
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
@@ -142,8 +144,14 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
         `As in ${linkTo(pathOf(other))}: ${flags.map(({ long }) => code(long)).join(', ')}.`,
     ),
     subcommands.length === 0 ? missingFlags(options) : '',
-    notes.trim() === '' ? '' : fenced('text', notes),
+    ...notes.split(/\n{2,}/).map(formatNote),
   ];
+}
+
+/** Examples and aligned lists are indented, and stay preformatted. Any other paragraph of a help page is prose. */
+function formatNote(paragraph: string): string {
+  if (paragraph.trim() === '') return '';
+  return /^ | {2}|[*\\$[]/m.test(paragraph) ? fenced('text', paragraph) : escapeHtml(paragraph.trim());
 }
 
 function isAmong(option: Option, others: readonly Option[]): boolean {
