@@ -49,7 +49,7 @@ const passwordHash = {
   algorithm: 'scrypt',
   cost: 32_768,
   blockSize: 8,
-  parallelism: 1,
+  parallelization: 1,
   salt: new Uint8Array(16),
   hash: new Uint8Array(32),
 };
