@@ -25,8 +25,8 @@ export function whyBehind(state: RaftState, leading: Leading, id: NodeId): strin
 }
 
 /** Whether the node responded within the last one or two election timeouts. */
-export function isRecentlyActive({ heard, heardBefore }: Leading, id: NodeId): boolean {
-  return heard.has(id) || heardBefore.has(id);
+export function isRecentlyActive({ active, previouslyActive }: Leading, id: NodeId): boolean {
+  return active.has(id) || previouslyActive.has(id);
 }
 
 /** Records the leader's applied index at a tick. */
@@ -52,12 +52,12 @@ export function onAppliedReport(state: RaftState, leading: Leading, { from, inde
 
 /** Forgets a peer's report and asks for another, because the peer is new, or may have restarted with fewer applied entries. */
 export function renewApplied(state: RaftState, id: NodeId): void {
-  const { part, applying } = state;
-  const progress = part.kind === 'leader' ? part.followers.get(id) : undefined;
-  if (part.kind !== 'leader' || progress === undefined) return;
+  const { role, applying } = state;
+  const progress = role.kind === 'leader' ? role.followers.get(id) : undefined;
+  if (role.kind !== 'leader' || progress === undefined) return;
   progress.appliedIndex = applying.peers.has(id) ? 0 : undefined;
   progress.isBacklogFull = false;
-  if (applying.peers.has(id)) requestApplied(state, id, dueIndex(part));
+  if (applying.peers.has(id)) requestApplied(state, id, dueIndex(role));
 }
 
 /** Asks a follower to apply the log up to `index` without waiting for a larger batch, and to report when it has. */

@@ -52,7 +52,7 @@ function senderErrorOf(state: RaftState, message: Message): string | undefined {
     case 'snapshot-request':
       return checkSingleLeader(state, message) ?? checkEntryTerm(message.snapshot.term, term);
     default:
-      return state.part.kind === 'leader' && term === state.term
+      return state.role.kind === 'leader' && term === state.term
         ? checkFollowerResponse(state, message)
         : undefined;
   }
@@ -120,11 +120,11 @@ function checkSnapshotRequest(state: RaftState, { needsSnapshot, hint }: AppendR
 }
 
 function checkHeartbeatResponse(
-  { part, clock }: RaftState,
+  { role, clock }: RaftState,
   { readRound, sentMs }: HeartbeatResponse,
 ): string | undefined {
-  if (part.kind !== 'leader') return undefined;
-  if (readRound > part.reads.newest)
+  if (role.kind !== 'leader') return undefined;
+  if (readRound > role.reads.newest)
     return `it confirms round ${readRound} of reads, which was not asked for`;
   return sentMs > clock.nowMs ? 'it answers a heartbeat that was not sent yet' : undefined;
 }

@@ -23,7 +23,7 @@ export class Inspection {
   }
 
   get role(): Role {
-    return this.#state.part.kind;
+    return this.#state.role.kind;
   }
 
   get term(): Term {
@@ -81,14 +81,14 @@ export class Inspection {
 
   /** Whether this leader holds a lease, and may serve reads without contacting the followers. */
   get holdsLease(): boolean {
-    const { part } = this.#state;
-    return part.kind === 'leader' && holdsLease(this.#state, part, this.#state.clock.nowMs);
+    const { role } = this.#state;
+    return role.kind === 'leader' && holdsLease(this.#state, role, this.#state.clock.nowMs);
   }
 
   /** Whether this leader will still hold its lease at the given time of the node's monotonic clock, if nothing changes. */
   holdsLeaseAt(monotonicMs: number): boolean {
-    const { part, clock } = this.#state;
-    return part.kind === 'leader' && holdsLease(this.#state, part, clock.at(monotonicMs));
+    const { role, clock } = this.#state;
+    return role.kind === 'leader' && holdsLease(this.#state, role, clock.at(monotonicMs));
   }
 
   /**
@@ -96,20 +96,20 @@ export class Inspection {
    * leader and tracks that follower.
    */
   matchOf(follower: NodeId): Index | undefined {
-    const { part } = this.#state;
-    return part.kind === 'leader' ? part.followers.get(follower)?.matchIndex : undefined;
+    const { role } = this.#state;
+    return role.kind === 'leader' ? role.followers.get(follower)?.matchIndex : undefined;
   }
 
   /** Whether this node leads, and has taken office by a transfer. */
   get leadsByTransfer(): boolean {
-    const { part } = this.#state;
-    return part.kind === 'leader' && part.isByTransfer;
+    const { role } = this.#state;
+    return role.kind === 'leader' && role.isByTransfer;
   }
 
   /** The leadership transfer that this node has begun, if any. */
   get transfer(): Readonly<Transfer> | undefined {
-    const { part } = this.#state;
-    return part.kind === 'leader' ? part.transfer : undefined;
+    const { role } = this.#state;
+    return role.kind === 'leader' ? role.transfer : undefined;
   }
 
   /** Configuration in use: the newest in the log. */

@@ -80,5 +80,5 @@ function quickest({ log, membership }: RaftState, { followers }: Leading): Progr
 
 function isQuicker(one: Progress, other: Progress): boolean {
   if (one.matchIndex !== other.matchIndex) return one.matchIndex > other.matchIndex;
-  return one.answer < other.answer;
+  return one.lastAckOrder < other.lastAckOrder;
 }

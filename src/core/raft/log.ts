@@ -192,7 +192,7 @@ export class Log {
   }
 
   /** Whether a log that ends at `last` is at least as up to date as this one (Raft paper, section 5.4.1). */
-  isNoNewerThan(last: Position): boolean {
+  isCandidateUpToDate(last: Position): boolean {
     const own = this.last;
     return last.term > own.term || (last.term === own.term && last.index >= own.index);
   }

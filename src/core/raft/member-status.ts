@@ -32,12 +32,11 @@ export function entriesBehind(member: RaftMemberStatus, lastIndex: Index): numbe
 /** Returns the status of every member, in ascending order of the ids. */
 export function memberStatuses(state: RaftState): readonly RaftMemberStatus[] {
   const { configuration } = state.configuration;
-  const { part } = state;
   return Array.from(configuration.members.values(), (member): RaftMemberStatus => {
     const { id, address, incarnation } = member;
     const role = roleOf(configuration, id) ?? 'learner';
-    if (part.kind !== 'leader') return { id, address, incarnation, role };
-    return { id, address, incarnation, role, ...progressOf(state, part, member) };
+    if (state.role.kind !== 'leader') return { id, address, incarnation, role };
+    return { id, address, incarnation, role, ...progressOf(state, state.role, member) };
   });
 }
 

@@ -10,8 +10,8 @@ interface HeldMessage {
 /**
  * Messages waiting to be sent.
  *
- * Most messages may be sent immediately, but not those that make a promise: "I vote for you", "I have these entries", and
- * "vote for me", which implies "I vote for myself". A promise must survive a crash, so the message waits until the data that
+ * Most messages may be sent immediately, but not those that report persistent state: "I vote for you", "I have these entries", and
+ * "vote for me", which implies "I vote for myself". That state must survive a crash, so the message waits until the data that
  * it depends on is on stable storage (Raft paper, figure 2: "updated on stable storage before responding to RPCs").
  *
  * Such a message waits for the newest write at the time of `take`, which covers all of that data. Writes complete in order,
@@ -28,7 +28,7 @@ export class Outbox {
   }
 
   /** Queues a message that is sent once the next write and all earlier writes are on disk. */
-  promise(message: Message): void {
+  sendAfterSync(message: Message): void {
     this.#awaitingWrite.push(message);
   }
 
@@ -36,7 +36,7 @@ export class Outbox {
    * Drops the messages that are waiting for a disk write. Called when a later term begins, because the new leader may
    * truncate the entries that those messages acknowledge.
    */
-  forgetPromises(): void {
+  dropUnsynced(): void {
     this.#awaitingWrite = [];
     this.#held.length = 0;
   }

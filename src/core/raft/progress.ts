@@ -36,10 +36,10 @@ export class Progress {
    */
   skippedTo: Index = 0;
   /**
-   * Ranks followers by speed: the value of the counter `Leading.answers` when this follower last raised its
+   * Ranks followers by speed: the value of the counter `Leading.ackCount` when this follower last raised its
    * `matchIndex`. A lower value means an earlier response.
    */
-  answer = 0;
+  lastAckOrder = 0;
   /**
    * Whether to send an append request, even an empty one, to detect a lost earlier request. Set when a follower that
    * lacks entries responds to a heartbeat.

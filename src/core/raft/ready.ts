@@ -44,7 +44,7 @@ export function hasReady(state: RaftState): boolean {
     state.snapshotChunks.length > 0 ||
     state.snapshotResponses.length > 0 ||
     state.configuration.configuration !== state.announcedConfiguration ||
-    (state.part.kind === 'leader' && isTurnDue(state, state.part))
+    (state.role.kind === 'leader' && isTurnDue(state, state.role))
   );
 }
 
@@ -61,17 +61,17 @@ function isTurnDue(state: RaftState, leading: Leading): boolean {
 
 /** Returns the work that the input since the last Ready has produced (see `Raft.ready`). */
 export function takeReady(state: RaftState, holdsCommitted: boolean, entriesMax: number): Ready {
-  const { part, writer } = state;
+  const { role, writer } = state;
   sendReadRequests(state);
-  if (part.kind === 'leader') {
-    openReadRound(state, part);
-    broadcastHeartbeats(state, part);
-    broadcastAppends(state, part);
+  if (role.kind === 'leader') {
+    openReadRound(state, role);
+    broadcastHeartbeats(state, role);
+    broadcastAppends(state, role);
   }
   const write = writer.take();
   // These two depend on what is applied, so they must not count the next entries, which the caller may give back.
-  if (part.kind === 'leader') continueTransfer(state, part);
-  const snapshotsWanted = part.kind === 'leader' ? takeSnapshotsWanted(state, part) : [];
+  if (role.kind === 'leader') continueTransfer(state, role);
+  const snapshotsWanted = role.kind === 'leader' ? takeSnapshotsWanted(state, role) : [];
   const holds = entriesMax === 0 || (holdsCommitted && !state.isHandingOut);
   const committed = holds ? [] : takeCommitted(state, state.config.committedBytesMax, entriesMax);
   state.heldTo = holds ? state.appliableIndex : 0;

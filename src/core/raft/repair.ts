@@ -32,9 +32,9 @@ function requestLostEntries(state: RaftState, repair: LogGap): void {
  * the follower lacks the entries, and normal replication resends them.
  */
 export function onRepairRequest(state: RaftState, { from, first, last }: RepairRequest): void {
-  if (state.part.kind === 'leader') {
+  if (state.role.kind === 'leader') {
     // The leader now knows that the follower lacks these entries, and sends them through normal replication.
-    state.part.followers.get(from)?.lost(first);
+    state.role.followers.get(from)?.lost(first);
     return;
   }
   const { appendEntriesMax, appendBytesMax } = state.config;

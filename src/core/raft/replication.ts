@@ -109,7 +109,7 @@ export function onAppendAccepted(state: RaftState, leading: Leading, response: A
   assert(response.matchIndex <= state.log.lastIndex, 'a follower holds no more than it was sent');
   const progress = leading.followers.get(response.from);
   if (progress === undefined) return;
-  if (response.matchIndex > progress.matchIndex) progress.answer = ++leading.answers;
+  if (response.matchIndex > progress.matchIndex) progress.lastAckOrder = ++leading.ackCount;
   progress.accepted(response.matchIndex, state.log.base.index);
   advanceCommit(state, leading);
 }

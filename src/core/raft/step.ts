@@ -58,7 +58,7 @@ export function step(state: RaftState, message: Message): void {
   if (message.term > state.term) {
     if (isDisruptive(message) && isLeaderAlive(state)) return;
     if (carriesSenderTerm(message)) {
-      state.follow(undefined);
+      state.becomeFollower(undefined);
       state.enterTerm(message.term, undefined);
     }
   }
@@ -100,7 +100,7 @@ function respondToOutdated(state: RaftState, message: Message): void {
       state.outbox.send({ kind: 'pre-vote-response', ...envelope, granted: false });
       return;
     case 'vote-request':
-      state.outbox.promise({ kind: 'vote-response', ...envelope, granted: false });
+      state.outbox.sendAfterSync({ kind: 'vote-response', ...envelope, granted: false });
       return;
     case 'append-request':
     case 'heartbeat-request':
@@ -162,10 +162,10 @@ function handle(state: RaftState, message: TermMessage): void {
 }
 
 function onVote(state: RaftState, message: PreVoteResponse | VoteResponse): void {
-  const { part } = state;
-  if (part.kind !== 'pre-candidate' && part.kind !== 'candidate') return;
-  if (message.kind === 'pre-vote-response') onPreVoteResponse(state, part, message);
-  else onVoteResponse(state, part, message);
+  const { role } = state;
+  if (role.kind !== 'pre-candidate' && role.kind !== 'candidate') return;
+  if (message.kind === 'pre-vote-response') onPreVoteResponse(state, role, message);
+  else onVoteResponse(state, role, message);
 }
 
 type FollowerResponse =
@@ -176,24 +176,24 @@ type FollowerResponse =
   | AppliedReport;
 
 function onFollowerResponse(state: RaftState, message: FollowerResponse): void {
-  const { part } = state;
-  if (part.kind !== 'leader') return;
-  part.heard.add(message.from);
+  const { role } = state;
+  if (role.kind !== 'leader') return;
+  role.active.add(message.from);
   switch (message.kind) {
     case 'append-accepted':
-      onAppendAccepted(state, part, message);
+      onAppendAccepted(state, role, message);
       return;
     case 'append-rejected':
-      onAppendRejected(state, part, message);
+      onAppendRejected(state, role, message);
       return;
     case 'heartbeat-response':
-      onHeartbeatResponse(state, part, message);
+      onHeartbeatResponse(state, role, message);
       return;
     case 'snapshot-response':
       state.snapshotResponses.push(message);
       return;
     case 'applied-report':
-      onAppliedReport(state, part, message);
+      onAppliedReport(state, role, message);
       return;
     default:
       unreachable(message);

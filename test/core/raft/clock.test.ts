@@ -3,8 +3,8 @@ import { Clock } from '../../../src/core/raft/state.ts';
 
 test('the clock starts at 0, and advances only when its time is set', () => {
   const clock = new Clock(10);
-  clock.tell(5_000);
-  clock.tell(5_250.5);
+  clock.set(5_000);
+  clock.set(5_250.5);
   clock.tick();
   expect(clock.nowMs).toBe(250.5);
 });
@@ -14,13 +14,13 @@ test('without an external clock, each tick adds a fixed time', () => {
   clock.tick();
   clock.tick();
   expect(clock.nowMs).toBe(20);
-  clock.tell(7);
-  clock.tell(9);
+  clock.set(7);
+  clock.set(9);
   expect(clock.nowMs).toBe(22);
 });
 
 test('the clock refuses to go backward', () => {
   const clock = new Clock(10);
-  clock.tell(5);
-  expect(() => clock.tell(4)).toThrow('a monotonic clock never goes back');
+  clock.set(5);
+  expect(() => clock.set(4)).toThrow('a monotonic clock never goes back');
 });

@@ -83,7 +83,7 @@ test('a slice is as long as the limits allow, but has at least one entry', () =>
 
 test('the log with the later last term is newer, and otherwise the longer one', () => {
   const log = logOf([1, 2, 2]);
-  const newer = (index: number, term: number): boolean => log.isNoNewerThan({ index, term });
+  const newer = (index: number, term: number): boolean => log.isCandidateUpToDate({ index, term });
   expect([newer(3, 2), newer(4, 2), newer(1, 3)]).toEqual([true, true, true]);
   expect([newer(2, 2), newer(9, 1)]).toEqual([false, false]);
 });

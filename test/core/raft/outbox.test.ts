@@ -24,14 +24,14 @@ const matches = (messages: readonly Message[]): readonly (number | string)[] =>
 
 test('an acknowledgement is sent immediately if no write is in progress', () => {
   const outbox = new Outbox();
-  outbox.promise(accepted(1));
+  outbox.sendAfterSync(accepted(1));
   expect(matches(outbox.take(4, 4))).toEqual([1]);
   expect(outbox.isDue).toBe(false);
 });
 
 test('an acknowledgement waits for the preceding writes, and other messages do not', () => {
   const outbox = new Outbox();
-  outbox.promise(accepted(1));
+  outbox.sendAfterSync(accepted(1));
   outbox.send(beat);
   expect(matches(outbox.take(5, 4))).toEqual(['heartbeat-response']);
   expect(outbox.isDue).toBe(false);
@@ -43,14 +43,14 @@ test('an acknowledgement waits for the preceding writes, and other messages do n
 
 test('acknowledgements are sent in order, each after its own write', () => {
   const outbox = new Outbox();
-  outbox.promise(accepted(1));
+  outbox.sendAfterSync(accepted(1));
   outbox.take(1, 0);
-  outbox.promise(accepted(2));
+  outbox.sendAfterSync(accepted(2));
   outbox.take(2, 0);
-  outbox.promise(accepted(3));
+  outbox.sendAfterSync(accepted(3));
   outbox.take(3, 0);
   outbox.written(2);
-  outbox.promise(accepted(4));
+  outbox.sendAfterSync(accepted(4));
   expect(matches(outbox.take(3, 2))).toEqual([1, 2]);
   outbox.written(3);
   expect(matches(outbox.take(3, 3))).toEqual([3, 4]);
@@ -58,10 +58,10 @@ test('acknowledgements are sent in order, each after its own write', () => {
 
 test('an acknowledgement of an earlier term is never sent in a later term', () => {
   const outbox = new Outbox();
-  outbox.promise(accepted(1));
+  outbox.sendAfterSync(accepted(1));
   expect(outbox.take(1, 0)).toEqual([]);
-  outbox.promise(accepted(2));
-  outbox.forgetPromises();
+  outbox.sendAfterSync(accepted(2));
+  outbox.dropUnsynced();
   outbox.written(1);
   expect(outbox.take(1, 1)).toEqual([]);
 });

@@ -209,7 +209,8 @@ function infoOf({ raft, disk, writes, state }: LocalNode): ExploredNodeInfo {
     writes: writes.length,
     isTurnDue: raft.hasReady,
     hasTicked:
-      (raft as unknown as { readonly $state: { readonly ticksWaited: number } }).$state.ticksWaited > 0,
+      (raft as unknown as { readonly $state: { readonly electionElapsedTicks: number } }).$state
+        .electionElapsedTicks > 0,
   };
 }
 

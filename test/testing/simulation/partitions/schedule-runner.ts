@@ -22,7 +22,7 @@ const MOMENTS: Readonly<Record<Moment, (raft: RaftInspection) => NodeId | false>
   'a candidate': ({ id, role }) => role === 'candidate' && id,
   'a new leader': (raft) => raft.role === 'leader' && raft.termAt(raft.commitIndex) !== raft.term && raft.id,
   'a transfer': ({ transfer }) => transfer?.to ?? false,
-  'a request to take over': ({ transfer }) => transfer?.isTold === true && transfer.to,
+  'a request to take over': ({ transfer }) => transfer?.isTimeoutNowSent === true && transfer.to,
   'an uncommitted configuration': ({ id, role, configurationIndex, commitIndex }) =>
     role === 'leader' && configurationIndex > commitIndex && id,
   'a joint configuration': ({ id, role, configuration }) => role === 'leader' && isJoint(configuration) && id,
