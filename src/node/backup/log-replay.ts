@@ -193,7 +193,7 @@ export class LogReplay {
     this.#wallMs = logged.wallMs;
     if (this.observer !== undefined) this.#report(this.observer, before, logged.wallMs);
     if (logged.machine !== CLOCK) return;
-    this.#modules.follow(this.#tree);
+    this.#modules.reload(this.#tree);
     this.#requireCode();
   }
 

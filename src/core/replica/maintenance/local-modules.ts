@@ -38,7 +38,7 @@ export class LocalModules {
 
   constructor(machines: readonly AnyMachine[], tree: RecordTree) {
     this.#machines = machines;
-    this.follow(tree);
+    this.reload(tree);
   }
 
   get all(): readonly LocalModule[] {
@@ -60,7 +60,7 @@ export class LocalModules {
   }
 
   /** Reads the records again, after a clock command was applied or a snapshot replaced them. */
-  follow(tree: RecordTree): void {
+  reload(tree: RecordTree): void {
     const enabled = readEnabledMachines(tree);
     if (enabled.length === 0 && this.#machines.length === 0) return;
     const modules = new Map(this.#machines.map((machine) => [machine.name, moduleOf(machine, tree)]));

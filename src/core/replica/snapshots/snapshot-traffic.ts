@@ -36,7 +36,7 @@ export class SnapshotTraffic {
   /**
    * Does the snapshot work of one `Replica.turn`: starts snapshots, sends their next chunks, and handles received chunks.
    */
-  follow(ready: Ready, host: SnapshotHost, nowMs: number): void {
+  exchangeSnapshots(ready: Ready, host: SnapshotHost, nowMs: number): void {
     for (const to of ready.snapshotsWanted) {
       if (this.#snapshots.isUnderWay(to, this.#raft.firstIndex)) continue;
       if (host.isPartial()) {
