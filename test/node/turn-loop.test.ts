@@ -125,3 +125,11 @@ test('a busy node reads its sockets after each turn, however many late heartbeat
   await nextRound();
   expect(turns).toBe(6);
 });
+
+test('an error of a turn carries the term and the indexes, for the log', () => {
+  const raft = { term: 3, commitIndex: 7 };
+  const replica = { turn: () => expect.fail('a claim'), raftStatus: () => raft };
+  const loop = new TurnLoop({ replica, disk: {}, gate: {}, limits: {} } as Untyped);
+  loop.push(TICK);
+  expect(() => loop.runNow()).toThrow(expect.objectContaining({ message: 'a claim', raft }));
+});

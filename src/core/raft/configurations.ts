@@ -79,7 +79,7 @@ export class Configurations {
   }
 
   get #newest(): RememberedConfiguration {
-    return present(this.#history.at(-1), 'a node has a configuration, be it empty');
+    return present(this.#history.at(-1), 'there is at least one configuration');
   }
 }
 

@@ -79,7 +79,11 @@ async function runNode(flags: NodeFlags, command: Command): Promise<void> {
     if (survives?.(error, origin) === true) return;
     const failure = externalFailure(error);
     if (failure === undefined)
-      return log.error('broken invariant', { message: error.message, stack: error.stack });
+      return log.error('broken invariant', {
+        message: error.message,
+        ...(error as { raft?: object }).raft,
+        stack: error.stack,
+      });
     log.error('node failed', { code: failure.code, message: failure.message });
     process.exit(1);
   });

@@ -3,7 +3,7 @@
 import { Level } from 'level';
 import { present } from '../../../lib/base/assert.ts';
 
-const directory = present(process.argv[2], 'the directory is told');
+const directory = present(process.argv[2], 'the directory is given as an argument');
 const level = new Level<string, Uint8Array>(directory, { createIfMissing: false });
 try {
   await level.open();

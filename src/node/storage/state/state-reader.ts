@@ -167,14 +167,14 @@ class StateReader {
   /** Loads the pending blocks in order, until at most `left` remain. */
   async #loadBlocks(left: number): Promise<void> {
     while (this.#reading.length > left) {
-      this.#options.take(await present(this.#reading[0], 'it was begun'));
+      this.#options.take(await present(this.#reading[0], 'a block read is pending'));
       void this.#reading.shift();
     }
   }
 
   /** Returns an idle reader: one whose last block has been loaded. */
   #nextReader(): ChunkReader {
-    return present(this.#readers[this.#begun++ % BLOCKS_MAX], 'there are so many');
+    return present(this.#readers[this.#begun++ % BLOCKS_MAX], 'each slot has a reader');
   }
 
   async #readBlock(key: string, stored: Uint8Array, reader: ChunkReader): Promise<StateBlock> {
