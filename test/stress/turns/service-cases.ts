@@ -92,7 +92,7 @@ export const SHOP_CASES: readonly TurnCase[] = [
   shop.command('place-order', '100 lines', () => ({ userId: userIds[COPIES], lines: lines(100) })),
   shop.query('list-users', '1,000 users', PAGE),
   shop.query('list-products', 'none of 10,000 matches', { ...PAGE, namePrefix: 'none' }),
-  shop.query('list-orders', '1,000 orders', PAGE),
+  shop.query('list-orders', '1,000 orders', (copy) => ({ ...PAGE, userId: userIds[copy] })),
   shop.query('find-orders', '1,000 orders', { ...PAGE, state: 'cancelled', newest: true }),
   shop.query('find-orders', 'none of 10,000 matches', (copy) => ({ userId: userIds[copy], state: 'paid' })),
   shop.query('list-events', '1,000 events', PAGE),
