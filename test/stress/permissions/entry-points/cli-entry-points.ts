@@ -247,6 +247,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'cluster restart': PROCESSES,
   'cluster pause': PROCESSES,
   'cluster resume': PROCESSES,
+  'cluster slow': PROCESSES,
   'cluster partition': PROCESSES,
   'cluster heal': PROCESSES,
   'cluster keep': PROCESSES,
