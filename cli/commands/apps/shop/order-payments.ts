@@ -99,9 +99,10 @@ async function recordOnce(
   const { order, revision } = await acceptedIn(work, record());
   if ((order.modRevision ?? revision) === revision && !isDeepStrictEqual(order, before)) return order;
   await printOrder(order, flags, work);
-  printWarning(
-    `order ${orderId} is unchanged: it already has this payment or a later state of it, or costs nothing`,
-  );
+  if (flags.json !== true)
+    printWarning(
+      `order ${orderId} is unchanged: it already has this payment or a later state of it, or costs nothing`,
+    );
   return undefined;
 }
 
