@@ -6,7 +6,13 @@ const FIRST = { kind: 'delete-prefix', prefix: 'k' } as const;
 
 /** Returns the size of the second part of a deletion that follows a put. */
 function secondPart({ other = 'kv', clientMs = 1, quorumMs = 0.5, version = PROTOCOL_VERSION }) {
-  const [parts, connection] = [new DeletionParts(() => quorumMs), {}];
+  const [parts, connection] = [
+    new DeletionParts(
+      () => quorumMs,
+      () => 1e6,
+    ),
+    {},
+  ];
   const send = (body: object, nowMs: number) =>
     parts.arrived('kv', body, nowMs) ? parts.resize(connection, body, version, nowMs) : undefined;
   send({ kind: 'put' }, 0);
@@ -22,4 +28,22 @@ test('later parts are small only while other requests arrive, and grow with dist
   expect(secondPart({ version: PROTOCOL_17 })).toBeUndefined();
   expect(secondPart({ clientMs: 40 })).toBeGreaterThan(10_000);
   expect(secondPart({ quorumMs: 40 })).toBeGreaterThan(10_000);
+});
+
+test('a deletion ends although writers add more than a small part in each round trip', () => {
+  let keys = 30_000;
+  const [parts, connection] = [
+    new DeletionParts(
+      () => 0,
+      () => keys,
+    ),
+    {},
+  ];
+  for (let nowMs = 0; keys > 0 && nowMs < 20; nowMs++) {
+    keys += 3_000;
+    parts.arrived('kv', { kind: 'put' }, nowMs);
+    keys -= parts.resize(connection, { ...FIRST, keysMax: 500 }, PROTOCOL_VERSION, nowMs).keysMax ?? 10_000;
+    parts.replied(connection, nowMs);
+  }
+  expect(keys).toBeLessThanOrEqual(0);
 });
