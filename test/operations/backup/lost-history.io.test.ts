@@ -1,6 +1,6 @@
 /** No ordinary operation destroys the only copy of what a reverted cluster has lost. */
 
-import { renameSync, symlinkSync } from 'node:fs';
+import { cpSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { BACKUP_NAMES_MAX } from '../../../src/core/machine/features/backup/backup-requests.ts';
@@ -122,6 +122,13 @@ test('under another path of the destination, only the lost history is deleted', 
   const current = await site.write();
   expect(await site.isShipped(current)).toBe(true);
   await site.shipping.stop();
+  const copy = temporaryDirectory();
+  cpSync(site.folder, copy, { recursive: true });
+  await site.run('backup', 'prune', site.folder, '--keep-last=99', '--yes');
+  await site.run('backup', 'prune', copy, '--delete-lost', '--yes');
+  expect((await new BackupsClient(site.client).history({})).lost).toMatchObject([
+    { file, place: site.folder },
+  ]);
   const share = join(temporaryDirectory(), 'share');
   symlinkSync(site.folder, share);
   expect(await site.run('backup', 'prune', share, '--delete-lost', '--yes')).toMatchObject({ status: 0 });
