@@ -25,6 +25,8 @@ const PROMPT = 'kvorum> ';
 const END = /^(?:exit|quit|q)$/;
 
 const NEWLINE = 0x0a;
+/** The commands that print raw values. All others inherit stdout, which a program that they start may need. */
+const PRINTS_VALUE = /^(?:m?get\w*|put|set|kv)$/i;
 
 /** The output of a script. `get` ends a value without a newline, which the shell adds if more output follows. */
 interface PipedOutput {
@@ -49,6 +51,10 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
       if (flags.json === true)
         printWarning('--json has no effect on the commands of the shell: add it to each of them');
       const output = { isLineOpen: false };
+      // The remaining commands run even if nobody reads their output.
+      context().stdout.on('error', ({ code }: NodeJS.ErrnoException) => {
+        if (code !== 'EPIPE') context().setExitStatus(EXIT.denied);
+      });
       const { endpoints, timeout, ca, cert, key, tokenFile } = flags;
       // Each command runs in its own process, so that Ctrl-C stops only that command.
       const environment = {
@@ -171,8 +177,13 @@ function run(
   output: PipedOutput | undefined,
 ): Promise<number> {
   const input = context().stdin.isTTY ? 'inherit' : 'ignore';
+  const isPiped = output !== undefined && PRINTS_VALUE.test(words[0] ?? '');
+  if (!isPiped && output?.isLineOpen === true) {
+    context().stdout.write('\n');
+    output.isLineOpen = false;
+  }
   const child = spawn(process.execPath, [programPath(), ...words], {
-    stdio: [input, output === undefined ? 'inherit' : 'pipe', 'inherit'],
+    stdio: [input, isPiped ? 'pipe' : 'inherit', 'inherit'],
     env: environment,
   });
   if (output !== undefined)

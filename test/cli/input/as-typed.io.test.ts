@@ -105,6 +105,8 @@ test('a watch runs a program with arguments up to a limit, and the shell separat
   const words = 'watch a --with-state --limit 1 -- echo x -h'.split(' ');
   expect(await runAsProcess(words, { endpoints })).toMatchObject({ status: 0, stdout: 'x -h\n' });
   expect((await runAsProcess(['shell'], { endpoints, input: 'get a\nget a\n' })).stdout).toBe('one\none');
+  const mixed = await runAsProcess(['shell'], { endpoints, input: 'get a\nlock x -- echo x\n' });
+  expect(mixed.stdout).toBe('one\nx\n');
 });
 
 test('an instance with a check is listed, shown, drained and deleted by the ID that was printed', async () => {
@@ -133,14 +135,14 @@ test('an instance with a check is listed, shown, drained and deleted by the ID t
 
   await cli(`${add} 127.0.0.1:2 --agent ${two.server.url}`);
   const other = await until('both', async () => (await instances()).find(({ host }) => host === 'two'));
-  expect(await cli(`service delete api api ${at}`)).toMatchObject(ended(2, other.id));
+  expect(await cli('service show api api')).toMatchObject(ended(2, other.id));
   await two.stop();
+  const stopped = `--agent http://${await refusingEndpoint()}`;
+  expect(await cli(`service delete api api ${stopped}`)).toMatchObject(ended(1, other.id));
   expect(await cli(`service drain api ${other.id} ${at}`)).toMatchObject(
     ended(0, 'does not show this instance'),
   );
-  expect(
-    await cli(`service delete api ${other.id} --agent http://${await refusingEndpoint()}`),
-  ).toMatchObject(ended(0, 'may undo'));
+  expect(await cli(`service delete api ${other.id} ${stopped}`)).toMatchObject(ended(0, 'may undo'));
   expect(await cli(`service delete api api ${at}`)).toMatchObject({
     status: 0,
     stderr: 'deregistered api/api\n',

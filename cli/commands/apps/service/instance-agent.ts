@@ -29,6 +29,13 @@ export async function agentUrl({ agent, target }: AgentFlags): Promise<string> {
   return ports === undefined || process.state === 'stopped' ? AGENT_URL : `http://127.0.0.1:${ports.http}`;
 }
 
+/** Returns the name of the agent's host; undefined for a real Consul agent. */
+export async function readAgentHost(flags: AgentFlags): Promise<unknown> {
+  const self = await readFromAgent(await agentUrl(flags), '/v1/agent/self', flags);
+  const { Config = {} } = (self ?? {}) as { readonly Config?: Readonly<Record<string, unknown>> };
+  return String(Config['Revision']).startsWith('kvorum-') ? Config['NodeName'] : undefined;
+}
+
 /** Returns the instance that has this id at the agent. */
 export async function findAtAgent(id: string, flags: AgentFlags): Promise<InstanceAddress | undefined> {
   const found = (await readFromAgent(
@@ -53,12 +60,8 @@ export async function changeAtAgent(
   const { service, port, host, hostId = instance.id } = instance;
   const [agent, id] = [await agentUrl(flags), encodeURIComponent(hostId)];
   try {
-    const self = (await readFromAgent(agent, '/v1/agent/self', flags)) as
-      | { readonly Config?: Readonly<Record<string, unknown>> }
-      | undefined;
-    // Another host's agent, or a real Consul agent, may have an instance with the same id.
-    const isOwner =
-      self?.Config?.['NodeName'] === host && String(self.Config['Revision']).startsWith('kvorum-');
+    // Another host's agent may have an instance with the same id.
+    const isOwner = (await readAgentHost(flags)) === host;
     const found = isOwner ? await findAtAgent(hostId, flags) : undefined;
     if (found?.service !== service || found.port !== port)
       throw badUsage(`the agent at ${agent} does not show this instance`);
