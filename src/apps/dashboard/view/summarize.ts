@@ -109,7 +109,11 @@ function problemOf({ name, address, notes }: NodeRow, { nodes }: ClusterState): 
   const problem = node && PROBLEMS[node.condition];
   if (problem !== undefined) return `${who} ${problem}`;
   // Show only the first clause of the note. The node's row shows the rest, including the advice.
-  return `${who} reports: ${notes[0]?.split(/[.:;](?:\s|$)| \(/)[0]?.trim()}`;
+  const [note = ''] = notes;
+  const hasRaised = (each: typeof node): boolean =>
+    each?.status?.alarms.some(({ message }) => note.startsWith(message)) === true;
+  const reporter = [node, ...nodes].find(hasRaised)?.name ?? who;
+  return `${reporter} reports: ${note.split(/[.:;](?:\s|$)| \(/)[0]?.trim()}`;
 }
 
 function listed(wrong: readonly string[]): string {

@@ -12,6 +12,7 @@ const PUT = { kind: 'put', key: 'k', value: new Uint8Array(1) };
 /** A simulated cluster with a real node's timing and detection of slow nodes, whose clients keep putting. */
 export class LoadedCluster {
   readonly world: World;
+  isIdle = false;
 
   private constructor(world: World) {
     this.world = world;
@@ -110,7 +111,7 @@ export class LoadedCluster {
     const { clients, events, calmed } = this.world;
     const client = clients[nth % clients.length]!;
     if (calmed) return;
-    if (!client.overloaded) client.submit({ kind: 'command', machine: 'kv', body: PUT });
+    if (!client.overloaded && !this.isIdle) client.submit({ kind: 'command', machine: 'kv', body: PUT });
     events.after(PUT_EVERY_MS * 1000, () => this.#keepPutting(nth + 1));
   }
 }

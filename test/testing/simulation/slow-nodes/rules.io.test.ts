@@ -62,6 +62,16 @@ test.for(['disk', 'processor'] as const)(
     }),
 );
 
+test('a preferred leader with a slow disk does not return while no write shows its speed', () =>
+  LoadedCluster.run({}, (cluster) => {
+    const { world, leader } = cluster;
+    prefer(cluster, leader);
+    slowDown(world, leader, 'disk', 150);
+    expect(cluster.leaderAfter(15_000)).not.toBe(leader);
+    cluster.isIdle = true;
+    expect(cluster.leaderAfter(30_000)).not.toBe(leader);
+  }));
+
 test('a distant node raises no alarm, and keeps a transferred leadership until its round trips increase', () =>
   LoadedCluster.run(
     {},

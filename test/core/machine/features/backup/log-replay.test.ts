@@ -48,9 +48,10 @@ const value = new Uint8Array([1]);
 test('a replay stops at each revision of one entry: after its expiry, and after each write of its batch', async () => {
   const production = new Production();
   const log = await ReplayedLog.begin(production.replica);
-  production.send('kv', { kind: 'put', key: 't', value, ttlMs: 1_000 });
+  production.send('kv', { kind: 'put', key: 't', value, ttlMs: 50 });
   const { revision, appliedIndex } = production.replica.status();
-  production.cluster.stop(2_000);
+  // A longer pause would be a stall, which log time skips.
+  production.cluster.stop(100);
   const writes = [
     { kind: 'put', key: 'a', value },
     { kind: 'delete', key: 'missing' },
