@@ -20,7 +20,11 @@ test('one slow node stops slowing the cluster within 15 s, and is named with the
       if (nth > 0) expect(cluster.term).toBe(term);
     }),
   );
-  fc.assert(property, RUNS);
+  // In this example, a node stays busy for a fraction of a microsecond.
+  fc.assert(property, {
+    ...RUNS,
+    examples: [[{ seed: 913470304, nodes: 3 }, { part: 'disk', byMs: 490 }, 0]],
+  });
 });
 
 test('equally slow nodes keep their leader, and none is named', () => {
