@@ -108,12 +108,3 @@ test('a node answers many read-only transactions with large results or compariso
     expect(replies.every(({ result }) => (result as { succeeded: boolean }).succeeded)).toBe(true);
   }
 });
-
-test('a small get overtakes postponed gets of a large value', async () => {
-  const { client } = await setUp(1);
-  await client.kv.put('large', 'x'.repeat(900_000));
-  const order: string[] = [];
-  const keys = [...Array.from({ length: 16 }, () => 'large'), 'small'];
-  await Promise.all(keys.map((key) => client.kv.get(key).then(() => order.push(key))));
-  expect(order.at(-1)).toBe('large');
-});

@@ -296,7 +296,7 @@ test('invalid YAML is rejected with its line number', () => {
       '{ "shop": true "routes": [] }',
       '{ "routes": [{ "path": "/a" }',
       Buffer.from('shop: true\n# caf\xe9', 'latin1'),
-      'a: &a [x, x, x, x, x, x, x, x, x, x]\nb: &b [*a, *a, *a, *a, *a, *a, *a, *a, *a, *a]\nc: [*b, *b, *b, *b, *b, *b, *b, *b, *b, *b, *b]',
+      `a: &a [${'x, '.repeat(200)}]\nb: &b [${'*a, '.repeat(200)}]\nc: [${'*b, '.repeat(200)}]`,
       'x'.repeat(5_000_000),
     ].map((text) => errorsOf(text)),
   ).toMatchInlineSnapshot(`

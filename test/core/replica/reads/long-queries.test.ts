@@ -165,6 +165,17 @@ test('a replica serves short queries while a long query runs', () => {
   expect(replies).toMatchObject([{ caller: 2 }, { caller: 1, kind: 'result', result: { count: 40 } }]);
 });
 
+test('a small get overtakes postponed gets of a large value', () => {
+  const { replica } = started().leader;
+  const store = new Store([createKv()]);
+  store.run('kv', { kind: 'put', key: 'large', value: new Uint8Array(100_000) });
+  replica.records.space('kv').put('large', store.tree.space('kv').get('large'));
+  const keys = ['large', 'large', 'large', 'large', 'small'];
+  const asked = keys.map((key, caller) => staleQuery(caller, { kind: 'get', key }));
+  const { replies } = replica.turn(asked, { monotonicMs: 10_000, wallMs: 0 });
+  expect(replies.map(({ caller }) => caller)).toEqual([0, 4, 1]);
+});
+
 /** A custom state machine whose queries read more than a turn's budget allows. */
 const reader: AnyMachine = {
   name: 'reader',
