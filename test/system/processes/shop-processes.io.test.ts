@@ -11,10 +11,7 @@ const { cluster } = own;
 /** Extracts the example shell commands that `cluster start` printed for the shop. */
 function printedLines(stderr: string): string {
   const [, after = ''] = stderr.split('Register, log in, order and pay:\n');
-  return after
-    .split('\n')
-    .filter((line) => line.startsWith('  '))
-    .join('\n');
+  return after.split(/\n(?! )/)[0] ?? '';
 }
 
 /** Pastes lines into a shell, and returns what it prints. */
