@@ -50,7 +50,11 @@ export class Ticker {
     const { core } = view;
     if (core === undefined) return;
     const idleMs = performance.nodeTiming.idleTime;
-    core.loop.push({ kind: 'tick', idleTicks: Math.min(1, (idleMs - this.#idleMs) / config.tickMs) });
+    core.loop.push({
+      kind: 'tick',
+      idleTicks: Math.min(1, (idleMs - this.#idleMs) / config.tickMs),
+      hasStateBacklog: core.disk.stateWrites > 1,
+    });
     this.#idleMs = idleMs;
     const status = core.replica.raftStatus();
     this.#monitor.tick(status, core.replica.stateShare, core.replica.snapshotRefusal);

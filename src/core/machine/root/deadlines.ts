@@ -45,14 +45,21 @@ function mayExpire({ name }: AnyMachine, tree: RecordTree): boolean {
   return readEnabledMachines(tree).includes(name) && !isExpirySuspended(tree, name);
 }
 
+export interface DeadlineOptions {
+  /** Whether the next step of a compaction in progress is left out. */
+  readonly defersCompaction: boolean;
+}
+
 /** See `Root.nextDeadlineMs`. */
 export function firstDeadlineMs(
   { machines, history }: Rules,
   tree: RecordTree,
   wallMs: number,
+  options?: DeadlineOptions,
 ): number | undefined {
   const state = readRootState(tree);
-  if (state.epoch !== undefined && hasOutdated(tree, state)) return state.timeMs;
+  if (state.epoch !== undefined && options?.defersCompaction !== true && hasOutdated(tree, state))
+    return state.timeMs;
   let first = nextAgeMs(tree, history.past ?? MVCC_LIMITS, history.revisionsMax);
   const erasureMs = readPendingErasure(tree.space(MVCC))?.dueMs;
   if (erasureMs !== undefined) first = Math.min(first ?? Infinity, erasureMs);

@@ -78,12 +78,12 @@ export function createTimedRoot(
     ...root,
     parseCommand: (name, body) => parse(name, body, root.parseCommand),
     parseQuery: (name, body) => parse(name, body, root.parseQuery),
-    nextDeadlineMs: (tree, wallMs) => {
+    nextDeadlineMs: (tree, wallMs, options) => {
       if (!withDeadlines.some((machine) => isDeadlineUnknown(machine, tree)))
-        return root.nextDeadlineMs(tree, wallMs);
+        return root.nextDeadlineMs(tree, wallMs, options);
       // After an overrun a clock command is due, and applying that entry names the function.
       let deadlineMs: number | undefined = readRootState(tree).timeMs;
-      limit.runCalls(limit.limitMs, () => (deadlineMs = root.nextDeadlineMs(tree, wallMs)));
+      limit.runCalls(limit.limitMs, () => (deadlineMs = root.nextDeadlineMs(tree, wallMs, options)));
       return deadlineMs;
     },
     timed: {
