@@ -161,5 +161,5 @@ test('an alarm about another member marks that member, and not its reporter', ()
     'sick',
     'sick',
   ]);
-  expect(sentence(reports).match(/n3|node 3|n1 reports/g)).toEqual(['n3']);
+  expect(sentence(reports).match(/n3|node 3|n\d reports: node \d/g)).toEqual(['n3', 'n1 reports: node 2']);
 });
