@@ -1,5 +1,6 @@
 import type { Bench, WarmUpLoad } from './benchmark.ts';
 import { warmUp } from './measure/warm-up.ts';
+import { EtcdTarget } from './targets/etcd.ts';
 import { KvorumTarget } from './targets/kvorum.ts';
 import { installedPeers, type Peer, type PeerName } from './targets/peers.ts';
 import type { Servers, StoreTarget } from './targets/target.ts';
@@ -28,6 +29,7 @@ export class BenchRun implements Bench {
   readonly keys: number;
   readonly note: (text: string) => void;
   readonly rttMs: number;
+  /** The peers that are installed and selected. */
   readonly peers: readonly Peer[];
   readonly #done = new Map<Servers, Set<string>>();
   /** Stores that stay running from one benchmark to the next. */
@@ -46,10 +48,15 @@ export class BenchRun implements Bench {
     this.peers = installedPeers(peers);
   }
 
-  stores(names: readonly PeerName[]): Promise<readonly [StoreTarget, ...StoreTarget[]]> {
-    const peers = this.peers.filter(({ name }) => names.includes(name));
+  hasPeer(name: PeerName): boolean {
+    return this.peers.some((peer) => peer.name === name);
+  }
+
+  stores(names: readonly 'etcd'[]): Promise<readonly [StoreTarget, ...StoreTarget[]]> {
+    const peers = names.filter((name) => this.hasPeer(name));
     const own = this.#store('kvorum', (firstPort, rttMs) => KvorumTarget.create({ firstPort, rttMs }));
-    return Promise.all([own, ...peers.map(({ name, create }) => this.#store(name, create))]);
+    const others = peers.map((name) => this.#store(name, (port, rttMs) => EtcdTarget.create(port, rttMs)));
+    return Promise.all([own, ...others]);
   }
 
   async start<T extends Servers>(target: T): Promise<T> {
@@ -99,7 +106,10 @@ export class BenchRun implements Bench {
     await Promise.all(targets.map((target) => target.stop()));
   }
 
-  async #store(name: string, create: Peer['create']): Promise<StoreTarget> {
+  async #store(
+    name: string,
+    create: (firstPort: number, rttMs: number) => Promise<StoreTarget>,
+  ): Promise<StoreTarget> {
     const started =
       this.#stores.get(name) ?? create(this.nextPort(), this.rttMs).then((target) => this.start(target));
     this.#stores.set(name, started);

@@ -23,7 +23,7 @@ import { noisyHostWarning } from './report/noisy-host-warning.ts';
 import { table } from './report/table.ts';
 import { scriptFlags } from './script-flags.ts';
 import { builtCommit } from './targets/built-commit.ts';
-import { installedPeers, PEER_NAMES } from './targets/peers.ts';
+import { PEER_NAMES } from './targets/peers.ts';
 
 const ROUNDS = 5;
 const SECONDS = 3;
@@ -140,10 +140,10 @@ async function report(answers: readonly BenchmarkResult[]): Promise<void> {
 
 function describeHost(): string {
   const processors = cpus();
-  const peers = installedPeers(PEER_NAMES).map(({ name, version }) => `${name} ${version}`);
+  const peers = bench.peers.map(({ name, version }) => `${name} ${version}`);
   const own = [`${processors.length} × ${processors[0]?.model ?? 'unknown'}`, `Node ${process.version}`];
   if (rttMs > 0) own.push(`${rttMs} ms of round trip between nodes`);
-  return [...own, ...(peers.length === 0 ? ['no peer installed'] : peers)].join(', ');
+  return [...own, ...(peers.length === 0 ? ['no peer'] : peers)].join(', ');
 }
 
 function note(text: string): void {

@@ -1,6 +1,6 @@
 /** Types of the benchmarks, and of the thresholds against which their results are evaluated. */
 
-import type { Peer, PeerName } from './targets/peers.ts';
+import type { PeerName } from './targets/peers.ts';
 import type { Servers, StoreTarget } from './targets/target.ts';
 
 /** Measured values by name, such as `perSecond` or `p99Ms`. */
@@ -66,13 +66,13 @@ export interface Bench {
   readonly keys: number;
   /** Round trip between the nodes of each of `stores`, in ms; 0 if they connect directly. */
   readonly rttMs: number;
-  /** The peers that are installed and selected. */
-  readonly peers: readonly Peer[];
+  /** Whether a peer is installed and selected. */
+  hasPeer(name: PeerName): boolean;
   /**
    * Returns Kvorum, and those of the named peers that are installed and selected. Each has three nodes, and one client
    * in this process. A store is started on first use and runs until the end of the whole run.
    */
-  stores(peers: readonly PeerName[]): Promise<readonly [StoreTarget, ...StoreTarget[]]>;
+  stores(peers: readonly 'etcd'[]): Promise<readonly [StoreTarget, ...StoreTarget[]]>;
   /** Starts a target that only one benchmark needs. It is stopped when that benchmark has finished or failed. */
   start<T extends Servers>(target: T): Promise<T>;
   /** Runs `act`, unless it has already run for this target under the name `what`. */

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { connect } from '../../src/client/client.ts';
 import type { defineCollection } from '../../src/client/collection/define-collection.ts';
@@ -8,7 +8,7 @@ import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
 import { runAll } from '../measure/closed-load.ts';
 import { HttpCaller } from '../measure/http-caller.ts';
 import { exactCpuSeconds, mainThreadCpuSeconds } from '../measure/usage.ts';
-import type { BuiltCommit } from '../targets/built-commit.ts';
+import { type BuiltCommit, OWN_LIBRARY } from '../targets/built-commit.ts';
 import { freePorts } from '../targets/free-ports.ts';
 import { KvorumTickets } from '../targets/kvorum-tickets.ts';
 import { type KvorumOptions, KvorumTarget } from '../targets/kvorum.ts';
@@ -30,8 +30,6 @@ const QUICK_DIVISOR = 20;
 /** Number of documents with which the loads of collections begin, and number in one operation of `bulk-load`. */
 const TICKETS = { first: 100_000, bulk: 250 } as const;
 const MICROS_PER_SECOND = 1e6;
-/** Both builds are called by their bundled clients, since a client's speed changes the size of the nodes' batches. */
-const OWN_LIBRARY = resolve('dist/package/index.js');
 
 /** Another build of Kvorum. */
 export interface OtherBuild extends BuiltCommit {

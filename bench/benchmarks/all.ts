@@ -38,6 +38,7 @@ import { VALUES_ON_DISK_BENCHMARK } from './values-on-disk.ts';
 import { WATCHED_KEYS_BENCHMARK } from './watched-keys.ts';
 import { WATCHERS_BENCHMARK } from './watchers.ts';
 import { WORKFLOWS_BENCHMARK } from './workflows.ts';
+import { ZOOKEEPER_BENCHMARK } from './zookeeper.ts';
 
 /** All benchmarks, in the order in which they run. */
 export const BENCHMARKS: readonly Benchmark[] = [
@@ -50,6 +51,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   LARGE_TXN_BENCHMARK,
   RANGES_BENCHMARK,
   NATIVE_LOAD_BENCHMARK,
+  ZOOKEEPER_BENCHMARK,
   ...ETCD_API_BENCHMARKS,
   PACED_BENCHMARK,
   FIXED_RATE_BENCHMARK,

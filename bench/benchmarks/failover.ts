@@ -1,28 +1,34 @@
 import type { Bench, Benchmark, Subject } from '../benchmark.ts';
 import { measureFailover } from '../measure/failover.ts';
+import { EtcdTarget } from '../targets/etcd.ts';
 import { KvorumTarget } from '../targets/kvorum.ts';
+import { PEER_NAMES } from '../targets/peers.ts';
 import type { StoreTarget } from '../targets/target.ts';
+import { ZooKeeperTarget } from '../targets/zookeeper.ts';
 
 const DISTANT_RTT_MS = 150;
 /** etcd's default election timeout: at least 1,000 ms, and at most twice that. */
-const ELECTION = ['--election-ms=1000', '--heartbeat-ms=100'];
+const ELECTION_MS = 1_000;
+const ELECTION = [`--election-ms=${ELECTION_MS}`, '--heartbeat-ms=100'];
 
 /**
- * Measures the failover time: how long no node accepts a put after the leader fails. Both stores use pre-vote. Both
- * clients know all nodes, have no circuit breaker, and give each put the same deadline.
+ * Measures the failover time: how long no node accepts a put after the leader fails. All stores have the same
+ * election timeout. Their clients know all nodes, and have no circuit breaker.
  */
 export const FAILOVER_BENCHMARK: Benchmark = {
   name: 'failover',
   asks: `time to the next put after kill -9 of the leader, the same at ${DISTANT_RTT_MS} ms, and after SIGSTOP`,
   bars: [
-    { figure: 'pauseMs', over: 'etcd', wants: 'at most', bar: 0.2, moonshot: 0.1 },
-    { figure: 'distantPauseMs', over: 'etcd', wants: 'at most', bar: 0.8, moonshot: 0.5 },
-    { figure: 'silentPauseMs', over: 'etcd', wants: 'at most', bar: 1.2, moonshot: 1 },
+    { figure: 'pauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.2, moonshot: 0.1 },
+    { figure: 'distantPauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.8, moonshot: 0.5 },
+    { figure: 'silentPauseMs', over: PEER_NAMES, wants: 'at most', bar: 1.2, moonshot: 1 },
   ],
   rounds: 5,
   begin: async (bench) => {
     const subjects = [await startCases(bench, createOwn)];
-    for (const peer of bench.peers) subjects.push(await startCases(bench, peer.create));
+    if (bench.hasPeer('etcd'))
+      subjects.push(await startCases(bench, (port, rttMs) => EtcdTarget.create(port, rttMs)));
+    if (bench.hasPeer('zookeeper')) subjects.push(await startZooKeeper(bench));
     return [...subjects, withLeaseReads(await bench.start(await createOwn(bench.nextPort(), 0)))];
   },
 };
@@ -43,6 +49,17 @@ async function startCases(
       pauseMs: await measureFailover(local, 'SIGKILL'),
       distantPauseMs: await measureFailover(distant, 'SIGKILL'),
       silentPauseMs: await measureFailover(local, 'SIGSTOP'),
+    }),
+  };
+}
+
+async function startZooKeeper(bench: Bench): Promise<Subject> {
+  const store = await bench.start(await ZooKeeperTarget.create(bench.nextPort(), ELECTION_MS));
+  return {
+    name: store.name,
+    measure: async () => ({
+      pauseMs: await measureFailover(store, 'SIGKILL'),
+      silentPauseMs: await measureFailover(store, 'SIGSTOP'),
     }),
   };
 }

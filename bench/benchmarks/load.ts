@@ -1,6 +1,5 @@
 import type { Bench, Benchmark, Subject } from '../benchmark.ts';
 import { measureTarget } from '../measure/target-load.ts';
-import { PEER_NAMES } from '../targets/peers.ts';
 import { StubTarget } from '../targets/stub.ts';
 import type { Target } from '../targets/target.ts';
 import { fill, keyOf, putOn, VALUE_BYTES } from './keys.ts';
@@ -47,7 +46,7 @@ export const LOAD_BENCHMARKS: readonly Benchmark[] = LOADS.map((load) => ({
 }));
 
 async function begin(bench: Bench, load: Load): Promise<readonly Subject[]> {
-  const stores = await bench.stores(PEER_NAMES);
+  const stores = await bench.stores(['etcd']);
   for (const store of stores) await bench.once(store, 'fill', () => fill(store, bench));
   const generator = await bench.start(await StubTarget.create(bench.nextPort()));
   const targets: readonly Target[] = [...stores, generator];

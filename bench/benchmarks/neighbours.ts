@@ -90,7 +90,7 @@ export const NEIGHBOURS_BENCHMARK: Benchmark = {
     const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
     const own = await bench.start(connectHeavyKvorum(target));
     const clients = [own];
-    if (bench.peers.some(({ name }) => name === 'etcd'))
+    if (bench.hasPeer('etcd'))
       clients.push(
         await bench.start(
           await connectHeavyEtcd(await bench.start(await EtcdTarget.create(bench.nextPort()))),

@@ -38,7 +38,9 @@ export const SLOW_LEADER_BENCHMARK: Benchmark = {
   rounds: 1,
   begin: async (bench) => [
     subjectOf(bench, 'kvorum', (firstPort, rttMs) => KvorumTarget.create({ firstPort, rttMs })),
-    ...bench.peers.map(({ name }) => subjectOf(bench, name, (port, rttMs) => EtcdTarget.create(port, rttMs))),
+    ...(bench.hasPeer('etcd')
+      ? [subjectOf(bench, 'etcd', (port, rttMs) => EtcdTarget.create(port, rttMs))]
+      : []),
   ],
 };
 

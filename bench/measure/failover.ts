@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitUntil } from '../../cluster/wait-until.ts';
-import type { FailureSignal, StoreTarget } from '../targets/target.ts';
+import type { FailureSignal, FailoverTarget } from '../targets/target.ts';
 
 const PUT_EVERY_MS = 10;
 /** Deadline of each put, in both stores. It exceeds the longest election timeout. */
@@ -14,7 +14,7 @@ const VALUE = new Uint8Array(256);
  * Sends the leader a signal, then starts puts at a fixed rate, whether or not earlier ones have completed. Returns the
  * time to the first acknowledged put in ms, once the former leader has rejoined.
  */
-export async function measureFailover(store: StoreTarget, signal: FailureSignal): Promise<number> {
+export async function measureFailover(store: FailoverTarget, signal: FailureSignal): Promise<number> {
   await sleep(SETTLE_MS);
   await waitUntil({ what: `${store.name} accepts a put`, timeoutMs: OUTAGE_MS_MAX }, () => tryPut(store));
   const failedMs = await store.failLeader(signal);
@@ -32,7 +32,7 @@ export async function measureFailover(store: StoreTarget, signal: FailureSignal)
   return Math.min(...acknowledgedMs) - failedMs;
 }
 
-async function tryPut(store: StoreTarget): Promise<true | undefined> {
+async function tryPut(store: FailoverTarget): Promise<true | undefined> {
   try {
     await store.putWithin('failover', VALUE, PUT_TIMEOUT_MS);
     return true;

@@ -22,14 +22,16 @@ export function isSteady(rates: readonly number[]): boolean {
  * A JIT compiler needs hundreds of thousands of operations to optimize the code, and must recompile after
  * deoptimizations. The rate in the first seconds is only half of the later rate.
  */
-export async function warmUp(
+export function warmUp(
   operation: (sequence: number) => Promise<void>,
   inFlight: number,
 ): Promise<readonly number[]> {
+  return untilSteady(async () => (await runLoad(operation, { inFlight, durationMs: WINDOW_MS })).perSecond);
+}
+
+/** Measures a rate repeatedly, until it has stopped rising. Returns the rate of each window. */
+export async function untilSteady(measureWindow: () => Promise<number>): Promise<readonly number[]> {
   const rates: number[] = [];
-  while (!isSteady(rates) && rates.length < WINDOWS_MAX) {
-    const { perSecond } = await runLoad(operation, { inFlight, durationMs: WINDOW_MS });
-    rates.push(perSecond);
-  }
+  while (!isSteady(rates) && rates.length < WINDOWS_MAX) rates.push(await measureWindow());
   return rates;
 }

@@ -10,8 +10,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+
+/** This build's bundled library. Comparisons use it, since a client's speed changes the size of the nodes' batches. */
+export const OWN_LIBRARY: string = resolve('dist/package/index.js');
 
 const run = promisify(execFile);
 

@@ -100,6 +100,10 @@ export class KvorumTarget
     return new KvorumTarget(cluster, proxy, options);
   }
 
+  get clients(): readonly Client[] {
+    return this.#connections.all;
+  }
+
   get pids(): readonly number[] {
     return this.cluster.living.flatMap((id) => this.pidOf(id) ?? []);
   }

@@ -1,24 +1,21 @@
 import { execFileSync } from 'node:child_process';
-import { EtcdTarget } from './etcd.ts';
-import type { StoreTarget } from './target.ts';
+import { zooKeeperVersion } from './zookeeper.ts';
 
 /** The stores that Kvorum is compared with, if they are installed. */
-export const PEER_NAMES = ['etcd'] as const;
+export const PEER_NAMES = ['etcd', 'zookeeper'] as const;
 export type PeerName = (typeof PEER_NAMES)[number];
 
 /** A store that is installed. */
 export interface Peer {
   readonly name: PeerName;
   readonly version: string;
-  readonly create: (firstPort: number, rttMs: number) => Promise<StoreTarget>;
 }
 
 /** Returns those of the named peers that are installed. */
 export function installedPeers(names: readonly PeerName[]): readonly Peer[] {
   return names.flatMap((name) => {
-    const version = versionOf(name);
-    if (version === undefined) return [];
-    return { name, version, create: (port: number, rttMs: number) => EtcdTarget.create(port, rttMs) };
+    const version = name === 'zookeeper' ? zooKeeperVersion() : versionOf(name);
+    return version === undefined ? [] : { name, version };
   });
 }
 

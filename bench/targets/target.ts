@@ -23,9 +23,26 @@ export interface Target extends Servers {
 /** SIGKILL closes a node's connections. SIGSTOP leaves them open, so that the node falls silent. */
 export type FailureSignal = 'SIGKILL' | 'SIGSTOP';
 
-/** A store of several nodes, one of which is the leader. */
-export interface StoreTarget extends Target {
+/** A closed-loop load of keys, for a store whose client may run in another process. */
+export interface KeyLoad {
+  /**
+   * A `multi` is a put in a batch, which Kvorum's client forms automatically. A `get` has the store's strongest
+   * consistency, and a `stale-get` reads one node's state.
+   */
+  readonly kind: 'put' | 'multi' | 'get' | 'stale-get';
+  readonly connections: number;
+  /** Operations in flight on all connections together. */
+  readonly inFlight: number;
+  readonly durationMs: number;
+}
+
+/** A store of several nodes, with a client in this process. */
+export interface StoreTarget extends Target, FailoverTarget {
   readonly directory: string;
+}
+
+/** A store of several nodes, one of which is the leader. */
+export interface FailoverTarget extends Servers {
   /** Puts a key, and rejects unless the store acknowledges the put within `timeoutMs`, retries included. */
   putWithin(key: string, value: Uint8Array, timeoutMs: number): Promise<void>;
   /** Sends the leader a signal. Returns the time of the signal, by `performance.now()`. */

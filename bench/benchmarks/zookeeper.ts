@@ -1,0 +1,151 @@
+import { pathToFileURL } from 'node:url';
+import type { Client, connect } from '../../src/client/client.ts';
+import type { Bench, Benchmark, Subject, Threshold } from '../benchmark.ts';
+import { usageOf } from '../measure/usage.ts';
+import { untilSteady } from '../measure/warm-up.ts';
+import { OWN_LIBRARY } from '../targets/built-commit.ts';
+import { KvorumTarget } from '../targets/kvorum.ts';
+import type { KeyLoad, Servers } from '../targets/target.ts';
+import { ZooKeeperTarget } from '../targets/zookeeper.ts';
+import { fill, keyOf, VALUE } from './keys.ts';
+
+type Concurrency = Pick<KeyLoad, 'connections' | 'inFlight'>;
+/** Runs a load, and returns the number of its operations. */
+type RunLoad = (load: KeyLoad) => Promise<number>;
+
+interface Figure {
+  readonly kind: KeyLoad['kind'];
+  readonly concurrencies: readonly Concurrency[];
+  /** The ratio to ZooKeeper that Kvorum should reach. */
+  readonly bar: number;
+}
+
+const CONNECTIONS_MAX = 4;
+const SERIAL: Concurrency = { connections: 1, inFlight: 1 };
+const CONCURRENT: readonly Concurrency[] = [
+  { connections: 1, inFlight: 256 },
+  { connections: 1, inFlight: 1024 },
+  { connections: CONNECTIONS_MAX, inFlight: 4096 },
+];
+const FIGURES: Readonly<Record<string, Figure>> = {
+  puts: { kind: 'put', concurrencies: CONCURRENT, bar: 2 },
+  batchedPuts: { kind: 'multi', concurrencies: CONCURRENT, bar: 1 },
+  gets: { kind: 'get', concurrencies: CONCURRENT, bar: 1 },
+  staleGets: { kind: 'stale-get', concurrencies: CONCURRENT, bar: 1 },
+  singlePuts: { kind: 'put', concurrencies: [SERIAL], bar: 1.1 },
+};
+/** Duration of each window of a warm-up, in ms. */
+const WINDOW_MS = 2_400;
+
+/**
+ * Compares operations per second and memory with ZooKeeper. Each store has its own client, and the concurrency at which
+ * it was fastest at the end of the warm-up.
+ */
+export const ZOOKEEPER_BENCHMARK: Benchmark = {
+  name: 'zookeeper',
+  asks: 'operations per second and memory, against ZooKeeper with its Java client',
+  bars: [
+    ...Object.entries(FIGURES).map(([figure, { bar }]): Threshold => ({
+      figure,
+      over: 'zookeeper',
+      wants: 'at least',
+      bar,
+      moonshot: 2 * bar,
+    })),
+    { figure: 'idleMib', over: 'zookeeper', wants: 'at most', bar: 1.3, moonshot: 1 },
+    { figure: 'loadedMib', over: 'zookeeper', wants: 'at most', bar: 1, moonshot: 0.5 },
+  ],
+  begin: async (bench) => {
+    const own = await startKvorum(bench);
+    return bench.hasPeer('zookeeper') ? [own, await startZooKeeper(bench)] : [own];
+  },
+};
+
+async function startKvorum(bench: Bench): Promise<Subject> {
+  const library = (await import(pathToFileURL(OWN_LIBRARY).href)) as { readonly connect: typeof connect };
+  const options = { firstPort: bench.nextPort(), connections: CONNECTIONS_MAX, connect: library.connect };
+  const store = await bench.start(await KvorumTarget.create(options));
+  const idleMib = rssMibOf(store);
+  await fill(store, bench);
+  const keys = Array.from({ length: bench.keys }, (_, at) => keyOf(at, bench.keys));
+  return warmedUp(bench, store, idleMib, (load) => runOnKvorum(store.clients, keys, load));
+}
+
+async function startZooKeeper(bench: Bench): Promise<Subject> {
+  const store = await bench.start(await ZooKeeperTarget.create(bench.nextPort()));
+  const idleMib = rssMibOf(store);
+  await store.prepareLoad(bench.keys, CONNECTIONS_MAX);
+  return warmedUp(bench, store, idleMib, (load) => store.run(load));
+}
+
+/** The counterpart of `load` in ZooKeeperDriver.java. Like that, it records no latencies. */
+async function runOnKvorum(
+  clients: readonly Client[],
+  keys: readonly string[],
+  load: KeyLoad,
+): Promise<number> {
+  const { kind, connections, inFlight, durationMs } = load;
+  const endMs = Date.now() + durationMs;
+  const isPut = kind === 'put' || kind === 'multi';
+  const options = { consistency: kind === 'get' ? 'linearizable' : 'stale' } as const;
+  let operations = 0;
+  const work = async ({ kv }: Client): Promise<void> => {
+    while (Date.now() < endMs) {
+      const key = keys[operations++ % keys.length] ?? '';
+      await (isPut ? kv.put(key, VALUE) : kv.get(key, options));
+    }
+  };
+  const workers = (client: Client): Promise<void>[] =>
+    Array.from({ length: inFlight / connections }, () => work(client));
+  await Promise.all(clients.slice(0, connections).flatMap(workers));
+  return operations;
+}
+
+async function warmedUp(bench: Bench, store: Servers, idleMib: number, run: RunLoad): Promise<Subject> {
+  const loads = new Map<string, KeyLoad>();
+  for (const [name, figure] of Object.entries(FIGURES)) {
+    const window = async (): Promise<number> => {
+      const { load, rate } = await fastestLoad(run, figure, bench.isQuick ? bench.warmUpMs : WINDOW_MS);
+      loads.set(name, load);
+      return Math.round(rate);
+    };
+    const rates = bench.isQuick ? [await window()] : await untilSteady(window);
+    bench.note(
+      `  warm-up    ${store.name.padEnd(16)}${name}, ${loads.get(name)?.inFlight} in flight: ${rates.join(', ')}`,
+    );
+  }
+  return {
+    name: store.name,
+    measure: async () => {
+      const rates: Record<string, number> = {};
+      for (const [name, load] of loads) {
+        await run({ ...load, durationMs: bench.durationMs / 3 });
+        rates[name] = await rateOf(run, { ...load, durationMs: bench.durationMs });
+      }
+      return { ...rates, idleMib, loadedMib: rssMibOf(store) };
+    },
+  };
+}
+
+async function fastestLoad(
+  run: RunLoad,
+  { kind, concurrencies }: Figure,
+  totalMs: number,
+): Promise<{ readonly load: KeyLoad; readonly rate: number }> {
+  const tried = [];
+  for (const concurrency of concurrencies) {
+    const load = { kind, ...concurrency, durationMs: totalMs / concurrencies.length };
+    tried.push({ load, rate: await rateOf(run, load) });
+  }
+  return tried.reduce((best, each) => (each.rate > best.rate ? each : best));
+}
+
+async function rateOf(run: RunLoad, load: KeyLoad): Promise<number> {
+  const startMs = performance.now();
+  const operations = await run(load);
+  return (operations * 1000) / (performance.now() - startMs);
+}
+
+function rssMibOf({ pids }: Servers): number {
+  return usageOf(pids)?.rssMib ?? NaN;
+}
