@@ -5,7 +5,7 @@ import { type Declared, resolvedExports } from '../../lint/public-types.ts';
 import { commentText, declarationsIn } from './declarations.ts';
 import { gatewayReference } from './gateway-reference.ts';
 import { nodeLimits } from './limits-reference.ts';
-import { fenced, linkTo, paragraphs } from './markdown.ts';
+import { code, fenced, linkTo, paragraphs } from './markdown.ts';
 import { readPage, ROOT } from './pages.ts';
 
 type EntryPoints = Readonly<Record<string, { readonly types?: string }>>;
@@ -46,12 +46,14 @@ const INTERNAL_MEMBER = new RegExp(
   'gm',
 );
 const INTERNAL_INTERFACE = new RegExp(`(?<= implements .*), ${INTERNAL}`, 'g');
-const COMMENTED_FIELD = /^ {2}(\/\*\*(?:(?!\*\/)[^])*\*\/)\n( {2}readonly (\w+))/gm;
-/** Other pages with the rows of their tables. A field's description that stands there is not repeated. */
-const DESCRIBED_FIELDS = new Map([
-  ['[Limits](../limits.md#node-limits)', nodeLimits().split('\n')],
-  ['[Gateway configuration](../gateway-configuration.md)', gatewayReference().split('\n')],
-]);
+const COMMENTED_FIELD = /^ {2}(\/\*\*(?:(?!\*\/)[^])*\*\/)\n( {2}(\w+))/gm;
+/** Each page says once that properties are read-only. The `readonly` of an array type stays. */
+const READONLY_PROPERTY = /(?<=^ +)readonly (?=\S+: )/gm;
+/** How a function destructures its options is no part of its interface. */
+const DESTRUCTURED_OPTIONS = /\{ [\w, ]+ \.\.\.(?:options|given|read) \}(?=\??: )/g;
+/** What these two pages describe is not repeated. */
+const LIMIT_ROWS = nodeLimits().split('\n');
+const GATEWAY_LINES = gatewayReference().split('\n');
 const DEPRECATED_ALIAS = /@deprecated .*\*\/\s*(\w+) as (\w+)/g;
 
 /** The pages of the reference. An export is on the first one whose pattern matches its entry point and declaring file. */
@@ -141,19 +143,20 @@ function successorsIn(entry: string): ReadonlyMap<string, string> {
 
 function describe(declared: Declared, successor: string | undefined): string {
   if (successor !== undefined) return `**Deprecated.** Use ${linkTo(successor)}.`;
+  if (GATEWAY_LINES.includes(`## ${declared.name}`) && declared.file.includes('/src/apps/gateway/'))
+    return `See ${linkTo(declared.name, '../gateway-configuration.md')} in the gateway configuration.`;
   const signature = signatureOf(declared);
-  for (const [link, rows] of DESCRIBED_FIELDS) {
-    const short = signature.replaceAll(
-      COMMENTED_FIELD,
-      (whole, comment: string, field: string, name: string) =>
-        rows.some((row) => row.startsWith(`| \`${name}\` `) && row.endsWith(` ${commentText(comment)} |`))
-          ? field
-          : whole,
-    );
-    if (short !== signature)
-      return paragraphs([fenced('typescript', short), `${link} describes the fields.`]);
-  }
-  return fenced('typescript', signature);
+  const short = signature.replaceAll(COMMENTED_FIELD, (whole, comment: string, field: string, name: string) =>
+    isNodeLimit(name, comment) ? field : whole,
+  );
+  const note = short === signature ? '' : '[Limits](../limits.md#node-limits) describes the fields.';
+  return paragraphs([fenced('typescript', short), note]);
+}
+
+function isNodeLimit(name: string, comment: string): boolean {
+  return LIMIT_ROWS.some(
+    (row) => row.startsWith(`| ${code(name)} `) && row.endsWith(` ${commentText(comment)} |`),
+  );
 }
 
 function signatureOf({ file, name }: Declared): string {
@@ -164,6 +167,8 @@ function signatureOf({ file, name }: Declared): string {
     .join('')
     .replaceAll(INTERNAL_MEMBER, '')
     .replaceAll(INTERNAL_INTERFACE, '')
+    .replaceAll(READONLY_PROPERTY, '')
+    .replaceAll(DESTRUCTURED_OPTIONS, 'options')
     .replaceAll(/^ +#private;\n| +$/gm, '')
     .replaceAll(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2));
 }
