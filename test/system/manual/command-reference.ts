@@ -9,10 +9,14 @@ import { CONNECTION_GROUP } from '../../../cli/output/help-page.ts';
 import { createProgram } from '../../../cli/program.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/program-kinds.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import { code, escapeHtml, fenced, linkTo, paragraphs, type Row, table } from './markdown.ts';
+import { anchorOf, code, escapeHtml, fenced, linkTo, paragraphs, type Row, table } from './markdown.ts';
 
 /** A command refers to an earlier one only if they share more flags than this. */
 const REPEATED_FLAGS_MAX = 4;
+/** A longer note stands once on its page, and later commands link to it. */
+const REPEATED_NOTE_LENGTH_MAX = 200;
+const GROUP_USAGE = '[options] [command]';
+const EXAMPLES = /^Examples:\n((?: .*\n?)+)/m;
 const OPTION_HEAD = ['Description', 'Default', 'Environment variable'];
 
 /** Top-level commands in the order of the help page, each with all its subcommands. */
@@ -125,33 +129,55 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
       .map((argument) => [code(argument.name()), describe(argument), defaultOf(argument), '']),
     ...own.filter((option) => !shared.some(({ flags }) => flags.includes(option))).map(flagRow),
   ];
-  const subcommands = visibleCommands(command).map((each) => linkTo(pathOf(each)));
+  const subcommands = visibleCommands(command).map((each) => `[${each.name()}](#${anchorOf(pathOf(each))})`);
+  const hasArguments = command.registeredArguments.some(({ description }) => description !== '');
   const aliases = command.aliases().map(code);
-  // Each subcommand has its own examples.
-  const notes = helpTextAfter(command).replace(
-    subcommands.length === 0 ? '' : /^Examples:\n(?: .*\n?)+/m,
-    '',
-  );
   return [
     `${TOP_LEVEL.includes(command) ? '##' : '###'} ${pathOf(command)}`,
-    code(`npx kvorum ${pathOf(command)} ${command.usage()}`),
+    command.usage() === GROUP_USAGE ? '' : code(`npx kvorum ${pathOf(command)} ${command.usage()}`),
     escapeHtml(command.description()),
     aliases.length === 0 ? '' : `Aliases: ${aliases.join(', ')}.`,
     subcommands.length === 0 ? '' : `Subcommands: ${subcommands.join(', ')}.`,
-    rows.length === 0 ? '' : table(['Argument or flag', ...OPTION_HEAD], rows),
+    rows.length === 0 ? '' : table([hasArguments ? 'Argument or flag' : 'Flag', ...OPTION_HEAD], rows),
     ...shared.map(
       ({ other, flags }) =>
         `As in ${linkTo(pathOf(other))}: ${flags.map(({ long }) => code(long)).join(', ')}.`,
     ),
     subcommands.length === 0 ? missingFlags(options) : '',
-    ...notes.split(/\n{2,}/).map(formatNote),
+    // Each subcommand has its own examples.
+    subcommands.length === 0 ? formatExamples(command) : '',
+    ...formatNotes(command, earlier),
   ];
 }
 
-/** Examples and aligned lists are indented, and stay preformatted. Any other paragraph of a help page is prose. */
+/** Omits an example that only repeats the usage line, or adds `--json` to that line or to another example. */
+function formatExamples(command: Command): string {
+  const all = (EXAMPLES.exec(helpTextAfter(command))?.[1] ?? '').replaceAll(/^ {2}/gm, '').trim().split('\n');
+  const bare = `$ npx kvorum ${pathOf(command)}`;
+  const repeated = new Set(['', bare, ...[bare, ...all].map((line) => `${line} --json`)]);
+  const lines = all.filter((line) => !repeated.has(line));
+  return lines.length === 0 ? '' : fenced('text', lines.join('\n'));
+}
+
+function formatNotes(command: Command, earlier: readonly Command[]): readonly string[] {
+  const notes = notesOf(command);
+  const first = earlier.find((other) => notesOf(other) === notes);
+  if (first !== undefined && notes.length > REPEATED_NOTE_LENGTH_MAX)
+    return [`The rules below the examples of ${linkTo(pathOf(first))} apply here too.`];
+  return notes.split(/\n{2,}/).map(formatNote);
+}
+
+function notesOf(command: Command): string {
+  return helpTextAfter(command).replace(EXAMPLES, '').trim();
+}
+
+/** Aligned lists are indented, and stay preformatted. Any other paragraph of a help page is prose. */
 function formatNote(paragraph: string): string {
-  if (paragraph.trim() === '') return '';
-  return /^ | {2}|[*\\$[]/m.test(paragraph) ? fenced('text', paragraph) : escapeHtml(paragraph.trim());
+  if (/^ | {2}/m.test(paragraph)) return fenced('text', paragraph);
+  return escapeHtml(paragraph).replaceAll(
+    /(`[^`]*`)|[*\\$[]/g,
+    (sign, inline?: string) => inline ?? `\\${sign}`,
+  );
 }
 
 function isAmong(option: Option, others: readonly Option[]): boolean {

@@ -80,7 +80,7 @@ export function addQueryCommands(parent: Command): void {
   const updating = dataCommand(
     parent,
     'update-many <collection> [index]',
-    'Set fields in all documents of a query',
+    'Update the documents that an index or --where selects',
     [`npx kvorum collection update-many tickets byStatus --equal pending --set '{"status":"open"}'`],
   ).requiredOption('--set <json>', 'the fields to merge into each document, as typed JSON');
   onCollection(
@@ -92,7 +92,7 @@ export function addQueryCommands(parent: Command): void {
   const deleting = dataCommand(
     parent,
     'delete-many <collection> [index]',
-    'Delete all documents of a query',
+    'Delete the documents that an index or --where selects',
     ['npx kvorum collection delete-many tickets byStatus --equal done --lt 2026-01-01'],
   ).option('--force', 'accept a --where whose field or value is unknown');
   onCollection(

@@ -10,9 +10,9 @@ export interface InstanceFlags {
   readonly meta?: readonly string[];
 }
 
-export function addInstanceFlags(command: Command): Command {
+export function addInstanceFlags(command: Command, defaultId = 'random'): Command {
   return command
-    .option('--id <id>', 'id of the instance, unique within the service (default: random)')
+    .option('--id <id>', `id of the instance, unique within the service (default: ${defaultId})`)
     .option('--tag <tag>', 'tag to find the instance by; may be given more than once', collect)
     .option('--meta <name=value>', 'metadata to find the instance by; may be given more than once', collect);
 }
