@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { Registration } from '../../client/registration.ts';
 import type { RegistryClient } from '../../client/registry-client.ts';
-import { errorMessage } from '../../lib/base/errors.ts';
 import { GATEWAY_NAME } from '../../service/gateway-name.ts';
 import type { AdvertisedAddress } from '../../service/registry/advertised-address.ts';
 import type { SettingsSource } from './settings-source.ts';
@@ -57,10 +56,10 @@ export class GatewayRegistration {
     return this.storeProblem !== undefined;
   }
 
-  /** Why the store is unavailable: the last registry update failed, or the first has taken over `CHECK_INTERVAL_MS`. */
-  get storeProblem(): string | undefined {
+  /** The error of the last registry update, or a text if the first has taken over `CHECK_INTERVAL_MS`. */
+  get storeProblem(): unknown {
     const failure = this.#failure ?? this.#registration?.lastError;
-    if (failure !== undefined) return errorMessage(failure);
+    if (failure !== undefined) return failure;
     const isLate = this.#registration === undefined && performance.now() - this.#startMs > CHECK_INTERVAL_MS;
     return isLate ? 'no response yet' : undefined;
   }

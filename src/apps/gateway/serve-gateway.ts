@@ -63,8 +63,8 @@ export interface Gateway {
   readonly url: string;
   /** Settles when the gateway has closed. */
   readonly closed: Promise<void>;
-  /** Returns why the store is unavailable; undefined if it is available. */
-  storeProblem(): string | undefined;
+  /** Returns why the store is unavailable, or refuses the gateway's registration; otherwise undefined. */
+  storeProblem(): unknown;
   /** Shuts the gateway down gracefully, without failing a request. The configuration source and the client stay open. */
   close(): Promise<void>;
 }

@@ -2,8 +2,9 @@ import { join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { Gateway } from '../../../../src/apps/gateway/serve-gateway.ts';
 import type { SettingsSource } from '../../../../src/apps/gateway/settings-source.ts';
+import { isDenied } from '../../../../src/client/connections/refused-client.ts';
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
-import { errorStack } from '../../../../src/lib/base/errors.ts';
+import { errorMessage, errorStack } from '../../../../src/lib/base/errors.ts';
 import { nearestWord } from '../../../../src/lib/config/nearest-word.ts';
 import { readRelease } from '../../../../src/lib/process/release.ts';
 import { parseListenHost } from '../../../../src/lib/process/wildcard-address.ts';
@@ -184,7 +185,7 @@ async function start(flags: StartFlags): Promise<void> {
 
 /** Reports the events of a running gateway on stderr: new configurations, rejected configurations and store outages. */
 class GatewayEventReporter {
-  #wasUnavailable = false;
+  #store: 'available' | 'denied' | 'unavailable' = 'available';
   #problem: string | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -207,14 +208,17 @@ class GatewayEventReporter {
     clearInterval(this.#timer);
   }
 
-  #poll({ problem, isUnknown = false }: SettingsSource, outage: string | undefined): void {
+  #poll({ problem, isUnknown = false }: SettingsSource, failure: unknown): void {
     if (problem !== undefined && problem !== this.#problem)
       note(`gateway: keeping the current configuration, since the newest cannot be applied. ${problem}`);
     this.#problem = problem;
-    if ((outage !== undefined) === this.#wasUnavailable) return;
-    this.#wasUnavailable = outage !== undefined;
+    const store = failure === undefined ? 'available' : isDenied(failure) ? 'denied' : 'unavailable';
+    if (store === this.#store) return;
+    this.#store = store;
     const meanwhile = isUnknown ? 'responding with 503' : 'using the last known instances and configuration';
-    if (outage === undefined) note('gateway: the store is available again');
-    else note(`gateway: the store is unavailable (${outage}); ${meanwhile}`);
+    if (store === 'available') note('gateway: the store is available again');
+    else if (store === 'denied')
+      note(`gateway: the store refuses its registration (${errorMessage(failure)})`);
+    else note(`gateway: the store is unavailable (${errorMessage(failure)}); ${meanwhile}`);
   }
 }

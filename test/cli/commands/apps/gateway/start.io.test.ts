@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { requestSecurely, writeCertificate } from '../../../../lib/tls/certificate-files.ts';
+import { GuardedCluster, tokenOf } from '../../../../node/guarded-cluster.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { until } from '../../../../support/until.ts';
 import { PROGRAM, run, start } from '../../../run-cli.ts';
@@ -27,6 +28,21 @@ test('a gateway reports that the store is unavailable, and which configurations 
   await says(`gateway: now using ${file}, with 2 routes`);
   gateway.process.kill('SIGTERM');
   expect(await gateway.ended).toMatchObject({ status: 0 });
+});
+
+test('a gateway that may not register reports that, and still reports an outage', async () => {
+  await using guarded = await GuardedCluster.start(1, {
+    edge: [{ machine: 'registry', may: 'read', from: '' }],
+  });
+  const keep = join(temporaryDirectory(), 'cache.json');
+  const gateway = start(['gateway', '--host', '127.0.0.1', '--port', '0', '--keep', keep], {
+    endpoints: [guarded.cluster.address(1)],
+    env: { KVORUM_TOKEN: tokenOf('edge') },
+  });
+  await until('the denial', () => gateway.stderr().includes('may not write registry'));
+  expect(gateway.stderr()).not.toContain('the store is unavailable');
+  await guarded.cluster.stop(1);
+  await until('the outage', () => gateway.stderr().includes('the store is unavailable'));
 });
 
 test.each(['| head -n 1', '> /dev/full'])(
