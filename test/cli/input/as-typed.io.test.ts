@@ -6,6 +6,7 @@ import { op } from '../../../src/client/txn/operations.ts';
 import { ConsulFixture } from '../../apps/consul/consul-fixture.ts';
 import { refusingEndpoint, setUp } from '../../client/fixture.ts';
 import { until } from '../../support/until.ts';
+import { runAtTerminal } from '../at-terminal.ts';
 import { type Ended, run, runAsProcess, type RunOptions, start } from '../run-cli.ts';
 
 let fixture: ConsulFixture;
@@ -169,7 +170,8 @@ test("the shop's commands name currencies, units and SKUs, and a duplicate payme
   expect(await cli(`${pay} 1.00`)).toMatchObject(ended(6, 'payment 7 of bank was recorded with 12.50 EUR'));
   expect(await cli(`shop order refund ${orderId} 300.00`)).toMatchObject(ended(6, 'holds only 12.50 EUR'));
   expect((await cli('shop order place ann mug:5')).stderr).toMatch(/2 units of product \d+ \(mug\) are left/);
-  expect((await cli('shop product update mug --no-active')).stdout).toContain('inactive');
+  expect((await cli('shop product update mug --no-active')).stdout).toMatch(/ SKU\n.* mug\n$/);
+  expect((await runAtTerminal(['shop', 'product', 'list'], '', { endpoints })).stdout).toContain('inactive');
   expect(
     await cli('shop user add ? a@example.org', { env: { KVORUM_PASSWORD: 'correct horse' } }),
   ).toMatchObject(ended(2, 'error: name must'));
