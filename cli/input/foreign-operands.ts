@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { badUsage } from '../output/failure.ts';
+import { printWarning } from '../output/output.ts';
 import type { Word } from './argument-aliases.ts';
 import { rangeAdvice } from './key-range.ts';
 
@@ -25,24 +26,20 @@ export function literalValueIn(typed: readonly string[]): number | undefined {
   return consulKeyIn(typed) === last - 1 && /^-(?!h$|-?help$)./.test(typed[last] ?? '') ? last : undefined;
 }
 
-/**
- * Checks a command of `consul kv`, and translates `get -keys`, which lists one level.
- *
- * @throws CommandFailure BAD_USAGE
- */
+/** Warns of a key that `consul kv` reads differently, and translates `get -keys`, which lists one level. */
 export function adaptConsulLine(line: readonly string[]): readonly string[] {
   const [first, verb, ...rest] = line;
   if (first !== 'kv' || verb === 'import') return line;
   if (line[consulKeyIn(line)]?.startsWith('/') === true)
-    throw badUsage("Consul drops a key's leading slash, but Kvorum keeps it: omit the slash, or the word kv");
-  if (verb !== 'get' || !rest.some((word) => /^--?keys(?:=true)?$/.test(word))) return line;
+    printWarning("Consul drops a key's leading slash, but Kvorum keeps it: omit the slash, or the word kv");
+  if (verb !== 'get' || !rest.some((word) => /^-keys(?:=true)?$/.test(word))) return line;
   return ['ls', '--delimiter=/', ...rest.filter((word) => !/^--?(?:keys|recurse)(?:=true)?$/.test(word))];
 }
 
 /** Returns the position of the first operand. Of the flags that are translated, the listed ones take a value. */
 function consulKeyIn(line: readonly string[]): number {
   const takesValue =
-    /^--?(?:modify-index|ca-file|client-cert|client-key|token-file|endpoints|timeout|ca|cert|key)$/;
+    /^--?(?:modify-index|cacert|ca-file|client-cert|client-key|token-file|endpoints|timeout|ca|cert|key)$/;
   return line.findIndex(
     (word, at) => at > 1 && !word.startsWith('-') && !takesValue.test(line[at - 1] ?? ''),
   );
@@ -50,9 +47,10 @@ function consulKeyIn(line: readonly string[]): number {
 
 /**
  * Checks the words of a key command that has another tool's flags. Returns them without etcdctl's `--limit 0` and
- * `--rev 0`, which mean no limit and the latest revision.
+ * `--rev 0`, which mean no limit and the latest revision. Operands keep Kvorum's meaning, since a flag does not prove
+ * that the line was written for etcdctl.
  *
- * @throws CommandFailure BAD_USAGE if Kvorum would select other keys, store other bytes, or drop a condition
+ * @throws CommandFailure BAD_USAGE if Kvorum would drop a condition
  */
 export function adaptKeyWords(command: Command, words: readonly Word[]): readonly Word[] {
   const name = command.name();
@@ -64,9 +62,9 @@ export function adaptKeyWords(command: Command, words: readonly Word[]): readonl
   const isEtcdctl = has(ETCDCTL_FLAG) || (name === 'watch' && has(/^--rev\b/));
   if (!isEtcdctl) return words;
   if (['get', 'delete'].includes(name) && operands.length === 2 && !has(/^--prefix/))
-    throw badUsage(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(name, operands)}`);
+    printWarning(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(name, operands)}`);
   if (name === 'put' && /^(?:@|-$)/.test(operands[1] ?? '') && words.at(-2)?.flag !== '--')
-    throw badUsage(
+    printWarning(
       `etcdctl stores ${operands[1]} literally, but Kvorum reads from it: write -- before the value, or use only Kvorum's flags`,
     );
   return withoutZeroFlags(words);

@@ -94,6 +94,23 @@ test.each(['put a --help', 'lock l --help', 'service add y 127.0.0.1:1 --tag a -
   },
 );
 
+test.each([
+  ['kv put /app/x 1 && kv get /app/x', '1', 'leading slash'],
+  ['put dir/x 1 && keys dir/', 'dir/x\n', 'without a final *'],
+  ['put b 2 && get a b --print-value-only', 'one\n2\n', 'reads two keys as a range'],
+  ['put piped - --command-timeout 9s && get piped', 'input', 'stores - literally'],
+])('"%s" works as in 0.17, and warns that the other tool differs', async (lines, stdout, warning) => {
+  const [first = '', second = ''] = lines.split(' && ');
+  const [written, read] = [await cli(first, { input: 'input' }), await cli(second)];
+  expect([written, read]).toMatchObject([{ status: 0 }, { status: 0, stdout }]);
+  expect(written.stderr + read.stderr).toContain(warning);
+});
+
+test("Kvorum's own --keys lists all levels after kv too", async () => {
+  await fixture.client.kv.put('tree/x/y', '1');
+  expect(await cli('kv get --keys --prefix tree/')).toEqual({ status: 0, stdout: 'tree/x/y\n', stderr: '' });
+});
+
 test('a transaction warns of operations that cannot run, and keeps its status if the reader leaves', async () => {
   expect(await cli('txn', { input: '\nput b 1\n\nput c 2\n' })).toMatchObject(ended(0, 'never run'));
   expect(await cli('txn', { input: 'put b 1\n' })).toMatchObject(ended(2, 'an empty line must precede'));

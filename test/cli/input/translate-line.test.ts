@@ -77,12 +77,9 @@ test("no pattern hides one of Kvorum's commands, and every equivalent is one", (
   expect(unknown).toEqual([]);
 });
 
-test.each(['kv put -cas a b', 'kv get /a', 'keys a', 'del a b -w json', 'put a - --prev-kv'])(
-  '"%s" is refused',
-  (line) => {
-    expect(() => translated(line)).toThrow(expect.objectContaining({ code: 'BAD_USAGE' }));
-  },
-);
+test.each(['kv put -cas a b', 'keys a?'])('"%s" is refused', (line) => {
+  expect(() => translated(line)).toThrow(expect.objectContaining({ code: 'BAD_USAGE' }));
+});
 
 test('no advice and no page of the manual pipes get into put', () => {
   const texts = [...Object.values(ADVICE), ...PAGES.map((page) => readPage(page))];
