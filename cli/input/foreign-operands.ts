@@ -13,13 +13,15 @@ const REDIS_VALUES = new Map(Object.entries({ set: 2, setnx: 2, getset: 2, setex
 const ETCDCTL_FLAG =
   /^(?:-w|--(?:write-out|cacert|command-timeout|dial-timeout|count-only|from-key|ignore-lease|keys-only|order|prev-kv|print-value-only|sort-by|consistency=[ls]))(?:=|$)/;
 
-/** Returns the position of a value that the other tool stores literally, but that Kvorum would read as a file or a flag. */
+/** Returns the position of a value that the other tool stores literally, but that Kvorum would read as a flag. */
 export function literalValueIn(typed: readonly string[]): number | undefined {
   const [first = '', second = ''] = typed;
   if (first === 'set' || typed.includes('--')) return undefined;
   const at = REDIS_VALUES.get(first.toLowerCase());
-  if (at !== undefined)
-    return !second.startsWith('-') && /^(?:@|-(?!-[a-z]))/.test(typed[at] ?? '') ? at : undefined;
+  if (at !== undefined && !second.startsWith('-')) {
+    warnIfRead('Redis', typed[at]);
+    return /^-(?!-[a-z]|$)/.test(typed[at] ?? '') ? at : undefined;
+  }
   if (first !== 'kv' || second !== 'put') return undefined;
   // Consul reads `-` and `@file` as Kvorum does, but no flag after the key except for help.
   const last = typed.length - 1;
@@ -63,11 +65,15 @@ export function adaptKeyWords(command: Command, words: readonly Word[]): readonl
   if (!isEtcdctl) return words;
   if (['get', 'delete'].includes(name) && operands.length === 2 && !has(/^--prefix/))
     printWarning(`etcdctl reads two keys as a range, but Kvorum does not. ${rangeAdvice(name, operands)}`);
-  if (name === 'put' && /^(?:@|-$)/.test(operands[1] ?? '') && words.at(-2)?.flag !== '--')
-    printWarning(
-      `etcdctl stores ${operands[1]} literally, but Kvorum reads from it: write -- before the value, or use only Kvorum's flags`,
-    );
+  if (name === 'put' && words.at(-2)?.flag !== '--') warnIfRead('etcdctl', operands[1]);
   return withoutZeroFlags(words);
+}
+
+function warnIfRead(tool: string, value = ''): void {
+  if (/^(?:@|-$)/.test(value))
+    printWarning(
+      `${tool} stores ${value} literally, but Kvorum reads from it: use put with Kvorum's flags, and -- before a literal value`,
+    );
 }
 
 /** Removes etcdctl's `--limit 0` and `--rev 0`. */

@@ -99,6 +99,7 @@ test.each([
   ['put dir/x 1 && keys dir/', 'dir/x\n', 'without a final *'],
   ['put b 2 && get a b --print-value-only', 'one\n2\n', 'reads two keys as a range'],
   ['put piped - --command-timeout 9s && get piped', 'input', 'stores - literally'],
+  ['SETEX cached 900 - && get cached', 'input', 'Redis stores - literally'],
 ])('"%s" works as in 0.17, and warns that the other tool differs', async (lines, stdout, warning) => {
   const [first = '', second = ''] = lines.split(' && ');
   const [written, read] = [await cli(first, { input: 'input' }), await cli(second)];

@@ -25,7 +25,7 @@ test.each([
   ['KEYS user:*', 'ls user:'],
   ['decrby a 5', 'add a --by -5'],
   ['decrby a -5', 'add a --by 5'],
-  ['SET a @b NX', 'set a --if-rev 0 -- @b'],
+  ['SET a -b NX', 'set a --if-rev 0 -- -b'],
   ['kv get -keys a/', 'ls --delimiter=/ a/'],
   ['watch a --rev 0', 'watch a'],
   ['get a --prefix --limit 2 --keys-only', 'get --prefix=a --limit 2 --keys'],

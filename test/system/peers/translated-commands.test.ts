@@ -97,13 +97,14 @@ test('redis-cli', async () => {
   };
   const lines = {
     keys: 'KEYS *; keys ka/*; scan 0; scan 0 count 99; scan 0 match ka*; scan 0 match ka* count 99; --scan; --scan --pattern ka/*',
-    values: 'GET ka; MGET ka ky kz; getdel ka; getset ka -; getset kn 1; SET ka x GET',
+    values: 'GET ka; MGET ka ky kz; getdel ka; getset ka x; getset kn 1; SET ka x GET',
     numbers:
       'dbsize; exists ka ka ky; INCR kn; decr ky; incrby kn -3; decrby kn 5; DECRBY kn -5; DEL ka kz; unlink ka ky',
-    nothing: `SET ka -; SET ka @FILE EX 900; SET ka -h; SET ka -Version; SET ka -5; SET ka x NX; SET ky - NX PX 900000; SET kn 1;
-      SET kn 1 KEEPTTL; SET ky 1 KEEPTTL; setnx ka x; setnx ky @FILE; setex ka 900 -; psetex ka 900000 @FILE; expire ka 900;
+    nothing: `SET ka -x EX 900; SET ka -h; SET ka -Version; SET ka -5; SET ka x NX; SET ky -x NX PX 900000; SET kn 1;
+      SET kn 1 KEEPTTL; SET ky 1 KEEPTTL; setnx ka x; setnx ky -x; setex ka 900 -x; psetex ka 900000 -x; expire ka 900;
       expire ky 900; pexpire ka 900000; pttl kn`,
-    warned: 'keys ka; scan 0 match ka',
+    warned:
+      'keys ka; scan 0 match ka; SET ka -; SET ka @FILE EX 900; getset ka -; setnx ky @FILE; setex ka 900 -; psetex ka 900000 @FILE',
     refused: String.raw`keys k?; keys k\a*; SET ky x XX; expire kn 5 NX; expire ka 0; INCR ka; mset ka 1`,
   };
   await compare(peer, lines, { isSorted: false });
