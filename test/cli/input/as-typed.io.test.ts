@@ -194,3 +194,9 @@ test("the shop's commands name currencies, units and SKUs, and a duplicate payme
     await cli('shop user add ? a@example.org', { env: { KVORUM_PASSWORD: 'correct horse' } }),
   ).toMatchObject(ended(2, 'error: name must'));
 });
+
+test('help prints the page of a command that is followed by a program', async () => {
+  const { status, stdout } = await run(['help', 'exec', 'node']);
+  expect(status).toBe(0);
+  expect(stdout).toContain('Usage: kvorum exec');
+});
