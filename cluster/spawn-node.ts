@@ -53,13 +53,14 @@ export const HEAP_FLAGS: readonly string[] = [
 
 /**
  * Settings of glibc's `malloc`. By default it retains freed memory in many per-thread arenas, and retains more after large
- * blocks are freed. With two arenas, and separate mappings for blocks of 2 MiB or more, a node with a million keys needs 20
- * % less memory. With huge pages, if the OS grants them on request, the node loads these keys 10 % faster.
+ * blocks are freed. With two arenas, and separate mappings for large blocks, a node with a million keys needs 20 % less
+ * memory. The threshold is 4 KiB below 2 MiB, so that the record arena's pages of almost 2 MiB also return to the OS.
+ * With huge pages, if the OS grants them on request, the node loads these keys 10 % faster.
  */
 export const ALLOCATOR: Readonly<Record<string, string>> = {
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
   MALLOC_ARENA_MAX: '2',
-  MALLOC_MMAP_THRESHOLD_: '2097152',
+  MALLOC_MMAP_THRESHOLD_: '2093056',
   MALLOC_TRIM_THRESHOLD_: '4194304',
 };
 
