@@ -1,12 +1,15 @@
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
 import { createRoot } from '../../src/core/machine/root/root.ts';
 import { createKv } from '../../src/core/machine/store/kv/kv.ts';
 import { bootstrapConfiguration } from '../../src/core/raft/configuration.ts';
 import { RecordTree } from '../../src/core/records/record-tree.ts';
 import type { Input } from '../../src/core/replica/shared/input.ts';
+import { NO_STAGES } from '../../src/lib/metrics/stages.ts';
 import { nodeConfig } from '../../src/node/config.ts';
 import { startCore } from '../../src/node/core.ts';
+import { DISK_LIMITS } from '../../src/node/disk/disk-limits.ts';
 import { DiskWriter } from '../../src/node/disk/disk-writer.ts';
 import { SILENT_LOG } from '../../src/node/event-log.ts';
 import { AcceptGate } from '../../src/node/http/accept-gate.ts';
@@ -106,6 +109,35 @@ test('while connections wait, commands run in small batches', async () => {
   const [first = ''] = await turns(...commands);
   expect(first.split(' ')).toHaveLength(16);
 });
+
+test.each([
+  { writes: 128, count: 2, pendingCommands: 0, taken: 1 },
+  { writes: 128, count: 2, pendingCommands: 256, taken: 2 },
+  { writes: 128, count: 6, pendingCommands: 0, taken: 3 },
+  { writes: 128, count: 16, pendingCommands: 0, taken: 4 },
+  { writes: 1, count: 2_048, pendingCommands: 0, taken: 128 },
+])(
+  'a turn takes $taken of $count commands with $writes writes each, beside $pendingCommands in the log',
+  ({ writes, count, pendingCommands, taken }) => {
+    const turns: number[] = [];
+    const turn = (inputs: readonly Input[]) => ({ taken: turns.push(inputs.length) });
+    const loop = new TurnLoop({
+      replica: { pendingCommands, turn },
+      disk: { execute: () => undefined },
+      gate: {},
+      limits: DISK_LIMITS,
+      stages: NO_STAGES,
+      onOutput: () => undefined,
+    } as Untyped);
+    onTestFinished(() => loop.stop());
+    const put = { kind: 'put', key: 'a', value: new Uint8Array(1) } as const;
+    const body = writes === 1 ? put : packBatch(Array.from({ length: writes }, () => put));
+    for (let caller = 1; caller <= count; caller++)
+      loop.push({ kind: 'command', caller, command: { machine: 'kv', body, session: undefined } });
+    loop.runNow();
+    expect(turns).toEqual([taken]);
+  },
+);
 
 test('a busy node reads its sockets after each turn, however many late heartbeats it has sent', async () => {
   let turns = 0;

@@ -5,7 +5,10 @@ const MIB = 1024 * KIB;
 export interface DiskLimits {
   /** Backpressure: commands wait while this many log writes are in progress. */
   readonly logWritesMax: number;
-  /** Maximum commands appended to the log in one batch. Followers process one batch while the leader processes the next. */
+  /**
+   * Maximum commands in one group commit. Followers process one group while the leader processes the next. If clients
+   * have many batched writes in flight, a group takes up to four times as many of those.
+   */
   readonly commandsPerTurnMax: number;
   /** Maximum commands that wait for the disk. Further commands are rejected with TOO_BUSY. */
   readonly heldCommandsMax: number;

@@ -36,9 +36,14 @@ export class PendingCommands {
     this.#max = max;
   }
 
+  /** Number of commands in the queue and in the log, including each write of a batch. */
+  get count(): number {
+    return this.#queuedCount + this.#waitingCount;
+  }
+
   /** Whether `count` more commands may wait, if `elsewhere` commands wait outside this class. */
   hasCapacity(count: number, elsewhere: number): boolean {
-    return fitsLimit(this.#queuedCount + this.#waitingCount + elsewhere, count, this.#max);
+    return fitsLimit(this.count + elsewhere, count, this.#max);
   }
 
   /** Whether commands wait to be proposed. */
