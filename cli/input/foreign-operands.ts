@@ -23,9 +23,11 @@ export function literalValueIn(typed: readonly string[]): number | undefined {
     return /^-(?!-[a-z]|$)/.test(typed[at] ?? '') ? at : undefined;
   }
   if (first !== 'kv' || second !== 'put') return undefined;
-  // Consul reads `-` and `@file` as Kvorum does, but no flag after the key except for help.
+  // Consul reads `-` and `@file` as Kvorum does, but no flag after the key except for help. A long flag is Kvorum's.
   const last = typed.length - 1;
-  return consulKeyIn(typed) === last - 1 && /^-(?!h$|-?help$)./.test(typed[last] ?? '') ? last : undefined;
+  return consulKeyIn(typed) === last - 1 && /^-(?!h$|help$|-[a-z])./.test(typed[last] ?? '')
+    ? last
+    : undefined;
 }
 
 /** Warns of a key that `consul kv` reads differently, and translates `get -keys`, which lists one level. */
@@ -34,14 +36,18 @@ export function adaptConsulLine(line: readonly string[]): readonly string[] {
   if (first !== 'kv' || verb === 'import') return line;
   if (line[consulKeyIn(line)]?.startsWith('/') === true)
     printWarning("Consul drops a key's leading slash, but Kvorum keeps it: omit the slash, or the word kv");
-  if (verb !== 'get' || !rest.some((word) => /^-keys(?:=true)?$/.test(word))) return line;
-  return ['ls', '--delimiter=/', ...rest.filter((word) => !/^--?(?:keys|recurse)(?:=true)?$/.test(word))];
+  const others = rest.filter((word) => !/^-keys(?:=true)?$/.test(word));
+  if (verb !== 'get' || others.length === rest.length) return line;
+  if (!others.some((word) => /^(?:--?recurse(?:=true)?|--prefix(?:=.*)?)$/.test(word)))
+    return ['ls', '--delimiter=/', ...others];
+  printWarning('Consul 1.7 lists one level whenever -keys is given, but here Kvorum lists all levels');
+  return line;
 }
 
 /** Returns the position of the first operand. Of the flags that are translated, the listed ones take a value. */
 function consulKeyIn(line: readonly string[]): number {
   const takesValue =
-    /^--?(?:modify-index|cacert|ca-file|client-cert|client-key|token-file|endpoints|timeout|ca|cert|key)$/;
+    /^--?(?:modify-index|cacert|ca-file|client-cert|client-key|token-file|endpoints|timeout|ttl|lease|ca|cert|key)$/;
   return line.findIndex(
     (word, at) => at > 1 && !word.startsWith('-') && !takesValue.test(line[at - 1] ?? ''),
   );

@@ -79,6 +79,7 @@ test.each([
   ['put a -Verbose', 2, 'would only print the version'],
   ['put a -Xmx512m', 2, 'write -- before the value'],
   ['put a @ann', 2, '-- @ann'],
+  ['kv put a --ttl=1h', 2, 'missing required argument'],
   ['add a', 2, 'the value of "a" is not an integer'],
   ['watch a b', 2, 'too many arguments'],
   ['shop product update x --stock 9', 2, 'give the difference'],
@@ -96,6 +97,9 @@ test.each(['put a --help', 'lock l --help', 'service add y 127.0.0.1:1 --tag a -
 
 test.each([
   ['kv put /app/x 1 && kv get /app/x', '1', 'leading slash'],
+  ['kv put --ttl 1h /app/y 1 && get /app/y', '1', 'leading slash'],
+  ['put deep/x/y 1 && kv get -recurse -keys deep/', 'deep/x/y\n', 'lists all levels'],
+  ['put deep/x/y 1 && kv get -keys --prefix deep/', 'deep/x/y\n', 'lists all levels'],
   ['put dir/x 1 && keys dir/', 'dir/x\n', 'without a final *'],
   ['put b 2 && get a b --print-value-only', 'one\n2\n', 'reads two keys as a range'],
   ['put piped - --command-timeout 9s && get piped', 'input', 'stores - literally'],

@@ -161,11 +161,11 @@ test('consul', async () => {
   await compare(
     { tool, reset, dump },
     {
-      keys: 'kv get -recurse ka; kv get -keys ka/; kv get -keys; kv get -keys -recurse ka; kv get -detailed ka; kv export ka/; kv export',
+      keys: 'kv get -recurse ka; kv get -keys ka/; kv get -keys; kv get -detailed ka; kv export ka/; kv export',
       values: 'kv get ka; kv get -stale ka; kv get -recurse=false ka; kv get -recurse=true ka',
       nothing: `kv put ka -; kv put ka @FILE; kv put ka -h; kv put -cas -modify-index=1 ka x; kv put -cas -modify-index 1 ka -x; kv delete ka;
       kv delete -recurse ka/; kv delete -recurse=false ka; kv delete -cas -modify-index=1 ka`,
-      warned: 'kv get /ka; kv delete -recurse /',
+      warned: 'kv get /ka; kv get -keys -recurse ka; kv delete -recurse /',
       refused: 'kv put -cas ka x; kv delete -cas ka; kv put -base64 ka eA==; kv put -acquire ka x',
     },
   );
