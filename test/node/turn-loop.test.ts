@@ -115,16 +115,17 @@ test.each([
   { writes: 128, count: 2, pendingCommands: 256, taken: 2 },
   { writes: 128, count: 6, pendingCommands: 0, taken: 3 },
   { writes: 128, count: 16, pendingCommands: 0, taken: 4 },
+  { writes: 8, count: 64, pendingCommands: 0, isAdmitting: true, taken: 2 },
   { writes: 1, count: 2_048, pendingCommands: 0, taken: 128 },
 ])(
   'a turn takes $taken of $count commands with $writes writes each, beside $pendingCommands in the log',
-  ({ writes, count, pendingCommands, taken }) => {
+  ({ writes, count, pendingCommands, isAdmitting, taken }) => {
     const turns: number[] = [];
     const turn = (inputs: readonly Input[]) => ({ taken: turns.push(inputs.length) });
     const loop = new TurnLoop({
       replica: { pendingCommands, turn },
       disk: { execute: () => undefined },
-      gate: {},
+      gate: { isAdmitting },
       limits: DISK_LIMITS,
       stages: NO_STAGES,
       onOutput: () => undefined,
