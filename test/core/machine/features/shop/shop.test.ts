@@ -332,7 +332,7 @@ test('a malformed command is rejected with an error that names the field', () =>
   ]).toMatchInlineSnapshot(`
     [
       "parsed",
-      "register-user.name must be letters, digits, dots, dashes and underscores, with a letter or digit first",
+      "register-user.name must be ASCII letters, digits, dots, dashes and underscores, with a letter or digit first",
       "register-user.email must be an address such as ada@example.org",
       "register-user.email must be an address such as ada@example.org",
       "register-user has no field "password"",
