@@ -64,7 +64,11 @@ export const NODE_FAULTS: Readonly<Record<string, FaultInjector>> = {
     const writing = write(field, stopping.signal);
     return {
       alert: `node-slow n${id}`,
-      why: [['slow'], new RegExp(`n${id} is slow: its disk took more than 100 ms`)],
+      // The node's own alarm comes first, once it is raised.
+      why: [
+        ['slow'],
+        new RegExp(`n${id} is slow: its (disk took more than 100 ms|log writes wait \\d{3} ms)`),
+      ],
       repair: async () => {
         field.disks.get(id)?.set({});
         await until('the end of the alert', async () =>
