@@ -99,7 +99,7 @@ function longRoutes(count: number): string {
 }
 
 test('plan rejects a configuration that is too large, and long lists and messages are truncated', async () => {
-  const { gateway, write } = await createSettingsFixture();
+  const { gateway, atTerminal, write } = await createSettingsFixture();
   const file = await write(longRoutes(1_500));
   expect(await gateway('plan', file)).toMatchObject({
     status: 2,
@@ -115,7 +115,9 @@ test('plan rejects a configuration that is too large, and long lists and message
   const history = async (...args: readonly string[]): Promise<string> =>
     Buffer.from((await gateway('history', ...args)).stdout, 'latin1').toString();
   expect(JSON.parse(await history('--json')).revisions[0].message).toHaveLength(1_024);
-  expect(await history()).toMatch(/ {2}é{79}…\n$/);
+  expect(await history()).toMatch(/ {2}é{1024}\n$/);
+  const shown = await atTerminal('', 'history');
+  expect(Buffer.from(shown.stdout, 'latin1').toString()).toMatch(/ {2}é{79}…\n$/);
 });
 
 test("explain shows a request's route, and failing samples and invalid configurations are rejected", async () => {
