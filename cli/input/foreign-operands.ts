@@ -40,7 +40,7 @@ export function adaptConsulLine(line: readonly string[]): readonly string[] {
   if (verb !== 'get' || others.length === rest.length) return line;
   if (!others.some((word) => /^(?:--?recurse(?:=true)?|--prefix(?:=.*)?)$/.test(word)))
     return ['ls', '--delimiter=/', ...others];
-  printWarning('Consul 1.7 lists one level whenever -keys is given, but here Kvorum lists all levels');
+  printWarning('Consul 1.7 lists one level whenever -keys is given, but Kvorum lists all levels here');
   return line;
 }
 
