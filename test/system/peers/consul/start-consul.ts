@@ -18,7 +18,8 @@ export async function startConsul(): Promise<string> {
   const agent = spawn('consul', ['agent', '-dev', '-hcl', JSON.stringify(settings)], { stdio: 'ignore' });
   const ended = once(agent, 'exit');
   onTestFinished(async () => {
-    agent.kill();
+    // Consul's graceful shutdown sometimes hangs.
+    agent.kill('SIGKILL');
     await ended;
   });
   const url = `http://127.0.0.1:${http}`;
