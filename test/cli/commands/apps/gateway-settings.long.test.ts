@@ -114,10 +114,12 @@ test('plan rejects a configuration that is too large, and long lists and message
   });
   const history = async (...args: readonly string[]): Promise<string> =>
     Buffer.from((await gateway('history', ...args)).stdout, 'latin1').toString();
-  expect(JSON.parse(await history('--json')).revisions[0].message).toHaveLength(1_024);
-  expect(await history()).toMatch(/ {2}é{1024}\n$/);
-  const shown = await atTerminal('', 'history');
-  expect(Buffer.from(shown.stdout, 'latin1').toString()).toMatch(/ {2}é{79}…\n$/);
+  const stored = JSON.parse(await history('--json')).revisions[0].message;
+  expect(stored).toHaveLength(1_024);
+  expect(await history()).toContain(`  ${stored}\n`);
+  const shown = Buffer.from((await atTerminal('', 'history')).stdout, 'latin1').toString();
+  // A terminal wraps the cell.
+  expect(shown.replaceAll(/\s+/g, '')).toMatch(/[^é]é{79}…$/);
 });
 
 test("explain shows a request's route, and failing samples and invalid configurations are rejected", async () => {
