@@ -12,7 +12,7 @@ import { defineCollection } from '../../../src/client/collection/define-collecti
 import { defineJob } from '../../../src/client/jobs/define-job.ts';
 import { defineWorkflow } from '../../../src/client/workflows/define-workflow.ts';
 import { HISTORY_SHARE } from '../../../src/core/machine/features/queue/queue-limits.ts';
-import { DAY_MS } from '../../../src/lib/base/time-units.ts';
+import { DAY_MS, MINUTE_MS } from '../../../src/lib/base/time-units.ts';
 import { ask, type RetentionOptions, withTimeLapseNode } from './run-retention.ts';
 
 interface ApiRetentionOptions extends Pick<RetentionOptions, 'path' | 'dist' | 'port' | 'stateBytesMax'> {
@@ -41,7 +41,8 @@ export function runApiRetention(options: ApiRetentionOptions): Promise<readonly 
   return withTimeLapseNode({ ...options, days: DAYS, stepDays: 1 }, async (node, address) => {
     const problems: string[] = [];
     for (let day = 1; day <= DAYS; day++) {
-      await ask(node, { advanceMs: DAY_MS, collects: false });
+      // The jump looks like a stall, of which log time skips a minute.
+      await ask(node, { advanceMs: DAY_MS + MINUTE_MS, collects: false });
       // No connection or session survives the skipped time.
       await using client = connect([address], CALL);
       await client.kv.put('day', String(day));
