@@ -79,7 +79,7 @@ export class Http1InstanceConnection implements ExchangeHost {
       // Keep waiting while the socket is paused: the silence is caused by the client's backpressure, not by the instance.
       if (socket.isPaused()) return void socket.setTimeout(silenceMs);
       // Until the response starts, the route's timeout applies instead.
-      if (this.#exchange?.isAwaited !== true) this.#end(`no data within ${silenceMs} ms`);
+      if (this.#exchange?.isAwaited !== true) this.#endIfSilent();
     });
     if (tls !== undefined) socket.on('data', (bytes: Buffer) => this.#read(bytes));
     socket.on('drain', () => this.#exchange?.drained());
@@ -168,6 +168,15 @@ export class Http1InstanceConnection implements ExchangeHost {
     const needsTimeout = this.#exchange !== undefined || this.client !== undefined;
     if (needsTimeout && this.socket.timeout === undefined) this.socket.setTimeout(this.#silenceMs);
     return true;
+  }
+
+  /** Waits for one more poll of the socket first. It may just have been resumed, or this process may have stalled. */
+  #endIfSilent(): void {
+    const [{ bytesRead }, exchange] = [this.socket, this.#exchange];
+    setImmediate(() => {
+      const isSilent = this.socket.bytesRead === bytesRead && this.#exchange === exchange;
+      if (isSilent) this.#end(`no data within ${this.#silenceMs} ms`);
+    });
   }
 
   #end(reason: string): void {

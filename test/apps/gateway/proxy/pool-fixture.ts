@@ -10,8 +10,12 @@ export function openPool(url: string, limits: Partial<ProxyLimits> = {}): Http1P
   return pool;
 }
 
-/** Sends a request without a body. Returns `answered`, or what went wrong. */
-export function ask(pool: Http1Pool, method: 'GET' | 'POST' = 'GET'): Promise<string> {
+/**
+ * Sends a request without a body. Returns `answered`, or what went wrong.
+ *
+ * @param onPart - called for each part of the response's body but the last
+ */
+export function ask(pool: Http1Pool, method: 'GET' | 'POST' = 'GET', onPart?: () => void): Promise<string> {
   return new Promise((resolve) => {
     const request = {
       method,
@@ -32,7 +36,7 @@ export function ask(pool: Http1Pool, method: 'GET' | 'POST' = 'GET'): Promise<st
     pool.send(request, {
       onInterim: () => undefined,
       onHead: () => undefined,
-      onBody: (_, isEnd) => isEnd && resolve('answered'),
+      onBody: (_, isEnd) => (isEnd ? resolve('answered') : onPart?.()),
       onTrailers: () => undefined,
       onFailure: (failure, reason) => resolve(`${failure}: ${reason}`),
       onWritable: () => undefined,

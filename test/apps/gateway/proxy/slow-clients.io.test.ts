@@ -2,6 +2,7 @@ import type { RequestListener } from 'node:http';
 import { expect, test } from 'vitest';
 import { until } from '../../../support/until.ts';
 import { PlainClient, startGateway, startInstance } from './gateway-fixture.ts';
+import { ask, openPool } from './pool-fixture.ts';
 
 const UPLOAD = 'POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\nx';
 
@@ -68,26 +69,40 @@ test('a slow but steady download is never cut off', async () => {
   expect(read).toBeGreaterThan(bytes);
 });
 
+test('an instance does not count as silent while its data waits to be read', async () => {
+  const silenceMs = 100;
+  let endAndStall!: () => void;
+  const url = await startInstance((_, response) => {
+    response.writeHead(200, { 'content-length': 2 }).write('a');
+    endAndStall = () => {
+      response.end('b');
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * silenceMs);
+    };
+  });
+  // After an immediate, timers run before sockets are read again.
+  expect(await ask(openPool(url, { silenceMs }), 'GET', () => setImmediate(endAndStall))).toBe('answered');
+});
+
 test('slow transfers are limited per client, and other clients are still served', async () => {
   const url = await startInstance((request, response) => {
     request.resume().on('end', () => response.end('fine'));
   });
   const services = { a: [url] };
   const gateway = await startGateway({ services, trustedProxies: ['127.0.0.1'], transfersMax: 2 });
-  const ask = (client: string): Promise<Response> =>
+  const askAs = (client: string): Promise<Response> =>
     fetch(`${gateway.url}/a`, { headers: { 'x-forwarded-for': client } });
   const upload = UPLOAD.replace('Host', 'X-Forwarded-For: 192.0.2.1\r\nHost');
   const uploads = [1, 2].map(() => new PlainClient(gateway.url).send(upload));
   const refused = await until('a refusal', async () => {
-    const answer = await ask('192.0.2.1');
+    const answer = await askAs('192.0.2.1');
     return answer.status === 200 ? undefined : answer;
   });
   expect(refused.status).toBe(503);
   expect(refused.headers.get('retry-after')).toBe('1');
   expect(await refused.json()).toMatchObject({ code: 'too-busy' });
-  expect((await ask('192.0.2.2')).status).toBe(200);
+  expect((await askAs('192.0.2.2')).status).toBe(200);
   expect(await uploads[0]?.send('y').until('fine')).toContain(' 200 ');
-  expect((await ask('192.0.2.1')).status).toBe(200);
+  expect((await askAs('192.0.2.1')).status).toBe(200);
 });
 
 test('a body is buffered for a retry if it fits the memory budget, and is released afterwards', async () => {
