@@ -7,6 +7,7 @@ import type { Http1ErrorKind } from '../../http/http1/http1-error.ts';
 import { Http2Connection } from '../../http/http2/http2-connection.ts';
 import { UnconsumedBytes } from '../../http/http2/unconsumed-bytes.ts';
 import type { ServerExchange, BodyHandler, RequestHead, ExchangeHandler } from '../../http/message.ts';
+import { confirmIdle } from '../../http/sockets/confirm-idle.ts';
 import { detectHttpVersion } from '../../http/sockets/detect-http-version.ts';
 import { HttpLink } from '../../http/sockets/http-link.ts';
 import { inheritClientAddress } from '../../http/sockets/proxy-protocol.ts';
@@ -190,7 +191,8 @@ function idleTimeoutHandler(socket: Socket, connection: Http1Connection, limits:
     // A paused socket is silent because of backpressure, not because of its client.
     const isWaiting = connection.isResponsePending || socket.isPaused();
     if (socket.writableLength > 0 ? silentMs < takingMs : isWaiting) socket.setTimeout(silenceMs);
-    else socket.destroy();
+    else if (socket.writableLength > 0) socket.destroy();
+    else confirmIdle(socket, () => socket.destroy());
   };
 }
 

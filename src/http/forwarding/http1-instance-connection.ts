@@ -1,6 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import { describeTlsFailure } from '../../lib/tls/describe-tls-failure.ts';
+import { confirmIdle } from '../sockets/confirm-idle.ts';
 import { deferWrite } from '../sockets/defer-write.ts';
 import type { InstanceAddress } from '../sockets/instance-link.ts';
 import { RunningTimer } from '../sockets/running-timer.ts';
@@ -170,12 +171,10 @@ export class Http1InstanceConnection implements ExchangeHost {
     return true;
   }
 
-  /** Waits for one more poll of the socket first. It may just have been resumed, or this process may have stalled. */
   #endIfSilent(): void {
-    const [{ bytesRead }, exchange] = [this.socket, this.#exchange];
-    setImmediate(() => {
-      const isSilent = this.socket.bytesRead === bytesRead && this.#exchange === exchange;
-      if (isSilent) this.#end(`no data within ${this.#silenceMs} ms`);
+    const exchange = this.#exchange;
+    confirmIdle(this.socket, () => {
+      if (this.#exchange === exchange) this.#end(`no data within ${this.#silenceMs} ms`);
     });
   }
 

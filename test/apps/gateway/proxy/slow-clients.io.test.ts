@@ -16,6 +16,10 @@ async function untilInFlight(url: string, places: number): Promise<void> {
   });
 }
 
+function stall(timeMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, timeMs);
+}
+
 test('an upload counts as in flight only while the service is processing it', async () => {
   const answers: (() => void)[] = [];
   let arrived = 0;
@@ -76,11 +80,26 @@ test('an instance does not count as silent while its data waits to be read', asy
     response.writeHead(200, { 'content-length': 2 }).write('a');
     endAndStall = () => {
       response.end('b');
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * silenceMs);
+      stall(2 * silenceMs);
     };
   });
   // After an immediate, timers run before sockets are read again.
   expect(await ask(openPool(url, { silenceMs }), 'GET', () => setImmediate(endAndStall))).toBe('answered');
+});
+
+test('a client does not count as silent while its upload waits to be read', async () => {
+  const silenceMs = 1_000;
+  const url = await startInstance((request, response) => {
+    request.resume().on('end', () => response.end('stored'));
+    // After an immediate, timers run before sockets are read again.
+    setImmediate(() => {
+      client.send('y');
+      stall(silenceMs + 100);
+    });
+  });
+  const gateway = await startGateway({ services: { a: [url] } }, { limits: { silenceMs } });
+  const client = new PlainClient(gateway.url).send(UPLOAD);
+  expect(await client.until('stored')).toContain(' 200 ');
 });
 
 test('slow transfers are limited per client, and other clients are still served', async () => {
