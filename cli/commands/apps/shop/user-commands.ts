@@ -26,6 +26,7 @@ export function addShopUserCommands(shop: Command): void {
 }
 
 interface AddFlags extends DataFlags {
+  readonly displayName?: string;
   readonly passwordFile?: string;
 }
 
@@ -35,10 +36,13 @@ function addAddUserCommand(parent: Command): void {
     'npx kvorum shop user add ada ada@example.org --password-file secret.txt',
   ])
     .alias('register')
+    .option('--display-name <text>', 'a name in any script; the user name must be ASCII')
     .option(PASSWORD_FLAG, PASSWORD_HELP);
   onCluster(command, async ({ client, call }, name: string, email: string, flags: AddFlags) => {
     const password = await readNewPassword(flags.passwordFile, `password for ${name}: `);
-    const { user } = accepted(await client.shop.users.register({ name, email, password }, call));
+    const { displayName = '' } = flags;
+    const fields = { name, email, password, ...(displayName === '' ? {} : { displayName }) };
+    const { user } = accepted(await client.shop.users.register(fields, call));
     printUser(user, flags);
   });
 }
@@ -93,6 +97,7 @@ function addShowUserCommand(parent: Command): void {
 
 interface UpdateFlags extends DataFlags {
   readonly name?: string;
+  readonly displayName?: string;
   readonly email?: string;
   readonly password?: boolean;
   readonly passwordFile?: string;
@@ -105,18 +110,20 @@ function addUpdateUserCommand(parent: Command): void {
     'npx kvorum shop user update 17 --password',
   ])
     .option('--name <name>', 'the new name')
+    .option('--display-name <text>', 'the new display name; an empty one removes it')
     .option('--email <email>', 'the new email address')
     .option('--password', 'set a new password')
     .option(PASSWORD_FLAG, PASSWORD_HELP)
     .option('--if-rev <revision>', 'only if the user was last changed at this revision', parseWhole);
   command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, flags: UpdateFlags) => {
-    const { name, email, ifRev: ifRevision } = flags;
+    const { name, displayName, email, ifRev: ifRevision } = flags;
     const newPassword = flags.password === true || flags.passwordFile !== undefined;
-    if (name === undefined && email === undefined && !newPassword)
+    if (name === undefined && displayName === undefined && email === undefined && !newPassword)
       throw badUsage('name at least one change, such as --email');
     const change = {
       ...(name === undefined ? {} : { name }),
+      ...(displayName === undefined ? {} : { displayName }),
       ...(email === undefined ? {} : { email }),
       ...(newPassword ? { password: await readNewPassword(flags.passwordFile, 'new password: ') } : {}),
       ...(ifRevision === undefined ? {} : { ifRevision }),

@@ -31,6 +31,19 @@ test('a user can register and log in without passing the password as an argument
   expect(JSON.parse(admins.stdout)).toEqual({ users: [] });
 });
 
+test('a display name in any script can be set, kept, changed and removed', async () => {
+  const { endpoints } = (await setUp(1)).cluster;
+  const user = async (...words: string[]) => {
+    const { stdout } = await run(['shop', 'user', ...words, '--json'], { endpoints, input: 'secret' });
+    return JSON.parse(Buffer.from(stdout, 'latin1').toString());
+  };
+  const added = await user('add', 'san', 'san@example.org', '--display-name', '张三');
+  expect(added).toMatchObject({ name: 'san', displayName: '张三' });
+  expect(await user('update', 'san', '--name', 'zhang')).toMatchObject({ displayName: '张三' });
+  expect(await user('update', 'zhang', '--display-name', 'Zhāng')).toMatchObject({ displayName: 'Zhāng' });
+  expect(await user('update', 'zhang', '--display-name', '')).not.toHaveProperty('displayName');
+});
+
 test('a password from a file or a variable is the same, however the file was saved', async () => {
   const { cluster, client } = await setUp(1);
   const { endpoints } = cluster;
