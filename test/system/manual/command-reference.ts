@@ -11,8 +11,6 @@ import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/pro
 import { present } from '../../../src/lib/base/assert.ts';
 import { anchorOf, code, escapeHtml, fenced, linkTo, paragraphs, type Row, table } from './markdown.ts';
 
-/** A command refers to an earlier one only if they share more flags than this. */
-const REPEATED_FLAGS_MAX = 4;
 /** A longer note stands once on its page, and later commands link to it. */
 const REPEATED_NOTE_LENGTH_MAX = 200;
 const GROUP_USAGE = '[options] [command]';
@@ -113,21 +111,17 @@ export async function clusterSections(): Promise<string> {
   );
 }
 
-/** @param earlier - the commands above this one on its page. Flags that it shares with one of them are only named. */
+/** @param earlier - the commands above this one on its page */
 function commandSection(command: Command, earlier: readonly Command[]): readonly string[] {
   const options = visibleOptions(command);
   const own = options.filter(
     (option) => option.description !== 'print JSON' && !isAmong(option, COMMON_FLAGS),
   );
-  const describerOf = (option: Option) => earlier.find((each) => isAmong(option, visibleOptions(each)));
-  const shared = earlier
-    .map((other) => ({ other, flags: own.filter((option) => describerOf(option) === other) }))
-    .filter(({ flags }) => flags.length > REPEATED_FLAGS_MAX);
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
       .map((argument) => [code(argument.name()), describe(argument), defaultOf(argument), '']),
-    ...own.filter((option) => !shared.some(({ flags }) => flags.includes(option))).map(flagRow),
+    ...own.map(flagRow),
   ];
   const subcommands = visibleCommands(command).map((each) => `[${each.name()}](#${anchorOf(pathOf(each))})`);
   const hasArguments = command.registeredArguments.some(({ description }) => description !== '');
@@ -139,10 +133,6 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
     aliases.length === 0 ? '' : `Aliases: ${aliases.join(', ')}.`,
     subcommands.length === 0 ? '' : `Subcommands: ${subcommands.join(', ')}.`,
     rows.length === 0 ? '' : table([hasArguments ? 'Argument or flag' : 'Flag', ...OPTION_HEAD], rows),
-    ...shared.map(
-      ({ other, flags }) =>
-        `As in ${linkTo(pathOf(other))}: ${flags.map(({ long }) => code(long)).join(', ')}.`,
-    ),
     subcommands.length === 0 ? missingFlags(options) : '',
     // Each subcommand has its own examples.
     subcommands.length === 0 ? formatExamples(command) : '',
