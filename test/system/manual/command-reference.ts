@@ -15,7 +15,6 @@ import { anchorOf, code, escapeHtml, fenced, linkTo, paragraphs, type Row, table
 const REPEATED_NOTE_LENGTH_MAX = 200;
 const GROUP_USAGE = '[options] [command]';
 const EXAMPLES = /^Examples:\n((?: .*\n?)+)/m;
-const OPTION_HEAD = ['Description', 'Default', 'Environment variable'];
 
 /** Top-level commands in the order of the help page, each with all its subcommands. */
 const TOP_LEVEL = await Promise.all(
@@ -70,9 +69,9 @@ export function commandIndex(): string {
     table(['Group', 'Command', 'Description'], overview),
     '## Output flags',
     'Every command has the output flags and the connection flags, unless its section says otherwise.',
-    table(['Flag', ...OPTION_HEAD], COMMON_FLAGS.filter((option) => !isConnectionFlag(option)).map(flagRow)),
+    table(['Flag', 'Description'], COMMON_FLAGS.filter((option) => !isConnectionFlag(option)).map(flagRow)),
     '## Connection flags',
-    table(['Flag', ...OPTION_HEAD], COMMON_FLAGS.filter(isConnectionFlag).map(flagRow)),
+    table(['Flag', 'Description'], COMMON_FLAGS.filter(isConnectionFlag).map(flagRow)),
   ]);
 }
 
@@ -120,7 +119,7 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
-      .map((argument) => [code(argument.name()), describe(argument), defaultOf(argument), '']),
+      .map((argument) => [code(argument.name()), describe(argument)]),
     ...own.map(flagRow),
   ];
   const subcommands = visibleCommands(command).map((each) => `[${each.name()}](#${anchorOf(pathOf(each))})`);
@@ -132,7 +131,7 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
     escapeHtml(command.description()),
     aliases.length === 0 ? '' : `Aliases: ${aliases.join(', ')}.`,
     subcommands.length === 0 ? '' : `Subcommands: ${subcommands.join(', ')}.`,
-    rows.length === 0 ? '' : table([hasArguments ? 'Argument or flag' : 'Flag', ...OPTION_HEAD], rows),
+    rows.length === 0 ? '' : table([hasArguments ? 'Argument or flag' : 'Flag', 'Description'], rows),
     subcommands.length === 0 ? missingFlags(options) : '',
     // Each subcommand has its own examples.
     subcommands.length === 0 ? formatExamples(command) : '',
@@ -202,12 +201,20 @@ function helpTextAfter(command: Command): string {
 }
 
 function flagRow(option: Option): Row {
-  const fallback = option.mandatory ? 'required' : '';
-  return [code(option.flags), describe(option), defaultOf(option) || fallback, code(option.envVar)];
+  return [code(option.flags), describe(option, option)];
 }
 
-function describe({ description, argChoices }: Option | Argument): string {
-  return escapeHtml(description) + (argChoices === undefined ? '' : ` (${argChoices.map(code).join(', ')})`);
+/** Appends the choices, the default and the environment variable in parentheses, as a help page does. */
+function describe(input: Option | Argument, { mandatory, envVar }: Partial<Option> = {}): string {
+  const value = defaultOf(input);
+  const details = [
+    input.argChoices && `choices: ${input.argChoices.map(code).join(', ')}`,
+    value === '' ? mandatory && 'required' : `default: ${value}`,
+    envVar && `env: ${code(envVar)}`,
+  ].filter(Boolean);
+  const text = escapeHtml(input.description);
+  if (details.length === 0) return text;
+  return `${text.endsWith(')') ? `${text.slice(0, -1)}; ` : `${text} (`}${details.join('; ')})`;
 }
 
 function defaultOf(option: Option | Argument): string {
