@@ -173,6 +173,32 @@ test('an instance with a check is listed, shown, drained and deleted by the ID t
   expect([await instances(), (await one.request('/v1/agent/services')).body]).toEqual([[], {}]);
 });
 
+test("adding an instance with a check again ends its drain, but not Consul's maintenance mode", async () => {
+  const agent = await fixture.agent({ node: 'deployed' });
+  const at = `--agent ${agent.server.url}`;
+  const add = `service add web 127.0.0.1:1 --check tcp://${endpoints[0]} ${at}`;
+  const drain = `service drain web web ${at}`;
+  const checks = async () => (await agent.request('/v1/agent/checks')).text;
+  const untilStatus = (status: string) =>
+    until(status, async () => (await fixture.client.registry.lookup('web'))[0]?.status === status);
+  await cli(add);
+  await untilStatus('passing');
+  await cli(drain);
+  await untilStatus('draining');
+  // The registry refuses so long a tag.
+  await agent.put('/v1/agent/service/register', { Name: 'web', Port: 1, Tags: ['x'.repeat(2_000)] });
+  await expect.poll(checks).toContain('Maintenance');
+  await cli(add);
+  expect(await checks()).not.toContain('Maintenance');
+  await untilStatus('passing');
+
+  await agent.put('/v1/agent/service/maintenance/web?enable=true&reason=drained');
+  await cli(drain);
+  await cli(add);
+  expect(await checks()).toContain('Maintenance');
+  await untilStatus('draining');
+});
+
 test("the shop's commands name currencies, units and SKUs, and a duplicate payment is not reported as recorded", async () => {
   const { users, products, orders } = fixture.client.shop;
   const { user } = accepted(

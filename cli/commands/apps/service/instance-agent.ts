@@ -1,6 +1,7 @@
 /** The agent that owns an instance with health checks. It would undo a change that only the registry gets. */
 
 import { Option } from 'commander';
+import { DRAIN_REASON } from '../../../../src/apps/consul/catalog/check-shapes.ts';
 import type { ServiceInstance } from '../../../../src/core/machine/features/registry/registry-types.ts';
 import type { DataFlags } from '../../../connection/data-command.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
@@ -68,7 +69,7 @@ export async function changeAtAgent(
     const path =
       change === 'deregister'
         ? `deregister/${id}`
-        : `maintenance/${id}?enable=${change === 'draining'}&reason=drained`;
+        : `maintenance/${id}?enable=${change === 'draining'}&reason=${encodeURIComponent(DRAIN_REASON)}`;
     await requestAgent(agent, `/v1/agent/service/${path}`, undefined, flags);
     return true;
   } catch (error) {

@@ -3,6 +3,7 @@ import type { ServiceInstance } from '../../../core/machine/features/registry/re
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { poll } from '../../../lib/process/retry.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';
+import { DRAIN_REASON } from '../catalog/check-shapes.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { CheckRules } from '../checks/run-check.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
@@ -332,14 +333,18 @@ export class Agent {
   }
 }
 
-/** Updates a service's definition. If the registry rejects the update, restores the old definition in memory and on disk. */
+/** Updates a service's definition. If the registry rejects the update, restores the old definition and its drain. */
 async function updateDefinition(service: LocalService, definition: ServiceDefinition): Promise<void> {
-  const before = service.definition;
+  const { definition: before, isDrained } = service;
   try {
     await service.update(definition);
   } catch (error) {
     // Roll back only if no other request has changed the definition in the meantime.
-    if (service.definition === definition) await service.update(before).catch(() => undefined);
+    if (service.definition === definition)
+      await Promise.allSettled([
+        service.update(before),
+        ...(isDrained ? [service.setMaintenance(DRAIN_REASON)] : []),
+      ]);
     throw error;
   }
 }

@@ -8,7 +8,7 @@ import type {
 import { StoreError } from '../../../lib/base/errors.ts';
 import { sleep } from '../../../lib/process/retry.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';
-import { HOST_MAINTENANCE, SERVICE_MAINTENANCE } from '../catalog/check-shapes.ts';
+import { DRAIN_REASON, HOST_MAINTENANCE, SERVICE_MAINTENANCE } from '../catalog/check-shapes.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { Outcome } from '../checks/outcome.ts';
 import type { CheckRules } from '../checks/run-check.ts';
@@ -92,6 +92,10 @@ export class LocalService {
     return (this.#maintenance ?? this.#dependencies.hostMaintenance(this.definition.node)) !== undefined;
   }
 
+  get isDrained(): boolean {
+    return this.#maintenance === DRAIN_REASON;
+  }
+
   get status(): InstanceStatus {
     if (this.#isInMaintenance) return 'draining';
     return this.checks.some(({ status }) => status === 'critical') ? 'critical' : 'passing';
@@ -133,8 +137,9 @@ export class LocalService {
     await Promise.race([first, sleep(RETRY_DELAY_MS, { ref: false })]);
   }
 
-  /** Applies a new definition. Unchanged checks keep running. */
+  /** Applies a new definition, and ends a drain, as the registry does. Unchanged checks keep running. */
   async update(definition: ServiceDefinition): Promise<void> {
+    if (this.isDrained) this.#maintenance = undefined;
     const before = new Map(this.definition.checks.map((check) => [check.id, JSON.stringify(check)]));
     const unchanged = new Set<string>();
     for (const check of definition.checks)
@@ -146,7 +151,8 @@ export class LocalService {
   }
 
   setMaintenance(reason: string | undefined): Promise<void> {
-    this.#maintenance = reason;
+    // A drain must not replace a maintenance mode, which outlasts it.
+    if (reason !== DRAIN_REASON || this.#maintenance === undefined) this.#maintenance = reason;
     return this.publish();
   }
 
