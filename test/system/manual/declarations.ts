@@ -67,7 +67,7 @@ export function propertiesOf({ text }: Declaration): readonly Property[] {
 /** Returns the names of the interfaces that an interface extends, or of the one that an `Omit` alias narrows. */
 export function basesOf({ text }: Declaration): readonly string[] {
   const match = /^[^{]*\sextends\s+([^{]+)\{/.exec(text) ?? /^[^{]*= Omit<\s*(\w+)/.exec(text);
-  return match?.[1]?.match(/\w+/g) ?? [];
+  return match?.[1]?.replaceAll('Partial<', '').match(/\w+/g) ?? [];
 }
 
 /** Returns the text of a doc comment on one line. */
