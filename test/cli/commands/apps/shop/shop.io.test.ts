@@ -50,11 +50,11 @@ test('a password from a file or a variable is the same, however the file was sav
   await client.shop.users.register({ name: 'ada', email: 'ada@example.org', password: 'Grüße' });
   const logIn = ['shop', 'user', 'login', 'ada'];
   const inputs = ['Grüße\rmore', Buffer.from('\ufeffGrüße\r\n'), Buffer.from('\ufeffGrüße\r\n', 'utf16le')];
-  const ended = inputs.map((input) => run([...logIn, '--password-file', '-'], { endpoints, input }));
-  const variables = { KVORUM_PASSWORD: '\ufeffGrüße\r' };
-  expect(await Promise.all([...ended, run(logIn, { endpoints, env: variables })])).toEqual(
-    Array.from({ length: 4 }, () => expect.objectContaining({ status: 0 })),
-  );
+  // One at a time, since the wait for other logins' hashes counts against a command's timeout.
+  for (const input of inputs)
+    expect(await run([...logIn, '--password-file', '-'], { endpoints, input })).toMatchObject({ status: 0 });
+  const env = { KVORUM_PASSWORD: '\ufeffGrüße\r' };
+  expect(await run(logIn, { endpoints, env })).toMatchObject({ status: 0 });
   const unread = await run([...logIn, '--password-file', '-'], {
     endpoints,
     input: Buffer.from('Grüße', 'latin1'),
