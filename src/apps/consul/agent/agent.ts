@@ -3,7 +3,6 @@ import type { ServiceInstance } from '../../../core/machine/features/registry/re
 import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { poll } from '../../../lib/process/retry.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';
-import { DRAIN_REASON } from '../catalog/check-shapes.ts';
 import type { CheckDefinition } from '../checks/check-definition.ts';
 import type { CheckRules } from '../checks/run-check.ts';
 import type { RunningCheck } from '../checks/running-check.ts';
@@ -333,18 +332,18 @@ export class Agent {
   }
 }
 
-/** Updates a service's definition. If the registry rejects the update, restores the old definition and its drain. */
+/** Updates a service's definition and ends its drain, as the registry does. Undoes both if the registry rejects it. */
 async function updateDefinition(service: LocalService, definition: ServiceDefinition): Promise<void> {
-  const { definition: before, isDrained } = service;
+  const before = service.definition;
+  const restoreDrain = service.endDrain();
   try {
     await service.update(definition);
   } catch (error) {
     // Roll back only if no other request has changed the definition in the meantime.
-    if (service.definition === definition)
-      await Promise.allSettled([
-        service.update(before),
-        ...(isDrained ? [service.setMaintenance(DRAIN_REASON)] : []),
-      ]);
+    if (service.definition === definition) {
+      restoreDrain();
+      await service.update(before).catch(() => undefined);
+    }
     throw error;
   }
 }

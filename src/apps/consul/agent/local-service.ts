@@ -53,6 +53,7 @@ export interface LocalServiceDependencies {
 export class LocalService {
   definition: ServiceDefinition;
   #maintenance: string | undefined;
+  #maintenanceVersion = 0;
   readonly #dependencies: LocalServiceDependencies;
   readonly #checks = new Map<string, RunningCheck>();
   readonly #stop = new AbortController();
@@ -90,10 +91,6 @@ export class LocalService {
 
   get #isInMaintenance(): boolean {
     return (this.#maintenance ?? this.#dependencies.hostMaintenance(this.definition.node)) !== undefined;
-  }
-
-  get isDrained(): boolean {
-    return this.#maintenance === DRAIN_REASON;
   }
 
   get status(): InstanceStatus {
@@ -137,9 +134,8 @@ export class LocalService {
     await Promise.race([first, sleep(RETRY_DELAY_MS, { ref: false })]);
   }
 
-  /** Applies a new definition, and ends a drain, as the registry does. Unchanged checks keep running. */
+  /** Applies a new definition. Unchanged checks keep running. */
   async update(definition: ServiceDefinition): Promise<void> {
-    if (this.isDrained) this.#maintenance = undefined;
     const before = new Map(this.definition.checks.map((check) => [check.id, JSON.stringify(check)]));
     const unchanged = new Set<string>();
     for (const check of definition.checks)
@@ -150,7 +146,18 @@ export class LocalService {
     await this.#enqueue(() => this.#updateRegistration());
   }
 
+  /** Ends a drain, without publishing. Returns a function that restores it, unless `setMaintenance` was called since. */
+  endDrain(): () => void {
+    const reason = this.#maintenance;
+    const version = this.#maintenanceVersion;
+    if (reason === DRAIN_REASON) this.#maintenance = undefined;
+    return () => {
+      if (this.#maintenanceVersion === version) this.#maintenance = reason;
+    };
+  }
+
   setMaintenance(reason: string | undefined): Promise<void> {
+    this.#maintenanceVersion += 1;
     // A drain must not replace a maintenance mode, which outlasts it.
     if (reason !== DRAIN_REASON || this.#maintenance === undefined) this.#maintenance = reason;
     return this.publish();
