@@ -51,6 +51,25 @@ test('a local viewer can drain, edit, roll back, silence and manage queues, and 
   expect(await send(url, { kind: 'put', key: 'a' })).toEqual([400, expect.any(String)]);
 });
 
+test("draining an agent's instance warns that the agent may undo it", async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  await client.registry.registerOnce({
+    service: 'web',
+    id: '1',
+    address: 'h',
+    port: 1,
+    ttlMs: 600_000,
+    host: 'one',
+  });
+  const { url } = await serve(cluster);
+  for (const undo of [false, true]) {
+    const [, text] = await send(url, { kind: 'drain', service: 'web', id: '1', undo });
+    expect(text).toContain('the agent of the host one may undo that');
+    expect(text.includes('--undo')).toBe(undo);
+  }
+});
+
 test('neither cross-origin pages nor other hosts can perform actions through the dashboard', async () => {
   await using cluster = await InProcessCluster.start(1);
   await using client = connect(cluster.address(1));

@@ -2,6 +2,7 @@ import { dismissAlert } from '../../../client/alerts/dismiss-alert.ts';
 import type { Client } from '../../../client/client.ts';
 import { type Fieldset, toJson } from '../../../client/collection/plain-objects.ts';
 import { ANY, checkShape } from '../../../client/collection/shape/check-shape.ts';
+import { ifAllowed } from '../../../client/if-allowed.ts';
 import { defineJob } from '../../../client/jobs/define-job.ts';
 import { SCHEDULED_BODY } from '../../../client/jobs/run-job-schedule.ts';
 import { defineWorkflow } from '../../../client/workflows/define-workflow.ts';
@@ -66,8 +67,13 @@ async function drain(
   { service, id, undo }: Extract<DashboardAction, { kind: 'drain' }>,
   { client }: ActionContext,
 ): Promise<ActionResult> {
+  const host = (await ifAllowed(client.registry.lookup(service)))?.find((each) => each.id === id)?.host;
   const { known } = await client.registry.heartbeat(service, id, { status: undo ? 'passing' : 'draining' });
   if (!known) return refused('The instance is no longer registered.');
+  if (host !== undefined)
+    return done(
+      `The registry was changed, but the agent of the host ${host} may undo that. Run \`npx kvorum service drain${undo ? ' --undo' : ''}\` for this instance on that host.`,
+    );
   return done(undo ? 'The instance receives new requests again.' : 'The instance receives no new requests.');
 }
 
