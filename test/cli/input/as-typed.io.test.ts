@@ -185,6 +185,8 @@ test("adding an instance with a check again ends its drain, but not Consul's mai
   await untilStatus('passing');
   await cli(drain);
   await untilStatus('draining');
+  await agent.put('/v1/agent/maintenance?enable=false');
+  expect(await checks()).toContain('Maintenance');
   // The registry refuses so long a tag.
   await agent.put('/v1/agent/service/register', { Name: 'web', Port: 1, Tags: ['x'.repeat(2_000)] });
   await expect.poll(checks).toContain('Maintenance');
@@ -194,6 +196,7 @@ test("adding an instance with a check again ends its drain, but not Consul's mai
 
   await agent.put('/v1/agent/service/maintenance/web?enable=true&reason=drained');
   await cli(drain);
+  await cli(`${drain} --undo`);
   await cli(add);
   expect(await checks()).toContain('Maintenance');
   await untilStatus('draining');

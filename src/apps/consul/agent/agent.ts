@@ -271,7 +271,11 @@ export class Agent {
     await this.#host.setMaintenance(reason);
     const all = [this.#presence, ...this.services];
     await waitBriefly(
-      Promise.all(all.map((each) => (isOfServices ? each.setMaintenance(undefined) : each.publish()))),
+      Promise.all(
+        all.map((each) =>
+          isOfServices && !each.isDrained ? each.setMaintenance(undefined) : each.publish(),
+        ),
+      ),
     );
   }
 

@@ -93,6 +93,10 @@ export class LocalService {
     return (this.#maintenance ?? this.#dependencies.hostMaintenance(this.definition.node)) !== undefined;
   }
 
+  get isDrained(): boolean {
+    return this.#maintenance === DRAIN_REASON;
+  }
+
   get status(): InstanceStatus {
     if (this.#isInMaintenance) return 'draining';
     return this.checks.some(({ status }) => status === 'critical') ? 'critical' : 'passing';
@@ -150,16 +154,21 @@ export class LocalService {
   endDrain(): () => void {
     const reason = this.#maintenance;
     const version = this.#maintenanceVersion;
-    if (reason === DRAIN_REASON) this.#maintenance = undefined;
+    if (this.isDrained) this.#maintenance = undefined;
     return () => {
       if (this.#maintenanceVersion === version) this.#maintenance = reason;
     };
   }
 
+  /** Starts or ends a drain. Neither changes a maintenance mode with another reason. */
+  setDrained(isDrained: boolean): Promise<void> {
+    if (this.#maintenance !== undefined && !this.isDrained) return this.publish();
+    return this.setMaintenance(isDrained ? DRAIN_REASON : undefined);
+  }
+
   setMaintenance(reason: string | undefined): Promise<void> {
     this.#maintenanceVersion += 1;
-    // A drain must not replace a maintenance mode, which outlasts it.
-    if (reason !== DRAIN_REASON || this.#maintenance === undefined) this.#maintenance = reason;
+    this.#maintenance = reason;
     return this.publish();
   }
 

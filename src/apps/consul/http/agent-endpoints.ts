@@ -4,7 +4,7 @@ import type { LocalService } from '../agent/local-service.ts';
 import { readService, requireName } from '../agent/service-definition.ts';
 import { waitBriefly } from '../agent/wait-briefly.ts';
 import { AGENT_SERVICE } from '../catalog/catalog.ts';
-import { aggregatedStatusOf, checkShape } from '../catalog/check-shapes.ts';
+import { aggregatedStatusOf, checkShape, DRAIN_REASON } from '../catalog/check-shapes.ts';
 import { DATACENTER, nodeId, serviceShape } from '../catalog/shapes.ts';
 import { type CheckStatus, isStatus, readCheck } from '../checks/check-definition.ts';
 import { outcome } from '../checks/outcome.ts';
@@ -60,7 +60,9 @@ export const AGENT_ENDPOINTS: readonly Endpoint[] = [
     handle: async (request, parts) => {
       const service = parts.agent.requireService(request.part('id'));
       await requireWrite(request, parts, service.definition.name);
-      await waitBriefly(service.setMaintenance(maintenanceIn(request)));
+      const reason = maintenanceIn(request);
+      const isDrain = request.text('reason') === DRAIN_REASON;
+      await waitBriefly(isDrain ? service.setDrained(reason !== undefined) : service.setMaintenance(reason));
       return EMPTY;
     },
   },
