@@ -133,6 +133,10 @@ test('a worker keeps the values of waiting runs up to a size, and none of runs t
   await until('all runs wait', async () => (await queue.summary()).counts.delayed === ids.length);
   await until('32 MiB are left', async () => (await countKept()) === 33);
   for (const id of ids) await (id % 2 === 0 ? flow.cancel(id) : queue.remove(id));
+  // Each count blocks the event loop, for seconds if the heap is large, which would starve the node and the worker.
+  await until('all runs have ended', async () =>
+    Object.values((await queue.summary()).counts).every((count) => count === 0),
+  );
   await until('nothing is left', async () => (await countKept()) === 0);
 });
 
