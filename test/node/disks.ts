@@ -69,7 +69,8 @@ export async function leaderOf(nodes: readonly RunningNode[]): Promise<RunningNo
 
 /** Whether `/ready` reports the node as ready, so that the next node may be stopped. */
 export async function isReady(node: RunningNode): Promise<boolean> {
-  const { ok } = await fetch(`http://${node.address}/ready`);
+  // A pooled connection could be that of a stopped node with the same address.
+  const { ok } = await fetch(`http://${node.address}/ready`, { headers: { connection: 'close' } });
   return ok;
 }
 

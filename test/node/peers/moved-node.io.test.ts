@@ -55,8 +55,8 @@ test('a node that advertises a wrong address still works', async () => {
 async function untilConverged(cluster: InProcessCluster): Promise<void> {
   await until('all nodes follow one leader', async () => {
     const all = [...cluster.nodes.values()];
-    const ready = await Promise.all(all.map((node) => fetch(`http://${node.address}/ready`)));
-    return ready.every(({ ok }) => ok) && new Set(all.map((node) => node.status().leader)).size === 1;
+    const ready = await Promise.all(all.map(isReady));
+    return ready.every(Boolean) && new Set(all.map((node) => node.status().leader)).size === 1;
   });
 }
 
