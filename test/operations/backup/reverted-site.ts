@@ -16,7 +16,7 @@ import { Disks } from '../../node/disks.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { until } from '../../support/until.ts';
 import { createScheduler, FastForwardClock, folderTarget, keepLast, readingOf } from './scheduler-fixture.ts';
-import { Shipping } from './shipping.ts';
+import { CRASH, Shipping } from './shipping.ts';
 
 /** The state after a write. Each write has a key of its own, so the keys show the whole history. */
 export interface Moment extends RecoveryTarget {
@@ -118,10 +118,14 @@ export class RevertedSite implements AsyncDisposable {
     return keys.some((key) => !this.#shipped.has(key) && !this.#keys.includes(key));
   }
 
-  /** Makes the shipper fail between storing a segment and reporting it, and starts another one. */
-  async crash(): Promise<void> {
+  /**
+   * Makes the shipper fail between storing a segment and reporting it, and starts another one.
+   *
+   * @param error - after any but `CRASH`, the shipper tries again while it stops
+   */
+  async crash(error: Error = CRASH): Promise<void> {
     this.#onStored = () => {
-      throw new Error('crash');
+      throw error;
     };
     await this.write();
     await this.shipping.stop();

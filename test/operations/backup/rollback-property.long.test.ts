@@ -11,7 +11,7 @@ const codeOf = (error: { code: string }): string => error.code;
 const ACTIONS: Readonly<Record<string, (site: RevertedSite, pick: number) => Promise<unknown>>> = {
   write: async (site) => site.isShipped(await site.write()),
   'back up': (site) => site.shipping.takeBackup(),
-  crash: (site) => site.crash(),
+  crash: (site) => site.crash(new Error('crash')),
   copy: (site) => site.copy(),
   revert: (site, pick) => site.revert([0, 2, 50][pick % 3]),
   restore: expectExactOrRefused,

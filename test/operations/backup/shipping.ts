@@ -2,6 +2,7 @@ import { onTestFinished } from 'vitest';
 import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { LogRange, RetentionPolicy } from '../../../src/core/machine/features/backup/backup-requests.ts';
+import { StoreError } from '../../../src/lib/base/errors.ts';
 import { BackupsClient } from '../../../src/operations/backup/backups-client.ts';
 import { LogReader } from '../../../src/operations/backup/log/log-reader.ts';
 import { LogShipper, type LogShipperEvent } from '../../../src/operations/backup/log/log-shipper.ts';
@@ -9,6 +10,9 @@ import type { TakenBackup } from '../../../src/operations/backup/plan/backup-sch
 import type { BackupTarget } from '../../../src/operations/backup/plan/backup-target.ts';
 import { until } from '../../support/until.ts';
 import { createScheduler, FastForwardClock, folderTarget } from './scheduler-fixture.ts';
+
+/** Ends a shipper at once if its target throws it, since a shipper never retries after `DENIED`. */
+export const CRASH: StoreError = new StoreError('DENIED', 'crash');
 
 /** Continuous backup in this process, with a short interval. */
 export class Shipping {
@@ -43,7 +47,11 @@ export class Shipping {
       takeBackup: this.takeBackup,
       notify: (event) => this.events.push(event),
       intervalMs: 25,
-    }).run(stopping.signal);
+    })
+      .run(stopping.signal)
+      .catch((error: unknown) => {
+        if (error !== CRASH) throw error;
+      });
     this.stop = () => {
       stopping.abort();
       return running;
