@@ -43,7 +43,7 @@ get greeting --rev 3
 ls user/ --delimiter /
 history keep --age 2h
 delete --prefix user/
-service register api 10.0.0.7:8080 --tag v2 --meta zone=a --id api-1
+service register api 10.0.0.7:8080 --tag v2 --meta zone=a --id api-1 --ttl 10m
 service list
 service list api --passing --tag v2
 service heartbeat api api-1
