@@ -48,24 +48,23 @@ const SAME_INDEXES = [
   kinds.map((kind, pick) => [kind, kind === 'revert' ? 0 : pick]),
 ]);
 
-test(
-  'a restore gives one history or refuses, and only a rollback needs an operator',
-  { timeout: 900_000 },
-  async () => {
-    const property = fc.asyncProperty(options, steps, async (chosen, plan) => {
-      await using site = await RevertedSite.start(chosen);
-      for (const [kind, pick] of plan) await ACTIONS[kind]!(site, pick);
-      const wasReverted = plan.some(([kind]) => kind === 'revert');
-      const last = await site.write();
-      if (await site.isShipped(last))
-        expect([last.keys, ...(wasReverted ? ['AMBIGUOUS_HISTORY'] : [])]).toContainEqual(
-          await site.restore().catch(codeOf),
-        );
-      else expect(wasReverted).toBe(true);
-      const { revision, keys } = site.moments[0]!;
-      expect(await site.restore({ revision })).toEqual(keys);
-      for (const [, pick] of plan) await expectExactOrRefused(site, pick);
-    });
-    await fc.assert(property, { numRuns: cases(30), endOnFailure: true, examples: SAME_INDEXES });
+/** Each case is a test, so that the timeout detects a hang however many cases there are. Shrinking would take too long. */
+const CASES = fc.sample(fc.tuple(options, steps), { numRuns: cases(30), examples: SAME_INDEXES });
+
+test.each(CASES)(
+  'a restore gives one history or refuses, and only a rollback needs an operator: %j %j',
+  async (chosen, plan) => {
+    await using site = await RevertedSite.start(chosen);
+    for (const [kind, pick] of plan) await ACTIONS[kind]!(site, pick);
+    const wasReverted = plan.some(([kind]) => kind === 'revert');
+    const last = await site.write();
+    if (await site.isShipped(last))
+      expect([last.keys, ...(wasReverted ? ['AMBIGUOUS_HISTORY'] : [])]).toContainEqual(
+        await site.restore().catch(codeOf),
+      );
+    else expect(wasReverted).toBe(true);
+    const { revision, keys } = site.moments[0]!;
+    expect(await site.restore({ revision })).toEqual(keys);
+    for (const [, pick] of plan) await expectExactOrRefused(site, pick);
   },
 );
