@@ -8,6 +8,7 @@ import {
   PROTOCOL_15,
   PROTOCOL_16,
   PROTOCOL_17,
+  PROTOCOL_18,
 } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
 
@@ -33,6 +34,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '2b928a96', number: '0.15.0', protocol: PROTOCOL_15 },
   { commit: '62c0d778', number: '0.16.0', protocol: PROTOCOL_16 },
   { commit: '1ff93cfb', number: '0.17.0', protocol: PROTOCOL_17 },
+  { commit: '8a3197f6', number: '0.18.0', protocol: PROTOCOL_18 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */
