@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { loadSettings } from '../../../../src/apps/gateway/settings/reading/load-settings.ts';
@@ -24,6 +24,15 @@ test('a configuration module may be ESM or CommonJS, and is reloaded each time',
   expect(await load('a.mjs', 'export default Promise.resolve({ shop: false })')).toEqual({ shop: false });
   expect(await load('a.cjs', 'module.exports = { shop: false }')).toEqual({ shop: false });
   expect(await load('a.cjs', 'module.exports = { shop: true }')).toEqual({ shop: true });
+});
+
+test('a module behind a link, in a path with a space, is reloaded, and its error names the line', async () => {
+  await mkdir(join(folder, 'my site'));
+  await symlink('my site', join(folder, 'current'));
+  for (const shop of [false, true])
+    expect(await load('current/a.cjs', `module.exports = { shop: ${shop} }`)).toEqual({ shop });
+  for (const name of ['current/b.mjs', 'current/b.cjs'])
+    expect(await load(name, '\nthrow new Error("no key")')).toBe(`${name}: line 2: cannot be read: no key`);
 });
 
 test('a module that is not UTF-8 is rejected if decoding corrupts its configuration', async () => {
