@@ -296,18 +296,18 @@ const step = fc.oneof(
   })),
 );
 
-test(
-  'a restore gives the requested history or refuses, and what is verified restores',
-  { timeout: 900_000 },
-  async () => {
+const CASES = fc.sample(fc.tuple(fc.array(step, { maxLength: 20, size: 'max' })), {
+  numRuns: 1 + cases(18),
+  examples: [[HANGING_RETRY]],
+});
+
+test.each(CASES)(
+  'a restore gives the requested history or refuses, and what is verified restores: %j',
+  async (steps) => {
     const s3 = await S3Server.start();
-    const storage = await openStorage(TO);
-    const property = fc.asyncProperty(fc.array(step, { maxLength: 20, size: 'max' }), async (steps) => {
-      await using world = new World(s3, storage);
-      await world.begin();
-      for (const [kind, pick] of steps) await ACTIONS[kind]![1](world, pick, s3);
-      await world.expectRecovery();
-    });
-    await fc.assert(property, { numRuns: 1 + cases(18), examples: [[HANGING_RETRY]], endOnFailure: true });
+    await using world = new World(s3, await openStorage(TO));
+    await world.begin();
+    for (const [kind, pick] of steps) await ACTIONS[kind]![1](world, pick, s3);
+    await world.expectRecovery();
   },
 );

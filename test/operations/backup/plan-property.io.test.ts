@@ -164,45 +164,43 @@ function perform(plan: Plan, address: string, [kind, value]: readonly [string, s
   return actions[kind]!();
 }
 
-test(
-  'after any disturbances, the status names a range that the destination restores',
-  { timeout: 600_000 },
-  async () => {
-    const property = fc.asyncProperty(fc.array(step, { maxLength: 24, size: 'max' }), async (steps) => {
-      await using cluster = await InProcessCluster.start(1);
-      const address = cluster.address(await cluster.leader());
-      await using client = connect(address, { timeoutMs: 60_000 });
-      const plan = new Plan(client);
-      try {
-        await plan.restart();
-        await plan.clock.advance(4_000);
-        for (const each of steps) await perform(plan, address, each);
-        await plan.clock.advance(25_000);
-        await plan.write('a');
-        await plan.clock.advance(35_000);
-        const { counts, alarms } = cluster.nodes.get(1)!.status();
-        const { recoverableFromRevision: first = NaN, recoverableToRevision: last = NaN } = counts;
-        const { recoverableFromMs: fromMs = NaN, recoverableToMs: toMs = NaN } = counts;
-        expect([alarms, counts['verifiedToRevision']]).toEqual([[], last]);
-        expect(last).toBeGreaterThanOrEqual(plan.moments.at(-1)!.revision);
-        const revisions = [
-          first,
-          last,
-          ...plan.moments.map((each) => each.revision).filter((each) => each >= first),
-        ];
-        for (const revision of revisions)
-          expect(await plan.restore({ revision })).toEqual(
-            plan.moments.findLast((each) => each.revision <= revision)?.keys ?? {},
-          );
-        for (const { wallMs, keys } of plan.moments.filter(
-          (each) => each.wallMs >= fromMs && each.wallMs <= toMs,
-        ))
-          expect(await plan.restore({ wallMs })).toEqual(keys);
-        for (const wallMs of [fromMs, toMs]) await plan.restore({ wallMs });
-      } finally {
-        await plan.stop();
-      }
-    });
-    await fc.assert(property, { numRuns: cases(30) });
+const CASES = fc.sample(fc.tuple(fc.array(step, { maxLength: 24, size: 'max' })), cases(30));
+
+test.each(CASES)(
+  'after any disturbances, the status names a range that the destination restores: %j',
+  async (steps) => {
+    await using cluster = await InProcessCluster.start(1);
+    const address = cluster.address(await cluster.leader());
+    await using client = connect(address, { timeoutMs: 60_000 });
+    const plan = new Plan(client);
+    try {
+      await plan.restart();
+      await plan.clock.advance(4_000);
+      for (const each of steps) await perform(plan, address, each);
+      await plan.clock.advance(25_000);
+      await plan.write('a');
+      await plan.clock.advance(35_000);
+      const { counts, alarms } = cluster.nodes.get(1)!.status();
+      const { recoverableFromRevision: first = NaN, recoverableToRevision: last = NaN } = counts;
+      const { recoverableFromMs: fromMs = NaN, recoverableToMs: toMs = NaN } = counts;
+      expect([alarms, counts['verifiedToRevision']]).toEqual([[], last]);
+      expect(last).toBeGreaterThanOrEqual(plan.moments.at(-1)!.revision);
+      const revisions = [
+        first,
+        last,
+        ...plan.moments.map((each) => each.revision).filter((each) => each >= first),
+      ];
+      for (const revision of revisions)
+        expect(await plan.restore({ revision })).toEqual(
+          plan.moments.findLast((each) => each.revision <= revision)?.keys ?? {},
+        );
+      for (const { wallMs, keys } of plan.moments.filter(
+        (each) => each.wallMs >= fromMs && each.wallMs <= toMs,
+      ))
+        expect(await plan.restore({ wallMs })).toEqual(keys);
+      for (const wallMs of [fromMs, toMs]) await plan.restore({ wallMs });
+    } finally {
+      await plan.stop();
+    }
   },
 );

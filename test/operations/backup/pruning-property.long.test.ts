@@ -99,19 +99,20 @@ const REPEATED_SLOT = (
   ['next day', 'write', 'schedule', 'write', 'revert', 'schedule', 'command'] as const
 ).map((kind): Step => [kind, 2]);
 
-test('what was restorable and within retention stays restorable', { timeout: 900_000 }, async () => {
-  const property = fc.asyncProperty(fc.boolean(), steps, async (isEncrypted, chosen) => {
+const CASES = fc.sample(fc.tuple(fc.boolean(), steps), {
+  numRuns: cases(30),
+  examples: [
+    [false, REPEATED_SLOT],
+    [true, REPEATED_SLOT],
+  ],
+});
+
+test.each(CASES)(
+  'what was restorable and within retention stays restorable: %j %j',
+  async (isEncrypted, chosen) => {
     await using site = await RevertedSite.start({ isEncrypted });
     await site.copyNodes();
     const plan = new Plan(site, { isEncrypted });
     for (const step of chosen) await plan.perform(step);
-  });
-  await fc.assert(property, {
-    numRuns: cases(30),
-    endOnFailure: true,
-    examples: [
-      [false, REPEATED_SLOT],
-      [true, REPEATED_SLOT],
-    ],
-  });
-});
+  },
+);
