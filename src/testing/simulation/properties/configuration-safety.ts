@@ -18,7 +18,7 @@ export class ConfigurationSafety implements Property {
   readonly name = 'configuration safety';
   readonly #ledger: Ledger;
   readonly #configurations = new Map<NodeId, Configuration>();
-  /** Configuration that each node uses, as last checked. */
+  /** Committed configuration that each node uses, as last checked. */
   readonly #inUse = new Map<NodeId, IndexedConfiguration>();
   readonly #led = new Map<NodeId, Term>();
   /** Index up to which the committed log has been searched for configuration entries. */
@@ -57,10 +57,16 @@ export class ConfigurationSafety implements Property {
       this.name,
       () => `node ${id} uses the members of entry ${index}, but those of entry ${known?.index} are committed`,
     );
+    const entry = index > commitIndex ? raft.entryAt(index) : undefined;
+    claim(
+      entry === undefined || entry.kind === 'configuration',
+      this.name,
+      () => `node ${id} uses the members of entry ${index}, which has been overwritten`,
+    );
     const before = this.#inUse.get(id);
     if (before?.index === index && before.configuration === configuration) return;
-    this.#inUse.set(id, { index, configuration });
-    const entry = index > commitIndex ? raft.entryAt(index) : undefined;
+    // Until it is committed, the entry may be overwritten.
+    if (index <= commitIndex) this.#inUse.set(id, { index, configuration });
     const brought = entry === undefined ? known?.configuration : decodeConfiguration(entry.data);
     claim(
       brought === undefined || hasSameMembers(configuration, brought),
