@@ -355,8 +355,8 @@ function checkHistory(world: World, { workloads }: Subject, revision: Revision):
   for (const workload of workloads) workload.check?.({ calls, reference });
 }
 
-/** Checks that calls took effect in an order consistent with real time. */
-export function checkOrder(calls: readonly CallRecord[]): void {
+/** Checks that calls took effect in an order consistent with real time. Returns how many calls that applies to. */
+export function checkOrder(calls: readonly CallRecord[]): number {
   const indexed: IndexedOperation[] = [];
   for (const { call, answer, client, callUs, returnUs } of calls) {
     if (answer.kind !== 'ok' || (call.kind === 'query' && !isUpToDate(call, answer.staleMs))) continue;
@@ -364,6 +364,7 @@ export function checkOrder(calls: readonly CallRecord[]): void {
     indexed.push({ client, callUs, returnUs, index: answer.index, kind });
   }
   checkLogOrder(indexed);
+  return indexed.length;
 }
 
 /** Updates the coverage counters for the situations that appear in the committed log. */

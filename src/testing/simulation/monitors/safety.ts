@@ -75,6 +75,7 @@ interface Sent {
 /** Runs all safety checks that apply while a run is in progress. */
 export class Safety {
   readonly ledger: Ledger = new Ledger();
+  readonly elections: ElectionSafety = new ElectionSafety();
   readonly reference: Reference;
   readonly #nodes: readonly SimulatedNode[];
   readonly #cluster: ClusterView;
@@ -104,7 +105,7 @@ export class Safety {
     // Order matters: `StateMachineSafety` adds newly committed entries to the ledger, so properties that need these
     // entries must come after it.
     this.#properties = [
-      new ElectionSafety(),
+      this.elections,
       new OneVotePerTerm(),
       new ElectionRestriction(),
       new ElectedByMajority(),

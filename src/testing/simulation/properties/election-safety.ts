@@ -7,6 +7,11 @@ export class ElectionSafety implements Property {
   readonly name = 'election safety';
   readonly #leaders = new Map<Term, NodeId>();
 
+  /** Number of terms whose leader has been checked. */
+  get terms(): number {
+    return this.#leaders.size;
+  }
+
   afterTurn({ id, raft }: TurnView): void {
     if (raft.role !== 'leader') return;
     const other = this.#leaders.get(raft.term);

@@ -26,16 +26,20 @@ const FIRST_ELECTION_MS = 1200;
 /** The election timeout is four of the longest round trips. */
 const LINKS: Readonly<Record<Schedule['links'], Partial<NetworkSwarm>>> = {
   local: {},
+  // This applies to clients too. A request may arrive after its retry was acknowledged.
+  unreliable: { dropChance: 0.02, duplicateChance: 0.3, tailChance: 0.15, tailMaxUs: 2_000_000 },
   distant: { roundTripMaxUs: 100_000 },
   'distant and slow': { roundTripMaxUs: 100_000, bytesPerSecondMin: 4000 },
 };
 
-/** The simulator's counters of the requests that a leader may refuse, and their names in the report. */
+/** The simulator's counters of what a step may or may not cause, and their names in the report. */
 const OUTCOMES = {
   'leadership transferred': 'transfers',
   'leader transfer failed': 'failed transfers',
   'slow leader handed over': 'handovers of slow leaders',
   'members changed': 'membership changes',
+  'configuration rolled back': 'overwritten membership changes',
+  'request doubled': 'duplicate requests',
 };
 
 /** Runs `CASES` schedules of `SEED`, and shrinks the first that fails. `REPLAY` is fast-check's path to a single one. */
@@ -70,7 +74,7 @@ function runCase(
   schedule: Schedule,
   { observed, faults }: Pick<Report, 'observed' | 'faults'>,
 ): void {
-  const { seed, links, syncMs, leaseIdleMs } = schedule;
+  const { seed, links, syncMs, leaseIdleMs, clockDriftMax, logEntriesMax } = schedule;
   const swarm = swarmOf(nodes, schedule);
   const steps: string[] = [];
   let checkAll: () => void;
@@ -92,11 +96,12 @@ function runCase(
   );
   for (const [mark, name] of Object.entries(OUTCOMES)) add(faults, name, marks[mark] ?? 0);
   if (failure === undefined) return;
-  const conditions = `Links: ${links}. Syncs: up to ${syncMs} ms. Unused leases: ${leaseIdleMs} ms.`;
+  const conditions = `Links: ${links}. Syncs: up to ${syncMs} ms. Unused leases: ${leaseIdleMs} ms. Drift: ${clockDriftMax}. Log: ${logEntriesMax} entries.`;
   throw new Error([failure.detail, conditions, 'Schedule:', ...steps].join('\n'));
 }
 
-function swarmOf(nodes: number, { links, syncMs, leaseIdleMs }: Schedule): Swarm {
+function swarmOf(nodes: number, schedule: Schedule): Swarm {
+  const { links, syncMs, leaseIdleMs, clockDriftMax, logEntriesMax } = schedule;
   const quiet = quietSwarm({ nodes });
   const network = { ...quiet.network, tailMaxUs: 0, ...LINKS[links] };
   return {
@@ -104,7 +109,9 @@ function swarmOf(nodes: number, { links, syncMs, leaseIdleMs }: Schedule): Swarm
     upgradeChance: 0,
     slowNodes: EAGER_DETECTION,
     leaseIdleMs,
+    clockDriftMax,
     network,
+    limits: { ...quiet.limits, logEntriesMax },
     disk: { ...quiet.disk, writeMaxUs: syncMs * 1000 },
   };
 }

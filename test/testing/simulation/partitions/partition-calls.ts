@@ -56,9 +56,11 @@ const question = fc.oneof(
   { arbitrary: key.map((key) => ({ machine: 'kv', body: { kind: 'get', key } })), weight: 3 },
   fc.constant({ machine: 'registry', body: { kind: 'lookup', ...LOOKUP } }),
 );
-export const reads: fc.Arbitrary<SimulatedCall> = fc
-  .tuple(question, level)
-  .map(([asked, kind]) => ({ kind: 'query', ...asked, ...kind }));
+export const reads: fc.Arbitrary<SimulatedCall> = level.chain(readsAt);
+
+export function readsAt(kind: ReadKind): fc.Arbitrary<SimulatedCall> {
+  return question.map((asked) => ({ kind: 'query', ...asked, ...kind }));
+}
 
 /** Adds the customer and the product of the orders. */
 export function openShop(world: World): CompleteCall {

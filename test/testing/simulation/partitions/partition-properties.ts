@@ -9,13 +9,15 @@ import { checkEventsMatchChanges } from '../../../../src/testing/simulation/chec
 import { checkKvHistory } from '../../../../src/testing/simulation/checkers/kv-history.ts';
 import { checkRegistryHistory } from '../../../../src/testing/simulation/checkers/registry-history.ts';
 import { checkShopHistory } from '../../../../src/testing/simulation/checkers/shop-history.ts';
+import { checkWatch } from '../../../../src/testing/simulation/checkers/watch-events.ts';
+import { checkOrder } from '../../../../src/testing/simulation/run.ts';
 import type { World } from '../../../../src/testing/simulation/world.ts';
 import { STOCK } from './partition-calls.ts';
 
 interface PartitionProperty {
   readonly name: string;
   /**
-   * Checks the healed cluster, and throws on a violation. Returns how many `observations` the case had.
+   * Checks the healed cluster, and throws on a violation. Returns how many `observations` it has checked.
    *
    * @param recoveryMs - time from the heal until a write had committed
    */
@@ -31,7 +33,7 @@ export const PROPERTIES: readonly PartitionProperty[] = [
     name: 'one leader per term',
     observations: 'terms',
     // Only a check after every turn can see this one: src/testing/simulation/properties/election-safety.ts.
-    check: ({ leader }) => leader!.replica!.status().term,
+    check: ({ safety }) => safety.elections.terms,
   },
   {
     name: 'no acknowledged write is lost',
@@ -58,19 +60,19 @@ export const PROPERTIES: readonly PartitionProperty[] = [
     name: 'keys are linearizable',
     observations: 'responses',
     check(world) {
-      // The simulator has compared the order of the log with real time. A model checks the contents in that order.
+      // A model checks the contents in the order of the log, which must agree with real time.
       checkKvHistory(world.calls, world.safety.reference);
-      return acknowledged(world, 'kv').length;
+      return checkOrder(world.calls.filter(({ call }) => call.machine === 'kv'));
     },
   },
   {
     name: 'watches have no gaps',
     observations: 'events',
     check({ watchers, safety: { reference } }) {
-      // The simulator has compared each watch with the events of the log. Those must also cover every change.
       checkEventsMatchChanges(reference, 'kv');
-      return watchers.flatMap((each) => each.records(reference.revision)).flatMap(({ events }) => events)
-        .length;
+      const watches = watchers.flatMap((each) => each.records(reference.revision));
+      for (const watch of watches) checkWatch(watch, reference.events);
+      return watches.flatMap(({ events }) => events).length;
     },
   },
   {
@@ -93,13 +95,16 @@ export const PROPERTIES: readonly PartitionProperty[] = [
       const served = calls.flatMap(({ answer, ...rest }) =>
         answer.kind === 'ok' ? [{ ...rest, ...answer }] : [],
       );
+      let checked = 0;
       for (const { call, callUs, index } of served) {
         if (call.kind !== 'query') continue;
-        const ageMs = call.consistency === 'stale' ? (call.maxStaleMs ?? Infinity) : 0;
+        const ageMs = call.consistency === 'stale' ? call.maxStaleMs : 0;
+        if (ageMs === undefined) continue;
+        checked++;
         const missed = served.find((other) => other.returnUs < callUs - ageMs * 1000 && other.index > index);
         ok(missed === undefined, `a ${call.consistency} read at ${callUs} µs missed entry ${missed?.index}`);
       }
-      return served.filter(({ call }) => call.kind === 'query').length;
+      return checked;
     },
   },
   {

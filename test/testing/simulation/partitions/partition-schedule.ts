@@ -3,17 +3,21 @@
 import fc from 'fast-check';
 import type { SimulatedCall } from '../../../../src/testing/simulation/calls.ts';
 import type { MemberAction } from '../../../../src/testing/simulation/faults/actions.ts';
-import { reads, writes } from './partition-calls.ts';
+import { reads, readsAt, writes } from './partition-calls.ts';
 import { SLOW_PARTS, type SlowPart } from './slow-node.ts';
 
 export interface Schedule {
   /** Decides latencies, election timeouts, and the nodes of transfers and membership changes. */
   readonly seed: number;
-  readonly links: 'local' | 'distant' | 'distant and slow';
+  readonly links: 'local' | 'unreliable' | 'distant' | 'distant and slow';
   /** The longest time of a sync. */
   readonly syncMs: number;
   /** Time for which a leader renews its lease after a lease read. */
   readonly leaseIdleMs: number;
+  /** The drift that leases must tolerate, and by which a slow clock drifts. */
+  readonly clockDriftMax: number;
+  /** With a short log, a node that was cut off receives a snapshot. With a long one, its entries are overwritten. */
+  readonly logEntriesMax: number;
   readonly steps: readonly Step[];
 }
 
@@ -21,6 +25,8 @@ export interface Step {
   /** Time in ms since the previous step, or a moment to wait for. */
   readonly after: number | Moment;
   readonly act: Fault | Calls;
+  /** Whether offsets name the same nodes as in the previous step, even if the leader has changed since. */
+  readonly keepsNodes?: boolean;
 }
 
 export type Moment =
@@ -38,13 +44,15 @@ type Offset = number;
 export interface LinkFault {
   readonly kind: 'cut' | 'refuse' | 'reset' | 'delay';
   readonly nodes: readonly Offset[];
+  /** The other ends of the links; by default all other nodes. */
+  readonly peers?: readonly Offset[];
   readonly shape: 'both ways' | 'outgoing' | 'incoming' | 'partial';
   readonly lastsMs: number;
 }
 
-/** Restarts or pauses some nodes, or slows down a part of them. */
+/** Restarts or pauses some nodes, or slows down their clocks or another part of them. */
 export interface NodeFault {
-  readonly kind: 'restart' | 'pause' | SlowPart;
+  readonly kind: 'restart' | 'pause' | 'drift' | SlowPart;
   readonly nodes: readonly Offset[];
   readonly lastsMs: number;
 }
@@ -60,6 +68,9 @@ export interface Calls {
   readonly times: number;
   readonly everyMs: number;
 }
+
+/** Long enough to outlast the steps of a combined round, and a lease after them. */
+const ROUND_MS = 1500;
 
 const TRANSFER: MemberAction = {
   kind: 'membership',
@@ -77,9 +88,38 @@ const memberChanges: fc.Arbitrary<MemberAction> = fc.record({
   when: fc.constantFrom('now', 'now', 'twice'),
 });
 
-/** A schedule has rounds. Each starts some calls and a fault, and may add faults at the moments that this one leads to. */
 export function schedules(size: number): fc.Arbitrary<Schedule> {
-  const fault = faults(size);
+  const node = fc.oneof({ arbitrary: fc.constant(0), weight: 2 }, fc.nat(size - 1));
+  const round = fc.oneof(
+    chainedRounds(size),
+    node.chain((offset) => combinedRounds(size, offset)),
+  );
+  return fc.record({
+    seed: fc.nat(),
+    steps: fc.array(round, { minLength: 1, maxLength: 6 }).map((rounds) => rounds.flat()),
+    links: fc.constantFrom(
+      'local',
+      'local',
+      'unreliable',
+      'unreliable',
+      'distant',
+      'distant',
+      'distant and slow',
+    ),
+    syncMs: fc.constantFrom(5, 40),
+    leaseIdleMs: fc.constantFrom(60_000, 100),
+    clockDriftMax: fc.constantFrom(0.1, 0.3),
+    logEntriesMax: fc.constantFrom(10, 1000),
+  });
+}
+
+/** A round starts some calls and a fault, and may add faults at the moments that this one leads to. */
+function chainedRounds(size: number): fc.Arbitrary<readonly Step[]> {
+  const fault = fc.oneof(
+    { arbitrary: linkFaults(someNodes(size, Math.floor(size / 2))), weight: 6 },
+    { arbitrary: processFaults(someNodes(size, size), fc.constantFrom(10, 50, 300, 1500)), weight: 3 },
+    slowParts(someNodes(size, 1)),
+  );
   const next = fc.oneof({ arbitrary: fault, weight: 5 }, fc.constant(TRANSFER), memberChanges);
   const chain = (
     first: fc.Arbitrary<Fault>,
@@ -91,51 +131,98 @@ export function schedules(size: number): fc.Arbitrary<Schedule> {
         fc.array(fc.record({ after: fc.constantFrom(...moments), act: next }), { maxLength: 3 }),
       )
       .map(([step, later]) => [step, ...later]);
-  const round = fc.tuple(
-    fc.record({ after: timeMs(0, 2500), act: calls(size) }),
-    fc.array(fc.record({ after: fc.constant(0), act: calls(size) }), { maxLength: 4 }),
-    fc.oneof(
-      { arbitrary: chain(fault, 0, 300, 'a candidate', 'a new leader'), weight: 2 },
-      chain(fc.constant(TRANSFER), 'a transfer', 'a request to take over', 'a new leader'),
-      chain(memberChanges, 0, 'an uncommitted configuration', 'a joint configuration'),
-    ),
-  );
-  return fc.record({
-    seed: fc.nat(),
-    steps: fc.array(round, { minLength: 1, maxLength: 6 }).map((rounds) => rounds.flat(2)),
-    links: fc.constantFrom('local', 'local', 'distant', 'distant', 'distant and slow'),
-    syncMs: fc.constantFrom(5, 40),
-    leaseIdleMs: fc.constantFrom(60_000, 100),
-  });
+  const anyCalls = calls(fc.oneof(writes, reads), fc.nat(size - 1));
+  return fc
+    .tuple(
+      fc.record({ after: timeMs(0, 2500), act: anyCalls }),
+      fc.array(fc.record({ after: fc.constant(0), act: anyCalls }), { maxLength: 4 }),
+      fc.oneof(
+        { arbitrary: chain(fault, 0, 300, 'a candidate', 'a new leader'), weight: 2 },
+        chain(fc.constant(TRANSFER), 'a transfer', 'a request to take over', 'a new leader'),
+        chain(memberChanges, 0, 'an uncommitted configuration', 'a joint configuration'),
+      ),
+    )
+    .map((steps) => steps.flat());
 }
 
-function faults(size: number): fc.Arbitrary<Fault> {
-  const some = (maxLength: number): fc.Arbitrary<readonly Offset[]> =>
-    fc.oneof(fc.constant([0]), fc.uniqueArray(fc.nat(size - 1), { minLength: 1, maxLength }));
-  const ofLinks: fc.Arbitrary<LinkFault> = fc.record({
+/**
+ * A round concerns one node. While it serves calls, its links fail together with its process or those of its peers.
+ * Before that, its clock may drift, and it may lose all but a bare quorum. Independent choices would rarely combine these.
+ */
+function combinedRounds(size: number, node: Offset): fc.Arbitrary<readonly Step[]> {
+  const itself = fc.constant([node]);
+  const peers = Array.from({ length: size - 1 }, (_, at) => (node + 1 + at) % size);
+  const [quorum, minority] = [peers.slice(0, size >> 1), peers.slice(size >> 1)];
+  const steadyReads = (consistency: 'linearizable' | 'lease'): fc.Arbitrary<Calls> =>
+    readsAt({ consistency }).map((call) => ({ kind: 'calls', call, at: node, times: 16, everyMs: 70 }));
+  const drift = fc
+    .constantFrom([node], [node], peers)
+    .map((nodes): NodeFault => ({ kind: 'drift', nodes, lastsMs: ROUND_MS }));
+  const loss = (of: readonly Offset[], lastsMs: fc.Arbitrary<number>): fc.Arbitrary<LinkFault> =>
+    fc.record({
+      kind: fc.constantFrom('cut', 'refuse', 'delay'),
+      nodes: itself,
+      peers: fc.constant(of),
+      shape: fc.constantFrom('both ways', 'both ways', 'both ways', 'outgoing', 'incoming'),
+      lastsMs,
+    });
+  const [now, soon] = [fc.constant(0), fc.constantFrom(0, 20, 60)];
+  return fc
+    .tuple(
+      fc.record({ after: timeMs(800, 2000), act: steadyReads('linearizable') }),
+      following(85, now, steadyReads('lease')),
+      following(40, now, drift),
+      following(70, now, loss(minority, fc.constant(ROUND_MS))),
+      following(100, timeMs(250, 550), loss(peers, timeMs(600, 1500))),
+      following(40, now, memberChanges),
+      following(50, now, calls(writes, fc.constant(node))),
+      following(75, soon, processFaults(fc.constant(quorum), fc.constantFrom(10, 50))),
+      following(50, soon, processFaults(itself, fc.constantFrom(10, 300, 1000))),
+    )
+    .map((steps) => steps.flat());
+}
+
+/** A step that `percent` of the rounds have, and that names the same nodes as the step before. */
+function following(
+  percent: number,
+  after: fc.Arbitrary<number>,
+  act: fc.Arbitrary<Step['act']>,
+): fc.Arbitrary<readonly Step[]> {
+  return fc.oneof(
+    { arbitrary: fc.tuple(fc.record({ after, act, keepsNodes: fc.constant(true) })), weight: percent },
+    { arbitrary: fc.constant([]), weight: 100 - percent },
+  );
+}
+
+function someNodes(size: number, maxLength: number): fc.Arbitrary<readonly Offset[]> {
+  return fc.oneof(fc.constant([0]), fc.uniqueArray(fc.nat(size - 1), { minLength: 1, maxLength }));
+}
+
+function linkFaults(nodes: fc.Arbitrary<readonly Offset[]>): fc.Arbitrary<LinkFault> {
+  return fc.record({
     kind: fc.constantFrom('cut', 'cut', 'refuse', 'refuse', 'reset', 'delay', 'delay'),
-    nodes: some(Math.floor(size / 2)),
+    nodes,
     shape: fc.constantFrom('both ways', 'both ways', 'outgoing', 'incoming', 'partial'),
     lastsMs: timeMs(50, 2500),
   });
-  const ofNodes: fc.Arbitrary<NodeFault> = fc.record({
-    kind: fc.constantFrom('restart', 'restart', 'pause'),
-    nodes: some(size),
-    lastsMs: fc.constantFrom(10, 50, 300, 1500),
-  });
-  const slow: fc.Arbitrary<NodeFault> = fc.record({
-    kind: fc.constantFrom(...SLOW_PARTS),
-    nodes: some(1),
-    lastsMs: timeMs(1000, 4000),
-  });
-  return fc.oneof({ arbitrary: ofLinks, weight: 6 }, { arbitrary: ofNodes, weight: 3 }, slow);
 }
 
-function calls(size: number): fc.Arbitrary<Calls> {
+function processFaults(
+  nodes: fc.Arbitrary<readonly Offset[]>,
+  lastsMs: fc.Arbitrary<number>,
+): fc.Arbitrary<NodeFault> {
+  return fc.record({ kind: fc.constantFrom('restart', 'restart', 'pause'), nodes, lastsMs });
+}
+
+function slowParts(nodes: fc.Arbitrary<readonly Offset[]>): fc.Arbitrary<NodeFault> {
+  return fc.record({ kind: fc.constantFrom(...SLOW_PARTS), nodes, lastsMs: timeMs(1000, 4000) });
+}
+
+function calls(call: fc.Arbitrary<SimulatedCall>, at: fc.Arbitrary<number>): fc.Arbitrary<Calls> {
   return fc.record({
     kind: fc.constant('calls'),
-    call: fc.oneof(writes, reads),
-    at: fc.nat(size - 1),
+    call,
+    at,
     times: fc.constantFrom(1, 3, 10, 20),
     everyMs: fc.constantFrom(100, 20, 300),
   });

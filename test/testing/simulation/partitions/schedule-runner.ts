@@ -49,6 +49,8 @@ export class ScheduleRunner {
   readonly #observer: ScheduleObserver;
   readonly #complete: CompleteCall;
   readonly #delays = new Set<{ readonly links: readonly NodeLink[]; readonly byMs: number }>();
+  /** The node with offset 0 in the previous step. */
+  #origin: NodeId | undefined;
 
   constructor(world: World, observer: ScheduleObserver) {
     this.#world = world;
@@ -64,8 +66,9 @@ export class ScheduleRunner {
     };
   }
 
-  run({ after, act }: Step): void {
-    const origin = this.#wait(after) ?? this.#world.leader?.id;
+  run({ after, act, keepsNodes = false }: Step): void {
+    const origin = this.#wait(after) ?? (keepsNodes ? this.#origin : undefined) ?? this.#world.leader?.id;
+    this.#origin = origin;
     const ids = this.#world.endpoints;
     const nodeAt = (offset: number): NodeId =>
       ids[(Math.max(0, ids.indexOf(origin ?? 0)) + offset) % ids.length]!;
@@ -78,7 +81,7 @@ export class ScheduleRunner {
       return this.#world.perform(act);
     }
     const nodes = new Set(act.nodes.map(nodeAt));
-    if ('shape' in act) this.#disturbLinks(act, nodes);
+    if ('shape' in act) this.#disturbLinks(act, nodes, act.peers?.map(nodeAt) ?? ids);
     else for (const id of nodes) this.#disturbNode(act, id);
   }
 
@@ -115,9 +118,13 @@ export class ScheduleRunner {
     return find();
   }
 
-  #disturbLinks({ kind, shape, lastsMs }: LinkFault, side: ReadonlySet<NodeId>): void {
-    const { endpoints, network, events } = this.#world;
-    const others = endpoints.filter((id) => !side.has(id)).slice(shape === 'partial' ? 1 : 0);
+  #disturbLinks(
+    { kind, shape, lastsMs }: LinkFault,
+    side: ReadonlySet<NodeId>,
+    peers: readonly NodeId[],
+  ): void {
+    const { network, events } = this.#world;
+    const others = peers.filter((id) => !side.has(id)).slice(shape === 'partial' ? 1 : 0);
     const isOneWay = shape === 'outgoing' || shape === 'incoming';
     const links = linksAcross([...side, ...others], side).filter(
       ([from]) => !isOneWay || side.has(from) === (shape === 'outgoing'),
@@ -139,7 +146,7 @@ export class ScheduleRunner {
 
   #disturbNode({ kind, lastsMs }: NodeFault, target: NodeId): void {
     if (!this.#world.node(target).up) return;
-    if (kind !== 'restart' && kind !== 'pause') {
+    if (kind !== 'restart' && kind !== 'pause' && kind !== 'drift') {
       this.#note(`slow ${kind} of ${target} for ${lastsMs} ms`);
       this.#observer.count('slow nodes');
       return this.#world.events.after(lastsMs * 1000, slowDown(this.#world, target, kind, SLOW_BY_MS));
@@ -147,7 +154,8 @@ export class ScheduleRunner {
     this.#note(`${kind} ${target} for ${lastsMs} ms`);
     this.#observer.count(`${kind}s`);
     if (kind === 'restart') this.#world.perform({ kind: 'crash', target, downMs: lastsMs });
-    else this.#world.perform({ kind, target, lastsMs });
+    else if (kind === 'pause') this.#world.perform({ kind, target, lastsMs });
+    else this.#world.perform({ kind, target, lastsMs, rate: 1 - this.#world.swarm.clockDriftMax });
   }
 
   #call({ call, at, times, everyMs }: Calls, node: NodeId): void {

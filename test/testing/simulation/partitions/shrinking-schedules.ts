@@ -36,10 +36,11 @@ function* simplerSchedules(schedule: Schedule): Generator<Schedule> {
     for (const simpler of simplerSteps(step)) yield { ...schedule, steps: steps.with(at, simpler) };
 }
 
-function* simplerSteps({ after, act }: Step): Generator<Step> {
-  if (after !== 0) yield { after: 0, act };
-  if (act.kind === 'calls' && act.times > 1) yield { after, act: { ...act, times: 1 } };
-  if ('shape' in act && act.shape !== 'both ways') yield { after, act: { ...act, shape: 'both ways' } };
+function* simplerSteps(step: Step): Generator<Step> {
+  const { after, act } = step;
+  if (after !== 0) yield { ...step, after: 0 };
+  if (act.kind === 'calls' && act.times > 1) yield { ...step, act: { ...act, times: 1 } };
+  if ('shape' in act && act.shape !== 'both ways') yield { ...step, act: { ...act, shape: 'both ways' } };
   if ('nodes' in act && act.nodes.length > 1)
-    for (const at of act.nodes.keys()) yield { after, act: { ...act, nodes: act.nodes.toSpliced(at, 1) } };
+    for (const at of act.nodes.keys()) yield { ...step, act: { ...act, nodes: act.nodes.toSpliced(at, 1) } };
 }
