@@ -14,6 +14,7 @@ export const SMOKE: readonly string[] = [
   'test/system/processes/restart.io.test.ts',
   'test/testing/simulation/run.io.test.ts',
   'test/testing/simulation/schedule.io.test.ts',
+  'test/testing/simulation/seeds-*.io.test.ts',
 ];
 
 /** Run by `npm run test:long`, unless they are in a group below: they take half a minute or more. */
@@ -196,7 +197,6 @@ export const LONGEST: readonly string[] = [
   'test/apps/alerts/node-faults.long.test.ts',
   'test/system/processes/supervisor.long.test.ts',
   'test/testing/simulation/partitions.long.test.ts',
-  'test/testing/simulation/run.io.test.ts',
   'test/system/processes/up.long.test.ts',
   'test/cli/commands/clusters/backup/continuous-backup.io.test.ts',
   'test/cli/commands/clusters/erase.io.test.ts',

@@ -1,26 +1,6 @@
 import { expect, test } from 'vitest';
-import { replayCommand, runSeed, type RunOptions } from '../../../src/testing/simulation/run.ts';
-import { cases } from '../../support/cases.ts';
-
-/** The first seed, derived from the test run's seed, which is new each time. */
-const BASE = (Number(process.env['SEED']) % 1_000_000) * 1000;
-
-/** Number of seeds in each of three batches. seeds.long.test.ts runs more. */
-const SEEDS = cases(15);
-
-function mustHold(options: RunOptions): void {
-  const { failure } = runSeed(options);
-  if (failure === undefined) return;
-  expect.unreachable(`${failure.detail}\nReplay: ${replayCommand(options)}\n${failure.stack ?? ''}`);
-}
-
-for (let batch = 0; batch < 3; batch++) {
-  const from = BASE + batch * SEEDS;
-  test(`every guarantee holds for the seeds from ${from} to ${from + SEEDS - 1}`, () => {
-    for (let seed = from; seed < from + SEEDS; seed++)
-      mustHold(batch === 0 ? { seed, seconds: 30 } : { seed, seconds: 30, nodes: batch === 1 ? 3 : 5 });
-  });
-}
+import { replayCommand, runSeed } from '../../../src/testing/simulation/run.ts';
+import { BASE } from './check-seeds.ts';
 
 test('a crash that loses a received snapshot takes back nothing that a client saw', () => {
   expect(runSeed({ seed: 691_668_020, nodes: 3, seconds: 30 }).failure).toBeUndefined();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { replayCommand, runSeed } from '../../../src/testing/simulation/run.ts';
 
-/** The first seed, derived from the test run's seed. It differs from the seeds of run.io.test.ts. */
+/** The first seed, derived from the test run's seed. It differs from the seeds of check-seeds.ts. */
 const FIRST = (Number(process.env['SEED']) % 1_000_000) * 1_000 + 500;
 /** Number of seeds in a batch, small enough for each test to report quickly. */
 const SEEDS = 20;
