@@ -7,8 +7,10 @@ interface PortRange {
   readonly count: number;
 }
 
-/** Number of test processes that run in parallel. */
-const PROCESSES = 9;
+/** Number of workers that can have ports of their own. */
+export const WORKERS_MAX = 8;
+/** Workers are numbered from 1. The first range is for programs that run without vitest. */
+const PROCESSES = WORKERS_MAX + 1;
 
 /** Ports for local clusters, which need several consecutive ports. */
 const CLUSTER_PORT_RANGE: PortRange = { first: 20_000, count: 10_000 };
