@@ -5,22 +5,45 @@ import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { filesIn, readPage, ROOT } from '../system/manual/pages.ts';
 
-/** Runs `.ci/run` in a clean checkout of stubs, whose programs fail until setup.mjs has run. */
-function runCi(words: readonly string[], npm: string): { status: number | null; stdout: string } {
-  const clone = temporaryDirectory();
-  cpSync(new URL('../../.ci', import.meta.url), join(clone, '.ci'), { recursive: true });
-  const stubs = {
-    'cluster/build/setup.mjs': "import { writeFileSync } from 'node:fs';\nwriteFileSync('built', '');",
-    '.ci/install': '#!/bin/sh\ntest -e built',
-    'bin/actionlint': '#!/bin/sh',
-    'bin/npm': `#!/bin/sh\n${npm}`,
-  };
-  for (const [name, text] of Object.entries(stubs)) {
+const VITEST = join(ROOT, 'node_modules/vitest/vitest.mjs');
+
+function write(clone: string, files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(clone, name)), { recursive: true });
     writeFileSync(join(clone, name), text, { mode: 0o755 });
   }
+}
+
+/** Returns a clean checkout of stubs, whose programs fail until setup.mjs has run. */
+function checkOut(npm: string, files = {}): string {
+  const clone = temporaryDirectory();
+  cpSync(new URL('../../.ci', import.meta.url), join(clone, '.ci'), { recursive: true });
+  write(clone, {
+    'cluster/build/setup.mjs': "import { writeFileSync } from 'node:fs';\nwriteFileSync('built', '');",
+    '.ci/install': '#!/bin/sh\ntest -e built',
+    '.ci/portability': '#!/bin/sh',
+    'bin/actionlint': '#!/bin/sh',
+    'bin/npm': `#!/bin/sh\n${npm}`,
+    ...files,
+  });
+  return clone;
+}
+
+function runIn(clone: string, ...words: readonly string[]) {
   const PATH = [join(clone, 'bin'), dirname(process.execPath), process.env['PATH']].join(delimiter);
   return spawnSync(join(clone, '.ci/run'), words, { env: { PATH }, encoding: 'utf8' });
+}
+
+const runCi = (words: readonly string[], npm: string) => runIn(checkOut(npm), ...words);
+
+function listFiles(projects: readonly string[], env: NodeJS.ProcessEnv): readonly string[] {
+  const list = [VITEST, 'list', '--filesOnly', '--config=test/vitest.config.ts'];
+  const listed = execFileSync(process.execPath, [...list, ...projects.map((name) => `--project=${name}`)], {
+    cwd: ROOT,
+    env,
+    encoding: 'utf8',
+  });
+  return listed.match(/\S+\.test\.ts$/gm) ?? [];
 }
 
 function runStage(stage: string, npm = 'test -e built'): { status: number | null; lastLine: string } {
@@ -56,12 +79,117 @@ test('--all reaches every test file', () => {
   // Only commands without a filter count.
   const called = runCi(['--all'], 'echo "$THOROUGH npm $*"').stdout.matchAll(/^1 npm (?:run )?(test\S*)$/gm);
   const projects = [...called].flatMap(([, name]) => scripts[name!]!.match(/(?<=--project )\w+/g) ?? []);
-  const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--config=test/vitest.config.ts'];
-  const listed = execFileSync(process.execPath, [...list, ...projects.map((name) => `--project=${name}`)], {
-    cwd: ROOT,
-    env: { THOROUGH: '1' },
-    encoding: 'utf8',
-  });
-  const reached = new Set(listed.match(/\S+\.test\.ts$/gm));
+  const reached = new Set(listFiles(projects, { THOROUGH: '1' }));
   expect(filesIn(['test'], /\.test\.\w+$/).filter((path) => !reached.has(path))).toEqual([]);
+});
+
+/** An `npm test` that runs vitest, and prints its filters. */
+const NPM_TEST = `shift; [ $# = 0 ] || shift; echo "ran [$*]"
+exec node '${VITEST}' run --globals --reporter=json --outputFile="$TEST_REPORT" "$@"`;
+const PASSES = "test('passes', () => {});";
+const failsOnce = (name: string) => `import { existsSync, writeFileSync } from 'node:fs';
+test('varies', () => {
+  if (existsSync('${name}.log')) return;
+  writeFileSync('${name}.log', '');
+  throw new Error('first error');
+});`;
+const linesOf = ({ stdout }: { stdout: string }) =>
+  stdout.match(/^(ran |flaky|passed after|failed|\d+ passed).*?(?= \||$)/gm);
+
+test('--resume repeats the failed and the edited files, and lists those that have failed before', () => {
+  const clone = checkOut(NPM_TEST, {
+    'test/flaky.test.ts': failsOnce('flaky'),
+    'test/good.test.ts': `${PASSES} test.skipIf(true)('needs a tool', () => {});`,
+    'test/helper.ts': 'export const isRight = false;',
+    'test/shares.test.ts': `import './helper.ts'; ${PASSES}`,
+    'test/wrong.test.ts':
+      "import { isRight } from './helper.ts'; test('is right', () => assert(isRight, 'no'));",
+  });
+  const first = runIn(clone, 'test');
+  expect([first.status, first.stdout.match(/^ran .*/gm)]).toEqual([1, ['ran []']]);
+  expect(first.stdout).toMatch(/^total +\d+ +\d+ +2 +2 +1$/m);
+  write(clone, { 'test/helper.ts': 'export const isRight = true;' });
+  const summary = [
+    '4 passed, 0 failed',
+    'flaky: test: test/flaky.test.ts: varies: Error: first error',
+    'passed after an edit: test: test/wrong.test.ts: is right: AssertionError: no',
+  ];
+  const repeated = ['flaky', 'shares', 'wrong'].map((name) => `ran [test/${name}.test.ts]`);
+  const resumed = runIn(clone, '--resume');
+  expect([resumed.status, linesOf(resumed)?.toSorted()]).toEqual([0, [...summary, ...repeated]]);
+  expect(linesOf(runIn(clone, '--resume'))?.toSorted()).toEqual(summary);
+});
+
+test('an unhandled error repeats the whole command, and a failed safety check stays failed even then', () => {
+  const once = 'test -e safety.log || echo "worker exited" >"$TEST_REPORT.unhandled"';
+  const clone = checkOut(`${once}\n${NPM_TEST}`, { 'test/system/partitions/a.test.ts': failsOnce('safety') });
+  runIn(clone, 'test');
+  expect(linesOf(runIn(clone, '--resume'))).toEqual([
+    'ran []',
+    'flaky: test: npm test: exit status 1',
+    'failed safety check: test: test/system/partitions/a.test.ts: varies: Error: first error',
+    '0 passed, 1 failed',
+  ]);
+});
+
+test('--resume does not repeat a failed nemesis', () => {
+  const clone = checkOut('echo "ran npm"; false', { built: '' });
+  runIn(clone, 'nemesis');
+  expect(linesOf(runIn(clone, '--resume'))).toEqual([
+    expect.stringMatching(/^failed safety check: nemesis/),
+    '1 passed, 1 failed',
+  ]);
+});
+
+test('--resume continues an interrupted run with its seed, also after another run', () => {
+  const clone = checkOut(
+    'echo "ran $* $THOROUGH $SEED"; [ "$2" != test:long ] || [ -e ok.log ] || kill $PPID',
+  );
+  const words = ['--all', 'test', 'long', 'package'];
+  const interrupted = runIn(clone, ...words);
+  expect(interrupted.status).toBe(2);
+  const [seed] = /(?<=^SEED=)\d+/.exec(interrupted.stdout)!;
+  write(clone, { 'ok.log': '' });
+  runIn(clone, 'test');
+  expect(linesOf(runIn(clone, ...words, '--resume'))).toEqual([
+    `ran run test:long 1 ${seed}`,
+    `ran run test:package 1 ${seed}`,
+    '3 passed, 0 failed',
+  ]);
+});
+
+test.for(['src/a.ts', 'package.json', 'test/new.test.ts'])(
+  '--resume refuses after a change of %s',
+  (path) => {
+    const clone = checkOut('true');
+    expect(runIn(clone, '--resume')).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('no such run'),
+    });
+    runIn(clone, 'test');
+    write(clone, { [path]: '{}' });
+    expect(runIn(clone, '--resume')).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('has changed'),
+    });
+  },
+);
+
+test('--since adds the daily and long files of the changed areas', () => {
+  const clone = checkOut('echo "$* in $TEST_AREAS"', {
+    'src/apps/alerts/rules/a.ts': '',
+    'src/node/a.ts': '',
+  });
+  for (const words of ['init -q', 'add .', '-c user.name=Ann -c user.email=ann@example.org commit -qm Begin'])
+    execFileSync('git', words.split(' '), { cwd: clone, env: { PATH: process.env['PATH'] } });
+  write(clone, { 'src/apps/alerts/rules/a.ts': '// edited', 'src/sql/new.ts': '' });
+  const TEST_AREAS = 'test/apps/alerts/ test/sql/';
+  expect(runIn(clone, '--since', 'HEAD').stdout).toContain(`\nrun test:long in ${TEST_AREAS}\n`);
+  expect(runIn(clone, '--since=nowhere').status).toBe(2);
+
+  const usual = new Set(listFiles(['io'], {}));
+  const added = listFiles(['io', 'long'], { TEST_AREAS }).filter((path) => !usual.has(path));
+  expect(added).toContain('test/sql/sql.io.test.ts');
+  expect(added).toContain('test/apps/alerts/node-faults.long.test.ts');
+  expect(added.filter((path) => !/^test\/(apps\/alerts|sql)\//.test(path))).toEqual([]);
 });

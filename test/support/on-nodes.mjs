@@ -1,6 +1,7 @@
 /**
  * Runs the tests that depend on inner parts of Node on several versions of it: `npm run test:nodes`, or `npm run test:nodes
- * -- 24` for one. They are the project `nodes` in vitest.config.ts. `--download` only installs the versions.
+ * -- 24` for one. They are the project `nodes` in vitest.config.ts, from which paths select.
+ * `--download` only installs the versions.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -13,10 +14,12 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const PACKAGE = `node-${process.platform}-${process.arch}`.replace('darwin-arm64', 'bin-darwin-arm64');
 const TESTS = ['run', '--config', 'test/vitest.config.ts', '--project', 'nodes'];
 
-const { values, positionals: asked } = parseArgs({
+const { values, positionals } = parseArgs({
   options: { download: { type: 'boolean' } },
   allowPositionals: true,
 });
+const files = positionals.filter((word) => word.includes('/'));
+const asked = positionals.filter((word) => !files.includes(word));
 for (const version of asked.length === 0 ? VERSIONS : asked) {
   const folder = join(ROOT, 'node_modules', '.cache', `node-${version}`);
   const bin = join(folder, 'node_modules', '.bin');
@@ -27,7 +30,10 @@ for (const version of asked.length === 0 ? VERSIONS : asked) {
   console.log(`--- Node ${version}`);
   // Tests also spawn processes by the name `node`.
   const PATH = `${bin}${delimiter}${process.env.PATH}`;
-  run(node, [join(ROOT, 'node_modules', 'vitest', 'vitest.mjs'), ...TESTS], { ...process.env, PATH });
+  run(node, [join(ROOT, 'node_modules', 'vitest', 'vitest.mjs'), ...TESTS, ...files], {
+    ...process.env,
+    PATH,
+  });
 }
 
 function run(command, flags, env = process.env) {
