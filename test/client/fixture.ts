@@ -4,6 +4,7 @@ import type { Client } from '../../src/client/client.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
 import { refusingPorts } from '../support/refusing-ports.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
+import { TIMEOUT_MS } from '../support/until.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 /** Starts a cluster and a client for it. Both are closed at the end of the test. */
@@ -21,7 +22,7 @@ export function clientOf(
   endpoints: readonly string[],
   options: Omit<ClientOptions, 'endpoints'> = {},
 ): Client {
-  const client = connect(endpoints, { timeoutMs: 30_000, ...options });
+  const client = connect(endpoints, { timeoutMs: TIMEOUT_MS, ...options });
   onTestFinished(() => client.close());
   return client;
 }

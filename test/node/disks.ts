@@ -4,6 +4,7 @@ import { nodeConfig, type NodeSettings } from '../../src/node/config.ts';
 import { startNode } from '../../src/node/node.ts';
 import type { RunningNode } from '../../src/node/running-node.ts';
 import { freePorts } from '../support/free-ports.ts';
+import { probe } from '../support/probe.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 import { TestSession } from './in-process-cluster.ts';
@@ -69,8 +70,7 @@ export async function leaderOf(nodes: readonly RunningNode[]): Promise<RunningNo
 
 /** Whether `/ready` reports the node as ready, so that the next node may be stopped. */
 export async function isReady(node: RunningNode): Promise<boolean> {
-  // A pooled connection could be that of a stopped node with the same address.
-  const { ok } = await fetch(`http://${node.address}/ready`, { headers: { connection: 'close' } });
+  const { ok } = await probe(`http://${node.address}/ready`);
   return ok;
 }
 

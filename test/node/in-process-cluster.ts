@@ -8,6 +8,7 @@ import type { RunningNode } from '../../src/node/running-node.ts';
 import { PEER_LIMITS } from '../../src/node/transport/peer-limits.ts';
 import type { MemberAddress } from '../../src/wire/client-frames.ts';
 import { freePorts } from '../support/free-ports.ts';
+import { probe } from '../support/probe.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 import { MemoryDirectory } from './memory-storages.ts';
@@ -96,7 +97,7 @@ export class InProcessCluster implements AsyncDisposable {
 
   /** Clusters with TLS override this check. */
   isReady = async (address: string): Promise<boolean> =>
-    (await fetch(`http://${address}/ready`)).status === 200;
+    (await probe(`http://${address}/ready`)).status === 200;
 
   async client(
     id: number,

@@ -44,7 +44,7 @@ export function spawnService(
     });
     server.listen(0);
     ${hasClient ? `const { connect } = await import(${JSON.stringify(CLIENT)});` : ''}
-    const client = ${hasClient ? 'connect()' : 'undefined'};
+    const client = ${hasClient ? 'connect(undefined, { timeoutMs: 60_000 })' : 'undefined'};
     const service = await join(server, { ...options, store: client });
     ${more}`;
   const [file, ...args] = onTerminal

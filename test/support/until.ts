@@ -1,6 +1,7 @@
 const POLL_MIN_MS = 5;
 const POLL_MAX_MS = 25;
-const TIMEOUT_MS = 60_000;
+/** How long waits and the calls of shared fixtures may take. It only ends a hang, since a busy host is no failure. */
+export const TIMEOUT_MS = 60_000;
 
 /** Bound at load time, so that a wait also times out while a test has stopped the clock. */
 const realNowMs = performance.now.bind(performance);

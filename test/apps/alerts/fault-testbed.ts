@@ -7,8 +7,9 @@ import { FakedClock } from '../../stress/faults/faked-clock.ts';
 import { InjectedDisk } from '../../stress/faults/injected-disk.ts';
 import { shimEnvironment } from '../../stress/faults/shim-environment.ts';
 import { freePorts } from '../../support/free-ports.ts';
+import { probe } from '../../support/probe.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { until } from '../../support/until.ts';
+import { TIMEOUT_MS, until } from '../../support/until.ts';
 import { WebhookReceiver } from './webhook-receiver.ts';
 
 const LEADER_MS = 60_000;
@@ -60,7 +61,7 @@ export class FaultTestbed {
     });
     await cluster.readiness.waitUntilLed(LEADER_MS);
     const { endpoints } = cluster;
-    const client = connect(endpoints);
+    const client = connect(endpoints, { timeoutMs: TIMEOUT_MS });
     const hook = await WebhookReceiver.open();
     onTestFinished(async () => {
       await client.close();
@@ -75,7 +76,7 @@ export class FaultTestbed {
     });
     const gatewayUrl = `http://127.0.0.1:${gatewayPort}`;
     await until('the gateway', () =>
-      fetch(`${gatewayUrl}/readyz`).then(
+      probe(`${gatewayUrl}/readyz`).then(
         ({ ok }) => ok,
         () => false,
       ),

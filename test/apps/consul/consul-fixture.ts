@@ -63,7 +63,7 @@ export class ConsulFixture {
   ): Promise<ConsulFixture> {
     const { cluster } = await GuardedCluster.start(nodes, users);
     const token = tokenOf('root');
-    return new ConsulFixture(cluster, connect(cluster.address(1), { token }), token);
+    return new ConsulFixture(cluster, connect(cluster.address(1), { token, timeoutMs: TIMEOUT_MS }), token);
   }
 
   get #endpoints(): readonly string[] {

@@ -3,12 +3,14 @@ import { GATEWAY_GUIDE } from '../../../cli/commands/apps/gateway/gateway-guide.
 import { type DashboardServer, serveDashboard } from '../../../src/apps/dashboard/serve-dashboard.ts';
 import { connect } from '../../../src/client/client.ts';
 import type { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { TIMEOUT_MS } from '../../support/until.ts';
 
 /** Serves a dashboard of a cluster until the test ends. */
 export async function serve({ members }: InProcessCluster): Promise<DashboardServer> {
   const endpoints = members.map(({ address }) => address);
   const dashboard = await serveDashboard({
-    connect: (access) => connect(endpoints, { ...access, onConnection: () => undefined }),
+    connect: (access) =>
+      connect(endpoints, { ...access, timeoutMs: TIMEOUT_MS, onConnection: () => undefined }),
     guide: GATEWAY_GUIDE,
     signals: false,
   });

@@ -4,8 +4,6 @@ import type { PlayResult, PlayUpdate, PlayCommand } from '../../../src/apps/play
 import { type PlayServer, type PlayServerOptions, servePlay } from '../../../src/apps/play/serve-play.ts';
 import { until } from '../../support/until.ts';
 
-const TIMEOUT_MS = 30_000;
-
 /** Starts a play server for three-node simulation runs, and closes it when the test ends. */
 export async function serve({
   test,
@@ -46,9 +44,7 @@ export class TestPage {
   }
 
   until(what: string, holds: (shown: PlayUpdate) => boolean | undefined): Promise<PlayUpdate> {
-    return until({ what, timeoutMs: TIMEOUT_MS }, () =>
-      holds(this.shown) === true ? this.shown : undefined,
-    );
+    return until(what, () => (holds(this.shown) === true ? this.shown : undefined));
   }
 
   async order(order: PlayCommand, headers: Readonly<Record<string, string>> = {}): Promise<PlayResult> {

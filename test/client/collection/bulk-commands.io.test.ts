@@ -8,6 +8,7 @@ import { defineCollection, each } from '../../../src/client/collection/define-co
 import { SINCE } from '../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { cases } from '../../support/cases.ts';
+import { probe } from '../../support/probe.ts';
 import { until } from '../../support/until.ts';
 import type { Untyped } from '../../support/untyped.ts';
 
@@ -127,9 +128,7 @@ test('a client uses the bulk commands once its cluster is upgraded', async () =>
   await using client = connect(cluster.address(1), { timeoutMs: 60_000 });
   const items = open(client, 'items');
   const transactions = async () => {
-    // A pooled connection could be reused after the restart has closed it.
-    const headers = { connection: 'close' };
-    const metrics = await (await fetch(`http://${cluster.address(1)}/metrics`, { headers })).text();
+    const metrics = await (await probe(`http://${cluster.address(1)}/metrics`)).text();
     return /_count\{machine="kvorum-txn",kind="command"\} (\d+)/.exec(metrics)?.[1];
   };
   const usesBoth = async () => {

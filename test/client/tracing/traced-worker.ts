@@ -5,7 +5,7 @@ import { connect, defineWorkflow } from '../../../src/index.ts';
 import { inOwnSpan, registerSdk } from './fixture.ts';
 
 registerSdk((span) => console.info(JSON.stringify(span)));
-const client = connect();
+const client = connect(undefined, { timeoutMs: 60_000 });
 const INPUT = z.object({ text: z.string() });
 const parcel = defineWorkflow('parcel', { input: INPUT });
 client.workflow(parcel).work(async (_, run) => void (await run.step('print', () => 1)));

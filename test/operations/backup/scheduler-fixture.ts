@@ -21,6 +21,7 @@ import { StorageTarget } from '../../../src/operations/backup/plan/storage-targe
 import type { BackupStorage } from '../../../src/operations/backup/storage/backup-storage.ts';
 import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
+import { TIMEOUT_MS } from '../../support/until.ts';
 
 export const BERLIN: TimeZone = new TimeZone('Europe/Berlin');
 /** Rules that keep only the most recent backups. */
@@ -85,7 +86,10 @@ export async function openCluster(
   const cluster = await InProcessCluster.start(size);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   await cluster.leader();
-  const client = connect(cluster.members.map(({ address }) => address));
+  const client = connect(
+    cluster.members.map(({ address }) => address),
+    { timeoutMs: TIMEOUT_MS },
+  );
   onTestFinished(() => client.close());
   return { cluster, client };
 }
@@ -111,7 +115,7 @@ export function createScheduler(
     target: typeof target === 'string' ? folderTarget(client, target) : target,
     retention: { timeZone: BERLIN.name },
     request: (signal) =>
-      requestBackup({ client, call: { timeoutMs: 30_000, signal }, http: () => Promise.resolve(http) }),
+      requestBackup({ client, call: { timeoutMs: TIMEOUT_MS, signal }, http: () => Promise.resolve(http) }),
     reader: new LogReader(client, http),
     notify: (each) => events.push(each),
     clock,

@@ -7,6 +7,7 @@ import { type ProcessIdentity, signal, stateOf } from '../../../src/lib/process/
 import type { NodeStatus } from '../../../src/wire/client-frames.ts';
 import { FaultNetwork, type ProxiedNode } from '../../stress/faults/fault-network.ts';
 import { freePorts } from '../../support/free-ports.ts';
+import { probe } from '../../support/probe.ts';
 import { until } from '../../support/until.ts';
 
 export const IDS: readonly number[] = [1, 2, 3];
@@ -67,6 +68,6 @@ export class ProxiedProcesses implements AsyncDisposable {
 }
 
 async function leaderOf({ listen }: ProxiedNode): Promise<number | undefined> {
-  const status = (await (await fetch(`http://${listen}/status`)).json()) as NodeStatus;
+  const status = (await (await probe(`http://${listen}/status`)).json()) as NodeStatus;
   return status.leader ?? undefined;
 }

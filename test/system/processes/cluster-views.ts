@@ -3,6 +3,7 @@ import type { LocalCluster } from '../../../cluster/local-cluster.ts';
 import type { DashboardUpdate } from '../../../src/apps/dashboard/dashboard-update.ts';
 import type { WebhookReceiver } from '../../apps/alerts/webhook-receiver.ts';
 import { type Ended, run } from '../../cli/run-cli.ts';
+import { probe } from '../../support/probe.ts';
 
 /** What every command and view must report about a state of the cluster. */
 export interface Expected {
@@ -162,7 +163,7 @@ async function failing(
 ): Promise<readonly number[]> {
   const results = await Promise.all(
     listens.map(async (listen, at) => {
-      const response = await fetch(`http://${listen}${path}`, {
+      const response = await probe(`http://${listen}${path}`, {
         signal: AbortSignal.timeout(timeoutMs),
       }).catch(() => undefined);
       await response?.body?.cancel();

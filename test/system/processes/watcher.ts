@@ -3,7 +3,7 @@ import { connect } from '../../../src/client/client.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { KvEvent } from '../../../src/client/kv/key-value.ts';
 import type { Watch } from '../../../src/client/watch.ts';
-import { until } from '../../support/until.ts';
+import { TIMEOUT_MS, until } from '../../support/until.ts';
 
 const CATCH_UP_TIMEOUT_MS = 90_000;
 
@@ -15,7 +15,7 @@ export class Watcher {
   readonly #loop: Promise<void>;
 
   constructor(endpoints: readonly string[]) {
-    this.#client = connect(endpoints, { name: 'watcher' });
+    this.#client = connect(endpoints, { name: 'watcher', timeoutMs: TIMEOUT_MS });
     this.#watch = this.#client.watch({ prefix: '', fromRevision: 1 });
     this.#loop = this.#collect();
   }

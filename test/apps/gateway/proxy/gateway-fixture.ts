@@ -9,6 +9,7 @@ import {
   type GatewayOptions,
   serveGateway,
 } from '../../../../src/apps/gateway/serve-gateway.ts';
+import { probe } from '../../../support/probe.ts';
 import { until } from '../../../support/until.ts';
 
 export const TIMEOUT_MS = 60_000;
@@ -130,10 +131,10 @@ export async function startPlainServer(onConnection: (socket: Socket) => void): 
 /** Waits until a gateway has no request in flight, neither with its clients nor at its instances. */
 export async function untilIdle(url: string): Promise<void> {
   await until('the end of all requests', async () => {
-    const report = (await (await fetch(`${url}/_kvorum/gateway`)).json()) as {
+    const report = (await (await probe(`${url}/_kvorum/gateway`)).json()) as {
       readonly states: readonly { readonly inFlight: number }[];
     };
-    const metrics = await (await fetch(`${url}/metrics`)).text();
+    const metrics = await (await probe(`${url}/metrics`)).text();
     const isIdle = report.states.every(({ inFlight }) => inFlight === 0);
     return isIdle && metrics.includes('\nkvorum_gateway_requests_in_flight 0\n') ? true : undefined;
   });

@@ -1,3 +1,4 @@
+import { probe } from '../../../support/probe.ts';
 import type { FaultKind } from './fault-context.ts';
 import { logarithmic, release, startAgain, reserveNode } from './fault-context.ts';
 import { describeNode } from './process-faults.ts';
@@ -43,7 +44,7 @@ const clockJump: FaultKind = {
 /** Reads a node's wall clock from the Date header of an HTTP response. */
 async function wallClockOf(address: string): Promise<number | undefined> {
   try {
-    const response = await fetch(`http://${address}/health`, { signal: AbortSignal.timeout(400) });
+    const response = await probe(`http://${address}/health`, { signal: AbortSignal.timeout(400) });
     await response.arrayBuffer();
     const date = response.headers.get('date');
     return date === null ? undefined : Date.parse(date);

@@ -5,6 +5,7 @@ import { connect } from '../../../../src/client/client.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import type { NodeId } from '../../../../src/lib/base/flavor.ts';
+import { probe } from '../../../support/probe.ts';
 import type { FaultContext } from './fault-context.ts';
 
 /** Long enough for the other faults of the round to end first. */
@@ -67,7 +68,7 @@ export async function untilReady(address: string, requireLiving: () => void): Pr
 
 async function isReady(address: string): Promise<boolean> {
   try {
-    const { ok } = await fetch(`http://${address}/ready`, { signal: AbortSignal.timeout(READY_TIMEOUT_MS) });
+    const { ok } = await probe(`http://${address}/ready`, { signal: AbortSignal.timeout(READY_TIMEOUT_MS) });
     return ok;
   } catch {
     return false; // The node is still starting.

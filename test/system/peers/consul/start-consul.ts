@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished } from 'vitest';
 import { freePorts } from '../../../support/free-ports.ts';
+import { probe } from '../../../support/probe.ts';
 import { until } from '../../../support/until.ts';
 
 /** Starts a standalone Consul agent. Returns its address. */
@@ -24,7 +25,7 @@ export async function startConsul(): Promise<string> {
   });
   const url = `http://127.0.0.1:${http}`;
   await until('the agent of Consul', async () => {
-    const found = await fetch(`${url}/v1/catalog/nodes`).catch(() => undefined);
+    const found = await probe(`${url}/v1/catalog/nodes`).catch(() => undefined);
     return found?.ok === true && (await found.text()).includes('node1') ? true : undefined;
   });
   return url;

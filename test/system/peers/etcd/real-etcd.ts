@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { freePorts } from '../../../support/free-ports.ts';
+import { probe } from '../../../support/probe.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { flagsOf } from '../kubernetes/program.ts';
@@ -35,7 +36,7 @@ export class RealEtcd implements AsyncDisposable {
     const running = spawn('etcd', [...flags, '--unsafe-no-fsync'], { stdio: 'ignore' });
     const etcd = new RealEtcd(`127.0.0.1:${clients}`, running, directory);
     await until('etcd', async () => {
-      const health = await fetch(`${client}/health`).catch(() => undefined);
+      const health = await probe(`${client}/health`).catch(() => undefined);
       return health?.ok === true;
     });
     return etcd;

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { programPath } from '../../../../cluster/spawn-process.ts';
 import type { GatewayReport } from '../../../../src/apps/gateway/traffic/gateway-report.ts';
+import { probe } from '../../../support/probe.ts';
 import { until } from '../../../support/until.ts';
 
 const TIMEOUT_MS = 90_000;
@@ -120,12 +121,12 @@ export class GatewayProcess implements AsyncDisposable {
 
   /** Fetches the report that `kvorum gateway top` shows. */
   async report(): Promise<GatewayReport> {
-    return (await fetch(`${this.url}/_kvorum/gateway`)).json() as Promise<GatewayReport>;
+    return (await probe(`${this.url}/_kvorum/gateway`)).json() as Promise<GatewayReport>;
   }
 
   /** Reads a value from `/metrics`; 0 if it is absent. The name may include labels. */
   async metric(name: string): Promise<number> {
-    const text = await (await fetch(`${this.url}/metrics`)).text();
+    const text = await (await probe(`${this.url}/metrics`)).text();
     const line = text.split('\n').find((each) => each.startsWith(`${name} `));
     return Number(line?.slice(name.length) ?? 0);
   }
