@@ -56,6 +56,14 @@ test('a change of two voters without joint consensus is detected', () => {
   expect(() => after('follower', 1, entries)).toThrow('quorums need not overlap');
 });
 
+test('a node that keeps the configuration of an overwritten entry is detected', () => {
+  const property = new ConfigurationSafety(new Ledger());
+  const inUse = { configuration: of([1, 2]), configurationIndex: 1 };
+  const hold = (only: Entry): void => property.afterTurn(turn(raft(1, { ...inUse, entries: [only] })));
+  hold(change(1, 1, inUse.configuration));
+  expect(() => hold(entry(1, 2))).toThrow('has been overwritten');
+});
+
 test('a node without its state need not know the earlier configuration', () => {
   const base = { index: 5, term: 1 };
   const entries = [change(6, 1, of([1, 2, 3, 4, 5]))];
