@@ -15,7 +15,12 @@ export class Watcher {
   readonly #loop: Promise<void>;
 
   constructor(endpoints: readonly string[]) {
-    this.#client = connect(endpoints, { name: 'watcher', timeoutMs: TIMEOUT_MS });
+    // Without `onConnection`, a slow restart of all nodes would print a warning.
+    this.#client = connect(endpoints, {
+      name: 'watcher',
+      timeoutMs: TIMEOUT_MS,
+      onConnection: () => undefined,
+    });
     this.#watch = this.#client.watch({ prefix: '', fromRevision: 1 });
     this.#loop = this.#collect();
   }
