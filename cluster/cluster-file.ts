@@ -1,9 +1,10 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CLUSTER_FILE, PROCESS_FILE } from '../src/client/target/project-cluster.ts';
 import type { NodeId } from '../src/lib/base/flavor.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
 import type { DirectoryIdentity } from '../src/lib/files/directory-identity.ts';
+import { removeFileSync } from '../src/lib/files/persist-file.ts';
 import type { ProcessIdentity } from '../src/lib/process/process-identity.ts';
 import { OPERATOR_FILE } from '../src/node/auth/login-tokens.ts';
 import { damaged, readJson, writeJson } from './json-file.ts';
@@ -78,7 +79,7 @@ export class ClusterDirectory {
   }
 
   writePartition(partition: Partition): void {
-    if (partition === undefined) rmSync(this.#partitionPath, { force: true });
+    if (partition === undefined) removeFileSync(this.#partitionPath);
     else writeJson(this.#partitionPath, partition);
   }
 

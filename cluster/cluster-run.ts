@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ENDPOINTS_FILE, RUN_FILE } from '../src/client/target/project-cluster.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
+import { removeFileSync } from '../src/lib/files/persist-file.ts';
 import { updateJsonBestEffort, readJson, writeJson, writeText } from './json-file.ts';
 
 /**
@@ -68,7 +69,7 @@ export function republishEndpoints(directory: string, endpoints: readonly string
 
 /** Reverses {@link publishEndpoints}. */
 export function unpublishEndpoints(directory: string): void {
-  rmSync(join(directory, ENDPOINTS_FILE), { force: true });
+  removeFileSync(join(directory, ENDPOINTS_FILE));
 }
 
 function pathIn(directory: string): string {

@@ -1,10 +1,11 @@
 /** Certificates of a host's processes. The host issues and renews them itself with the CA key. */
 
 import { X509Certificate } from 'node:crypto';
-import { mkdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StoreError } from '../../src/lib/base/errors.ts';
 import { replaceFile } from '../../src/lib/files/atomic-file.ts';
+import { makeFolder } from '../../src/lib/files/persist-file.ts';
 import { readSecret } from '../../src/lib/files/read-secret.ts';
 import { certificateProblem, problemOfHost } from '../../src/lib/tls/certificate-problem.ts';
 import {
@@ -64,7 +65,7 @@ export async function renewCertificates(
   nowMs: number = Date.now(),
 ): Promise<void> {
   const authority = await readAuthority(ca, caKey);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  makeFolder(folder, 0o700);
   const authorities = [...readCertificates(await readFile(ca), ca), ...(await readTrusted(trusted))].join('');
   // Write only on change, so that a full disk does not prevent a site from starting.
   if ((await readFile(trustedFile(folder), 'utf8').catch(() => '')) !== authorities)

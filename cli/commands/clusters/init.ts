@@ -1,4 +1,3 @@
-import { mkdir } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { type Command, InvalidArgumentError } from 'commander';
@@ -162,11 +161,14 @@ function parse(hosts: string): readonly string[] {
 async function writeSite(answers: SiteAnswers, out: string): Promise<readonly string[]> {
   const { siteFiles } = await import('../../../cluster/site/site-files.ts');
   const { writeNewFiles } = await import('../../../src/lib/files/new-files.ts');
+  const { makeFolder } = await import('../../../src/lib/files/persist-file.ts');
   const files = siteFiles(answers);
-  await mkdir(out, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
+  try {
+    makeFolder(out, 0o700);
+  } catch (error) {
     if (systemCode(error) !== 'EEXIST') throw error;
     throw badUsage(`--out ${out}: this is a file, and is never replaced; name a new directory`);
-  });
+  }
   await writeNewFiles(files.map(({ name, ...file }) => ({ ...file, path: join(out, name) })));
   return files.map(({ name }) => join(out, name));
 }

@@ -1,8 +1,8 @@
 import { open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { StoreError } from '../base/errors.ts';
-import { syncDirectory } from './atomic-file.ts';
 import { systemCode } from './disk-error.ts';
+import { trySyncDirectory } from './sync-directory.ts';
 
 export interface NewFile {
   readonly path: string;
@@ -28,7 +28,7 @@ export async function writeNewFiles(files: readonly NewFile[]): Promise<void> {
         await file.close();
       }
     }
-    for (const folder of new Set(files.map(({ path }) => dirname(path)))) await syncDirectory(folder);
+    for (const folder of new Set(files.map(({ path }) => dirname(path)))) await trySyncDirectory(folder);
   } catch (error) {
     await Promise.all(written.map((path) => rm(path, { force: true })));
     if (systemCode(error) !== 'EEXIST') throw error;

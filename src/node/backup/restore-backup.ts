@@ -6,6 +6,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { exists } from '../../lib/files/disk-error.ts';
 import { persistFile } from '../../lib/files/persist-file.ts';
+import { syncDirectory } from '../../lib/files/sync-directory.ts';
 import type { NewClusterIdentity } from '../disk/recover-directory.ts';
 import { requireEmpty } from '../peers/join-directory.ts';
 import { acquireDirectoryLock } from '../storage/directory-lock.ts';
@@ -45,15 +46,17 @@ export async function restoreBackup(
   try {
     await requireFree(directory);
     await clear();
+    let restored: RestoredBackup;
     try {
       await persistFile(join(directory, RESTORING_FILE), '', { draft: join(directory, RESTORING_FILE) });
-      const restored = await fill(directory, backup, onRecords);
+      restored = await fill(directory, backup, onRecords);
       await rm(join(directory, RESTORING_FILE));
-      return restored;
     } catch (error) {
       await clear();
       throw error;
     }
+    await syncDirectory(directory);
+    return restored;
   } finally {
     await lock.release();
   }

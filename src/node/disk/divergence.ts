@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { describeDivergence } from '../../core/replica/audits/state-audit.ts';
 import type { Divergence } from '../../core/replica/shared/status.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { replaceFile, syncDirectory } from '../../lib/files/atomic-file.ts';
+import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { diskError, unlessMissing } from '../../lib/files/disk-error.ts';
+import { syncDirectory } from '../../lib/files/sync-directory.ts';
 import type { StopReason } from '../stop-reason.ts';
 
 const NAME = 'diverged';

@@ -8,6 +8,7 @@ import { checkEndpoints } from '../../client/options.ts';
 import { assert } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
+import { syncDirectory } from '../../lib/files/sync-directory.ts';
 import { poll } from '../../lib/process/retry.ts';
 import { wildcardAddress } from '../../lib/process/wildcard-address.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
@@ -219,7 +220,10 @@ function isClusterUnavailable({ code }: StoreError): boolean {
 export async function discardBootstrapState(directory: string): Promise<void> {
   const identity = await readIdentity(directory);
   assert(identity?.peers === undefined && identity?.joined === undefined, 'the node was never formed');
-  for (const name of FOUNDER_FILES) await rm(join(directory, name), { recursive: true, force: true });
+  for (const name of FOUNDER_FILES) {
+    await rm(join(directory, name), { recursive: true, force: true });
+    await syncDirectory(directory);
+  }
 }
 
 /**

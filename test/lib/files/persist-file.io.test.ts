@@ -7,12 +7,13 @@ import {
   persistFileBy,
   persistFileSync,
   makeFolder,
+  removeFileSync,
 } from '../../../src/lib/files/persist-file.ts';
 import { LoopDisk } from '../../stress/faults/loop-disk.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test.skipIf(LoopDisk.missing() !== undefined)(
-  'persisted files and directories survive a power failure',
+  'persisted files, directories and removals survive a power failure',
   async () => {
     const disk = new LoopDisk(temporaryDirectory(), 'disk', 32 * 1024 * 1024);
     onTestFinished(() => disk.removeNow());
@@ -29,6 +30,10 @@ test.skipIf(LoopDisk.missing() !== undefined)(
     expect(readFileSync(join(folder, 'replaced'), 'utf8')).toBe('new');
     expect(readFileSync(join(folder, 'key'), 'utf8')).toBe('secret');
     expect(readdirSync(join(disk.path, 'last'))).toEqual(['one']);
+    removeFileSync(join(folder, 'key'));
+    await LoopDisk.cutPower([disk]);
+    await disk.remount();
+    expect(readdirSync(folder)).toEqual(['replaced']);
   },
 );
 
@@ -63,4 +68,15 @@ test('a directory, a device and a file in a missing directory are rejected', asy
   for (const place of [join(folder, 'folder'), '/dev/null', join(folder, 'missing/file')])
     await expect(checkOutputPath(place)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
   expect(await checkOutputPath(join(folder, 'file'))).toBe(false);
+});
+
+test('a directory is created through a path that leaves a new one', () => {
+  const folder = temporaryDirectory();
+  mkdirSync(join(folder, 'old'));
+  makeFolder(`${folder}/old/new/../../other`);
+  expect(readdirSync(folder)).toEqual(['old', 'other']);
+});
+
+test('removing a file of a missing directory does nothing', () => {
+  expect(() => removeFileSync(join(temporaryDirectory(), 'missing/file'))).not.toThrow();
 });

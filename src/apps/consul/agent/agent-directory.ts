@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFile, makeFolder } from '../../../lib/files/persist-file.ts';
+import { trySyncDirectory } from '../../../lib/files/sync-directory.ts';
 import type { Outcome } from '../checks/outcome.ts';
 import { hostScopedKey, type ServiceDefinition } from './service-definition.ts';
 
@@ -73,7 +75,9 @@ export class AgentDirectory {
   }
 
   async remove(service: Pick<ServiceDefinition, 'id' | 'node'>): Promise<void> {
-    if (this.#path !== undefined) await rm(this.#fileOf(this.#path, service), { force: true });
+    if (this.#path === undefined) return;
+    await rm(this.#fileOf(this.#path, service), { force: true });
+    await unlessMissing(trySyncDirectory(this.#path));
   }
 
   /** Reads the persisted state of the host, which is empty before the first start. */

@@ -2,8 +2,9 @@ import { createHash, randomBytes } from 'node:crypto';
 import { access, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Order } from '../../../core/machine/features/shop/shop-types.ts';
-import { replaceFileBy, syncDirectory } from '../../../lib/files/atomic-file.ts';
+import { replaceFileBy } from '../../../lib/files/atomic-file.ts';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
+import { syncDirectory } from '../../../lib/files/sync-directory.ts';
 
 /** A complete file that is not part of the archive yet, because the cluster may still reject it. */
 export interface PendingFile {

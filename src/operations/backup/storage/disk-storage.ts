@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { systemCode, unlessMissing } from '../../../lib/files/disk-error.ts';
 import { requireDirectory, requireMounted } from '../../../lib/files/mounted-disk.ts';
 import { persistFileBy } from '../../../lib/files/persist-file.ts';
+import { trySyncDirectory } from '../../../lib/files/sync-directory.ts';
 import { writeSynced } from '../write-synced.ts';
 import { type BackupStorage, type FileStatus, isDamage, type WriteOptions } from './backup-storage.ts';
 
@@ -49,9 +50,13 @@ export class DiskStorage implements BackupStorage {
     bytes: AsyncIterable<Uint8Array>,
     { signal, verify }: WriteOptions,
   ): Promise<void> {
-    await mkdir(dirname(path), { mode: 0o700 }).catch((error: unknown) => {
+    const directory = dirname(path);
+    try {
+      await mkdir(directory, { mode: 0o700 });
+      await trySyncDirectory(dirname(directory));
+    } catch (error) {
       if (systemCode(error) !== 'EEXIST') throw error;
-    });
+    }
     let isComplete = false;
     await persistFileBy(
       path,
