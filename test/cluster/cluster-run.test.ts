@@ -1,4 +1,4 @@
-import { rmSync, symlinkSync } from 'node:fs';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ClusterRun, endRun } from '../../cluster/cluster-run.ts';
@@ -41,3 +41,10 @@ test.runIf(process.platform === 'linux')(
     expect([ended.hasDied, ended.fault]).toEqual([false, undefined]);
   },
 );
+
+test.each([0, 80])('a PID file of %i zero bytes names no process', (bytes) => {
+  const path = join(temporaryDirectory(), 'process.json');
+  writeFileSync(path, Buffer.alloc(bytes));
+  const node = new LocalProcess({ title: 'node 1', path, logPath: `${path}.log` });
+  expect([node.state, node.isOriginalRunning]).toEqual(['stopped', false]);
+});

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 
@@ -69,6 +69,17 @@ test('while one command installs and builds a fresh clone, another reports that 
   expect(second.said).toContain(`waiting for another command (process ${first.process.pid})`);
   expect(second.said).toContain('dependencies  ok (up to date)');
   expect(existsSync(join(clone, 'dist/.kvorum-setup'))).toBe(false);
+});
+
+test('an empty lock file that a power failure has left does not block the next command', async () => {
+  const lock = join(clone, 'dist/.kvorum-setup');
+  mkdirSync(join(clone, 'dist'), { recursive: true });
+  writeFileSync(join(clone, 'go-on'), '');
+  writeFileSync(lock, '');
+  utimesSync(lock, 0, 0);
+  const setup = new Setup();
+  onTestFinished(() => void setup.process.kill());
+  expect(await once(setup.process, 'exit')).toEqual([0, null]);
 });
 
 test('npx uses a finished bundle even after an edit, but not an interrupted one', () => {

@@ -69,6 +69,8 @@ const NAME = 'identity.json';
  * never older than the original.
  */
 const COPY_NAME = 'identity.copy.json';
+/** Names of the files that hold the identity, in the order in which they are written. */
+export const IDENTITY_FILES: readonly string[] = [COPY_NAME, NAME];
 /** Current format version of the identity file. Format 1 had no `address`, `joined` and `removed`. */
 const VERSION = 2;
 const INCARNATION_BYTES = 16;
@@ -144,8 +146,7 @@ export async function writeIdentity(directory: string, identity: Identity): Prom
   try {
     makeFolder(directory, 0o700);
     const text = `${JSON.stringify({ ...body, checksum }, undefined, 2)}\n`;
-    await replaceFile(join(directory, COPY_NAME), text);
-    await replaceFile(path, text);
+    for (const name of IDENTITY_FILES) await replaceFile(join(directory, name), text);
   } catch (error) {
     throw diskError(error, `writing ${path}`);
   }
