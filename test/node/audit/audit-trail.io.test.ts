@@ -1,6 +1,7 @@
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { fileName } from '../../../src/node/audit/audit-files.ts';
 import { AUDIT_LIMITS } from '../../../src/node/audit/audit-limits.ts';
 import type { AuditEntry } from '../../../src/node/audit/audit-line.ts';
 import { AuditTrail } from '../../../src/node/audit/audit-trail.ts';
@@ -76,3 +77,57 @@ test.skipIf(LoopDisk.missing() !== undefined)(
     }
   },
 );
+
+test.skipIf(LoopDisk.missing() !== undefined).each([
+  ['in one file', {}],
+  ['in compressed files', { auditFileBytes: 1 }],
+])('lines %s survive a power failure once the same or the next process has synced', async (_, limits) => {
+  const disk = new LoopDisk(temporaryDirectory(), 'disk', 32 * 1024 * 1024);
+  onTestFinished(() => disk.removeNow());
+  await disk.create();
+  const first = trailIn(disk.path, limits);
+  for (const index of [1, 2]) note(first, index);
+  await first.close();
+  const second = trailIn(disk.path, limits);
+  await second.sync();
+  note(second, 3);
+  await second.sync();
+  await second.close();
+  await LoopDisk.cutPower([disk]);
+  await disk.remount();
+  expect(await indexesIn(second)).toEqual([1, 2, 3]);
+});
+
+test.runIf(process.platform === 'linux')('syncs that keep failing warn once', async () => {
+  const directory = temporaryDirectory();
+  const warnings: string[] = [];
+  const trail = new AuditTrail(directory, AUDIT_LIMITS, {
+    ...SILENT_LOG,
+    warn: (event) => warnings.push(event),
+  });
+  mkdirSync(join(directory, 'audit'));
+  // This device accepts writes, and fails every sync.
+  symlinkSync('/dev/null', join(directory, 'audit', fileName(1, 1)));
+  for (const index of [1, 2, 3]) {
+    note(trail, index);
+    await trail.sync();
+    await trail.sync();
+  }
+  await trail.close();
+  expect(warnings).toEqual(['changes not synced']);
+});
+
+test.each([
+  ['an empty compressed copy', `${fileName(1, 1)}.gz`],
+  ['an empty last file', fileName(3, 3)],
+])('after a crash has left %s, each change is recorded once', async (_, leftover) => {
+  const directory = temporaryDirectory();
+  const crashed = trailIn(directory);
+  for (const index of [1, 2]) note(crashed, index);
+  await crashed.close();
+  writeFileSync(join(directory, 'audit', leftover), '');
+  const trail = trailIn(directory);
+  for (const index of [2, 3]) note(trail, index);
+  await trail.close();
+  expect(await indexesIn(trail)).toEqual([1, 2, 3]);
+});

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import type { Position } from '../../../src/core/raft/entry.ts';
 import type { RecordChange } from '../../../src/core/records/records.ts';
+import { WaitMeter } from '../../../src/core/replica/health/wait-meter.ts';
 import type { Purged, Staged, StateSynced, Written } from '../../../src/core/replica/shared/input.ts';
 import type { Output } from '../../../src/core/replica/shared/output.ts';
-import { DiskWriter } from '../../../src/node/disk/disk-writer.ts';
+import { DiskWriter, type DiskWriterOptions } from '../../../src/node/disk/disk-writer.ts';
 import type { LogStorage } from '../../../src/node/storage/log-storage.ts';
 import type { StateStorage } from '../../../src/node/storage/state-storage.ts';
 import { EMPTY_OUTPUT } from '../../core/replica/empty-output.ts';
@@ -23,7 +24,7 @@ class Bench {
   /** Decides whether the log's `writeSync` performs the write. */
   atOnce: () => boolean = () => false;
 
-  constructor() {
+  constructor(options: Partial<DiskWriterOptions> = {}) {
     const log: LogStorage = {
       open: () => Promise.reject(new Error('not here')),
       write: ({ id }) => this.#begin(`log ${id}`),
@@ -54,6 +55,7 @@ class Bench {
       applied: at(0),
       onInput: (input) => this.inputs.push(describeInput(input)),
       onFailure: (error) => this.failures.push(error),
+      ...options,
     });
   }
 
@@ -205,4 +207,20 @@ test('after a failed write no other write starts, and the failure is reported on
   bench.disk.execute({ ...EMPTY_OUTPUT, state: { changes: held(change('b')), applied: at(11) } });
   await new Promise((resolve) => setImmediate(resolve));
   expect(bench.trace).toEqual(['replace 9']);
+});
+
+test.each([
+  ['state a 1', { state: { changes: held([change('a')]), applied: at(1) } }],
+  ['replace 1', { replaceState: { applied: at(1) } }],
+])('the task "%s" waits for the audit log, and that wait counts as a state write', async (task, output) => {
+  const meter = new WaitMeter(10);
+  const syncs: (() => void)[] = [];
+  const bench = new Bench({ meter, beforeStateWrite: () => new Promise((resolve) => syncs.push(resolve)) });
+  bench.disk.execute({ ...EMPTY_OUTPUT, ...output });
+  await new Promise((resolve) => setImmediate(resolve));
+  meter.tick(0, 0);
+  expect([bench.trace, meter.stateWaitMs]).toEqual([[], 10]);
+  syncs[0]!();
+  await bench.finish(task);
+  expect(meter.stateWaitMs).toBe(0);
 });
