@@ -12,7 +12,7 @@ import { capClientLimits } from './clients/cap-client-limits.ts';
 import type { NodeConfig } from './config.ts';
 import { forceNewCluster } from './disk/force-new-cluster.ts';
 import { openStorages } from './disk/open-storages.ts';
-import { restore, reportDamage } from './disk/restore.ts';
+import { adviseRebuild, restore, reportDamage, reviewQuarantine } from './disk/restore.ts';
 import { closeStorages, type OpenStorages, markLogCreated } from './disk/storages.ts';
 import { type EventLog, SILENT_LOG, withoutRepeats } from './event-log.ts';
 import { Metrics } from './metrics/metrics.ts';
@@ -84,7 +84,10 @@ async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<R
   const storages = await (parts.openStorages ?? openStorages)(config, metrics);
   try {
     const endLoading = logLoadingProgress(metrics, log);
-    const opening = [storages.log.open(), storages.state.open()] as const;
+    const opening = [
+      storages.log.open(),
+      storages.state.open().catch((error: unknown) => adviseRebuild(error, storages)),
+    ] as const;
     // Wait for both storages even if one fails, so that the cleanup never closes a storage that is still opening.
     await Promise.allSettled(opening);
     endLoading();
@@ -93,6 +96,7 @@ async function assembleNode(settings: NodeConfig, parts: NodeOptions): Promise<R
     const found = await restore(storages.log, contents, state, NO_CONFIGURATION);
     const restored = await forceNewCluster(storages, identity, config.address, found);
     reportDamage(contents, state, restored, identity, log);
+    await reviewQuarantine(storages, restored, log);
     const node = new AssembledNode(config, root, log, metrics, storages, identity, restored, tls);
     await node.start(parts.waitsForAddress === true);
     void node.stopped.then(() => tls?.close());

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { nodeConfig, type NodeSettings } from '../../src/node/config.ts';
-import { startNode } from '../../src/node/node.ts';
+import { type NodeOptions, startNode } from '../../src/node/node.ts';
 import type { RunningNode } from '../../src/node/running-node.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { probe } from '../support/probe.ts';
@@ -34,7 +34,11 @@ export class Disks implements AsyncDisposable {
     return join(this.path, `n${id}`);
   }
 
-  async start(id: number, changes: Partial<NodeSettings> = {}): Promise<RunningNode> {
+  async start(
+    id: number,
+    changes: Partial<NodeSettings> = {},
+    options: NodeOptions = {},
+  ): Promise<RunningNode> {
     const members = this.addresses.map((address, at) => ({ id: at + 1, address }));
     const settings = {
       id,
@@ -44,7 +48,7 @@ export class Disks implements AsyncDisposable {
       tickMs: 5,
       ...changes,
     };
-    const node = await startNode(nodeConfig(settings));
+    const node = await startNode(nodeConfig(settings), options);
     this.#running.add(node);
     return node;
   }

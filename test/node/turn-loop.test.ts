@@ -49,6 +49,7 @@ async function startLoop(): Promise<(...inputs: readonly Input[]) => Promise<rea
     onInterrupted: () => expect.fail('there is no time limit'),
     isLowOnSpace: () => false,
     sendProbe: () => undefined,
+    beforeStateWrite: () => Promise.resolve(),
     onDiskFailure: (error) => expect.fail(String(error)),
   });
   const turn = vi.spyOn(replica, 'turn');

@@ -98,7 +98,7 @@ async function readSurvivor(directory: string, identity: Identity): Promise<Surv
   const path = join(directory, 'state');
   const state = new LevelState({
     directory: path,
-    valuesOnDisk: (await new StateDirectory(path, 0).hasValuesOnDisk()) ? COLD_VALUE_LIMITS : undefined,
+    valuesOnDisk: (await new StateDirectory(path).hasValuesOnDisk()) ? COLD_VALUE_LIMITS : undefined,
     packing: { codec: msgpackCodec, openRecordsMax: 1 },
     keepsDamaged: true,
   });

@@ -4,12 +4,13 @@ import type { Configuration } from '../../core/raft/configuration.ts';
 import type { HardState, Position } from '../../core/raft/entry.ts';
 import type { Restored } from '../../core/replica/shared/restored.ts';
 import { assert } from '../../lib/base/assert.ts';
-import { StoreError } from '../../lib/base/errors.ts';
+import { ERROR_FACTS, StoreError } from '../../lib/base/errors.ts';
 import type { EventLog } from '../event-log.ts';
 import type { Identity } from '../storage/identity.ts';
 import type { LogContents, LogStorage } from '../storage/log-storage.ts';
 import type { StateContents } from '../storage/state-storage.ts';
 import { rebaseDamagedLog } from './damaged-log.ts';
+import type { NodeStorages } from './storages.ts';
 
 /** How a node's log relates to its state. */
 export type Fit =
@@ -87,4 +88,39 @@ export function reportDamage(
       ? identity.peers?.size === 0 && identity.joined === undefined
       : decodeConfiguration(members).members.size === 1;
   if (isAlone) throw new StoreError('LOG_CORRUPT', `${what}; no other node has the lost entries`);
+}
+
+/**
+ * Removes surplus quarantined states. If the state is behind the log's base, logs an error that names the others.
+ *
+ * @throws StoreError DISK_FULL, DISK_FAILED
+ */
+export async function reviewQuarantine(
+  { state }: NodeStorages,
+  { applied, base }: Restored,
+  log: EventLog,
+): Promise<void> {
+  const isComplete = applied.index >= base.index;
+  const kept = (await state.pruneQuarantine?.({ isComplete })) ?? [];
+  if (isComplete) return;
+  log.error('state incomplete', {
+    message: `the state ends at entry ${applied.index}, but the log starts after entry ${base.index}`,
+    quarantined: kept.join(', '),
+    advice:
+      'The node waits for a snapshot from a leader. If no other node has the data, a quarantined state may be the only ' +
+      'copy: see "Quarantined states" in the troubleshooting guide.',
+  });
+}
+
+/** Rethrows the error of a state that does not open. For a disk failure of unknown cause, a node with peers gets advice. */
+export function adviseRebuild(error: unknown, { identity, addresses }: NodeStorages): never {
+  // The membership is in the unreadable state, but the node has stored the address of each member that it has reached.
+  const hasPeers =
+    identity.beginsAlone !== true && [...addresses.keys()].some((id) => id !== identity.nodeId);
+  if (!hasPeers || !(error instanceof StoreError) || error.advice !== ERROR_FACTS.DISK_FAILED.advice)
+    throw error;
+  const advice =
+    'Check the disk, and start the node again. If the error persists and the other nodes are healthy, start it once ' +
+    'with --rebuild.';
+  throw new StoreError(error.code, error.message, { cause: error.cause, outcome: error.outcome, advice });
 }

@@ -126,7 +126,7 @@ export class Roster {
   }
 
   /**
-   * Updates the members from the configurations in the log.
+   * Updates the members from the configurations in the log, and forgets the addresses of removed ones.
    *
    * @param active - the latest configuration in the log
    * @param applied - the latest configuration that is committed and applied
@@ -134,6 +134,8 @@ export class Roster {
   follow(active: Configuration, applied: Configuration): void {
     this.#active = active.members.size === 0 ? undefined : active;
     this.#applied = applied.members.size === 0 ? undefined : applied;
+    const retained = [...this.#learned].filter(([id]) => this.statusOf(id).kind !== 'removed');
+    if (retained.length < this.#learned.size) this.#learned = new Map(retained);
   }
 
   /** Records the members' incarnations (data directory ids) when the cluster is formed. */
@@ -186,8 +188,7 @@ export class Roster {
     const before = this.#learned.get(id) ?? [];
     if (before[0] === address || (id !== this.#self.id && this.statusOf(id).kind !== 'member')) return;
     const addresses = [...new Set([address, ...before])].slice(0, LEARNED_MAX);
-    const retained = [...this.#learned].filter(([other]) => this.statusOf(other).kind !== 'removed');
-    this.#learned = new Map([...retained, [id, addresses]]);
+    this.#learned = new Map([...this.#learned, [id, addresses]]);
   }
 
   #memberOf(id: NodeId): Member | undefined {

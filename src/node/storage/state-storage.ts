@@ -32,8 +32,13 @@ export interface ColdValueObserver {
  * @throws StoreError DISK_FULL, DISK_FAILED
  */
 export interface StateStorage {
-  /** Opens or creates the state, and reads all of it. A state that does not open, or fails its checks, is quarantined. */
+  /** Opens or creates the state, and reads all of it. Only a state that is evidently corrupt is quarantined. */
   open(): Promise<StateContents>;
+  /**
+   * Removes surplus quarantined states after `open`. The state is complete unless it is behind the log's base. Returns
+   * the directories that may hold what an incomplete state lacks, oldest first.
+   */
+  pruneQuarantine?(state: { readonly isComplete: boolean }): Promise<readonly string[]>;
   /**
    * Stores one atomic batch. A power failure before `sync` may lose it. Calls may overlap, and take effect in order.
    * The changes are read incrementally, and must not be modified before the promise settles.

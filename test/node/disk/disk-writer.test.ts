@@ -210,7 +210,7 @@ test('after a failed write no other write starts, and the failure is reported on
 });
 
 test.each([
-  ['state a 1', { state: { changes: held([change('a')]), applied: at(1) } }],
+  ['state a 1', { state: { changes: held(change('a')), applied: at(1) } }],
   ['replace 1', { replaceState: { applied: at(1) } }],
 ])('the task "%s" waits for the audit log, and that wait counts as a state write', async (task, output) => {
   const meter = new WaitMeter(10);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { cp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Level } from 'level';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -17,6 +17,7 @@ import { BLOCK_PREFIX, blockKey, sealValue } from '../../../src/node/storage/sta
 import { inTemporaryDirectory, temporaryDirectory } from '../../support/temporary-directory.ts';
 import { stateStorageContract } from './contract/state-storage.ts';
 import { PACKING, recordsOf, StoredRecords } from './contract/stored-records.ts';
+import { makeUnreadable } from './make-unreadable.ts';
 
 const stateIn = (directory: string): LevelState => new LevelState({ directory, packing: PACKING });
 
@@ -261,15 +262,65 @@ test('a corrupt or missing pointer is reported, and the database is retained', a
   expect((await contentsOf(directory)).setAside?.reason).toBe('state-1 is missing');
 });
 
-test('only the last two quarantined states are retained', async () => {
+test('without its pointer, a database is not deleted in favour of a staged one', async () => {
   const directory = temporaryDirectory();
-  await contentsOf(directory);
-  for (let times = 0; times < 4; times++) {
-    await rm(join(directory, 'current'));
-    await contentsOf(directory);
-  }
-  const retained = (await readdir(directory)).filter((name) => name.startsWith('set-aside-'));
-  expect(retained).toStrictEqual(['set-aside-3', 'set-aside-4']);
+  await fill(directory);
+  await mkdir(join(directory, 'state-2'));
+  await rm(join(directory, 'current'));
+  const { setAside } = await contentsOf(directory);
+  expect(await readdir(setAside!.directory)).toContain('CURRENT');
+});
+
+async function changeFiles(
+  database: string,
+  names: RegExp,
+  change: (path: string) => Promise<void>,
+): Promise<void> {
+  for (const name of await readdir(database)) if (names.test(name)) await change(join(database, name));
+}
+
+test.each<[string, RegExp, (path: string) => Promise<void>]>([
+  ['CURRENT is missing', /^CURRENT/, rm],
+  ['CURRENT is empty', /^CURRENT/, truncate],
+  ['the manifest is missing', /^MANIFEST/, rm],
+  ['the manifest is empty', /^MANIFEST/, truncate],
+  ['a table is missing', /ldb$/, rm],
+  ['a table is empty', /ldb$/, truncate],
+  ['a table is truncated', /ldb$/, (path) => truncate(path, 100)],
+])('the state is quarantined if %s', async (_, names, damage) => {
+  const directory = temporaryDirectory();
+  await fill(directory);
+  await changeFiles(join(directory, 'state-1'), names, damage);
+  expect((await contentsOf(directory)).setAside?.directory).toBe(join(directory, 'set-aside-1'));
+});
+
+test.each([/^CURRENT/, /^MANIFEST/, /ldb$/])('an error in reading %s quarantines nothing', async (names) => {
+  const directory = temporaryDirectory();
+  await fill(directory);
+  const before = await contentsOf(directory);
+  const repair = await makeUnreadable(join(directory, 'state-1'), names);
+  await expect(contentsOf(directory)).rejects.toMatchObject({ code: 'DISK_FAILED' });
+  await repair();
+  expect(await contentsOf(directory)).toStrictEqual(before);
+});
+
+test('a state in the format of a later release is refused, and stays in place', async () => {
+  const directory = temporaryDirectory();
+  await fill(directory);
+  const mark = sealValue('m', { value: msgpackCodec.encode([99]), bytes: 0, stamp: 0 });
+  await rawDatabase(directory, (level) => level.put('m', mark));
+  await expect(contentsOf(directory)).rejects.toMatchObject({ code: 'DIRECTORY_MISMATCH' });
+  expect(await readdir(directory)).not.toContain('set-aside-1');
+});
+
+test("a received snapshot survives an error in reading LevelDB's log", async () => {
+  const directory = temporaryDirectory();
+  const state = stateIn(directory);
+  await state.open();
+  await state.replace({ index: 7, term: 1 });
+  await state.close();
+  await makeUnreadable(join(directory, 'state-2'), /log$/);
+  expect(await contentsOf(directory)).toMatchObject({ applied: { index: 7 }, setAside: undefined });
 });
 
 test('only one state can be open in a directory', async () => {

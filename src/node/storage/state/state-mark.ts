@@ -1,6 +1,7 @@
 import type { Position } from '../../../core/raft/entry.ts';
 import { present } from '../../../lib/base/assert.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
+import { StoreError } from '../../../lib/base/errors.ts';
 
 /**
  * A summary of all records, stored with every batch: the applied log position, the record count, and the sum of the records'
@@ -47,14 +48,19 @@ export function encodeMark(codec: Codec, { applied, count, sum, ages }: StateMar
   return codec.encode([FORMAT, applied.index, applied.term, count, sum, ...ages]);
 }
 
-/** Decodes a `StateMark`, including the formats of earlier releases. @throws Error if the format is unknown */
+/** Decodes a `StateMark`, including the formats of earlier releases. @throws StoreError DIRECTORY_MISMATCH */
 export function decodeMark(codec: Codec, bytes: Uint8Array): StateMark {
   const fields = codec.decode(bytes) as number[];
   // The oldest format has one row per record, and no blocks.
   if (fields[0] === FORMAT_OF_ROWS) fields.push(FIRST_BLOCK);
   // This format has exactly two ages (storage generations), and stores only the second one's first block number.
   else if (fields[0] === FORMAT_OF_TWO_AGES) fields.splice(AGES_AT, 0, FIRST_BLOCK);
-  else if (fields[0] !== FORMAT) throw new Error(`format ${fields[0]} is from another release`);
+  else if (fields[0] !== FORMAT)
+    throw new StoreError(
+      'DIRECTORY_MISMATCH',
+      `the state has format ${fields[0]}, which is from another release`,
+      { advice: 'Start the node with the release that last used this directory. Its data is intact.' },
+    );
   const field = (at: number): number => present(fields[at], 'a sound mark has all its fields');
   return {
     applied: { index: field(1), term: field(2) },
