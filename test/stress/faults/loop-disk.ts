@@ -9,6 +9,14 @@ const UNMOUNT_TIMEOUT_MS = 60_000;
 const BALLAST = 'ballast';
 const FILL_STEP_BYTES = 16 * 1024;
 
+const FILE_SYSTEMS = {
+  // `-m 0` reserves no space for root, which nodes running as root could otherwise use on a full disk.
+  ext4: { mkfs: ['-F', '-m', '0', '-E', 'lazy_itable_init=1,lazy_journal_init=1'], mount: 'noinit_itable' },
+  xfs: { mkfs: ['-f'], mount: 'nouuid' },
+} as const;
+
+export type FileSystemType = keyof typeof FILE_SYSTEMS;
+
 /**
  * Perl script that shuts down file systems with the ioctl FS_IOC_SHUTDOWN, `_IOR('X', 125, __u32)`. The value 2 means
  * immediately, without flushing the journal. One process does this for all disks, within a millisecond.
@@ -18,26 +26,29 @@ const SHUTDOWN =
   'ioctl($d, 0x8004587d, $how) or die "$_: $!" }';
 
 /**
- * File system for one node: an ext4 image on a loop device. It can simulate a power failure, which preserves all synced
+ * File system for one node: an image on a loop device. It can simulate a power failure, which preserves all synced
  * data and possibly some unsynced data. It can also be filled up. Requires root.
  */
 export class LoopDisk {
   /** Directory on which the file system is mounted. */
   readonly path: string;
-  readonly #image: string;
+  readonly image: string;
   readonly #bytes: number;
+  readonly #type: FileSystemType;
+  #mounted = '';
 
-  constructor(folder: string, name: string, bytes: number) {
+  constructor(folder: string, name: string, bytes: number, type: FileSystemType = 'ext4') {
+    this.#type = type;
     this.path = join(folder, name);
-    this.#image = join(folder, `${name}.img`);
+    this.image = join(folder, `${name}.img`);
     this.#bytes = bytes;
   }
 
   /** Returns what this host lacks for such a disk; undefined if nothing is missing. */
-  static missing(): string | undefined {
+  static missing(type: FileSystemType = 'ext4'): string | undefined {
     if (process.platform !== 'linux') return 'Linux';
     if (!isRoot()) return 'root';
-    const absent = ['mkfs.ext4', 'mount', 'umount', 'losetup', 'perl'].filter((name) => !hasProgram(name));
+    const absent = [`mkfs.${type}`, 'mount', 'umount', 'losetup', 'perl'].filter((name) => !hasProgram(name));
     if (absent.length > 0) return absent.join(', ');
     return existsSync('/dev/loop-control') ? undefined : '/dev/loop-control';
   }
@@ -45,21 +56,11 @@ export class LoopDisk {
   /** Creates an empty file system and mounts it. */
   async create(): Promise<void> {
     mkdirSync(this.path, { recursive: true });
-    const file = await open(this.#image, 'w');
+    const file = await open(this.image, 'w');
     await file.truncate(this.#bytes);
     await file.close();
-    // `-m 0` reserves no space for root, which nodes running as root could otherwise use on a full disk.
-    await shell(
-      'mkfs.ext4',
-      '-q',
-      '-F',
-      '-m',
-      '0',
-      '-E',
-      'lazy_itable_init=1,lazy_journal_init=1',
-      this.#image,
-    );
-    await this.#mount();
+    await shell(`mkfs.${this.#type}`, '-q', ...FILE_SYSTEMS[this.#type].mkfs, this.image);
+    await this.mount();
   }
 
   /** Cuts the power of all these disks at once. From then on, processes that use them get EIO. */
@@ -80,8 +81,8 @@ export class LoopDisk {
 
   /** Restores the power. All processes that used the disk must have exited. */
   async remount(): Promise<void> {
-    await this.#unmount();
-    await this.#mount();
+    await this.unmount();
+    await this.mount();
   }
 
   /** Flushes all writes, so that no later power failure can undo them. */
@@ -120,11 +121,21 @@ export class LoopDisk {
     } catch {
       // It was not mounted.
     }
-    rmSync(this.#image, { force: true });
+    rmSync(this.image, { force: true });
   }
 
-  async #mount(): Promise<void> {
-    await shell('mount', '-o', 'loop,noatime', this.#image, this.path);
+  /** Mounts the image, or a copy of it. */
+  async mount(image: string = this.image): Promise<void> {
+    await shell(
+      'mount',
+      '-t',
+      this.#type,
+      '-o',
+      `loop,noatime,${FILE_SYSTEMS[this.#type].mount}`,
+      image,
+      this.path,
+    );
+    this.#mounted = image;
   }
 
   /**
@@ -132,7 +143,7 @@ export class LoopDisk {
    * Then waits until the kernel has released the file system. Mount namespaces that other processes created meanwhile
    * keep it in use, and a new mount would find it still shut down.
    */
-  async #unmount(): Promise<void> {
+  async unmount(): Promise<void> {
     await waitUntil({ what: `unmounting ${this.path}`, timeoutMs: UNMOUNT_TIMEOUT_MS }, async () => {
       try {
         await shell('umount', this.path);
@@ -142,8 +153,8 @@ export class LoopDisk {
       }
     });
     await waitUntil(
-      { what: `the system to give up ${this.#image}`, timeoutMs: UNMOUNT_TIMEOUT_MS },
-      async () => ((await shell('losetup', '-j', this.#image)).trim() === '' ? true : undefined),
+      { what: `the system to give up ${this.#mounted}`, timeoutMs: UNMOUNT_TIMEOUT_MS },
+      async () => ((await shell('losetup', '-j', this.#mounted)).trim() === '' ? true : undefined),
     );
   }
 }
