@@ -3,7 +3,8 @@
  * scenarios on real file systems, rebuilds the disks as power cuts could have left them, and checks each such state.
  * Unlike `power-cuts`, it also drops, reorders and tears the writes that a device has not flushed. It needs root and FUSE.
  *
- * The seed selects the cuts, but each recording differs, so the files of a failed state are kept.
+ * The seed selects the cuts, but each recording differs, so the files of a failed state are kept. On a host where other
+ * processes create mount namespaces, run it under `unshare --mount`, since those would keep its disks in use.
  */
 
 import { createHash, randomInt } from 'node:crypto';

@@ -11,7 +11,14 @@ test(
   'whatever was acknowledged survives dropped, reordered, torn and failed writes',
   { timeout: 1_200_000 },
   async () => {
-    const child = spawn(process.execPath, [PROGRAM, '--states=60', `--seed=${process.env['SEED']}`]);
+    // A mount namespace that another test creates would inherit the disks, and keep them from being unmounted.
+    const child = spawn('unshare', [
+      '--mount',
+      process.execPath,
+      PROGRAM,
+      '--states=60',
+      `--seed=${process.env['SEED']}`,
+    ]);
     onTestFinished(() => void child.kill());
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
