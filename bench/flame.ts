@@ -10,7 +10,7 @@ import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { fetchStages } from '../cluster/node-stages.ts';
-import { NodeHttp } from '../src/client/access/node-http.ts';
+import { connect } from '../src/client/client.ts';
 import { pagesOf } from './benchmarks/collections.ts';
 import { startJobs } from './benchmarks/jobs.ts';
 import { fill, keyOf, VALUE } from './benchmarks/keys.ts';
@@ -132,7 +132,8 @@ async function operationOn(op: string): Promise<(sequence: number) => Promise<vo
 async function printStages(leader: number): Promise<void> {
   const endpoint = target.cluster.addressOf(leader);
   const access = target instanceof SecuredKvorum ? target.access : {};
-  const stages = (await fetchStages(new NodeHttp({ endpoints: endpoint, ...access }), endpoint)) ?? [];
+  await using client = connect(endpoint, access);
+  const stages = (await fetchStages(client, endpoint)) ?? [];
   const rows = stages.map(({ stage, count, p50Us, p99Us }) =>
     [stage.padEnd(10), ...[count, p50Us, p99Us].map((each) => String(Math.round(each)).padStart(9))].join(
       ' ',

@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
-import type { NodeHttp } from '../src/client/access/node-http.ts';
 import { expectOk } from '../src/client/access/request-node.ts';
+import type { Client } from '../src/client/client.ts';
 import { isRefusal } from '../src/client/connections/refused-client.ts';
 import { StoreError } from '../src/lib/base/errors.ts';
 import type { StageReport } from '../src/node/metrics/stage-histograms.ts';
@@ -13,12 +13,12 @@ const RESPONSE_TIMEOUT_MS = 1_000;
  * @throws StoreError if the node rejects the caller
  */
 export async function fetchStages(
-  http: NodeHttp,
+  client: Client,
   endpoint: string,
 ): Promise<readonly StageReport[] | undefined> {
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
   try {
-    const answer = await http.request(endpoint, { method: 'GET', path: '/stages', signal });
+    const answer = await client.requestNode(endpoint, { method: 'GET', path: '/stages', signal });
     return JSON.parse(await text(await expectOk(answer))) as readonly StageReport[];
   } catch (error) {
     if (error instanceof StoreError && isRefusal(error)) throw error;

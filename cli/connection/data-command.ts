@@ -2,13 +2,12 @@
 
 import { relative } from 'node:path';
 import { type Command, type CommandOptions, Option } from 'commander';
-import type { NodeHttp } from '../../src/client/access/node-http.ts';
 import type { Client } from '../../src/client/client.ts';
 import { DEFAULT_DIRECTORY, DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import type { ClientOptions, ConnectionEvent } from '../../src/client/options.ts';
 import { addressesIn, withSource } from '../../src/client/target/resolve-target.ts';
 import { StoreError } from '../../src/lib/base/errors.ts';
-import { context, withCommandEnvironment } from '../context.ts';
+import { context } from '../context.ts';
 import { parseTime, timeOption } from '../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { CommandFailure, describeFailure } from '../output/failure.ts';
@@ -40,8 +39,6 @@ export interface CliContext {
   readonly signal: AbortSignal;
   /** Options for every client call: the timeout and the signal. */
   readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
-  /** Returns an HTTP client for requests to individual nodes. */
-  readonly http: () => Promise<NodeHttp>;
 }
 
 export interface DataCommandOptions extends CommandOptions {
@@ -114,7 +111,6 @@ export async function withClient<Result>(
   // The token of a saved login would expire while a server runs.
   const own = server === undefined ? interactive : { ...server, token: undefined };
   let client: Client | undefined;
-  let http: Promise<NodeHttp> | undefined;
   try {
     client = await connectTo(flags.target, {
       timeoutMs,
@@ -122,13 +118,12 @@ export async function withClient<Result>(
       ...own,
     });
     if (flags.json !== true) noteSkipped(flags.endpoints, client);
-    return await act({ client, signal, call: { timeoutMs, signal }, http: () => (http ??= nodeHttp(flags)) });
+    return await act({ client, signal, call: { timeoutMs, signal } });
   } catch (error) {
     throw error instanceof StoreError ? await explain(error, flags) : error;
   } finally {
     waiting.end();
     await client?.close();
-    (await http)?.close();
   }
 }
 
@@ -148,12 +143,6 @@ export function onCluster<Typed extends readonly unknown[]>(
 function noteSkipped(named: string, { endpoints }: Client): void {
   const skipped = addressesIn(named).filter((address) => !endpoints.includes(address));
   if (skipped.length > 0) note(`skipping ${skipped.join(', ')}, which your login does not list`);
-}
-
-/** Creates an HTTP client with the same endpoints and credentials as the command's client. */
-async function nodeHttp(flags: DataFlags): Promise<NodeHttp> {
-  const { NodeHttp } = await import('../../src/client/access/node-http.ts');
-  return withCommandEnvironment(() => new NodeHttp({ endpoints: flags.endpoints, ...accessOf(flags) }));
 }
 
 async function explain(error: StoreError, flags: ClientFlags): Promise<CommandFailure> {

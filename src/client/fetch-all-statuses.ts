@@ -1,7 +1,7 @@
 import type { NodeId } from '../lib/base/flavor.ts';
-import { formatHostPort } from '../lib/text/format-host-port.ts';
 import type { MemberAddress, NodeStatus } from '../wire/client-frames.ts';
 import type { ClusterChannel } from './cluster-channel.ts';
+import { atAddress } from './connections/endpoint-survey.ts';
 import type { CallOptions } from './options.ts';
 
 /** The status of one node, or the error that occurred while fetching it. */
@@ -68,8 +68,7 @@ async function probeNode(
 ): Promise<ProbeResult> {
   try {
     const { status, members, otherAddresses } = await channel.probe(endpoint, options);
-    const port = Number(endpoint.slice(endpoint.lastIndexOf(':') + 1));
-    const others = otherAddresses.map((address) => formatHostPort(address, port));
+    const others = otherAddresses.map((address) => atAddress(endpoint, address));
     return { report: { endpoint, status }, members, others };
   } catch (error) {
     return { report: { endpoint, error }, members: [], others: [] };

@@ -28,11 +28,11 @@ export function addStagesCommand(parent: Command): void {
     'npx kvorum stages --json',
     'npx kvorum stages --endpoints 127.0.0.1:7401',
   ]);
-  onCluster(command, async ({ client, call, http }, flags: DataFlags) => {
+  onCluster(command, async ({ client, call }, flags: DataFlags) => {
     const nodes: NodeStages[] = [];
     const reports = await client.statusAll(call);
     for (const report of reports) {
-      const stages = 'status' in report ? await fetchStages(await http(), report.endpoint) : undefined;
+      const stages = 'status' in report ? await fetchStages(client, report.endpoint) : undefined;
       if ('error' in report || stages === undefined) note(`${report.endpoint}: does not respond`);
       else {
         const { nodeId, role } = report.status;

@@ -42,14 +42,13 @@ const CREDENTIAL_LABELS: Readonly<Record<Whoami['by'], string>> = {
 };
 
 /** Asks the nodes for the caller's identity, one after another until one responds. Every node knows all users. */
-async function fetchWhoami({ client, call, http }: CliContext): Promise<Whoami> {
-  const nodes = await http();
+async function fetchWhoami({ client, call }: CliContext): Promise<Whoami> {
   await client.ready(call);
   let failure: unknown;
   for (const endpoint of client.endpoints) {
     try {
       const request = { method: 'GET', path: '/whoami', signal: call.signal } as const;
-      return JSON.parse(await text(await expectOk(await nodes.request(endpoint, request)))) as Whoami;
+      return JSON.parse(await text(await expectOk(await client.requestNode(endpoint, request)))) as Whoami;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       // Nodes of earlier releases do not serve this path.

@@ -1,4 +1,5 @@
 import { json } from 'node:stream/consumers';
+import type { AccessOptions } from '../../client/access/access-options.ts';
 import { expectOk } from '../../client/access/request-node.ts';
 import type { Client } from '../../client/client.ts';
 import { errorMessage, StoreError } from '../../lib/base/errors.ts';
@@ -9,7 +10,10 @@ import type { ApiLimits } from './api-limits.ts';
 type Access = { readonly token: string } | { readonly anonymous: true };
 
 /** Connects to these nodes with a caller's credentials, and with none of the server's. */
-export type ConnectCaller = (access: Access, endpoints: readonly string[]) => Client;
+export type ConnectCaller = (
+  access: Access & Pick<AccessOptions, 'learned'>,
+  endpoints: readonly string[],
+) => Client;
 
 interface Caller extends PooledCaller {
   /** Name of the token's user; undefined unless the nodes have accepted the token, or are being asked. */

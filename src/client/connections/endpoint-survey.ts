@@ -103,6 +103,6 @@ function nameOf({ endpoint, addresses }: Link): string {
 }
 
 /** Returns the endpoint with its host name replaced by the address. */
-function atAddress(endpoint: string, address: string): string {
+export function atAddress(endpoint: string, address: string): string {
   return formatHostPort(address, Number(endpoint.slice(endpoint.lastIndexOf(':') + 1)));
 }

@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DrillCluster } from '../../../cluster/drill-cluster.ts';
 import { serveShop } from '../../../src/apps/shop/serve-shop.ts';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { connect } from '../../../src/client/client.ts';
 import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { until } from '../../support/until.ts';
@@ -88,7 +87,6 @@ test('a reader that resumes in a restored cluster gets a reset event', async () 
   const backup = await requestBackup({
     client: shop.client,
     call,
-    http: () => Promise.resolve(new NodeHttp({})),
   });
   await using restored = await DrillCluster.start(backup);
   const lost = await shop.client.shop.products.add({ name: 'Lost', priceMinor: 1, stock: 1 });
@@ -106,7 +104,7 @@ test('a reader that resumes in a restored cluster gets a reset event', async () 
 test('a reader gets a reset event after a second restore, which skips few revisions', async () => {
   const call = { timeoutMs: TIMEOUT_MS, signal: new AbortController().signal };
   const restore = async (client: typeof shop.client) =>
-    DrillCluster.start(await requestBackup({ client, call, http: () => Promise.resolve(new NodeHttp({})) }));
+    DrillCluster.start(await requestBackup({ client, call }));
   await using first = await restore(shop.client);
   await using parent = connect(first.address, { timeoutMs: TIMEOUT_MS });
   await using second = await restore(parent);

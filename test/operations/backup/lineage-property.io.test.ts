@@ -5,7 +5,6 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';
 import { PROTOCOL_14, PROTOCOL_VERSION } from '../../../src/lib/base/version.ts';
@@ -61,7 +60,7 @@ class Site {
     this.#running = new LogShipper({
       client: clock.observe(client),
       plan: 'main',
-      reader: clock.observe(new LogReader(client, new NodeHttp({}))),
+      reader: clock.observe(new LogReader(client)),
       target: clock.observe(folderTarget(client, TO, [], this.#storage)),
       takeBackup: clock.observe((signal: AbortSignal) => this.backUp({}, signal)),
       notify: () => undefined,

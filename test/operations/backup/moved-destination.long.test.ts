@@ -2,7 +2,6 @@
 
 import { cpSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
 import { LogReader } from '../../../src/operations/backup/log/log-reader.ts';
 import { DiskStorage } from '../../../src/operations/backup/storage/disk-storage.ts';
@@ -18,7 +17,7 @@ test('a moved destination is not read beyond the entries that the cluster still 
   await site.shipping.stop();
   const { lastIndex } = (await site.shipping.ranges()).at(-1)!;
   await site.client.past.erase();
-  const reader = new LogReader(site.client, new NodeHttp({}));
+  const reader = new LogReader(site.client);
   await until('the compaction', () =>
     reader.read(lastIndex, new AbortController().signal).then(
       () => false,

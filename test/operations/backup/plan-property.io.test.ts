@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { rangeKv } from '../../../src/core/machine/store/keys/kv-records.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
@@ -62,7 +61,7 @@ class Plan {
     const running = new LogShipper({
       client: clock.observe(this.#client),
       plan: 'main',
-      reader: clock.observe(new LogReader(this.#client, new NodeHttp({}))),
+      reader: clock.observe(new LogReader(this.#client)),
       target: clock.observe(folderTarget(this.#client, folder, key.recipients)),
       takeBackup: clock.observe((signal: AbortSignal) => this.backUp(key.recipients, {}, signal)),
       notify: () => undefined,

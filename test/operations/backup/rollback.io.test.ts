@@ -3,7 +3,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { LogReader } from '../../../src/operations/backup/log/log-reader.ts';
 import { PendingSegment } from '../../../src/operations/backup/log/pending-segment.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -78,8 +77,7 @@ test.each([false, true])('shipping continues after a crash; encrypted: %s', asyn
 
 test('a shipper that outlives a rollback notices that the next entries are of another history', async () => {
   await using site = await RevertedSite.start();
-  const read = (after?: number) =>
-    new LogReader(site.client, new NodeHttp({})).read(after, new AbortController().signal);
+  const read = (after?: number) => new LogReader(site.client).read(after, new AbortController().signal);
   const segment = new PendingSegment((await read()).header.lastIndex);
   await site.write();
   segment.add(await read(segment.lastIndex));

@@ -1,7 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { setImmediate as nextRound } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { type Client, connect } from '../../../src/client/client.ts';
 import { requestBackup } from '../../../src/client/cluster/request-backup.ts';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
@@ -107,16 +106,14 @@ export function createScheduler(
   more: Partial<BackupSchedulerOptions> = {},
 ): StartedScheduler {
   const events: BackupSchedulerEvent[] = [];
-  const http = new NodeHttp({});
   const scheduler = new BackupScheduler({
     client,
     schedule: { plan: 'main', everyMs: DAY_MS, lateMs: 2 * DAY_MS, schedule: 'daily' },
     cadence: { everyMs: DAY_MS, atMinutes: 180, weekday: 0, zone: BERLIN },
     target: typeof target === 'string' ? folderTarget(client, target) : target,
     retention: { timeZone: BERLIN.name },
-    request: (signal) =>
-      requestBackup({ client, call: { timeoutMs: TIMEOUT_MS, signal }, http: () => Promise.resolve(http) }),
-    reader: new LogReader(client, http),
+    request: (signal) => requestBackup({ client, call: { timeoutMs: TIMEOUT_MS, signal } }),
+    reader: new LogReader(client),
     notify: (each) => events.push(each),
     clock,
     ...more,

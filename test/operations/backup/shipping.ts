@@ -1,5 +1,4 @@
 import { onTestFinished } from 'vitest';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { LogRange, RetentionPolicy } from '../../../src/core/machine/features/backup/backup-requests.ts';
 import { StoreError } from '../../../src/lib/base/errors.ts';
@@ -42,7 +41,7 @@ export class Shipping {
     const running = new LogShipper({
       client: this.#client,
       plan: 'main',
-      reader: new LogReader(this.#client, new NodeHttp({})),
+      reader: new LogReader(this.#client),
       target: this.#target,
       takeBackup: this.takeBackup,
       notify: (event) => this.events.push(event),

@@ -12,7 +12,6 @@ import { buffer } from 'node:stream/consumers';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { scriptFlags } from '../../../bench/script-flags.ts';
 import { programPath } from '../../../cluster/spawn-process.ts';
-import { NodeHttp } from '../../../src/client/access/node-http.ts';
 import { connect } from '../../../src/client/client.ts';
 import { encodeLogChunk } from '../../../src/node/backup/log-chunk.ts';
 import { nodeConfig } from '../../../src/node/config.ts';
@@ -58,7 +57,7 @@ async function fill(): Promise<void> {
       await buffer((await encodeStream(Readable.from([bytes]), encoding)).bytes),
     );
   const names = new BackupNames(await describeCluster(client), 'main', { isEncrypted: true });
-  const [reader, { signal }] = [new LogReader(client, new NodeHttp({})), new AbortController()];
+  const [reader, { signal }] = [new LogReader(client), new AbortController()];
   let afterIndex = (await reader.read(undefined, signal)).header.lastIndex;
   mkdirSync(join(folder, LOG_DIRECTORY), { recursive: true });
   const backup = await fetch(`http://${address}/backup`, { method: 'POST' });

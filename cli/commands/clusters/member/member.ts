@@ -57,13 +57,12 @@ function addInviteMemberCommand(parent: Command): void {
 }
 
 /** Requests the CA from all nodes in parallel and uses the first response, so that one hanging node causes no delay. */
-async function authorityOf({ client, call, http }: CliContext): Promise<string> {
+async function authorityOf({ client, call }: CliContext): Promise<string> {
   await client.ready(call);
-  const nodes = await http();
   const answered = new AbortController();
   const signal = eitherSignal([call.signal, answered.signal, AbortSignal.timeout(call.timeoutMs)]);
   const ask = async (endpoint: string): Promise<string> => {
-    const answer = await nodes.request(endpoint, { method: 'GET', path: '/certificate', signal });
+    const answer = await client.requestNode(endpoint, { method: 'GET', path: '/certificate', signal });
     return (JSON.parse(await text(await requireAccepted(answer))) as { readonly ca: string }).ca;
   };
   try {

@@ -52,14 +52,14 @@ const NO_LEADER: Finding = {
 /** Adds `kvorum why slow`. */
 export function addSlowCommand(parent: Command): void {
   dataCommand(parent, 'slow', 'Why puts are slow', ['npx kvorum why slow']).action((flags: DataFlags) =>
-    withClient(flags, async ({ client, call, http }) => {
+    withClient(flags, async ({ client, call }) => {
       const before = await client.statusAll(call);
       await sleep(SAMPLE_WINDOW_MS, undefined, { signal: call.signal });
       const reports = await client.statusAll(call);
       const nodes: NodeStages[] = [];
       for (const report of reports) {
         if ('error' in report) continue;
-        const stages = await fetchStages(await http(), report.endpoint);
+        const stages = await fetchStages(client, report.endpoint);
         const { nodeId, role } = report.status;
         if (stages !== undefined) nodes.push({ nodeId, role, stages });
       }

@@ -1,7 +1,6 @@
 import { text } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { NodeConditions } from '../../../../src/apps/alerts/conditions/node-conditions.ts';
-import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import {
   type EvaluatedNode,
@@ -40,12 +39,12 @@ export function addUnreadyCommand(parent: Command): void {
     'npx kvorum why unready 10.0.0.2:7401',
   ]).argument('<node>', NODE_FORMS, parseNode);
   command.action((node: string, flags: DataFlags) =>
-    withClient(flags, async ({ client, call, http }) => {
+    withClient(flags, async ({ client, call }) => {
       const state = await inspectCluster({ client, call });
       requireAccess(state);
       const found = findNodeByName(node, state);
       if (found === undefined) throw await unknownNode(node, client, call);
-      const answer = found.status && (await fetchReadiness(await http(), found.endpoint, call.signal));
+      const answer = found.status && (await fetchReadiness(client, found.endpoint, call.signal));
       const timeoutMs = Math.min(call.timeoutMs, SPARES_TIMEOUT_MS);
       const spares = await client.spares
         .list({ ...call, timeoutMs, consistency: 'stale' })
@@ -88,13 +87,13 @@ interface Readiness {
 }
 
 async function fetchReadiness(
-  http: NodeHttp,
+  client: Client,
   endpoint: string,
   signal: AbortSignal,
 ): Promise<Readiness | undefined> {
   try {
     return JSON.parse(
-      await text(await http.request(endpoint, { method: 'GET', path: '/ready', signal })),
+      await text(await client.requestNode(endpoint, { method: 'GET', path: '/ready', signal })),
     ) as Readiness;
   } catch (error) {
     if (error instanceof StoreError || error instanceof SyntaxError) return undefined;

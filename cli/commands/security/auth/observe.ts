@@ -59,14 +59,13 @@ export function addObserveCommand(parent: Command): void {
 }
 
 /** Collects the requests that would be denied. Queries every node, because each knows only the requests it checked. */
-async function readRefusals({ client, call, http }: CliContext): Promise<readonly Refusal[]> {
-  const nodes = await http();
+async function readRefusals({ client, call }: CliContext): Promise<readonly Refusal[]> {
   // Connects with `ready`, which needs no permission, so that this command does not appear in its own output.
   await client.ready(call);
   const all = await Promise.all(
     client.endpoints.map(async (endpoint) => {
       try {
-        const answer = await nodes.request(endpoint, {
+        const answer = await client.requestNode(endpoint, {
           method: 'GET',
           path: '/observed',
           signal: call.signal,

@@ -34,18 +34,15 @@ async function sendBackup(
   send: (answer: Draft<'SnapshotResponse'>) => Promise<void>,
   { client, signal }: CallContext,
 ): Promise<void> {
-  const http = { request: client.requestNode.bind(client) };
   const call = { timeoutMs: BACKUP_START_MS, signal };
   const hash = createHash('sha256');
   let bytes = 0;
   // Once the nodes have accepted the caller's token, a denial can only mean that a permission is missing.
   await client.machine('sessions').query({ kind: 'count' }, call);
-  const backup = await requestBackup({ client, call, http: () => Promise.resolve(http) }).catch(
-    (cause: unknown) => {
-      const isDenied = cause instanceof StoreError && cause.code === 'DENIED';
-      throw isDenied ? new EtcdError('permission-denied', 'permission denied', { cause }) : cause;
-    },
-  );
+  const backup = await requestBackup({ client, call }).catch((cause: unknown) => {
+    const isDenied = cause instanceof StoreError && cause.code === 'DENIED';
+    throw isDenied ? new EtcdError('permission-denied', 'permission denied', { cause }) : cause;
+  });
   for await (const blob of backup) {
     hash.update(blob);
     bytes += blob.length;

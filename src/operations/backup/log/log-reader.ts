@@ -1,5 +1,4 @@
 import { buffer } from 'node:stream/consumers';
-import type { NodeHttp } from '../../../client/access/node-http.ts';
 import { expectOk } from '../../../client/access/request-node.ts';
 import type { Client } from '../../../client/client.ts';
 import { atEndpoint } from '../../../client/connections/refused-client.ts';
@@ -16,13 +15,11 @@ const CHUNK_TIMEOUT_MS = { min: 2_000, max: 60_000 } as const;
 /** Reads applied log entries from the nodes. It prefers the leader, because a follower may be cut off without knowing. */
 export class LogReader {
   readonly #client: Client;
-  readonly #http: Pick<NodeHttp, 'request'>;
   #leader: string | undefined;
   #timeoutMs: number = CHUNK_TIMEOUT_MS.min;
 
-  constructor(client: Client, http: Pick<NodeHttp, 'request'>) {
+  constructor(client: Client) {
     this.#client = client;
-    this.#http = http;
   }
 
   /**
@@ -70,7 +67,7 @@ export class LogReader {
     const { signal } = watchdog;
     try {
       const path = after === undefined ? '/backup/log' : `/backup/log?after=${after}`;
-      const response = await this.#http.request(address, { method: 'POST', path, signal });
+      const response = await this.#client.requestNode(address, { method: 'POST', path, signal });
       if (response.statusCode === 404) {
         response.destroy();
         throw new StoreError('VERSION_UNSUPPORTED', 'its release does not support continuous backup');

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DrillCluster } from '../../../../../cluster/drill-cluster.ts';
-import { NodeHttp } from '../../../../../src/client/access/node-http.ts';
 import { connect } from '../../../../../src/client/client.ts';
 import { requestBackup } from '../../../../../src/client/cluster/request-backup.ts';
 import { GuardedCluster } from '../../../../node/guarded-cluster.ts';
@@ -54,10 +53,8 @@ test("a drill's cluster has its own token, and leaves no files behind", async ()
   await using client = connect(guarded.cluster.address(1), { token });
   const folder = temporaryDirectory();
   await client.kv.put('a', 'old');
-  const http = new NodeHttp({ token });
   const { scheduler } = createScheduler(client, folder, new FastForwardClock('2026-03-09T12:00Z'), {
-    request: (signal) =>
-      requestBackup({ client, call: { timeoutMs: 30_000, signal }, http: () => Promise.resolve(http) }),
+    request: (signal) => requestBackup({ client, call: { timeoutMs: 30_000, signal } }),
   });
   await scheduler.runOnce(new AbortController().signal);
   const [name = ''] = backupsIn(folder);

@@ -2,12 +2,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeHttp } from '../../../../../src/client/access/node-http.ts';
+import { connect } from '../../../../../src/client/client.ts';
 import { fetchBackup } from '../../../../../src/client/cluster/request-backup.ts';
 import { StoreError } from '../../../../../src/lib/base/errors.ts';
 import { collectGarbage } from '../../../../support/garbage.ts';
-
-const http = new NodeHttp({});
 
 /** Responds to every request with these chunks, then either ends the response or breaks the connection. */
 async function serve(pieces: readonly string[], { breaks = false } = {}): Promise<string> {
@@ -33,17 +31,16 @@ async function read(answer: AsyncIterable<Uint8Array> | StoreError): Promise<str
 }
 
 test('a backup arrives complete even if the garbage collector runs before it is read', async () => {
-  const answer = await fetchBackup(http, await serve(['one ', 'two']), 1, AbortSignal.timeout(60_000));
+  const address = await serve(['one ', 'two']);
+  await using client = connect(address);
+  const answer = await fetchBackup(client, address, 1, AbortSignal.timeout(60_000));
   await collectGarbage();
   expect(await read(answer)).toBe('one two');
 });
 
 test('a connection that breaks during a backup is reported as UNREACHABLE', async () => {
-  const answer = await fetchBackup(
-    http,
-    await serve(['one '], { breaks: true }),
-    1,
-    AbortSignal.timeout(60_000),
-  );
+  const address = await serve(['one '], { breaks: true });
+  await using client = connect(address);
+  const answer = await fetchBackup(client, address, 1, AbortSignal.timeout(60_000));
   await expect(read(answer)).rejects.toMatchObject({ code: 'UNREACHABLE' });
 });
