@@ -92,7 +92,7 @@ async function readTrusted(path: string | undefined): Promise<readonly X509Certi
 }
 
 /** Reads the CA key and the CA certificate that matches it. During a CA rotation, the CA file holds two certificates. */
-async function readAuthority(ca: string, caKey: string): Promise<Authority> {
+export async function readAuthority(ca: string, caKey: string): Promise<Authority> {
   const key = await readSecret(caKey);
   const privateKey = readKey(key, caKey);
   const found = readCertificates(await readFile(ca), ca).find((each) => each.checkPrivateKey(privateKey));

@@ -41,6 +41,8 @@ export interface LoadOptions {
    * late. The callback receives the reason for the wait.
    */
   readonly onWait?: (reason: string) => void;
+  /** Checks all files and the data directory as for a start by this user on this host, even if `host` is set. */
+  readonly isForStart?: boolean;
 }
 
 /**
@@ -51,15 +53,16 @@ export interface LoadOptions {
 export async function resolveSite(
   file: string,
   sources: SiteSources,
-  { host, onWait }: LoadOptions,
+  { host, onWait, isForStart = false }: LoadOptions,
 ): Promise<LoadedSite> {
   const { site, own } = await findLocalHost(file, host, onWait);
   const { programs, certificates, faults } = await planSite(site, own, sources);
   const files = programs
     .flatMap(({ settings }) => settings)
-    .flatMap((setting) => fileErrors(host === undefined ? setting : sharedPart(setting, site)));
-  // Check write access only for `kvorum up`, which sets `onWait`. Other users may read the configuration without it.
-  const folders = onWait === undefined ? [] : dataDirectoryErrors(site);
+    .flatMap((setting) => fileErrors(host === undefined || isForStart ? setting : sharedPart(setting, site)));
+  // Check write access only for a start; `kvorum up` sets `onWait`. Other users may read the configuration without it.
+  const needsWrite = onWait !== undefined || (isForStart && !isInStateDirectory(site, sources));
+  const folders = needsWrite ? dataDirectoryErrors(site) : [];
   const all = withoutRepetitions([...faults, ...files, ...folders].map((fault) => asWritten(fault, site)));
   if (all.length > 0) throw siteError(site, all);
   const entries = own?.nodes.length === 0 ? [own.host] : (own?.nodes ?? []);
@@ -167,6 +170,12 @@ function fileErrors({ field, texts, isPath, origin }: Setting): readonly Setting
       return [{ path: place, detail: `cannot be read: ${errorMessage(error)}`, code: systemCode(error) }];
     }
   });
+}
+
+/** Whether the data directory is within the one that systemd creates for the unit's user at each start. */
+function isInStateDirectory(site: SiteFile, { environment }: SiteSources): boolean {
+  const state = environment['STATE_DIRECTORY'];
+  return state !== undefined && (dataFolder(site) + sep).startsWith(state + sep);
 }
 
 /** Checks that this user can write to the data directory, or create it. */

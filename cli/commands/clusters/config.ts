@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { shellWord } from '../../../cluster/dir-flag.ts';
 import type { Setting } from '../../../cluster/site/resolve-fields.ts';
-import type { LoadedSite } from '../../../cluster/site/resolve-site.ts';
+import type { LoadedSite, LoadOptions } from '../../../cluster/site/resolve-site.ts';
 import { withoutUndefined } from '../../../src/lib/base/without-undefined.ts';
 import { SettingsError } from '../../../src/lib/config/settings-error.ts';
 import { isS3Address } from '../../../src/lib/text/s3-address.ts';
@@ -13,6 +13,7 @@ import { addSiteFlags, type SiteFlags } from './up/site-flags.ts';
 interface ConfigFlags extends SiteFlags {
   readonly json?: boolean;
   readonly allHosts?: boolean;
+  readonly forStart?: boolean;
 }
 
 /** Adds `kvorum config`, the commands that check and explain a configuration file. */
@@ -21,7 +22,8 @@ export function addConfigCommand(program: Command): void {
   const add = (name: string, summary: string, show: (site: LoadedSite, json: boolean) => void): void => {
     addSiteFlags(config.command(name).description(summary))
       .option('--json', 'print JSON')
-      .action(async ({ config: file, host, json = false, allHosts }: ConfigFlags) => {
+      .action(async ({ config: file, host, json = false, allHosts, forStart }: ConfigFlags) => {
+        if (forStart === true) return await checkStart(file, host, json);
         if (allHosts === true) return await checkAll(file, json);
         const { loadSite } = await import('./up/load-site.ts');
         const loaded = await loadSite(file, { host });
@@ -33,6 +35,12 @@ export function addConfigCommand(program: Command): void {
   add('check', 'List all errors with their line numbers', showCheck);
   config.commands[0]
     ?.option('--all-hosts', 'check the configuration of every host; certificate files may be missing')
+    .addOption(
+      new Option(
+        '--for-start',
+        'check that this user can start here; on a host that is not listed yet, as each host',
+      ).conflicts('allHosts'),
+    )
     .addHelpText(
       'after',
       '\nFor one host, and without --json, it also queries the cluster for hosts that still run with an earlier file.',
@@ -48,11 +56,8 @@ export function addConfigCommand(program: Command): void {
 
 /** Lists the files in the configuration's directory that it names. On a host that it does not list yet, those of all hosts. */
 async function listFiles({ config: file, host, json }: ConfigFlags): Promise<void> {
-  const { loadSite } = await import('./up/load-site.ts');
   const { namedFiles } = await import('../../../cluster/site/resolve-site.ts');
-  const own = await loadSite(file, { host }).catch((error: unknown) => {
-    if (host !== undefined || error instanceof SettingsError) throw error;
-  });
+  const own = await loadIfListed(file, { host });
   if (own !== undefined) await checkBackupFiles(own, { isLocal: host === undefined });
   const sites = own === undefined ? (await loadAllHosts(file)).sites : [own];
   const paths = sites.flatMap((loaded) =>
@@ -66,6 +71,34 @@ async function listFiles({ config: file, host, json }: ConfigFlags): Promise<voi
   const files = [...new Set(paths)];
   if (json === true) printJson({ files });
   else for (const path of files) print(path);
+}
+
+/** Returns undefined if no host is named, and this one has none of the listed addresses. */
+async function loadIfListed(file: string, options: LoadOptions): Promise<LoadedSite | undefined> {
+  const { loadSite } = await import('./up/load-site.ts');
+  return loadSite(file, options).catch((error: unknown) => {
+    if (options.host !== undefined || error instanceof SettingsError) throw error;
+    return undefined;
+  });
+}
+
+/** Loads all that `kvorum up` loads before it starts a process, but writes nothing. */
+async function checkStart(file: string, host: string | undefined, json: boolean): Promise<void> {
+  const { checkHosts, loadSite } = await import('./up/load-site.ts');
+  const { readAuthority } = await import('../../../cluster/site/host-certificates.ts');
+  const own = await loadIfListed(file, { host, isForStart: true });
+  const hosts = own === undefined ? await checkHosts(file) : [own.host];
+  if (own === undefined && !json)
+    note(
+      'this host has none of the listed addresses, so it needs the files of every host, unless --host names one',
+    );
+  for (const each of hosts) {
+    const loaded = own ?? (await loadSite(file, { host: each, isForStart: true }));
+    await checkBackupFiles(loaded, { isLocal: true });
+    if (loaded.certificates !== undefined)
+      await readAuthority(loaded.certificates.ca, loaded.certificates.caKey);
+    showCheck(loaded, json);
+  }
 }
 
 async function loadAllHosts(
