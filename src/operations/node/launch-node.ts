@@ -1,3 +1,5 @@
+import { errorMessage } from '../../lib/base/errors.ts';
+import { replaceFile } from '../../lib/files/atomic-file.ts';
 import type { EventLog } from '../../node/event-log.ts';
 import { startNode } from '../../node/node.ts';
 import type { RunningNode } from '../../node/running-node.ts';
@@ -36,6 +38,7 @@ export async function launchNode(
     const settings = await settingsFrom(options, await identityOf(options, log));
     const node = await waitForSpace(log, () => startNode(settings, { log, waitsForAddress: true }));
     control.onStarted(node);
+    await writeListenFile(node, given, log);
     const isFounding = given.hosts !== undefined && node.status().role === 'forming';
     if (!isFounding || !(await isLeftOut(node, options, () => control.isStopRequested))) {
       await seekRole(node, options, log);
@@ -44,6 +47,19 @@ export async function launchNode(
     log.warn('the cluster exists already', { next: 'this node joins it' });
     await node.stop();
     await discardBootstrapState(given.dir);
+  }
+}
+
+/** A failure is not fatal, since a node must start even if its disk is full. */
+async function writeListenFile(
+  { address }: RunningNode,
+  { listenFile }: LaunchOptions,
+  log: EventLog,
+): Promise<void> {
+  try {
+    if (listenFile !== undefined) await replaceFile(listenFile, `${address}\n`);
+  } catch (error) {
+    log.warn('listen file not written', { message: errorMessage(error) });
   }
 }
 

@@ -32,6 +32,10 @@ export interface LaunchOptions {
   readonly allowFaults?: boolean;
   readonly rebuild?: boolean;
   readonly valuesOnDisk?: boolean;
+  /** Number of nodes that share this host's memory. */
+  readonly nodesPerHost?: number;
+  /** File to which the node writes the address on which it listens. */
+  readonly listenFile?: string;
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;

@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
@@ -18,7 +19,7 @@ export async function settingsFrom(
   options: LaunchOptions,
   identity: Identity | undefined,
 ): Promise<NodeConfig> {
-  const { dir, listen, members, tickMs, valueBytesMax } = options;
+  const { dir, listen, members, tickMs, valueBytesMax, nodesPerHost } = options;
   if (options.heartbeatMs < tickMs)
     throw new StoreError('CONFIG_INVALID', 'heartbeatTicks must be at least tickMs');
   const electionTicksMin = Math.round(options.electionMs / tickMs);
@@ -49,6 +50,7 @@ export async function settingsFrom(
     allowFaults: options.allowFaults ?? false,
     rebuild: options.rebuild ?? false,
     valuesOnDisk: options.valuesOnDisk ?? false,
+    ...(nodesPerHost !== undefined && { hostShareBytes: Math.floor(totalmem() / nodesPerHost) }),
     originsAllowed: options.allowOrigin ?? [],
     machines: await loadMachines(options.machine ?? []),
     limits,

@@ -11,6 +11,7 @@ import {
   parseTime,
   parseWhole,
   timeParser,
+  wholeParser,
 } from '../../../input/parsers.ts';
 import { parseSpareAfter } from '../member/spare.ts';
 
@@ -18,6 +19,8 @@ import { parseSpareAfter } from '../member/spare.ts';
 export interface NodeFlags extends LaunchOptions {
   readonly log?: LogFormat;
 }
+
+const NODES_PER_HOST_MAX = 1_000;
 
 const parseMilliseconds = timeParser({ plain: 'ms', min: 0 });
 
@@ -58,6 +61,10 @@ function identityOptions(): readonly Option[] {
     new Option('--listen <host:port>', 'address to listen on, if it differs from --address').env(
       'KVORUM_LISTEN',
     ),
+    new Option(
+      '--listen-file <path>',
+      'write the address on which the node listens to this file, for a health check',
+    ).env('KVORUM_LISTEN_FILE'),
   ];
 }
 
@@ -147,6 +154,12 @@ function tuningOptions(): readonly Option[] {
     new Option('--values-on-disk', 'keep only the keys and indexes of documents in memory').env(
       'KVORUM_VALUES_ON_DISK',
     ),
+    new Option(
+      '--nodes-per-host <count>',
+      "number of nodes that share this host's memory under different addresses, as in containers",
+    )
+      .env('KVORUM_NODES_PER_HOST')
+      .argParser(wholeParser(1, NODES_PER_HOST_MAX)),
     new Option('--limit <name=number>', 'any other limit, by its name; may be given more than once')
       .env('KVORUM_LIMIT')
       .argParser(parseLimits),

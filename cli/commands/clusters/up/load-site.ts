@@ -25,7 +25,7 @@ interface Source extends Pick<Program, 'argument'> {
 const SOURCES: Readonly<Record<ProgramKind, Source>> = {
   node: {
     load: async () => (await import('../node/node.ts')).addNodeCommand,
-    without: ['rebuild'],
+    without: ['rebuild', 'listen-file'],
   },
   gateway: { load: async () => (await import('../../apps/gateway/gateway.ts')).addGatewayCommand },
   shop: {

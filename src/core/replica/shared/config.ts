@@ -7,6 +7,8 @@ export interface ReplicaConfig {
   readonly protocol: number;
   /** Memory that the process may use, in bytes; undefined if it is not known. */
   readonly memoryBytes?: number | undefined;
+  /** This node's share of its host's memory, in bytes. It lowers only the memory that the node reports. */
+  readonly hostShareBytes?: number | undefined;
   /**
    * Whether the store's size limit is derived from the members' memory. Until the memory of all members is known,
    * `stateBytesMax` is the limit.
@@ -119,7 +121,7 @@ export interface ReplicaConfig {
 /** Limits of a replica, excluding those of its Raft core. */
 export type ReplicaLimits = Omit<
   ReplicaConfig,
-  'raft' | 'protocol' | 'memoryBytes' | 'fitsMemory' | 'valuesOnDisk' | 'trustsWallClock'
+  'raft' | 'protocol' | 'memoryBytes' | 'hostShareBytes' | 'fitsMemory' | 'valuesOnDisk' | 'trustsWallClock'
 >;
 
 const KIB = 1024;
