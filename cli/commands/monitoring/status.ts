@@ -63,9 +63,10 @@ export function addStatusCommand(parent: Command): void {
   ]).argument('[node]', `only this node: ${NODE_FORMS}`, parseNode);
   command.action((node: string | undefined, flags: DataFlags) =>
     withClient(flags, async ({ client, call }) => {
-      const state = onlyNode(node, await inspectCluster({ client, call }));
-      const alerts = await openAlerts({ client, call }, state);
       const { source, reason } = flags.target;
+      const found = await inspectCluster({ client, call });
+      const state = onlyNode(node, source === 'default' ? withoutUnknownEndpoints(found) : found);
+      const alerts = await openAlerts({ client, call }, state);
       if (flags.json === true)
         printJson({
           ...statusJson(state),
@@ -90,6 +91,11 @@ export function addStatusCommand(parent: Command): void {
       if (state.fault !== undefined) throw state.fault;
     }),
   );
+}
+
+/** Omits the endpoints at which nothing responds, and which no member has. */
+function withoutUnknownEndpoints(state: ClusterState): ClusterState {
+  return { ...state, nodes: state.nodes.filter(({ condition }) => condition !== 'unknown') };
 }
 
 function onlyNode(node: string | undefined, state: ClusterState): ClusterState {
