@@ -216,3 +216,24 @@ test('during an election a client backs off before each node, asks it only once,
   expect(asked.toSorted()).toEqual(cluster.endpoints.toSorted());
   expect(cluster.version('a')).toBe(1);
 });
+
+test('a lost connection does not let a restored copy at a learned address replace the cluster', async () => {
+  const [{ cluster, client }, { cluster: copy }] = [await setUp(1), await setUp(1)];
+  copy.clusterId = `${cluster.clusterId}~0000abcd`;
+  cluster.advertised = copy.endpoints;
+  await client.kv.put('a', '1');
+  cluster.node(1).cut();
+  expect(await client.kv.put('a', '2')).toMatchObject({ version: 2 });
+  expect(await Promise.race([client.replaced, Promise.resolve('kept')])).toBe('kept');
+});
+
+test("another cluster at the leader's address counts as unreachable", async () => {
+  await using other = await InProcessCluster.start(1);
+  const { cluster } = await setUp(2);
+  const followers = cluster.endpoints.slice(1);
+  cluster.clusterId = 'own';
+  cluster.advertised = [other.address(1), ...followers];
+  const error = await failure(timeOutAfter(isUnreachable, followers, ({ kv }) => kv.put('a', '1')));
+  expect(error).toMatchObject({ code: 'UNREACHABLE', outcome: 'not-applied' });
+  expect(error.message).toContain('leads to another cluster');
+});

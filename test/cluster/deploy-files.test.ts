@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { createProgram } from '../../cli/program.ts';
 import { ALLOCATOR, HEAP_FLAGS } from '../../cluster/spawn-node.ts';
+import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import { commandLineError } from '../system/manual/commands.ts';
 import { ROOT } from '../system/manual/pages.ts';
 import { readManifests } from '../system/peers/deploy/manifests.ts';
@@ -63,6 +64,21 @@ test('scaling deletes no volume, and every pod has temporary space', () => {
     expect(containers[0].volumeMounts).toContainEqual({ name: 'tmp', mountPath: '/tmp' });
     expect(volumes).toContainEqual({ name: 'tmp', emptyDir: {} });
   }
+});
+
+test('the Compose nodes declare that they share a host, and only the override publishes them', () => {
+  const [{ services }, override] = ['compose.yaml', 'compose.ports.yaml'].map((name) =>
+    parse(readFileSync(join(FOLDER, name), 'utf8'), { merge: true }),
+  );
+  const nodes = Object.keys(services).filter((name) => services[name].command === undefined);
+  for (const name of nodes) {
+    expect(services[name].environment.KVORUM_NODES_PER_HOST).toBe(
+      `\${KVORUM_NODES_PER_HOST:-${nodes.length}}`,
+    );
+    expect(services[name]).not.toHaveProperty('ports');
+  }
+  const published = DEFAULT_ENDPOINTS.split(',').map((endpoint) => `${endpoint}:7401`);
+  expect(nodes.flatMap((name) => override.services[name].ports)).toEqual(published);
 });
 
 function composeStarts(): readonly ContainerCommand[] {

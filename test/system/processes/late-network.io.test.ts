@@ -21,8 +21,11 @@ test('a node waits for its network address, reports this, and stops on SIGTERM',
   ]);
   const ended = once(node, 'exit');
   try {
-    for await (const line of createInterface({ input: node.stderr! }))
-      if (line.includes('waiting for its address')) break;
+    for await (const line of createInterface({ input: node.stderr! })) {
+      if (!line.includes('waiting for its address')) continue;
+      expect(line).toContain('KVORUM_LISTEN=0.0.0.0:');
+      break;
+    }
     node.kill('SIGTERM');
     expect(await ended).toEqual([0, null]);
   } finally {

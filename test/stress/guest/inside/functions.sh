@@ -1,5 +1,5 @@
 # Functions for the scenarios. Times are those of the guest's clock.
-export COMPOSE_PROGRESS=quiet
+export COMPOSE_PROGRESS=quiet npm_config_prefix=/usr/local npm_config_offline=true npm_config_update_notifier=false
 nodes=127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 published=cluster/deploy/compose.yaml:cluster/deploy/compose.ports.yaml
 

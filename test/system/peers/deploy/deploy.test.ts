@@ -119,6 +119,7 @@ test.concurrent.for(['IPv4', 'IPv6'] as const)(
       await pods.run(name, 'node /srv/kvorum/healthy.mjs', place);
       await pods.run(name, 'mktemp');
     }
+    await pods.run('kvorum-0', 'node /srv/kvorum/healthy.mjs');
     expect(await pods.run('kvorum-0', 'kvorum status')).toContain('leader');
     for (const name of ['gateway-0', 'shop-0', 'kvorum-0']) expect(await pods.stop(name)).toBe(0);
   },

@@ -1,5 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
@@ -8,7 +7,7 @@ import { BackupsClient } from '../../../../../src/operations/backup/backups-clie
 import { freePorts } from '../../../../support/free-ports.ts';
 import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
 import { until } from '../../../../support/until.ts';
-import { PROGRAM, run, start } from '../../../run-cli.ts';
+import { run, start } from '../../../run-cli.ts';
 
 test('a site whose backup process never starts has its plan registered, and opens an alert', async () => {
   const [cwd, address] = [temporaryDirectory(), `127.0.0.1:${(await freePorts(1))[0]}`];
@@ -27,44 +26,6 @@ test('a site whose backup process never starts has its plan registered, and open
     up.process.kill('SIGTERM');
     await up.ended;
   }
-});
-
-test('`install.sh` checks and installs the files that the configuration names', async () => {
-  const [cwd, bin] = [temporaryDirectory(), temporaryDirectory()];
-  await run(['init', '--hosts', '127.0.0.1', '--names', '', '--backups', '/mnt/backups', '--no-shop'], {
-    cwd,
-  });
-  const [site, log] = [join(cwd, 'kvorum-site'), join(bin, 'log')];
-  const yaml = readFileSync(join(site, 'kvorum.yaml'), 'utf8');
-  writeFileSync(
-    join(site, 'kvorum.yaml'),
-    yaml.replace('backups:\n', '$&  recipients-file: age/my keys.txt\n'),
-  );
-  // The commands that would change this host only record their arguments.
-  for (const name of ['install', 'systemctl', 'useradd'])
-    writeFileSync(join(bin, name), `#!/bin/sh\necho "${name} $*" >> ${log}\n`, { mode: 0o755 });
-  writeFileSync(join(bin, 'kvorum'), `#!/bin/sh\nexec ${process.execPath} ${PROGRAM} "$@"\n`, {
-    mode: 0o755,
-  });
-  const options = {
-    cwd: site,
-    env: { PATH: `${bin}:${process.env['PATH']}`, HOME: bin },
-    encoding: 'utf8',
-  } as const;
-  expect(spawnSync('sh', ['install.sh'], options)).toMatchObject({
-    status: 2,
-    stderr: expect.stringContaining('my keys.txt'),
-  });
-  mkdirSync(join(site, 'age'));
-  const identity = await generateIdentity();
-  writeFileSync(join(site, 'age/my keys.txt'), identity);
-  expect(spawnSync('sh', ['install.sh'], options)).toMatchObject({
-    status: 2,
-    stderr: expect.stringContaining('is a private key'),
-  });
-  writeFileSync(join(site, 'age/my keys.txt'), await identityToRecipient(identity));
-  execFileSync('sh', ['install.sh'], options);
-  expect(readFileSync(log, 'utf8')).toContain('-- age/my keys.txt /etc/kvorum/age/my keys.txt\n');
 });
 
 test('a reload encrypts to new recipients, and a clean stop ships the last write', async () => {

@@ -1,0 +1,259 @@
+/** The client's node is behind a published port, and its advertised address leads to another cluster. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { type Client, connect } from '../../src/client/client.ts';
+import type { ClientOptions } from '../../src/client/options.ts';
+import { run, start } from '../cli/run-cli.ts';
+import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
+import { cases } from '../support/cases.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { until } from '../support/until.ts';
+import { PublishedNode } from './published-node.ts';
+
+/** What the other cluster is to the client's. A sibling was recovered from the same data. */
+type Relation =
+  | 'namesake'
+  | 'other name'
+  | 'recovered namesake'
+  | 'parent'
+  | 'sibling'
+  | 'child'
+  | 'child of a recovery';
+
+interface Pair extends AsyncDisposable {
+  readonly own: PublishedNode;
+  readonly other: PublishedNode;
+}
+
+interface ObservedClient extends AsyncDisposable {
+  readonly client: Client;
+  readonly isReplaced: () => boolean;
+  /** Waits until the client has tried this endpoint twice more, and so all others once. */
+  readonly tried: (endpoint: string) => Promise<unknown>;
+}
+
+const UNRELATED = ['namesake', 'other name', 'recovered namesake', 'parent', 'sibling'] as const;
+const STEPS = ['restart', 'restart both', 'put', 'delete', 'any', 'nearest', 'status'] as const;
+
+test.for(UNRELATED)('no call reaches the cluster at a learned address: %s', async (relation) => {
+  await using pair = await startPair(relation);
+  const { own, other } = pair;
+  const property = fc.asyncProperty(
+    fc.array(fc.constantFrom(...STEPS), { maxLength: 6 }),
+    fc.boolean(),
+    async (steps, isPinned) => {
+      const { clusterId } = await own.use((each) => each.status(own.endpoint));
+      await using observed = observe(own.endpoint, isPinned ? { clusterId } : {});
+      const { client } = observed;
+      const { revision } = await client.kv.put('owner', 'own');
+      const watch = client.watch({ key: 'end', fromRevision: revision });
+      let expected: string | undefined = 'own';
+      for (const step of steps) {
+        if (step === 'put') await client.kv.put('owner', (expected = 'own again'));
+        else if (step === 'delete') expected = await client.kv.deletePrefix('owner').then(() => undefined);
+        else if (step === 'status') expect(await respondingEndpoints(client)).toEqual([own.endpoint]);
+        else if (step === 'any' || step === 'nearest')
+          expect((await client.kv.get('owner', { from: step }))?.text()).toBe(expected);
+        else {
+          await own.stop();
+          const reading = client.kv.get('owner');
+          if (step === 'restart both') await other.stop().then(() => other.start());
+          await observed.tried(other.endpoint);
+          await own.start();
+          expect((await reading)?.text()).toBe(expected);
+        }
+      }
+      await own.use(({ kv }) => kv.put('end', 'own'));
+      expect((await watch.next()).value?.text()).toBe('own');
+      expect([await ownerIn(own), await ownerIn(other)]).toEqual([expected, 'other']);
+      expect(observed.isReplaced()).toBe(false);
+    },
+  );
+  await fc.assert(property, {
+    numRuns: cases(6),
+    examples: [[STEPS.toReversed(), false]],
+    endOnFailure: true,
+  });
+});
+
+test.for(['child', 'child of a recovery'] as const)(
+  'a %s replaces the cluster only once that is gone',
+  async (relation) => {
+    await using pair = await startPair(relation);
+    await using observed = observe(pair.own.endpoint);
+    const { client } = observed;
+    expect((await client.kv.get('owner', { from: 'any' }))?.text()).toBe('own');
+    expect(await respondingEndpoints(client)).toEqual([pair.own.endpoint]);
+    expect(observed.isReplaced()).toBe(false);
+    await pair.own.stop();
+    await expect(client.kv.put('owner', 'own')).rejects.toMatchObject({ code: 'CLUSTER_MISMATCH' });
+    expect(await client.replaced).toMatchObject({ code: 'CLUSTER_MISMATCH' });
+    expect(await ownerIn(pair.other)).toBe('other');
+  },
+);
+
+test('a client follows a wipe at its configured endpoint', async () => {
+  await using pair = await startPair('namesake');
+  await using observed = observe(pair.own.endpoint);
+  await observed.client.ready();
+  await pair.own.stop();
+  pair.own.wipe();
+  await pair.own.start();
+  await observed.client.kv.put('owner', 'new');
+  expect([await ownerIn(pair.own), await ownerIn(pair.other)]).toEqual(['new', 'other']);
+});
+
+test('a node that has no number yet reports its status, but gets no calls', async () => {
+  await using pair = await startPair('namesake');
+  const { own, other } = pair;
+  await using observed = observe(own.endpoint);
+  await observed.client.ready();
+  await Promise.all([own.stop(), other.stop()]);
+  other.wipe();
+  // It cannot form its cluster without the second member.
+  await other.listen({
+    members: [other, own].map(({ endpoint }, at) => ({ id: at + 1, address: endpoint })),
+  });
+  await observed.tried(other.endpoint);
+  expect(await observed.client.status(other.endpoint)).toMatchObject({ role: 'forming' });
+});
+
+test("another cluster's refusal fails no call", async () => {
+  await using guarded = await GuardedCluster.start(1, {});
+  await using own = new PublishedNode(await freeEndpoint(), guarded.cluster.address(1));
+  await own.start({ clusterId: 'test' });
+  await using observed = observe(own.endpoint);
+  await observed.client.ready();
+  await own.stop();
+  const writing = observed.client.kv.put('owner', 'own');
+  await observed.tried(guarded.cluster.address(1));
+  await own.start();
+  expect(await writing).toMatchObject({ version: 1 });
+});
+
+test.for(['namesake', 'sibling'] as const)(
+  'backups, the audit log and the HTTP API avoid a %s',
+  async (relation) => {
+    await using pair = await startPair(relation);
+    const options = {
+      endpoints: [pair.own.endpoint],
+      cwd: temporaryDirectory(),
+      env: { KVORUM_TIMEOUT: '1m' },
+    };
+    for (const name of ['own', 'other'] as const) {
+      const added = await run(['role', 'add', `role-of-${name}`, '--read', 'kv:a'], {
+        ...options,
+        endpoints: [pair[name].endpoint],
+      });
+      expect(added).toMatchObject({ status: 0 });
+    }
+    expect(await run(['backup', 'save', 'saved'], options)).toMatchObject({ status: 0 });
+    expect(
+      gunzipSync(readFileSync(join(options.cwd, 'saved')))
+        .toString()
+        .match(/role-of-o(wn|ther)/)?.[0],
+    ).toBe('role-of-own');
+    const audit = await until(
+      'the audit log',
+      async () => /role-of-\w+/.exec((await run(['audit'], options)).stdout)?.[0],
+    );
+    expect(audit).toBe('role-of-own');
+
+    const api = start(['api', '--port', '0', '--json'], options);
+    try {
+      const url = await until('the API', () => /http:[^"]+/.exec(api.stdout())?.[0]);
+      expect(await (await fetch(`${url}/v1/keys/owner`)).json()).toMatchObject({ value: 'own' });
+    } finally {
+      api.process.kill('SIGKILL');
+      await api.ended;
+    }
+  },
+);
+
+test('a user who may only back up passes the check of a learned address', async () => {
+  await using guarded = await GuardedCluster.start(2, {
+    saver: [{ machine: 'cluster', may: 'read', from: 'backup', to: 'backup\0' }],
+  });
+  await using client = connect(guarded.cluster.address(1), { token: tokenOf('saver'), timeoutMs: 60_000 });
+  await client.ready();
+  const learned = guarded.cluster.address(2);
+  await until('RBAC on that node', () =>
+    client.status(learned).then(
+      () => false,
+      ({ code }) => code === 'DENIED',
+    ),
+  );
+  const response = await client.requestNode(learned, { method: 'POST', path: '/backup' });
+  expect(response.resume().statusCode).toBe(200);
+});
+
+/** Starts two clusters. In each, the key `owner` says which one it is. */
+async function startPair(relation: Relation): Promise<Pair> {
+  const advertised = await freeEndpoint();
+  const own = new PublishedNode(await freeEndpoint(), advertised);
+  const other = new PublishedNode(advertised, advertised);
+  // Each pair is a node, and the one from which it is recovered.
+  const recoveries: Partial<Record<Relation, readonly (readonly [PublishedNode, PublishedNode])[]>> = {
+    'recovered namesake': [[other, other]],
+    parent: [[own, other]],
+    sibling: [
+      [own, other],
+      [other, other],
+    ],
+    child: [[other, own]],
+    'child of a recovery': [
+      [own, own],
+      [other, own],
+    ],
+  };
+  for (const [node, source] of recoveries[relation] ?? []) {
+    await source.start();
+    await source.stop();
+    await node.recoverFrom(source);
+  }
+  await Promise.all([own.start(), other.start(relation === 'other name' ? { clusterId: 'other' } : {})]);
+  for (const [name, node] of Object.entries({ own, other }))
+    await node.use(({ kv }) => kv.put('owner', name));
+  return { own, other, [Symbol.asyncDispose]: () => own.stop().then(() => other.stop()) };
+}
+
+function observe(endpoint: string, options: ClientOptions = {}): ObservedClient {
+  const failed: string[] = [];
+  const client = connect(endpoint, {
+    ...options,
+    timeoutMs: 60_000,
+    backoffMaxMs: 20,
+    onConnection: (event) => void (event.kind === 'unreachable' && failed.push(event.endpoint)),
+  });
+  let isReplaced = false;
+  void client.replaced.then(() => (isReplaced = true));
+  return {
+    client,
+    isReplaced: () => isReplaced,
+    tried: (address) => {
+      failed.length = 0;
+      return until(
+        `${address} to count as unreachable`,
+        () => failed.filter((each) => each === address).length >= 2,
+      );
+    },
+    [Symbol.asyncDispose]: () => client.close(),
+  };
+}
+
+async function respondingEndpoints(client: Client): Promise<readonly string[]> {
+  return (await client.statusAll()).flatMap((report) => ('status' in report ? report.endpoint : []));
+}
+
+async function ownerIn(node: PublishedNode): Promise<string | undefined> {
+  return (await node.use(({ kv }) => kv.get('owner')))?.text();
+}
+
+async function freeEndpoint(): Promise<string> {
+  return `127.0.0.1:${(await freePorts(1))[0]}`;
+}
