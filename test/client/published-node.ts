@@ -5,6 +5,7 @@ import { recoverDirectory } from '../../src/node/disk/recover-directory.ts';
 import { startNode } from '../../src/node/node.ts';
 import type { RunningNode } from '../../src/node/running-node.ts';
 import { readIdentity } from '../../src/node/storage/identity.ts';
+import { probe } from '../support/probe.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 
@@ -33,7 +34,7 @@ export class PublishedNode implements AsyncDisposable {
 
   async start(settings: Partial<NodeSettings> = {}): Promise<void> {
     const node = await this.listen(settings);
-    await until('the election', async () => (await fetch(`http://${this.endpoint}/ready`)).ok);
+    await until('the election', async () => (await probe(`http://${this.endpoint}/ready`)).ok);
     await until("the cluster's number", () => node.status().counts['clusterNumber']);
   }
 

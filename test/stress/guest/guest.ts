@@ -32,7 +32,8 @@ const SCENARIOS: Readonly<Record<string, readonly Boot[]>> = {
   memory: [['memory', 3_072]],
 };
 
-const BOOT_TIMEOUT_MS = 90 * 60_000;
+/** A guest that prints nothing for this long hangs. On a busy host, a whole boot may take longer. */
+const SILENCE_MS_MAX = 90 * 60_000;
 const KERNEL_FLAGS =
   'console=ttyS0 rw quiet panic=-1 mitigations=off norandmaps init_on_alloc=0 apparmor=0 audit=0 cryptomgr.notests';
 
@@ -73,20 +74,23 @@ async function runBoot(directory: string, [script, memoryMib]: Boot): Promise<bo
     cwd: directory,
     env: { ...process.env, ...sweeper.variables },
     stdio: ['ignore', 'pipe', 'inherit'],
-    timeout: BOOT_TIMEOUT_MS,
   });
   const exited = once(qemu, 'exit');
+  const watchdog = setTimeout(() => qemu.kill('SIGKILL'), SILENCE_MS_MAX);
   const startMs = performance.now();
   let isRight = true;
   let isComplete = false;
   for await (const line of createInterface({ input: qemu.stdout, crlfDelay: Infinity })) {
     console.info(`${script} ${Math.round((performance.now() - startMs) / 1_000)}s | ${line}`);
+    watchdog.refresh();
     if (line.includes('WRONG: ')) isRight = false;
     if (line === 'END 0') isComplete = true;
     // The guest loses its page cache, as in a power failure.
     if (line.startsWith('END ')) qemu.kill('SIGKILL');
   }
   await exited;
+  clearTimeout(watchdog);
+  if (!isComplete) console.error(`WRONG: ${script} has not reached its end`);
   return isRight && isComplete;
 }
 
