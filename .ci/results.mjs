@@ -8,6 +8,7 @@ const SAFETY_CHECKS = [
   /^test\/(core\/raft|testing\/simulation|stress\/nemesis|system\/partitions)\//,
   /^test\/node\/peers\/(failover|slow-link)\./,
   /^test\/system\/processes\/(leader-lost|minority|restart)\./,
+  /^test\/system\/peers\/crash-states\./,
 ];
 
 /**

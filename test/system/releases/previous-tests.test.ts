@@ -21,7 +21,14 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [];
+const CHANGES: readonly Change[] = [
+  // That test replaces `install` and `useradd` by stubs, so the unit's user can load nothing.
+  {
+    test: '`install.sh` checks and installs the files that the configuration names',
+    failure: 'Command failed: sh install.sh',
+    entry: 'Existing sites keep their `install.sh`',
+  },
+];
 
 /** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */
 const RACES = join(ROOT, 'test/system/releases/previous-tests.patch');
