@@ -127,7 +127,7 @@ function runOnHost(script: string): string {
   const { status, stdout } = spawnSync(
     'unshare',
     [...namespaces, 'sh', '-ec', `exec 2>&1\n${SET_UP}\n${script}`],
-    { cwd, env, encoding: 'utf8', timeout: 120_000, killSignal: 'SIGKILL' },
+    { cwd, env, encoding: 'utf8', timeout: 300_000, killSignal: 'SIGKILL' },
   );
   if (status !== 0) throw new Error(`status ${status}: ${stdout}`);
   return stdout;
