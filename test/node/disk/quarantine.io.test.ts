@@ -111,6 +111,25 @@ test('a node with a complete log keeps the newest two states, and logs no error'
   expect(quarantined(disks)).toEqual([3, 4]);
 });
 
+test('a surplus state that cannot be removed blocks no start', async () => {
+  await using disks = await Disks.create(1);
+  await restart(disks);
+  const [surplus, outer] = [statePath(disks, 'set-aside-1'), statePath(disks, 'outer')];
+  mkdirSync(surplus);
+  // Unlike a permission, a path that is too long also stops root.
+  for (let depth = 0; depth < 20; depth++) {
+    mkdirSync(outer);
+    renameSync(surplus, join(outer, 'x'.repeat(250)));
+    renameSync(outer, surplus);
+  }
+  try {
+    for (let start = 0; start < 3; start++) await restart(disks, { rebuild: true });
+    expect(quarantined(disks)).toEqual([1, 3, 4]);
+  } finally {
+    execSync('rm -rf set-aside-1', { cwd: statePath(disks) });
+  }
+});
+
 test("the manual's steps bring back a state that release 0.18 has quarantined", async () => {
   await using disks = await Disks.create(1);
   await fill(disks);

@@ -47,15 +47,14 @@ export class Quarantine {
     const kept = all.filter(
       (each, at) => each === first || each.label === undefined || at >= all.length - count,
     );
-    await remove(all.filter((each) => !kept.includes(each)));
+    await removeSurplus(all.filter((each) => !kept.includes(each)));
     return kept.map(({ path }) => path);
   }
 
   /** Records that the node's state is complete, so that the databases are only of use for inspection. */
   async supersede(): Promise<void> {
-    const all = await this.#list();
-    await remove(all.slice(0, -INSPECTED_MAX));
-    for (const { path, label } of all.slice(-INSPECTED_MAX)) {
+    await removeSurplus((await this.#list()).slice(0, -INSPECTED_MAX));
+    for (const { path, label } of await this.#list()) {
       if (label !== 'superseded') await writeLabel(path, 'superseded');
       if (label !== 'pending') continue;
       await rm(join(path, label));
@@ -65,7 +64,7 @@ export class Quarantine {
 
   /** Removes all databases durably. */
   async clear(): Promise<void> {
-    await remove(await this.#list());
+    for (const database of await this.#list()) await remove(database);
     await syncDirectory(this.#path);
   }
 
@@ -88,6 +87,11 @@ function writeLabel(path: string, label: Label): Promise<void> {
   return writeFile(join(path, label), '', { mode: 0o600 }).catch(() => undefined);
 }
 
-async function remove(databases: readonly QuarantinedDatabase[]): Promise<void> {
-  for (const { path } of databases) await rm(path, { recursive: true, force: true });
+/** Ignores a failure, since a database that only takes space must not stop the node. The next start tries again. */
+async function removeSurplus(databases: readonly QuarantinedDatabase[]): Promise<void> {
+  for (const database of databases) await remove(database).catch(() => undefined);
+}
+
+function remove({ path }: QuarantinedDatabase): Promise<void> {
+  return rm(path, { recursive: true, force: true });
 }
