@@ -21,7 +21,7 @@ export function readChecks(directory) {
     const { stage, command, path, failed } = result;
     const key = JSON.stringify([stage, command, path]);
     const earlier = checks.get(key);
-    if (earlier?.isFinal) continue;
+    if (earlier?.isFinal || skipsFailure(result, earlier)) continue;
     checks.set(key, {
       ...result,
       firstFailure: earlier?.firstFailure ?? (failed > 0 ? result : undefined),
@@ -29,6 +29,12 @@ export function readChecks(directory) {
     });
   }
   return [...checks.values()];
+}
+
+/** Whether an unchanged file has skipped tests instead of passing those that failed, as when a tool is missing now. */
+function skipsFailure({ hash, passed, skipped }, earlier) {
+  if (earlier === undefined || earlier.failed === 0 || hash !== earlier.hash) return false;
+  return skipped > earlier.skipped && passed < earlier.passed + earlier.failed;
 }
 
 export function recordAttempt(directory, results) {

@@ -7,7 +7,7 @@ const PRODUCT = /^((src|cli|cluster)\/.*(?<!\.md)|[^./][^/]*\.json)$/;
 /** The module through which tests read the manual. */
 const PAGES = 'test/system/manual/pages.ts';
 /** These apply to every test file. */
-const TEST_SETUP = ['test/vitest.config.ts', 'test/support/setup.ts'];
+const TEST_SETUP = ['test/vitest.config.ts', 'test/support/setup.ts', 'test/support/forbid-io.ts'];
 
 /** The files as they were when this object was created. */
 export class Sources {
@@ -24,7 +24,7 @@ export class Sources {
     return this.#hash(this.#paths);
   }
 
-  /** Covers a test file, the helpers that it imports, the data in its directory, and the manual if it reads that. */
+  /** Covers a test file, the helpers that it imports or starts, the data in its directory, and the manual if it reads that. */
   hashTest(test) {
     const modules = new Set([test, ...TEST_SETUP]);
     for (const path of modules) for (const each of this.#files.get(path)?.imports ?? []) modules.add(each);
@@ -53,8 +53,12 @@ function listFiles(directory) {
 
 function readSource(path) {
   const bytes = readFileSync(path);
-  const names = PRODUCT.test(path) ? [] : (String(bytes).match(/(?<=')\.\.?\/[^']+\.ts(?=')/g) ?? []);
-  return { hash: sha256(bytes), imports: names.map((name) => join(dirname(path), name)) };
+  const text = PRODUCT.test(path) ? '' : String(bytes);
+  const imported = (text.match(/(?<=')\.\.?\/[^']+\.ts(?=')/g) ?? []).map((name) =>
+    join(dirname(path), name),
+  );
+  const started = (text.match(/(?<=dist\/)(test|bench)\/[\w/-]+(?=\.js)/g) ?? []).map((name) => `${name}.ts`);
+  return { hash: sha256(bytes), imports: [...imported, ...started] };
 }
 
 function sha256(data) {

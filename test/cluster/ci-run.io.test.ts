@@ -120,6 +120,29 @@ test('--resume repeats the failed and the edited files, and lists those that hav
   expect(linesOf(runIn(clone, '--resume'))?.toSorted()).toEqual(summary);
 });
 
+test('--resume repeats a file after an edit of a program that it starts, or of a setup file', () => {
+  const clone = checkOut(NPM_TEST, {
+    'test/other.test.ts': PASSES,
+    'test/starts.test.ts': `const program = '../dist/test/worker.js'; ${PASSES}`,
+    'test/worker.ts': "import './helper.ts';",
+  });
+  runIn(clone, 'test');
+  write(clone, { 'test/helper.ts': '// edited' });
+  expect(linesOf(runIn(clone, '--resume'))?.[0]).toBe('ran [test/starts.test.ts]');
+  write(clone, { 'test/support/forbid-io.ts': '// edited' });
+  expect(linesOf(runIn(clone, '--resume'))?.[0]).toMatch(/^ran .*other/);
+});
+
+test('--resume does not take a failed test for passed because it is skipped now', () => {
+  const clone = checkOut(NPM_TEST, {
+    'test/a.test.ts': `import { existsSync } from 'node:fs';
+test.skipIf(existsSync('no-tool.log'))('needs a tool', () => assert(false, 'no'));`,
+  });
+  runIn(clone, 'test');
+  write(clone, { 'no-tool.log': '' });
+  expect(linesOf(runIn(clone, '--resume'))?.at(-1)).toBe('0 passed, 1 failed');
+});
+
 test('an unhandled error repeats the whole command, and a failed safety check stays failed even then', () => {
   const once = 'test -e safety.log || echo "worker exited" >"$TEST_REPORT.unhandled"';
   const clone = checkOut(`${once}\n${NPM_TEST}`, { 'test/system/partitions/a.test.ts': failsOnce('safety') });
