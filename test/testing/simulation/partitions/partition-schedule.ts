@@ -46,7 +46,7 @@ export interface LinkFault {
   readonly nodes: readonly Offset[];
   /** The other ends of the links; by default all other nodes. */
   readonly peers?: readonly Offset[];
-  readonly shape: 'both ways' | 'outgoing' | 'incoming' | 'partial';
+  readonly shape: 'both ways' | 'outgoing' | 'incoming' | 'partial' | 'to the leader';
   readonly lastsMs: number;
 }
 
@@ -91,8 +91,9 @@ const memberChanges: fc.Arbitrary<MemberAction> = fc.record({
 export function schedules(size: number): fc.Arbitrary<Schedule> {
   const node = fc.oneof({ arbitrary: fc.constant(0), weight: 2 }, fc.nat(size - 1));
   const round = fc.oneof(
-    chainedRounds(size),
-    node.chain((offset) => combinedRounds(size, offset)),
+    { arbitrary: chainedRounds(size), weight: 5 },
+    { arbitrary: node.chain((offset) => combinedRounds(size, offset)), weight: 4 },
+    { arbitrary: transferRounds(), weight: 2 },
   );
   return fc.record({
     seed: fc.nat(),
@@ -153,8 +154,6 @@ function combinedRounds(size: number, node: Offset): fc.Arbitrary<readonly Step[
   const itself = fc.constant([node]);
   const peers = Array.from({ length: size - 1 }, (_, at) => (node + 1 + at) % size);
   const [quorum, minority] = [peers.slice(0, size >> 1), peers.slice(size >> 1)];
-  const steadyReads = (consistency: 'linearizable' | 'lease'): fc.Arbitrary<Calls> =>
-    readsAt({ consistency }).map((call) => ({ kind: 'calls', call, at: node, times: 16, everyMs: 70 }));
   const drift = fc
     .constantFrom([node], [node], peers)
     .map((nodes): NodeFault => ({ kind: 'drift', nodes, lastsMs: ROUND_MS }));
@@ -169,8 +168,7 @@ function combinedRounds(size: number, node: Offset): fc.Arbitrary<readonly Step[
   const [now, soon] = [fc.constant(0), fc.constantFrom(0, 20, 60)];
   return fc
     .tuple(
-      fc.record({ after: timeMs(800, 2000), act: steadyReads('linearizable') }),
-      following(85, now, steadyReads('lease')),
+      steadyReads(node),
       following(40, now, drift),
       following(70, now, loss(minority, fc.constant(ROUND_MS))),
       following(100, timeMs(250, 550), loss(peers, timeMs(600, 1500))),
@@ -178,6 +176,37 @@ function combinedRounds(size: number, node: Offset): fc.Arbitrary<readonly Step[
       following(50, now, calls(writes, fc.constant(node))),
       following(75, soon, processFaults(fc.constant(quorum), fc.constantFrom(10, 50))),
       following(50, soon, processFaults(itself, fc.constantFrom(10, 300, 1000))),
+    )
+    .map((steps) => steps.flat());
+}
+
+/** The leader hands over while it serves calls. Meanwhile the links of its successor fail, and its process may too. */
+function transferRounds(): fc.Arbitrary<readonly Step[]> {
+  const successor = fc.constant([0]);
+  const loss = fc.record<LinkFault>({
+    kind: fc.constantFrom('cut', 'refuse', 'delay', 'delay'),
+    nodes: successor,
+    shape: fc.constantFrom('to the leader', 'to the leader', 'both ways', 'incoming'),
+    lastsMs: timeMs(800, 1800),
+  });
+  return fc
+    .tuple(
+      steadyReads(0),
+      following(100, timeMs(0, 300), fc.constant(TRANSFER)),
+      fc.record<Step>({ after: fc.constant('a request to take over'), act: loss }),
+      following(50, timeMs(0, 500), processFaults(successor, fc.constantFrom(10, 300))),
+    )
+    .map((steps) => steps.flat());
+}
+
+/** Lets earlier faults subside, and then starts reads at a node that go on during the round. */
+function steadyReads(at: Offset): fc.Arbitrary<readonly Step[]> {
+  const repeated = (consistency: 'linearizable' | 'lease'): fc.Arbitrary<Calls> =>
+    readsAt({ consistency }).map((call) => ({ kind: 'calls', call, at, times: 16, everyMs: 70 }));
+  return fc
+    .tuple(
+      fc.record({ after: timeMs(800, 2000), act: repeated('linearizable') }),
+      following(85, fc.constant(0), repeated('lease')),
     )
     .map((steps) => steps.flat());
 }

@@ -28,7 +28,7 @@ test('a planted Raft bug is found, shrunk and replayed', async ({ annotate }) =>
   });
   const [summary = '', ...found] = failure.split('\n');
   expect(summary).toMatch(/shrunk [1-9]\d* times/);
-  expect(failure.match(/(?<= ms {2}leader . {2})\w+/g)).toEqual(['cut', 'client']);
+  expect(failure.match(/(?<= ms {2}leader . {2})\w+/g)).toEqual(['client', 'refuse']);
 
   const [, SEED = '', REPLAY = '', name = ''] =
     /^Replay: SEED=(\S+) REPLAY=(\S+) .* -t '(.+)'$/m.exec(failure) ?? [];

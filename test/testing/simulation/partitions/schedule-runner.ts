@@ -123,13 +123,15 @@ export class ScheduleRunner {
     side: ReadonlySet<NodeId>,
     peers: readonly NodeId[],
   ): void {
-    const { network, events } = this.#world;
-    const others = peers.filter((id) => !side.has(id)).slice(shape === 'partial' ? 1 : 0);
+    const { network, events, leader } = this.#world;
+    const others = peers
+      .filter((id) => !side.has(id) && (shape !== 'to the leader' || id === leader?.id))
+      .slice(shape === 'partial' ? 1 : 0);
     const isOneWay = shape === 'outgoing' || shape === 'incoming';
     const links = linksAcross([...side, ...others], side).filter(
       ([from]) => !isOneWay || side.has(from) === (shape === 'outgoing'),
     );
-    const arrow = { 'both ways': '<->', partial: '<->', outgoing: '->', incoming: '<-' }[shape];
+    const arrow = isOneWay ? { outgoing: '->', incoming: '<-' }[shape] : '<->';
     const delay = { links, byMs: lastsMs / 2 };
     const time = `${kind === 'delay' ? ` by ${delay.byMs} ms` : ''} for ${lastsMs} ms`;
     this.#note(`${kind} ${[...side].join()} ${arrow} ${others.join()}${kind === 'reset' ? '' : time}`);
