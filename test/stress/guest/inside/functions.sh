@@ -37,7 +37,8 @@ responds() { curl -skf -m 3 -o /dev/null "$@"; }
 is_ready() { responds "http://$1/ready"; }
 status_of() { curl -s -m 5 "http://127.0.0.1:$1/status" | jq -e "$2" >/dev/null; }
 shop_serves() { responds http://127.0.0.1:8080/v1/products; }
-all_ready() { is_ready 127.0.0.1:7401 && is_ready 127.0.0.1:7402 && is_ready 127.0.0.1:7403 && shop_serves; }
+nodes_ready() { is_ready 127.0.0.1:7401 && is_ready 127.0.0.1:7402 && is_ready 127.0.0.1:7403; }
+all_ready() { nodes_ready && shop_serves; }
 site_ready() { responds https://10.0.0.1:7401/ready; }
 site_serves() { as_ann "$(manual_line start/deploy 'curl --cacert') -sf -m 20 -o /dev/null"; }
 no_oom_kill() { grep -qx 'oom_kill 0' /proc/vmstat; }
