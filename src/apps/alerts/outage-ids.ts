@@ -63,7 +63,8 @@ export class OutageIds {
     // Without a leader, nodes stay in the last leader's term, so a process that has just started generates the same id.
     const seen = this.#hasResponse ? before?.term : undefined;
     const term = leader?.term ?? (seen || Math.max(...statuses.map((status) => status.term)));
-    const clusterNumber = statuses[0]?.counts['clusterNumber'] ?? before?.clusterNumber;
+    const clusterNumber =
+      statuses.flatMap(({ counts }) => counts['clusterNumber'] ?? [])[0] ?? before?.clusterNumber;
     this.#hasResponse = true;
     this.#update({ cluster: clusterId, clusterNumber, term, notifiedTerm: before?.notifiedTerm, endpoints });
   }

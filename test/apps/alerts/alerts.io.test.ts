@@ -6,7 +6,7 @@ import { runAlerts } from '../../../src/apps/alerts/run-alerts.ts';
 import { dismissAlert } from '../../../src/client/alerts/dismiss-alert.ts';
 import { connect } from '../../../src/client/client.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
-import { until } from '../../support/until.ts';
+import { TIMEOUT_MS, until } from '../../support/until.ts';
 import { WebhookReceiver } from './webhook-receiver.ts';
 
 const SECRET = 'a secret';
@@ -193,4 +193,30 @@ test('a dismissed alert about a service that is gone resolves, and returns if th
   await fail(600_000);
   stopping.abort();
   await running;
+});
+
+test('a message has the ID of the cluster, although the first endpoint has no state yet', async () => {
+  await using cluster = await InProcessCluster.start(3);
+  await using others = await InProcessCluster.create(3);
+  const number = await until('the number', () => cluster.nodes.get(2)?.status().counts['clusterNumber']);
+  await cluster.stop(1);
+  // This node never finds its peers, so it stays like one that has just restarted.
+  await others.startNode(1, { members: [cluster.members[0]!, ...others.members.slice(1)] });
+  await using client = connect(
+    cluster.members.map(({ address }) => address),
+    { timeoutMs: TIMEOUT_MS },
+  );
+  await using hook = await WebhookReceiver.open();
+  await client.alerts.report('test', [
+    { name: 'bank-away', subject: '', severity: 'warning', text: 'No.', waitMs: 0 },
+  ]);
+  const stopping = new AbortController();
+  const running = runAlerts(
+    { client, channels: [webhook(hook.url, undefined)], limits: QUICK },
+    stopping.signal,
+  );
+  const { message } = await hook.message('begin bank-away');
+  stopping.abort();
+  await running;
+  expect(message.clusterId).toBe(`test~${number.toString(16).padStart(8, '0')}`);
 });

@@ -166,7 +166,7 @@ async function clusterIdOf({ client, call }: ArchiveRunOptions): Promise<string>
   for (const endpoint of client.endpoints) {
     try {
       const { clusterId, counts } = await client.status(endpoint, call);
-      return uniqueClusterId(clusterId, counts['clusterNumber']);
+      return uniqueClusterId(clusterId, counts['clusterNumber'] ?? client.clusterNumber);
     } catch (error) {
       failure = error;
     }
