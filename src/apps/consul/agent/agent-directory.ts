@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFile, makeFolder } from '../../../lib/files/persist-file.ts';
 import { trySyncDirectory } from '../../../lib/files/sync-directory.ts';
+import { DRAIN_REASON } from '../catalog/check-shapes.ts';
 import type { Outcome } from '../checks/outcome.ts';
 import { hostScopedKey, type ServiceDefinition } from './service-definition.ts';
 
@@ -13,6 +14,8 @@ export interface PersistedService {
   readonly definition: ServiceDefinition;
   /** Reason why the service is in maintenance; undefined if it is not. */
   readonly maintenance?: string | undefined;
+  /** Whether an operator has drained the service. */
+  readonly isDrained?: boolean;
   /** Last result of each check, by check id. */
   readonly outcomes: Readonly<Record<string, Outcome>>;
 }
@@ -58,7 +61,8 @@ export class AgentDirectory {
         };
         if (version !== VERSION || typeof service.definition.id !== 'string')
           throw new TypeError('another version');
-        persisted.push(service);
+        const isOnlyDrained = service.maintenance === DRAIN_REASON;
+        persisted.push(isOnlyDrained ? { ...service, maintenance: undefined, isDrained: true } : service);
       } catch {
         onDamaged(join(path, name));
       }
@@ -68,9 +72,11 @@ export class AgentDirectory {
 
   async save(service: PersistedService): Promise<void> {
     if (this.#path === undefined) return;
+    // Release 0.18 knows a drain only as a maintenance mode with this reason.
+    const maintenance = service.maintenance ?? (service.isDrained === true ? DRAIN_REASON : undefined);
     await persistFile(
       this.#fileOf(this.#path, service.definition),
-      `${JSON.stringify({ version: VERSION, ...service })}\n`,
+      `${JSON.stringify({ version: VERSION, ...service, maintenance })}\n`,
     );
   }
 

@@ -13,7 +13,7 @@ export const AGENT_CHECK = 'serfHealth';
 export const SERVICE_MAINTENANCE = '_service_maintenance:';
 /** Id of the check that puts a whole host into maintenance mode. */
 export const HOST_MAINTENANCE = '_node_maintenance';
-/** Reason that marks an instance's maintenance mode as a drain. Unlike any other, it ends with the next registration. */
+/** Consul's API has no drains, so they appear there as a maintenance mode with this reason. It never changes. */
 export const DRAIN_REASON = 'drained by `kvorum service drain`';
 
 /** Returns the host-level checks of an instance, sorted by id. */

@@ -1,0 +1,126 @@
+/** A drain lasts until it is undone, or the application registers again or reports `passing` itself. */
+
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import { run } from '../../cli/run-cli.ts';
+import { startService } from '../../service/fixture.ts';
+import { cases } from '../../support/cases.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { until } from '../../support/until.ts';
+import { ConsulFixture } from './consul-fixture.ts';
+
+const REGISTER = '/v1/agent/service/register';
+const REJECTED = { Tags: ['x'.repeat(2_000)] };
+const DB = { Name: 'db', Port: 5432, Check: { CheckID: 'alive', TTL: '1h', Status: 'passing' } };
+
+async function setUp() {
+  const fixture = await ConsulFixture.start();
+  onTestFinished(() => fixture.close());
+  const { registry } = fixture.client;
+  const statusOf = async (service: string) => (await registry.lookup(service))[0]?.status;
+  /** Returns the status that the command prints. */
+  const drain = async (isOn: boolean, ...words: string[]) => {
+    const flags = ['--yes', '--json', ...(isOn ? [] : ['--undo'])];
+    const endpoints = [fixture.cluster.address(1)];
+    return JSON.parse((await run(['service', 'drain', ...words, ...flags], { endpoints })).stdout).status;
+  };
+  return { fixture, registry, statusOf, drain };
+}
+
+function stepsOf<const Kind extends string>(...kinds: Kind[]) {
+  return fc.array(fc.tuple(fc.constantFrom(...kinds), fc.boolean()), { minLength: 10, maxLength: 16 });
+}
+
+test('at an agent, the status follows the model under drains, checks, maintenance, updates and restarts', async () => {
+  const { fixture, statusOf, drain } = await setUp();
+  const steps = stepsOf('drain', 'drain', 'failure', 'service', 'host', 'restart', 'register');
+  const property = fc.asyncProperty(steps, async (generated) => {
+    const directory = temporaryDirectory();
+    let agent = await fixture.agent({ directory });
+    const model = { drain: false, failure: false, service: false, host: false };
+    const settle = async () => {
+      const health = model.failure ? 'critical' : 'passing';
+      const status = model.drain || model.service || model.host ? 'draining' : health;
+      await agent.until('/v1/agent/services', ({ text }) => text.includes('db') && !text.includes('xxx'));
+      const { body } = await agent.request('/v1/agent/checks');
+      expect('_service_maintenance:db' in body).toBe(model.drain || model.service);
+      await expect.poll(() => statusOf('db')).toBe(status);
+    };
+    await agent.put(REGISTER, DB);
+    await settle();
+    for (const [kind, isOn] of generated) {
+      if (kind === 'drain') await drain(isOn, 'db', 'db', '--agent', String(agent.server.url));
+      if (kind === 'failure') await agent.put(`/v1/agent/check/${isOn ? 'fail' : 'pass'}/alive`);
+      if (kind === 'service') await agent.put(`/v1/agent/service/maintenance/db?enable=${isOn}`);
+      if (kind === 'host') await agent.put(`/v1/agent/maintenance?enable=${isOn}`);
+      // Unless the host is in maintenance mode, that request ends the mode of its services.
+      if (kind === 'host' && !isOn && !model.host) model.service = false;
+      if (kind === 'register') {
+        await Promise.all([1, 2, 3].map(() => agent.put(REGISTER, { ...DB, ...(!isOn && REJECTED) })));
+        model.drain &&= !isOn;
+      } else if (kind === 'restart') {
+        await agent.stop();
+        agent = await fixture.agent({ directory });
+      } else model[kind] = isOn;
+      await settle();
+    }
+    await agent.stop();
+  });
+  await fc.assert(property, { numRuns: cases(30), endOnFailure: true });
+});
+
+test('with join, the status follows the model under drains and readiness', async () => {
+  const { fixture, statusOf, drain } = await setUp();
+  const property = fc.asyncProperty(stepsOf('drain', 'ready'), async (generated) => {
+    const model = { drain: false, ready: true };
+    const options = { service: 'api', id: '1', store: fixture.client, ready: () => model.ready, noticeMs: 1 };
+    await using service = await startService(options, () => undefined);
+    await until('the registration', () => statusOf('api'));
+    for (const [kind, isOn] of generated) {
+      model[kind] = isOn;
+      if (kind === 'drain') await drain(isOn, 'api', '1');
+      // The first call may join a check that began before the change.
+      await service.check();
+      await service.check();
+      // Until its next heartbeat, an unready instance may have the status that the command has set.
+      const status = model.drain ? 'draining' : 'passing';
+      await expect.poll(() => statusOf('api')).toBeOneOf(model.ready ? [status] : [status, 'critical']);
+    }
+  });
+  await fc.assert(property, { numRuns: cases(30), endOnFailure: true });
+});
+
+test('reporting `passing` ends the current drain, and heartbeats keep a later one', async () => {
+  const { registry, statusOf } = await setUp();
+  await using own = await registry.register({ service: 'api', address: '127.0.0.1', port: 1, ttlMs: 1_000 });
+  await own.report('draining');
+  await own.report('passing', { checks: [] });
+  await expect.poll(() => statusOf('api')).toBe('passing');
+  await registry.heartbeat('api', own.id, { status: 'draining' });
+  // Only a heartbeat of the registration ends this status.
+  await registry.heartbeat('api', own.id, { status: 'critical' });
+  await expect.poll(() => statusOf('api')).toBe('draining');
+});
+
+test('a drain is stored and read as in release 0.18, and an undo prints the resulting status', async () => {
+  const { fixture, statusOf, drain } = await setUp();
+  const directory = temporaryDirectory();
+  const first = await fixture.agent({ directory });
+  await first.put(REGISTER, DB);
+  await until('the registration', () => statusOf('db'));
+  await drain(true, 'db', 'db', '--agent', String(first.server.url));
+  await first.stop();
+  const file = join(directory, 'services', readdirSync(join(directory, 'services'))[0]!);
+  const { isDrained: _, ...earlier } = JSON.parse(readFileSync(file, 'utf8'));
+  expect(earlier).toMatchObject({ version: 1, maintenance: 'drained by `kvorum service drain`' });
+  writeFileSync(file, JSON.stringify(earlier));
+
+  const agent = await fixture.agent({ directory });
+  await agent.until('/v1/agent/services', ({ body }) => 'db' in body);
+  await agent.put('/v1/agent/service/maintenance/db?enable=false');
+  expect((await agent.request('/v1/agent/checks')).body).toHaveProperty('_service_maintenance:db');
+  await agent.put('/v1/agent/service/maintenance/db?enable=true');
+  await expect.poll(() => drain(false, 'db', 'db', '--agent', String(agent.server.url))).toBe('draining');
+});
