@@ -54,6 +54,17 @@ test('the configured CA applies beside another global dispatcher, and a mock sti
   expect([await post('other'), await post('known')]).toEqual(['other', 'mocked']);
 });
 
+test('a mock that is installed after the first call receives the later ones', async () => {
+  const { client: store } = await setUp(1);
+  const service = await startService({ service: 'a', store }, (_, response) => response.end('real'));
+  const get = async () => (await service.call('a').fetch('/')).text();
+  expect(await get()).toBe('real');
+  const mock = new (await import('undici')).MockAgent();
+  mock.get(`http://127.0.0.1:${service.place.port}`).intercept({ path: '/' }).reply(200, 'mocked');
+  replaceDispatcher(() => mock);
+  expect(await get()).toBe('mocked');
+});
+
 test('beside another global dispatcher, a certificate of another CA is refused', async () => {
   replaceDispatcher(wrap);
   const echo = await startEcho(createAuthority({ name: 'Other' }).cert);

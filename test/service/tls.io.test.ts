@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createAuthority, issueCertificate } from '../../src/lib/tls/issue-certificate.ts';
 import { join } from '../../src/service/join.ts';
@@ -91,4 +91,25 @@ test('a service does not join without its certificate', async () => {
   await expect(join(server, { ...options, tls: { clientCa: missing } })).rejects.toThrow(
     'needs a certificate',
   );
+});
+
+test('a call presents `clientCert`, reloads it, and presents nothing without it', async () => {
+  const { client: store } = await setUp(1);
+  const folder = temporaryDirectory();
+  const ca = `${folder}/ca.pem`;
+  writeFileSync(ca, CA.cert);
+  const tls = { ...writeCertificate(folder, 'a', LOCAL), ca, clientCa: ca };
+  const users = await startService({ service: 'users', store, tls }, ({ socket }, response) =>
+    response.end((socket as TLSSocket).getPeerCertificate().subject.CN),
+  );
+  expect((await users.call('users').fetch('/')).status).toBe(401);
+
+  const issue = (name: string) => writeCertificate(folder, 'client', { identity: { kind: 'user', name } });
+  const { cert: clientCert, key: clientKey } = issue('ann');
+  const caller = { service: 'orders', store, tls: { ca, clientCert, clientKey } };
+  const orders = await startService(caller, () => undefined);
+  const presented = async () => (await orders.call('users').fetch('/')).text();
+  expect(await presented()).toContain('ann');
+  issue('bob');
+  await until('the new certificate', async () => (await presented()).includes('bob'));
 });
