@@ -189,3 +189,20 @@ test('watches at 50 positions catch up with writers that exceed the shared budge
   }
   expect(new Set(watches.reached)).toEqual(new Set([store.revision]));
 });
+
+test.each([
+  ['no watch', 'other'],
+  ['another watch', 'large'],
+])('idle watches stay up to date beside large values that %s receives', (_, key) => {
+  const store = newStore();
+  const watches = new Watches(store, 2 ** 20);
+  for (let at = 0; at < 500; at++) watches.open(`tenant/${at}/`, 1);
+  watches.open(key, 1);
+  watches.drain();
+  putKeys(store, 'large', 200, { bytes: 100_000 });
+  putKeys(store, 'tenant/0/', 1);
+  watches.turn();
+  expect(new Set(watches.reached.slice(1, 500))).toEqual(new Set([store.revision]));
+  watches.drain();
+  expect(watches.events.flat()).toHaveLength(key === 'large' ? 201 : 1);
+});

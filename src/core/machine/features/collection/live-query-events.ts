@@ -1,4 +1,5 @@
 import { byteOrder } from '../../../../lib/base/binary-string.ts';
+import { partitionPoint } from '../../../../lib/base/partition-point.ts';
 import type { StoreEvent } from '../../framework/command.ts';
 import { COLLECTIONS } from './collection-requests.ts';
 import type { DocumentChange } from './collection-types.ts';
@@ -53,11 +54,5 @@ export class LiveQueryEvents {
 
 /** Returns the index of the first entry that is not below `bound`. */
 function firstFrom(entries: SortedEvents['entries'], bound: string): number {
-  let low = 0;
-  for (let high = entries.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if ((entries[middle]?.[0] ?? bound) < bound) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(entries, ([entry]) => entry < bound);
 }
