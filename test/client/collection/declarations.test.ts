@@ -34,6 +34,17 @@ test('a schema that changes or rejects its own output causes one warning at a re
     ]);
 });
 
+test('the warnings of a collection are bounded, whatever its fields are called', async () => {
+  const warnings = captureWarnings();
+  const names = Array.from({ length: 200 }, (_, at) => `field${at}`);
+  const fields = <Value>(value: Value) => Object.fromEntries(names.map((name) => [name, value]));
+  const schema = z.object({ ...fields(z.string().transform((text) => `#${text}`)), id });
+  const wide = open().collection(defineCollection('wide', { schema, key: 'id' }));
+  await wide.insert({ ...fields('x'), id: 'a' });
+  await wide.get('a');
+  await expect.poll(() => warnings).toHaveLength(50);
+});
+
 test('a schema that only adds and drops fields never sees an invented value', async () => {
   const seen = new Set<unknown>();
   const title = z.unknown().refine((value) => seen.add(value));
