@@ -12,7 +12,7 @@ import { parseTime, timeOption } from '../input/parsers.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../output/exit-status.ts';
 import { CommandFailure, describeFailure } from '../output/failure.ts';
 import { addExamples, CONNECTION_GROUP } from '../output/help-page.ts';
-import { note } from '../output/output.ts';
+import { note, releaseWarnings } from '../output/output.ts';
 import { type AccessFlags, accessOf, addAccessFlags, commandTarget } from './access-flags.ts';
 import { connectTo } from './connect-to.ts';
 import { noteLoginTarget } from './note-login-target.ts';
@@ -85,6 +85,8 @@ function defaultTimeoutOption(): Option {
 }
 
 interface ClientFlags extends DataFlags {
+  /** Whether the command keeps running until Ctrl-C. */
+  readonly follow?: boolean;
   /** Client options of a command that serves until a signal. It handles signals itself, and needs its own credentials. */
   readonly server?: Pick<ClientOptions, 'name' | 'operator' | 'onConnection'>;
 }
@@ -118,6 +120,8 @@ export async function withClient<Result>(
       ...own,
     });
     if (flags.json !== true) noteSkipped(flags.endpoints, client);
+    else if (server !== undefined || flags.follow === true)
+      client.ready({ timeoutMs: Infinity }).then(releaseWarnings, () => undefined);
     return await act({ client, signal, call: { timeoutMs, signal } });
   } catch (error) {
     throw error instanceof StoreError ? await explain(error, flags) : error;

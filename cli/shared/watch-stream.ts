@@ -2,7 +2,7 @@ import type { Client } from '../../src/client/client.ts';
 import type { ConnectionEvent } from '../../src/client/options.ts';
 import { type DataFlags, withClient } from '../connection/data-command.ts';
 import { context } from '../context.ts';
-import { note } from '../output/output.ts';
+import { note, releaseWarnings } from '../output/output.ts';
 
 /** Prints or handles an event. Returning an exit status stops the watch. */
 export type WatchEventHandler<Event> = (
@@ -28,6 +28,7 @@ export function streamEvents<Event>(
     async ({ client, call, signal }) => {
       const events = open(client, signal);
       await client.ready(call);
+      releaseWarnings();
       reporter.begin();
       if (context().stdout.isTTY && flags.json !== true) note('Watching until Ctrl-C.');
       for await (const event of events) {

@@ -5,7 +5,7 @@ import { dataCommand, type DataFlags, onCluster, withClient } from '../../connec
 import { warnIfIgnored } from '../../input/ignored-flags.ts';
 import { addLimitFlag, parseTime, timeOption } from '../../input/parsers.ts';
 import { notFound } from '../../output/failure.ts';
-import { print, printJson, printTable, printWarning } from '../../output/output.ts';
+import { print, printJson, printTable, printWarning, releaseWarnings } from '../../output/output.ts';
 import { addBreakCommand } from './lock/lock.ts';
 
 /** Adds `kvorum elect`, which takes part in a leader election and shows the leader. */
@@ -55,6 +55,7 @@ function addLeadCommand(parent: Command): void {
 function watch(name: string, flags: LeadFlags): Promise<void> {
   return withClient(flags, async ({ client, call, signal }) => {
     await client.ready(call);
+    releaseWarnings();
     for await (const leader of client.locks.election(name).observe({ signal })) {
       if (flags.json === true) printJson({ name, leader: leader ?? null });
       else print(leader === undefined ? 'no leader' : `${leader.value} token=${leader.token}`);
@@ -65,6 +66,7 @@ function watch(name: string, flags: LeadFlags): Promise<void> {
 function lead(name: string, value: string, flags: LeadFlags): Promise<void> {
   return withClient(flags, async ({ client, call, signal }) => {
     await client.ready(call);
+    releaseWarnings();
     await using led = await client.locks.election(name).campaign(value, { signal, ttlMs: flags.ttl });
     if (flags.json === true) printJson({ name, token: led.token });
     else print(`leading token=${led.token}`);

@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { formatTable } from '../../../cli/output/output.ts';
-import { refusingEndpoint } from '../../client/fixture.ts';
+import { refusingEndpoint, setUp } from '../../client/fixture.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { PROGRAM, run } from '../run-cli.ts';
+import { until } from '../../support/until.ts';
+import { PROGRAM, run, start } from '../run-cli.ts';
 
 test('a table can have 200,000 rows', () => {
   const rows = Array.from({ length: 200_000 }, (_, at) => [String(at), 'x']);
@@ -51,4 +52,20 @@ test.for([
   const { status, stderr } = await run(line.split(' '), { endpoints: [await refusingEndpoint()] });
   expect(status).toBe(2);
   expect(stderr).toMatch(isJson ? /^\{"error":\{"code":"BAD_USAGE"/ : /^error: .* \(BAD_USAGE\)\n/);
+});
+
+test('with --json, warnings are part of an early error, and otherwise appear before the command waits', async () => {
+  const { endpoints } = (await setUp(1)).cluster;
+  const flags = ['--json', '--timeout', '50s', '--timeout', '60s'];
+  const warning = 'the last --timeout overrides an earlier value';
+  const failed = await run(['get', 'missing', ...flags], { endpoints });
+  expect(JSON.parse(failed.stderr)).toMatchObject({ error: { code: 'NOT_FOUND' }, warnings: [warning] });
+  expect((await run(['put', 'a', '1', ...flags], { endpoints })).stderr).toBe(`warning: ${warning}\n`);
+  for (const words of [
+    ['watch', 'quiet'],
+    ['events', '--follow'],
+  ]) {
+    const waiting = start([...words, ...flags], { endpoints });
+    await until('the warning', () => waiting.stderr().includes(warning));
+  }
 });

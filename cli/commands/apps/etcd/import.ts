@@ -18,8 +18,7 @@ import {
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
 import { badUsage } from '../../../output/failure.ts';
-import { note, printDone, printStderr } from '../../../output/output.ts';
-import { printable } from '../../../output/printable.ts';
+import { note, printDone, printWarning } from '../../../output/output.ts';
 import { withoutInternalKeys } from '../../../shared/internal-keys.ts';
 
 interface ImportFlags extends DataFlags, ConfirmFlags {
@@ -120,7 +119,7 @@ async function importFrom(work: CliContext, source: EtcdSource, flags: ImportFla
   const warnings: string[] = [];
   const warn = (message: string): void => {
     warnings.push(message);
-    printStderr(`warning: ${printable(message)}`);
+    printWarning(message);
   };
   if (writer.obstacle !== undefined)
     warn(

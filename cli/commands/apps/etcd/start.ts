@@ -8,7 +8,7 @@ import type { HostPort } from '../../../../src/service/registry/reachable-addres
 import { accessOf } from '../../../connection/access-flags.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
-import { note, print, printJson } from '../../../output/output.ts';
+import { note, noteWarning, print, printJson } from '../../../output/output.ts';
 import { parseHostPortFlag } from '../consul/start.ts';
 
 interface StartFlags extends DataFlags {
@@ -24,7 +24,7 @@ const HELP = `
 The server reports the first node of --endpoints as its etcd member, so run it next to that node.`;
 
 const SHARED_PERMISSIONS =
-  "warning: every client certificate has this server's permissions. Add --client-cert-auth to give it those of its user";
+  "every client certificate has this server's permissions. Add --client-cert-auth to give it those of its user";
 
 /** Adds `kvorum etcd start`, which also runs as `kvorum etcd`. It serves until it receives a stop signal. */
 export function addEtcdStartCommand(parent: Command): void {
@@ -96,7 +96,7 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
     onNote: note,
     onBug: (error) => note(`a call failed: ${error instanceof Error ? error.stack : String(error)}`),
   });
-  if (clientCa !== undefined && clientCertAuth !== true) note(SHARED_PERMISSIONS);
+  if (clientCa !== undefined && clientCertAuth !== true) noteWarning(SHARED_PERMISSIONS);
   if (json) printJson({ url });
   else print(`etcd: clients reach the cluster at ${url}; try \`etcdctl --endpoints=${url} put hello world\``);
   await closed;

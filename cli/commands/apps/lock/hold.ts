@@ -8,7 +8,7 @@ import { context } from '../../../context.ts';
 import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../../output/failure.ts';
-import { note } from '../../../output/output.ts';
+import { note, releaseWarnings } from '../../../output/output.ts';
 
 /** Grace period between SIGTERM and SIGKILL for the user's command, as a fraction of the lock's TTL. */
 const GRACE_TTL_FRACTION = 0.05;
@@ -50,6 +50,7 @@ function lockTakenError(name: string): CommandFailure {
 function runLocked(name: string, words: readonly string[], flags: HoldFlags): Promise<void> {
   return withClient(flags, async ({ client, call, signal }) => {
     await client.ready(call);
+    if (flags.wait === undefined) releaseWarnings();
     const mutex = client.locks.mutex(name);
     const lockOptions = {
       signal,

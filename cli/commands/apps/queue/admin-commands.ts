@@ -17,7 +17,7 @@ import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../.
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
 import { parseBytes, parsePause, parseTime } from '../../../input/parsers.ts';
 import { badUsage, notFound } from '../../../output/failure.ts';
-import { note, printDone, shorten, toLine } from '../../../output/output.ts';
+import { noteWarning, printDone, shorten, toLine } from '../../../output/output.ts';
 import { findMessage, findRun, ID_HELP, noMessage, openCompensations, parseJobId } from './runs.ts';
 
 type Flags = DataFlags & ConfirmFlags;
@@ -160,7 +160,7 @@ function addDeleteCommand(parent: Command): void {
 
 function warnOfCompensations(name: string, messages: readonly ListedMessage[]): void {
   const warning = openCompensations(name, messages);
-  if (warning !== undefined) note(warning);
+  if (warning !== undefined) noteWarning(warning);
 }
 
 async function forgetRun(work: CliContext, name: string, id: JobId, flags: Flags): Promise<void> {

@@ -7,7 +7,7 @@ import { type CliContext, dataCommand, type DataFlags, onCluster } from '../../.
 import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure, notFound } from '../../../output/failure.ts';
-import { note, printDone, printStderr } from '../../../output/output.ts';
+import { note, printDone, printWarning } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 
 interface RestartFlags extends DataFlags {
@@ -78,7 +78,7 @@ async function restartService(
         `${message}; nothing was restarted`,
         advice,
       );
-    printStderr(`warning: ${message}, where ${service} is not restarted`);
+    printWarning(`${message}, where ${service} is not restarted`);
   }
   const restarted: (Pick<HostResponse, 'host' | 'check'> & { readonly instances: number })[] = [];
   const total = (): number => restarted.reduce((sum, { instances }) => sum + instances, 0);

@@ -27,7 +27,7 @@ import type { DataFlags } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { collect, parseStart, parseWhole } from '../../../input/parsers.ts';
 import { badUsage } from '../../../output/failure.ts';
-import { note, printJson, printStderr } from '../../../output/output.ts';
+import { note, printJson, printWarning } from '../../../output/output.ts';
 
 /** Flags that select the moment of a point-in-time restore. */
 export interface PointFlags extends DataFlags {
@@ -130,8 +130,8 @@ export class RestoreSource {
     const { revision, takenMs, position } = replayed.replay.header;
     const moment = `revision ${revision}, at ${formatTimestamp(takenMs)}`;
     if (point.isLatest && replayed.segments.every(({ lastIndex }) => lastIndex < position.index))
-      printStderr(
-        `warning: there is no shipped log after ${replayed.base}, so this is only that full backup: ${moment}`,
+      printWarning(
+        `there is no shipped log after ${replayed.base}, so this is only that full backup: ${moment}`,
       );
     else if (flags.json !== true) note(`replayed the log to ${moment}`);
     return replayed;
@@ -159,8 +159,8 @@ export async function readingOf(
 }
 
 function warn({ revision, wallMs }: KnownErasure): void {
-  printStderr(
-    `warning: this state is from before the erasure of ${formatTimestamp(wallMs)} (revision ` +
+  printWarning(
+    `this state is from before the erasure of ${formatTimestamp(wallMs)} (revision ` +
       `${revision}), and may contain erased data. Delete and erase that data again after the restore.`,
   );
 }

@@ -9,7 +9,7 @@ import {
   type ConfirmationPrompt,
 } from '../../../input/confirm.ts';
 import { badUsage } from '../../../output/failure.ts';
-import { note, printJson } from '../../../output/output.ts';
+import { note, noteWarning, printJson } from '../../../output/output.ts';
 import { addPointFlags, hasPoint, type PointFlags, RestoreSource } from './backup-source.ts';
 import { addIdentityFlag, identitiesOf, type IdentityFlags } from './key-flags.ts';
 import { readLineage } from './lineage-flags.ts';
@@ -26,7 +26,7 @@ With --exact, the prefix becomes as it was: later keys are removed and changed v
 a preview and asks; a script needs --yes. Keys that others write meanwhile are kept, and the exit status is then 6.`;
 
 const COLLECTIONS_NOTE =
-  'warning: --prefix restores only keys, not the collections in this backup. To restore one, use ' +
+  '--prefix restores only keys, not the collections in this backup. To restore one, use ' +
   '`npx kvorum backup undo`, or start `npx kvorum backup drill` and copy it with `npx kvorum collection export`.';
 
 interface RestoreFlags extends PointFlags, ConfirmFlags, IdentityFlags {
@@ -110,7 +110,7 @@ async function restorePrefix(
   const counts = new BackupCounts();
   const counting = { add: counts.add.bind(counts), run: () => Promise.resolve() };
   const { header, times } = await checkBackup(source.bytes(), counting);
-  if (counts.collections > 0) note(COLLECTIONS_NOTE);
+  if (counts.collections > 0) noteWarning(COLLECTIONS_NOTE);
   await source.warnOfErasure(header, client);
   const open = (): Promise<Backup> => readBackup(source.bytes());
   if (flags.exact === true) {

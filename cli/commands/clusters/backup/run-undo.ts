@@ -26,7 +26,7 @@ import type { CliContext, DataFlags } from '../../../connection/data-command.ts'
 import { type ConfirmFlags, isExplicitlyConfirmed } from '../../../input/confirm.ts';
 import { EXIT } from '../../../output/exit-status.ts';
 import { badUsage, CommandFailure } from '../../../output/failure.ts';
-import { note, print, printJson, printStderr, printTable, shortenCell } from '../../../output/output.ts';
+import { note, print, printJson, printTable, printWarning, shortenCell } from '../../../output/output.ts';
 import { burstsJson, printBursts } from '../../../output/print-bursts.ts';
 import { printable } from '../../../output/printable.ts';
 import { readingOf } from './backup-source.ts';
@@ -187,7 +187,7 @@ async function checkErasure(
   const [erasure] = (await client.past.erasures(call)).erasures;
   if (erasure === undefined || erasure.revision < (firstRevision ?? Infinity)) return;
   const message = `the window is before the erasure of ${formatTimestamp(erasure.wallMs)}, so undoing it may bring erased data back`;
-  if (flags.restoreErased === true) return printStderr(`warning: ${message}`);
+  if (flags.restoreErased === true) return printWarning(message);
   const advice = 'Add --restore-erased, and afterwards delete and erase that data again.';
   throw new CommandFailure('NOT_CONFIRMED', EXIT.badUsage, message, advice);
 }

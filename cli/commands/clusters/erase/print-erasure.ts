@@ -3,7 +3,7 @@ import type { Erasure } from '../../../../src/core/machine/store/history/mvcc-re
 import { groupBy } from '../../../../src/lib/base/group-by.ts';
 import { plural } from '../../../../src/lib/text/plural.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
-import { note, print, printJson, printStderr, printTable } from '../../../output/output.ts';
+import { note, print, printJson, printTable, printWarning } from '../../../output/output.ts';
 import { printable } from '../../../output/printable.ts';
 import type { ArchiveCopies, BackupCopies, Copies } from './find-copies.ts';
 import type { MemberErasure } from './member-erasures.ts';
@@ -40,8 +40,8 @@ export function printErasure(report: ErasureReport, { json = false }: { readonly
   }
   if (openOrders.length > 0) {
     const ids = `${openOrders.slice(0, NAMED_MAX).join(', ')}${openOrders.length > NAMED_MAX ? ', …' : ''}`;
-    printStderr(
-      `warning: open orders keep the address of a deleted user: ${ids}. Confirm or cancel them, then erase again.`,
+    printWarning(
+      `open orders keep the address of a deleted user: ${ids}. Confirm or cancel them, then erase again.`,
     );
   }
   for (const line of [...describeCopies(report), describeOutcome(report)]) note(printable(line));
