@@ -9,7 +9,7 @@ export interface SlowNodeLimits {
   readonly slowNodeMs: number;
   /** Interval in ms at which a node probes its peers. Response times are those of the last six probes. */
   readonly slowProbeMs: number;
-  /** Minimum time in ms between two handovers by slow leaders, in the whole cluster. */
+  /** Time in ms after a slow leader's handover in which no other slow leader hands over. */
   readonly slowHandoverMs: number;
   /** Time in ms without a completed state write after which a pending one counts as hanging. With 0, none does. */
   readonly stateStallMs: number;

@@ -48,3 +48,34 @@ test('equally slow nodes keep their leader, and none is named', () => {
     ],
   });
 });
+
+test('slowness that ends within 6 s, or two hiccups, cause no handover and no alarm', () => {
+  const gaps = fc.integer({ min: 2000, max: 3500 });
+  const property = fc.property(
+    clusters,
+    faults,
+    fc.nat(500),
+    gaps,
+    (options, { part, byMs }, phaseMs, gapMs) =>
+      LoadedCluster.run(options, (cluster) => {
+        const { term, world, leader } = cluster;
+        const expectNothingFor = (ms: number) => {
+          for (let leftMs = ms; leftMs > 0; leftMs -= 500) {
+            world.run(Math.min(500, leftMs));
+            expect([cluster.term, cluster.named]).toEqual([term, []]);
+          }
+        };
+        world.run(phaseMs);
+        const heal = slowDown(world, leader, part, byMs);
+        // Writes that have begun are still slow.
+        expectNothingFor(6000 - 2 * byMs);
+        heal();
+        expectNothingFor(6000);
+        for (const afterMs of [gapMs, 5000]) {
+          world.node(leader).stallDisk(600);
+          expectNothingFor(afterMs);
+        }
+      }),
+  );
+  fc.assert(property, RUNS);
+});

@@ -126,3 +126,16 @@ test('log time skips a stall of all disks', () =>
     expect(world.leader?.id).toBe(leader);
     expect(logMs() - beforeMs).toSatisfy((ms: number) => ms > 2000 && ms < 4000);
   }));
+
+test('a preferred leader that has returned hands over again, despite its own cooldown', () => {
+  LoadedCluster.run({}, (cluster) => {
+    const { world, leader } = cluster;
+    cluster.command('kvorum-leader', { kind: 'prefer', members: [leader], afterMs: 30_000 });
+    const heal = slowDown(world, leader, 'disk', 300);
+    expect(cluster.leaderAfter(15_000)).not.toBe(leader);
+    heal();
+    expect(cluster.leaderAfter(45_000)).toBe(leader);
+    slowDown(world, leader, 'disk', 300);
+    expect(cluster.leaderAfter(15_000)).not.toBe(leader);
+  });
+});
