@@ -1,10 +1,13 @@
+import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Command, Option } from 'commander';
 import { ifAllowed } from '../../../../src/client/if-allowed.ts';
 import type { ShopOrders } from '../../../../src/client/shop/shop-orders.ts';
+import type { NewRefund } from '../../../../src/core/machine/features/shop/order-types.ts';
 import type { PaymentState, Order } from '../../../../src/core/machine/features/shop/shop-types.ts';
 import { dataCommand, type DataFlags, onCluster, type CliContext } from '../../../connection/data-command.ts';
 import { warnIfIgnored } from '../../../input/ignored-flags.ts';
+import { badUsage } from '../../../output/failure.ts';
 import { printWarning } from '../../../output/output.ts';
 import { namedLines, parseId, namingOption } from './named-records.ts';
 import { collectLines, type SkuLine } from './order-lines.ts';
@@ -87,36 +90,38 @@ function addRecordPaymentCommand(parent: Command): void {
   );
 }
 
-/** Records a payment, and returns the order. If the shop has ignored the payment, reports that, and returns undefined. */
+/** Records a payment or refund, and returns the order. If the shop has ignored it, reports that, and returns undefined. */
 async function recordOnce(
   work: CliContext,
   orderId: number,
   flags: DataFlags,
   record: () => ReturnType<ShopOrders['pay']>,
+  whyIgnored = 'it already has this payment or a later state of it, or costs nothing',
 ): Promise<Order | undefined> {
   // The reply does not say whether the order has changed.
   const before = await ifAllowed(work.client.shop.orders.get(orderId, work.call));
   const { order, revision } = await acceptedIn(work, record());
   if ((order.modRevision ?? revision) === revision && !isDeepStrictEqual(order, before)) return order;
   await printOrder(order, flags, work);
-  if (flags.json !== true)
-    printWarning(
-      `order ${orderId} is unchanged: it already has this payment or a later state of it, or costs nothing`,
-    );
+  if (flags.json !== true) printWarning(`order ${orderId} is unchanged: ${whyIgnored}`);
   return undefined;
 }
 
-interface RefundFlags extends DataFlags {
+interface RefundFlags extends PayFlags {
   readonly reason?: string;
   readonly restock?: readonly SkuLine[];
 }
 
 function addRefundCommand(parent: Command): void {
   const command = dataCommand(parent, 'refund <order-id>', 'Record a refund for an order', [
-    'npx kvorum shop order refund 31 12.50',
+    'npx kvorum shop order refund 31 12.50 --reference credit-204',
     'npx kvorum shop order refund 31 1250 --reason broken --restock mug-1',
   ])
     .argument('<amount>', `amount, ${PRICE_HELP}`, parsePrice)
+    .option(
+      '--reference <text>',
+      'identifies the refund, so that repeating the command within 24 hours has no effect',
+    )
     .option('--reason <text>', 'reason for the refund')
     .option(
       '--restock <product:quantity>',
@@ -131,15 +136,34 @@ function addRefundCommand(parent: Command): void {
     ({ restock }) => restock === undefined,
   );
   onCluster(command, async (work, id: string, amount: TypedPrice, flags: RefundFlags) => {
-    const { reason, restock } = flags;
-    const { client, call } = work;
+    const { reason, restock, reference } = flags;
     const orderId = parseId(id);
     const refund = {
       amountMinor: await toMinor(work, amount),
       ...(reason !== undefined && { reason }),
       ...(restock !== undefined && { restock: await namedLines(work, restock, flags) }),
     };
-    const { order } = await acceptedIn(work, client.shop.orders.refund(orderId, refund, call));
-    await printMovement(order, { ...refund, what: 'recorded a refund of' }, flags, work);
+    const record = () => refundOnce(work, orderId, refund, reference);
+    const order = await recordOnce(work, orderId, flags, record, 'it already has this refund');
+    if (order !== undefined)
+      await printMovement(order, { ...refund, what: 'recorded a refund of' }, flags, work);
   });
+}
+
+async function refundOnce(
+  { client, call }: CliContext,
+  orderId: number,
+  refund: NewRefund,
+  reference: string | undefined,
+): ReturnType<ShopOrders['refund']> {
+  if (reference === undefined) return client.shop.orders.refund(orderId, refund, call);
+  if (reference === '') throw badUsage('--reference is empty');
+  // A key must be short and ASCII, unlike a reference.
+  const idempotencyKey = createHash('sha256').update(`refund/${orderId}/${reference}`).digest('hex');
+  const reply = await client.shop.orders.refund(orderId, refund, { ...call, idempotencyKey });
+  if (reply.kind !== 'refused' || reply.reason !== 'key-reused') return reply;
+  return {
+    ...reply,
+    message: `order ${orderId} has a different refund with this reference; use another one`,
+  };
 }

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { addCurrencyCommand } from './currency.ts';
 import { addOrderCommands } from './order-commands.ts';
 import { addProductCommands } from './product-commands.ts';
 import { addServeCommand } from './serve.ts';
@@ -10,5 +11,6 @@ export function addShopCommand(program: Command): void {
   addShopUserCommands(shop);
   addProductCommands(shop);
   addOrderCommands(shop);
+  addCurrencyCommand(shop);
   addServeCommand(shop);
 }

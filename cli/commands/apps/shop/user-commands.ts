@@ -1,5 +1,6 @@
 import { Argument, type Command, Option } from 'commander';
 import type { Role, User } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { dataCommand, type DataFlags, onCluster } from '../../../connection/data-command.ts';
 import { addConfirmFlags, type ConfirmFlags, isConfirmed } from '../../../input/confirm.ts';
@@ -39,12 +40,24 @@ function addAddUserCommand(parent: Command): void {
     .option('--display-name <text>', 'a name in any script; the user name must be ASCII')
     .option(PASSWORD_FLAG, PASSWORD_HELP);
   onCluster(command, async ({ client, call }, name: string, email: string, flags: AddFlags) => {
+    requireAsciiName(name);
     const password = await readNewPassword(flags.passwordFile, `password for ${name}: `);
     const { displayName = '' } = flags;
     const fields = { name, email, password, ...(displayName === '' ? {} : { displayName }) };
     const { user } = accepted(await client.shop.users.register(fields, call));
     printUser(user, flags);
   });
+}
+
+function requireAsciiName(name = ''): void {
+  if (!/\P{ASCII}/u.test(name)) return;
+  throw new StoreError(
+    'BAD_REQUEST',
+    'a user name has only ASCII letters, digits, dots, dashes and underscores',
+    {
+      advice: `Choose such a name, and pass ${JSON.stringify(name)} as --display-name.`,
+    },
+  );
 }
 
 interface LoginFlags extends DataFlags {

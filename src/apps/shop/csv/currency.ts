@@ -33,3 +33,6 @@ function signsOf(currency: string): ReadonlySet<string> {
   known.set(currency, all);
   return all;
 }
+
+/** Follows the shop's currency in the refusal of another one. */
+export const CURRENCY_HINT = '(before the first order, `npx kvorum shop currency` changes that)';

@@ -1,4 +1,4 @@
-import { isCurrency, namesCurrency } from './currency.ts';
+import { CURRENCY_HINT, isCurrency, namesCurrency } from './currency.ts';
 import { quote, unreadableList } from './list-error.ts';
 
 export type Column = 'sku' | 'name' | 'description' | 'price' | 'stock' | 'active' | 'exported';
@@ -110,7 +110,7 @@ export function readHeader(line: number, cells: readonly string[], shopCurrency:
   }
   if (foreign.length > 0 && !at.has('price')) {
     throw unreadableList(
-      `line ${line} names the column ${quote(foreign[0] ?? '')}, but the prices of the shop are in ${shopCurrency}`,
+      `line ${line} names the column ${quote(foreign[0] ?? '')}, but the prices of the shop are in ${shopCurrency} ${CURRENCY_HINT}`,
       `Convert the prices, and name the column "price (${shopCurrency})".`,
     );
   }

@@ -5,7 +5,7 @@ import {
   SKU_LENGTH_MAX,
 } from '../../../core/machine/features/shop/shop-limits.ts';
 import { readYesNo } from '../../../lib/text/read-yes-no.ts';
-import { isCurrency, namesCurrency } from './currency.ts';
+import { CURRENCY_HINT, isCurrency, namesCurrency } from './currency.ts';
 import { bothReadings, type DecimalSign, parseDecimal } from './decimal-number.ts';
 
 /** Error for an invalid CSV cell. The message has no subject, as in `is not a number`: the caller prepends the cell. */
@@ -132,6 +132,7 @@ function withoutCurrency(cell: string, currency: string): string {
   const [, before = '', amount = '', after = ''] = /^([^\d.,(−-]*)(.*?)([^\d.,–—-]*)$/su.exec(cell) ?? [];
   const words = [before, after].map((word) => word.trim()).filter((word) => word !== '');
   if (words.every((word) => namesCurrency(currency, word))) return withoutDash(amount.trim());
-  if (words.some(isCurrency)) throw new CellFault(`is not in the currency of the shop, which is ${currency}`);
+  if (words.some(isCurrency))
+    throw new CellFault(`is not in the currency of the shop, which is ${currency} ${CURRENCY_HINT}`);
   return cell;
 }

@@ -1,5 +1,6 @@
 import { minorDigits } from '../../../lib/text/minor-digits.ts';
 import { ROWS_MAX, ROWS_TO_HEADER_MAX } from './csv-limits.ts';
+import { CURRENCY_HINT } from './currency.ts';
 import type { DecimalSign } from './decimal-number.ts';
 import { decodeList } from './decode-list.ts';
 import { type ExportedRow, parseExportedRow } from './exported-row.ts';
@@ -166,7 +167,7 @@ function readExported(cell: string, { currency }: NumberStyle): ExportedRow {
     throw new CellFault('was edited: export the list again, or delete this column to import every cell');
   if (exported.currency !== currency)
     throw unreadableList(
-      `the list is from a shop that uses ${exported.currency}, but this shop uses ${currency}`,
+      `the list is from a shop that uses ${exported.currency}, but this shop uses ${currency} ${CURRENCY_HINT}`,
       `Convert the prices, name their column "price (${currency})", and delete the last column, which export added.`,
     );
   return exported;

@@ -152,6 +152,7 @@ export const CLI_ENTRY_POINTS: Readonly<Record<string, CliEntryPoint>> = {
   'shop product show': ['1'],
   'shop product list': [],
   'shop product import': ['products.csv', '--yes'],
+  'shop currency': ['USD'],
   'shop product export': [],
   'shop order add': ['1', '1'],
   'shop order place': ['1', 'cup'],

@@ -187,3 +187,29 @@ test('a number that names two records causes a warning unless a flag decides, an
   expect(stderr).toMatch(/\npayment +2.00 EUR.*\nrefund +0.20 EUR/);
   expect((await shop(`order cancel ${orderId} --yes`)).stderr).toContain('is due');
 });
+
+test('the commands set the currency, show where to ship and what is owed, and refund once', async () => {
+  const { cluster, client } = await setUp(1);
+  const shop = (line: string) =>
+    run(['shop', ...line.split(' ')], { endpoints: cluster.endpoints, input: 'secret' });
+  expect((await shop('product add Mug --price $12.50')).stderr).toContain('shop currency');
+  expect(await shop('currency UDS')).toMatchObject({ status: 2 });
+  await shop('currency usd');
+  expect((await shop('currency')).stdout).toBe('USD\n');
+  const { productId } = JSON.parse((await shop('product add Mug --price $12.50 --stock 5 --json')).stdout);
+  expect((await shop('user add 李雷 li@example.org')).stderr).toContain('--display-name');
+  const { userId } = JSON.parse((await shop('user add li li@example.org --json')).stdout);
+  const address = { street: 'Elm Road 1' };
+  const placed = await client.shop.orders.place({ userId, lines: [{ productId, quantity: 1 }], address });
+  const id = placed.kind === 'order' ? placed.order.orderId : expect.unreachable();
+  expect((await shop('currency EUR')).stderr).toContain('CURRENCY_IN_USE');
+
+  await shop(`order record-payment ${id} bank r1 20.00`);
+  const refund = (amount: string) => shop(`order refund ${id} ${amount} --reference Rückzahlung-1`);
+  expect((await refund('2.00')).stderr).toContain('recorded a refund of 2.00 USD');
+  expect((await refund('2.00')).stderr).toContain('already has this refund');
+  expect((await refund('3.00')).stderr).toContain('a different refund with this reference');
+  const { stdout, stderr } = await shop(`order show ${id}`);
+  expect(stdout.trimEnd().split('\n')).toHaveLength(2);
+  expect(stderr).toMatch(/street +Elm Road 1\n[^]*a refund of 5\.50 USD is due/);
+});
