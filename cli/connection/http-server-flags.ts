@@ -1,26 +1,34 @@
 /** What the commands share that serve HTTP as a registered service. */
 
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { ServeOptions } from '../../src/apps/shared/open-server.ts';
 import type { Client } from '../../src/client/client.ts';
+import {
+  DEREGISTER_AFTER_MAX_MS,
+  DEREGISTER_AFTER_MIN_MS,
+} from '../../src/core/machine/features/registry/registry-limits.ts';
 import { errorStack, StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
 import { parseListenHost } from '../../src/lib/process/wildcard-address.ts';
 import type { JoinOptions } from '../../src/service/join.ts';
-import { parseListenPort, parsePause, timeOption } from '../input/parsers.ts';
+import { parseListenPort, parsePause, parseTime, timeOption } from '../input/parsers.ts';
 import { note } from '../output/output.ts';
 
 export interface HttpServerFlags {
   readonly port: number;
   readonly host: string;
   readonly notice: number;
+  readonly heartbeatGrace?: number;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly tlsClientCa?: string;
 }
 
 interface HttpServerOptions
-  extends ServeOptions, Required<Pick<JoinOptions, 'tls' | 'noticeMs' | 'version'>> {
+  extends
+    ServeOptions,
+    Pick<JoinOptions, 'heartbeatGraceMs'>,
+    Required<Pick<JoinOptions, 'tls' | 'noticeMs' | 'version'>> {
   readonly onBug: (error: unknown, requestId: string | undefined) => void;
 }
 
@@ -36,13 +44,24 @@ export function addHttpServerFlags(command: Command, port: number): Command {
         parse: parsePause,
         usual: '2s',
       }),
-    );
+    )
+    .addOption(heartbeatGraceOption());
+}
+
+export function heartbeatGraceOption(): Option {
+  const summary = 'how long the instance keeps its traffic while its heartbeats cannot reach the cluster';
+  return new Option('--heartbeat-grace <time>', summary).argParser((text) => {
+    const graceMs = parseTime(text);
+    if (graceMs >= DEREGISTER_AFTER_MIN_MS && graceMs <= DEREGISTER_AFTER_MAX_MS) return graceMs;
+    throw new InvalidArgumentError('It must be from 1s to 7d.');
+  });
 }
 
 export function httpServerOptions({
   host,
   port,
   notice,
+  heartbeatGrace,
   tlsCert,
   tlsKey,
   tlsClientCa,
@@ -54,6 +73,7 @@ export function httpServerOptions({
     tls: { cert: tlsCert, key: tlsKey, clientCa: tlsClientCa },
     version: readRelease(),
     noticeMs: notice,
+    ...(heartbeatGrace !== undefined && { heartbeatGraceMs: heartbeatGrace }),
     onBug: (error, requestId) => note(`request ${requestId} failed: ${errorStack(error)}`),
   };
 }

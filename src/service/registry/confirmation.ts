@@ -12,6 +12,9 @@ import { formatHostPort } from '../../lib/text/format-host-port.ts';
 /** Path at which an instance lists the confirmation of each service for which it is ready. Also a valid gRPC method. */
 export const CONFIRMATION_PATH = '/_kvorum/confirmation';
 
+/** Metadata field with another port, at which `kvorum run` confirms for its program over plain HTTP. */
+export const CONFIRMATION_PORT_FIELD = 'confirmationPort';
+
 const TIMEOUT_MS = 1_000;
 const RESPONSE_BYTES_MAX = 65_536;
 const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
@@ -29,9 +32,13 @@ export function confirmationOf(service: string, id: string): string {
  */
 export async function requestConfirmation(
   service: string,
-  { id, address, port, meta: { protocol } }: Instance,
+  instance: Instance,
   tls: ConnectionOptions | undefined,
 ): Promise<boolean | undefined> {
+  const { id, address, port } = instance;
+  const { protocol, [CONFIRMATION_PORT_FIELD]: otherPort } = instance.meta;
+  if (otherPort !== undefined)
+    return requestConfirmation(service, { ...instance, port: Number(otherPort), meta: {} }, undefined);
   const over = new AbortController();
   const { signal } = over;
   using _timer = new RunningTimer(TIMEOUT_MS, () => over.abort());
