@@ -156,3 +156,9 @@ test('the health as plain text and the label for Prometheus name a warning and m
   await agent.put('/v1/agent/service/maintenance/mail?enable=true');
   await expectHealth('maintenance', 503);
 });
+
+test('a null in `Meta` is empty text, as in Consul', async () => {
+  agent = await fixture.agent();
+  await agent.put('/v1/agent/service/register', { Name: 'nulls', Meta: { zone: null } });
+  expect((await agent.request('/v1/agent/service/nulls')).body.Meta).toEqual({ zone: '' });
+});

@@ -12,7 +12,7 @@ const LOSSES: readonly (readonly [line: string, gone: string])[] = [
   ['import keys.jsonl', '  a: old → new\n'],
   ['lease revoke 7', '  leased\n'],
   ['history keep --age 1m', 'changes older than 1m'],
-  ['history compact 2', 'all changes before revision 2'],
+  ['history compact 2', 'all changes up to revision 2'],
   ['quota delete app/', 'keys with the prefix app/: at most 5 keys'],
   ['quota delete --user anonymous', 'user anonymous: at most 9 requests per second'],
   ['role add clerk --read kv:a --replace', '  write kv:a\n'],

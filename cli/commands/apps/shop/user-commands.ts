@@ -131,6 +131,7 @@ function addUpdateUserCommand(parent: Command): void {
   command.addOption(namingOption('user'));
   onCluster(command, async ({ client, call }, word: string, flags: UpdateFlags) => {
     const { name, displayName, email, ifRev: ifRevision } = flags;
+    requireAsciiName(name);
     const newPassword = flags.password === true || flags.passwordFile !== undefined;
     if (name === undefined && displayName === undefined && email === undefined && !newPassword)
       throw badUsage('name at least one change, such as --email');

@@ -122,7 +122,8 @@ export function requireName(name: string): string {
 /** @param name - field that holds a map of strings with user-defined keys */
 export function metaIn(fields: LowerFields, name: string = 'meta'): Readonly<Record<string, string>> {
   return Object.fromEntries(
-    Object.entries(objectIn(fields, name)).map(([key, value]) => [key, String(value)]),
+    // Go decodes a null in a map of strings as the empty string.
+    Object.entries(objectIn(fields, name)).map(([key, value]) => [key, value === null ? '' : String(value)]),
   );
 }
 

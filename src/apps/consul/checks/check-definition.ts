@@ -182,7 +182,7 @@ function headersIn(fields: LowerFields): Readonly<Record<string, string | readon
   const headers = objectIn(fields, 'header');
   return Object.fromEntries(
     Object.entries(headers).map(([name, given]) => {
-      const values = Array.isArray(given) ? given.map(String) : [String(given)];
+      const values = [given ?? []].flat().map((value: unknown) => (value === null ? '' : String(value)));
       // A request has one `Host` header, and Node rejects a list for it.
       return [name, /^host$/i.test(name) ? (values[0] ?? '') : values];
     }),

@@ -211,3 +211,17 @@ test('--key-from fills the key with the converted fields, before the schema vali
       documents,
     });
 });
+
+test.each([
+  ['Customers, 2026\n\nas of "May"\nid;name\n1;Ann\n', '', 4],
+  ['sep=;\r\nCustomers;\r\nno;name\r\n1;Ann', '--rename no=id', 3],
+])('a title above the header with the key field is skipped: %j', async (content, flags, line) => {
+  const { documents, stderr } = await (await importer())('a.csv', content, `--key-field id ${flags}`);
+  expect(documents).toEqual([{ id: '1', name: 'Ann' }]);
+  expect(stderr).toContain(`skipping the title above the header on line ${line}`);
+});
+
+test('a header that yields the key is no title, although a later cell names the key field', async () => {
+  const { documents } = await (await importer())('a.csv', 'name\nid\n', '--key-field id --key-from name');
+  expect(documents).toEqual([{ id: '["id"]', name: 'id' }]);
+});
