@@ -23,5 +23,5 @@ export function indexAlarms(spaces: ReadSpaces | undefined): readonly Alarm[] {
   const message =
     `a failed index serves no queries and enforces no uniqueness: ${failed.slice(0, NAMED_MAX).join(', ')}${others}. ` +
     '`npx kvorum collection show` gives the cause. Correct it and call ready(), or drop the index';
-  return [{ code: 'INDEX_FAILED', message }];
+  return [{ code: 'INDEX_FAILED', kind: 'index-failed', message }];
 }

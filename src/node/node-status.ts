@@ -126,19 +126,30 @@ function alarmsOf(replica: ReplicaStatus | undefined): readonly Alarm[] {
       lastIndex < damagedTo
         ? `log entries between ${lastIndex + 1} and ${damagedTo} are damaged; they are being fetched from the other nodes`
         : `the log was damaged up to entry ${damagedTo}; its repair is being written to the disk`;
-    alarms.push({ code: 'LOG_CORRUPT', message });
+    alarms.push({ code: 'LOG_CORRUPT', kind: 'log-damaged', message });
   }
   for (const divergence of replica?.divergences ?? [])
-    alarms.push({ code: 'STATE_CORRUPT', message: describeDivergence(divergence) });
+    alarms.push({
+      code: 'STATE_CORRUPT',
+      kind: 'state-damaged',
+      subject: divergence.node,
+      message: describeDivergence(divergence),
+    });
   // Only the leader reports these, since all nodes have the same ones.
   if (replica?.role === 'leader')
-    for (const message of replica.timerFailures) alarms.push({ code: 'MACHINE_FAILED', message });
+    for (const message of replica.timerFailures)
+      alarms.push({ code: 'MACHINE_FAILED', kind: 'machine-failed', message });
   for (const { node, behind } of replica?.stragglers ?? [])
-    alarms.push({ code: 'LEARNER_BEHIND', message: `node ${node} is not catching up: it ${behind}` });
+    alarms.push({
+      code: 'LEARNER_BEHIND',
+      kind: 'node-behind',
+      subject: node,
+      message: `node ${node} is not catching up: it ${behind}`,
+    });
   const refusal = replica?.snapshotRefusal;
   if (refusal !== undefined && refusal.count >= SNAPSHOT_REFUSALS_ALARM) {
     const message = `node ${replica?.id} has refused the leader's snapshot ${refusal.count} times: ${refusal.reason}`;
-    alarms.push({ code: 'LEARNER_BEHIND', message });
+    alarms.push({ code: 'LEARNER_BEHIND', kind: 'node-behind', message });
   }
   return [...alarms, ...(replica?.failedMigrations ?? []).map(migrationAlarm)];
 }
@@ -150,6 +161,7 @@ function migrationAlarm({ machine, version, key, message, isActive }: FailedMigr
   const fix = isActive ? 'deploy a higher version with a corrected migration' : 'deploy a corrected module';
   return {
     code: 'MACHINE_FAILED',
+    kind: 'machine-failed',
     message:
       `${state}, because the record ${JSON.stringify(key.slice(0, KEY_SHOWN_MAX))} cannot be converted ` +
       `(${message}). Overwrite or delete that record, or ${fix}`,
@@ -172,7 +184,7 @@ function capacityAlarms(status: ReplicaStatus): readonly Alarm[] {
     `the store is ${state}: its records use ${percent(stateShare)} % of stateBytesMax, which is ` +
     `${sizeText(bytes)}. At 100 %, new data is rejected. Delete records, or ${advice}` +
     describeIdempotencyRecords(status.idempotencyRecords);
-  return [{ code: 'NO_SPACE', message }, ...ofMessages];
+  return [{ code: 'NO_SPACE', kind: 'store-full', message }, ...ofMessages];
 }
 
 function diskValueAlarms({ diskValues }: ReplicaStatus): readonly Alarm[] {
@@ -183,7 +195,7 @@ function diskValueAlarms({ diskValues }: ReplicaStatus): readonly Alarm[] {
   const message =
     `the store is ${state}: its values on disk use ${percent(bytes / bytesMax)} % of diskValueBytesMax, which is ` +
     `${sizeText(bytesMax)}. Delete documents, or raise the limit on every node with --limit diskValueBytesMax=N`;
-  return [{ code: 'NO_SPACE', message }];
+  return [{ code: 'NO_SPACE', kind: 'disk-values-full', message }];
 }
 
 function memoryAlarms({ id, missingMemoryBytes }: ReplicaStatus): readonly Alarm[] {
@@ -191,14 +203,14 @@ function memoryAlarms({ id, missingMemoryBytes }: ReplicaStatus): readonly Alarm
   const message =
     `the records exceed the memory of node ${id} by ${sizeText(missingMemoryBytes)}, so the system may kill it. ` +
     'Give it more memory, or delete records';
-  return [{ code: 'NO_SPACE', message }];
+  return [{ code: 'NO_SPACE', kind: 'memory-exceeded', message }];
 }
 
 function messagesAlarm(messagesShare: number): Alarm {
   const message =
     `messages and job results use ${percent(messagesShare)} % of their budget, which is half of stateBytesMax less a ` +
     'reserve. At 100 %, only small queues accept messages. Let workers process them, or delete some: `npx kvorum queue list` shows where they are';
-  return { code: 'NO_SPACE', message };
+  return { code: 'NO_SPACE', kind: 'queues-full', message };
 }
 
 function percent(share: number): string {

@@ -23,7 +23,7 @@ export function quotaAlarms(quotas: readonly KeyQuota[]): readonly Alarm[] {
   const message =
     `keys nearly fill the quota of their prefix: ${named.join(', ')}${others}. At 100 %, puts that need more ` +
     'are refused. Delete keys, or raise the quota: `npx kvorum quota list`';
-  return [{ code: 'NO_SPACE', message }];
+  return [{ code: 'NO_SPACE', kind: 'quota-full', message }];
 }
 
 /** Returns metrics for the usage of each key quota. */

@@ -5,7 +5,7 @@ import type { Alarm } from '../wire/client-frames.ts';
 
 /** Returns the alarm with which a slow node names itself. */
 export function slowAlarm(id: NodeId, slowness: Slowness): Alarm {
-  return { code: 'TIMEOUT', message: `n${id}${IS_SLOW}${describeSlowness(slowness)}` };
+  return { code: 'TIMEOUT', kind: 'node-slow', message: `n${id}${IS_SLOW}${describeSlowness(slowness)}` };
 }
 
 export function describeSlowness({ cause, ms }: Slowness): string {

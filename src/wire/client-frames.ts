@@ -3,6 +3,7 @@
 import type { SessionStamp, StoreEvent } from '../core/machine/framework/command.ts';
 import type { WriteRefusal } from '../core/machine/root/batch/batch-requests.ts';
 import type { MachineStatus } from '../core/machine/root/versions/machines-requests.ts';
+import type { AlarmKind } from '../lib/base/alarm-kind.ts';
 import type { ErrorCode, Outcome } from '../lib/base/errors.ts';
 import type { Index, NodeId, Revision } from '../lib/base/flavor.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
@@ -226,6 +227,10 @@ export interface NodeStatus {
 export interface Alarm {
   readonly code: ErrorCode;
   readonly message: string;
+  /** Absent if the node runs a release before 0.19. */
+  readonly kind?: AlarmKind;
+  /** The member that the alarm is about, for the kinds that a node also reports about others. */
+  readonly subject?: NodeId;
 }
 
 export interface PongFrame {

@@ -13,11 +13,11 @@ export interface Column<Value> {
 }
 
 /** A column for each field, in protocol order. */
-export type Columns<Row> = { readonly [Name in Exclude<keyof Row, 'kind'>]: Column<Row[Name]> };
+export type Columns<Row> = { readonly [Name in keyof Row & string]: Column<Row[Name]> };
 
 /** The columns of each kind of frame. */
 export type FrameTable<Frame extends { readonly kind: string }> = {
-  readonly [Each in Frame as Each['kind']]: Columns<Each>;
+  readonly [Each in Frame as Each['kind']]: Omit<Columns<Each>, 'kind'>;
 };
 
 type AnyColumns = Readonly<Record<string, Column<unknown>>>;

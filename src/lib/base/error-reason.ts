@@ -1,7 +1,9 @@
 /**
- * Reasons tell errors with the same code apart. A node sends only a code and a text, and nodes of every release must be
- * understood, so these texts never change. This is the only module that looks for them.
+ * Reasons tell errors with the same code apart, and kinds do so for alarms. Nodes of earlier releases send only a code
+ * and a text, and their clients read it, so these texts never change. This is the only module that looks for them.
  */
+
+import type { AlarmKind } from './alarm-kind.ts';
 
 export type ErrorReason =
   | 'unauthenticated' // the cluster requires credentials, and the client has none
@@ -11,8 +13,6 @@ export type ErrorReason =
   | 'changed-twice' // a transaction changes a key twice
   | 'skipped' // an operator has skipped the command
   | 'no-signer' // the node lacks the key of the CA
-  | 'ca-expiry' // the cluster's CA expires, which every node reports
-  | 'slow-node' // the node is much slower than a majority without it, or its state writes hang
   | 'no-status' // no node has reported its status
   | 'other-project'; // something other than the project's cluster has its port
 
@@ -34,7 +34,7 @@ export function isProvisionalDenial({ message }: { readonly message: string }): 
   return message.startsWith(CANNOT_AUTHENTICATE) && !message.endsWith(LACKS_STATE);
 }
 
-/** Derives the reason of a node's error or alarm; undefined if its code says it all. */
+/** Derives the reason of a node's error; undefined if its code says it all. */
 export function decodeReason({
   code,
   message,
@@ -54,11 +54,63 @@ export function decodeReason({
       return message === SKIPPED_MESSAGE ? 'skipped' : undefined;
     case 'CONFIG_INVALID':
       return message === NO_SIGNER ? 'no-signer' : undefined;
-    case 'CERTIFICATE_REFUSED':
-      return message.startsWith(CA_EXPIRY_PREFIX) ? 'ca-expiry' : undefined;
-    case 'TIMEOUT':
-      return message.includes(IS_SLOW) ? 'slow-node' : undefined;
     default:
       return undefined;
   }
+}
+
+interface ReportedAlarm {
+  readonly code: string;
+  readonly message: string;
+  readonly kind?: AlarmKind;
+  readonly subject?: number;
+}
+
+/** The fields of a node's status that classify its alarms. */
+interface AlarmReport {
+  readonly nodeId: number;
+  readonly alarms: readonly ReportedAlarm[];
+  readonly counts: Readonly<Record<string, number>>;
+}
+
+export interface ClassifiedAlarm extends Required<ReportedAlarm> {
+  /** The node that has raised the alarm. Unless it names another, it is also the `subject`. */
+  readonly reporter: number;
+}
+
+/** Returns the alarms of a node of any release, with their kinds and subjects. */
+export function classifyAlarms({ nodeId, alarms, counts }: AlarmReport): readonly ClassifiedAlarm[] {
+  return alarms.map((alarm, at) => {
+    const kind = alarm.kind ?? decodeAlarmKind(alarm, at, counts);
+    const namesNode = kind === 'node-unreachable' || kind === 'node-behind';
+    const [, named = nodeId] = (namesNode && /^node (\d+)\b/.exec(alarm.message)) || [];
+    return { ...alarm, kind, subject: alarm.subject ?? Number(named), reporter: nodeId };
+  });
+}
+
+/** The kind of an alarm before release 0.19, unless its position or text shows another. */
+const KIND_BY_CODE: Readonly<Record<string, AlarmKind>> = {
+  BACKUP_LATE: 'backup-late',
+  CERTIFICATE_REFUSED: 'certificate',
+  INDEX_FAILED: 'index-failed',
+  LEARNER_BEHIND: 'node-behind',
+  LOG_CORRUPT: 'log-damaged',
+  MACHINE_FAILED: 'machine-failed',
+  NO_SPACE: 'disk-full',
+  STATE_CORRUPT: 'state-damaged',
+  TIMEOUT: 'leader-distant',
+  UNPROTECTED: 'unprotected',
+  UNREACHABLE: 'node-unreachable',
+};
+
+function decodeAlarmKind(
+  { code, message }: ReportedAlarm,
+  position: number,
+  { storeAlarms = 0, quotaAlarms = 0 }: AlarmReport['counts'],
+): AlarmKind {
+  if (position < storeAlarms) return 'store-full';
+  if (position < storeAlarms + quotaAlarms) return 'quota-full';
+  if (code === 'CERTIFICATE_REFUSED' && message.startsWith(CA_EXPIRY_PREFIX)) return 'ca-expiry';
+  if (code === 'TIMEOUT' && message.includes(IS_SLOW)) return 'node-slow';
+  return KIND_BY_CODE[code] ?? (message.startsWith('the query ') ? 'query-slow' : 'rate-limited');
 }

@@ -3,7 +3,7 @@ import type { Alarm } from '../../wire/client-frames.ts';
 
 /** Returns an alarm for each backup plan whose last successful backup is too old. */
 export function backupAlarms({ late }: BackupAges): readonly Alarm[] {
-  return late.map((each) => ({ code: 'BACKUP_LATE', message: messageOf(each) }));
+  return late.map((each) => ({ code: 'BACKUP_LATE', kind: 'backup-late', message: messageOf(each) }));
 }
 
 function messageOf({ plan, ageMs, hasGood }: LatePlan): string {

@@ -64,7 +64,7 @@ export function logHealth(spaces: ReadSpaces, wallMs: number): LogHealth {
     const problem = problemOf(range, ageOf(range));
     if (problem === undefined) return [];
     const message = `the continuous backup of the plan ${range.plan} ${problem}. ${describeRange(range)}`;
-    return [{ code: 'BACKUP_LATE', message }];
+    return [{ code: 'BACKUP_LATE', kind: 'backup-late', message }];
   });
   return { counts, alarms };
 }

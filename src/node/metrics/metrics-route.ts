@@ -98,15 +98,8 @@ function nodeMetrics({
     ...(Number.isFinite(freeBytes)
       ? [single('gauge', 'kvorum_disk_free_bytes', 'Free space on the disk of the node.', freeBytes)]
       : []),
-    {
-      kind: 'gauge',
-      name: 'kvorum_alarms',
-      help: 'Alarms of the node by their code. The status of the node describes them.',
-      samples: [...new Set(alarms.map(({ code }) => code))].map((code) => ({
-        labels: { code },
-        value: alarms.filter((alarm) => alarm.code === code).length,
-      })),
-    },
+    alarmMetric('kvorum_alarms', 'code', alarms),
+    alarmMetric('kvorum_alarms_by_kind', 'kind', alarms),
     ...metrics.requests.metrics,
     failedLogins(metrics),
     metrics.quotaRefusals.metric,
@@ -167,4 +160,17 @@ function backupLogMetrics(counts: NodeStatus['counts']): readonly Metric[] {
       recoverableToMs / 1_000,
     ),
   ];
+}
+
+function alarmMetric(name: string, label: 'code' | 'kind', alarms: NodeStatus['alarms']): Metric {
+  const values = alarms.flatMap((alarm) => alarm[label] ?? []);
+  return {
+    kind: 'gauge',
+    name,
+    help: `Alarms of the node by their ${label}. The status of the node describes them.`,
+    samples: [...new Set(values)].map((value) => ({
+      labels: { [label]: value },
+      value: values.filter((each) => each === value).length,
+    })),
+  };
 }

@@ -79,5 +79,5 @@ function alarmAbout(what: string, uses: readonly Use[]): readonly Alarm[] {
   const message =
     `${what} ${named.join(', ')}${others}: reduce the request rate of these clients, or raise the quotas, ` +
     'which `npx kvorum quota list` shows';
-  return [{ code: 'TOO_BUSY', message }];
+  return [{ code: 'TOO_BUSY', kind: 'rate-limited', message }];
 }

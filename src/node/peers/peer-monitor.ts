@@ -83,7 +83,7 @@ export class PeerMonitor {
       ? `remove it with \`npx kvorum member remove ${id}\``
       : `start a new node with \`npx kvorum node --join ${this.#options.address} --replace ${id}\``;
     const message = `node ${id}${place} has not responded for ${minutes} min: start it, or if it is lost, ${command}`;
-    return { code: 'UNREACHABLE', message };
+    return { code: 'UNREACHABLE', kind: 'node-unreachable', subject: id, message };
   }
 
   #slowAlarm(): Alarm {
@@ -92,7 +92,7 @@ export class PeerMonitor {
     const message =
       `the leader has a slow link: it reaches a majority in ${own} ms, and node ${node} would in ` +
       `${majorityMs.toFixed(0)} ms: \`npx kvorum leader transfer ${node}\``;
-    return { code: 'TIMEOUT', message };
+    return { code: 'TIMEOUT', kind: 'leader-distant', message };
   }
 }
 

@@ -29,7 +29,7 @@ export function exposureAlarm({ listen, tls, rights }: ExposureInfo): Alarm | un
   ];
   if (faults.length === 0) return undefined;
   const message = `other hosts can reach this node at ${formatHostPort(listen.host, listen.port)}, and ${faults.join(', and ')}`;
-  return { code: 'UNPROTECTED', message };
+  return { code: 'UNPROTECTED', kind: 'unprotected', message };
 }
 
 function isLoopback(host: string): boolean {

@@ -163,7 +163,9 @@ export class MemoryChannel implements ClusterChannel {
   async probe(_: string, options: CallOptions): Promise<StatusProbe> {
     this.#check(options);
     const { id, timerFailures, ...status } = this.cluster.status;
-    const alarms = timerFailures.map((message) => ({ code: 'MACHINE_FAILED', message }) as const);
+    const alarms = timerFailures.map(
+      (message) => ({ code: 'MACHINE_FAILED', kind: 'machine-failed', message }) as const,
+    );
     const node = { version: 'memory', clusterId: 'memory', pid: process.pid, connections: 0, alarms };
     const uptimeMs = Math.round(process.uptime() * 1_000);
     return {

@@ -10,7 +10,15 @@ import type { ServiceInstance } from '../../../src/core/machine/features/registr
 import { StoreError } from '../../../src/lib/base/errors.ts';
 
 function answering(nodeId: number, more: object = {}): NodeReport {
-  const status = { nodeId, clusterId: 'a', role: 'follower', term: 1, commitIndex: 9, appliedIndex: 9 };
+  const status = {
+    nodeId,
+    clusterId: 'a',
+    role: 'follower',
+    term: 1,
+    commitIndex: 9,
+    appliedIndex: 9,
+    counts: {},
+  };
   const other = { alarms: [], stateBytes: 1, version: '1', uptimeMs: 7_200_000 };
   return { endpoint: `h${nodeId}:1`, status: { ...status, ...other, ...more } } as unknown as NodeReport;
 }

@@ -31,7 +31,7 @@ test('a new client of a full store can delete keys, which frees space immediatel
   for (let round = 0; round < 3; round++) {
     expect(await fill(writer)).toBeGreaterThanOrEqual(10);
     await using cleaner = connect(cluster.address(1));
-    const full = { code: 'NO_SPACE', message: expect.stringContaining('stateBytesMax') };
+    const full = { code: 'NO_SPACE', kind: 'store-full', message: expect.stringContaining('stateBytesMax') };
     expect((await cleaner.status(cluster.address(1))).alarms).toEqual([full]);
     await cleaner.kv.deletePrefix('fill/');
     expect((await cleaner.status(cluster.address(1))).alarms).toEqual([]);
@@ -95,7 +95,7 @@ test('a node whose records exceed its memory raises an alarm, whatever its limit
   await using client = connect(cluster.address(1), { timeoutMs: 60_000 });
   for (let key = 0; key < 105; key++) await client.kv.put(`${key}`, new Uint8Array(1_000_000));
   const message = expect.stringContaining('the records exceed the memory of node 1');
-  expect(node.status().alarms).toEqual([{ code: 'NO_SPACE', message }]);
+  expect(node.status().alarms).toEqual([{ code: 'NO_SPACE', kind: 'memory-exceeded', message }]);
 });
 
 test('messages fill at most half of the store, so that keys can still be put', async () => {
@@ -113,7 +113,7 @@ test('messages fill at most half of the store, so that keys can still be put', a
   let last: unknown;
   while (typeof (last = await send()) === 'number');
   expect([last, sent]).toEqual([expect.objectContaining(refusal), 5]);
-  expect((await client.status(address)).alarms).toEqual([refusal]);
+  expect((await client.status(address)).alarms).toEqual([{ ...refusal, kind: 'queues-full' }]);
   const body = { kind: 'send', queue: 'mails', body: VALUE };
   const txn = client.txn().do(op.put('a', '1'), op.command('kvorum-queue', body));
   await expect(txn.commit()).rejects.toMatchObject(refusal);

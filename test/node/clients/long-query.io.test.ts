@@ -60,6 +60,7 @@ test('the status names a query of a custom state machine that blocks the node', 
   expect(slow.alarms).toEqual([
     {
       code: 'TOO_BUSY',
+      kind: 'query-slow',
       message:
         'the query total of the state machine mine blocked this node for 340 ms: write it as a generator',
     },

@@ -35,6 +35,7 @@ test('the alarm is raised below the reserve or with a full log or state, and cle
   await becomes('low');
   expect(watch.alarm).toEqual({
     code: 'NO_SPACE',
+    kind: 'disk-full',
     message: '99 B are free for /data, which needs 125 B; while it is the leader, this node rejects new data',
   });
   log.room = 'full';

@@ -263,7 +263,11 @@ test('a single node whose state is damaged says that it needs a restore', async 
   );
   cluster.damage(1);
   const alarm = await until('the alarm', () => node.status().alarms[0]);
-  expect(alarm).toEqual({ code: 'STATE_CORRUPT', message: expect.stringContaining('Restore a backup') });
+  expect(alarm).toEqual({
+    code: 'STATE_CORRUPT',
+    kind: 'state-damaged',
+    message: expect.stringContaining('Restore a backup'),
+  });
 });
 
 test('documents are offloaded before they fill a small memory limit', async () => {
@@ -302,7 +306,11 @@ test('values on disk have their own limit, while all voters have the option', as
   const { stdout, stderr } = await run(['status'], { endpoints: cluster.endpoints });
   expect(stdout + stderr).toMatch(/records use .* of 977 KiB.*values on disk use 1.9 MiB of 1.9 MiB/s);
   expect(leader()?.status().alarms).toEqual([
-    { code: 'NO_SPACE', message: expect.stringMatching(/is full: its values on disk/) },
+    {
+      code: 'NO_SPACE',
+      kind: 'disk-values-full',
+      message: expect.stringMatching(/is full: its values on disk/),
+    },
   ]);
   // The leader reads these documents to see that they shrink, and prefetches them first.
   const prefetch = vi.spyOn(AdmissionPrefetcher.prototype, 'isReady');

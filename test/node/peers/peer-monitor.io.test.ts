@@ -86,5 +86,7 @@ test('the leader reports a dead member in its status and its metrics', async () 
   });
   expect(alarm?.code).toBe('UNREACHABLE');
   const metrics = await fetch(`http://${cluster.address(await cluster.leader())}/metrics`);
-  expect(await metrics.text()).toContain('kvorum_alarms{code="UNREACHABLE"} 1');
+  const text = await metrics.text();
+  expect(text).toContain('kvorum_alarms{code="UNREACHABLE"} 1');
+  expect(text).toContain('kvorum_alarms_by_kind{kind="node-unreachable"} 1');
 });

@@ -22,6 +22,8 @@ test('the leader raises an alarm for a follower that cannot catch up', () => {
   expect(nodeStatus(config, replica, { clients: NONE, peers: NONE }, 0, [], {}).alarms).toEqual([
     {
       code: 'LEARNER_BEHIND',
+      kind: 'node-behind',
+      subject: 3,
       message: 'node 3 is not catching up: it lacks 89500 entries',
     },
   ]);
@@ -45,6 +47,10 @@ test('a refused snapshot is logged with its reason, and raises an alarm if it re
   );
   expect(alarms.map(({ length }) => length)).toEqual([0, 0, 0, 1, 1]);
   expect(alarms[3]).toEqual([
-    { code: 'LEARNER_BEHIND', message: "node 3 has refused the leader's snapshot 3 times: it is too large" },
+    {
+      code: 'LEARNER_BEHIND',
+      kind: 'node-behind',
+      message: "node 3 has refused the leader's snapshot 3 times: it is too large",
+    },
   ]);
 });

@@ -27,6 +27,7 @@ test.each([false, true])(
     expect(await site.isShipped(await site.write())).toBe(false);
     expect(site.nodes[0]?.status().alarms).toContainEqual({
       code: 'BACKUP_LATE',
+      kind: 'backup-late',
       message: expect.stringMatching(/rolled back.*another destination/),
     });
     expect(readdirSync(join(site.folder, 'log'))).toEqual(files);

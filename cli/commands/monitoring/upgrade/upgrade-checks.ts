@@ -1,6 +1,6 @@
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { isCatchingUp } from '../../../../src/client/cluster/cluster-state.ts';
-import { decodeReason } from '../../../../src/lib/base/error-reason.ts';
+import { classifyAlarms } from '../../../../src/lib/base/error-reason.ts';
 import type { MemberReport } from '../../../../src/wire/admin-frames.ts';
 import type { NodeStatus } from '../../../../src/wire/client-frames.ts';
 import { formatTime } from '../../../output/output.ts';
@@ -84,11 +84,10 @@ function reportsCounts({ counts }: NodeStatus): boolean {
 }
 
 function checkAlarms(statuses: readonly NodeStatus[]): UpgradeCheck {
-  const alarms = statuses.flatMap(({ nodeId, alarms: each }) =>
-    each
-      .filter((alarm) => alarm.code !== 'UNPROTECTED' && decodeReason(alarm) !== 'slow-node')
-      .map(({ code }) => `${code} on node ${nodeId}`),
-  );
+  const alarms = statuses
+    .flatMap(classifyAlarms)
+    .filter(({ kind }) => kind !== 'unprotected' && kind !== 'node-slow')
+    .map(({ code, reporter }) => `${code} on node ${reporter}`);
   if (alarms.length === 0) return nothingFound('alarms', 'none', statuses);
   return {
     check: 'alarms',

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { fetchStages } from '../../../../cluster/node-stages.ts';
 import type { NodeReport } from '../../../../src/client/client.ts';
 import { evaluateCluster, noResponseError } from '../../../../src/client/cluster/evaluate-cluster.ts';
-import { decodeReason } from '../../../../src/lib/base/error-reason.ts';
+import { classifyAlarms } from '../../../../src/lib/base/error-reason.ts';
 import type { StageReport } from '../../../../src/node/metrics/stage-histograms.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { type Finding, printFinding } from './finding.ts';
@@ -75,8 +75,10 @@ export function addSlowCommand(parent: Command): void {
 function explainAlarms(reports: readonly NodeReport[]): Finding | undefined {
   const slow = reports
     .flatMap((report) => ('status' in report ? report.status : []))
-    .flatMap(({ nodeId, role, alarms }) => alarms.map((alarm) => ({ ...alarm, nodeId, role })))
-    .filter((alarm) => decodeReason(alarm) === 'slow-node');
+    .flatMap((status) =>
+      classifyAlarms(status).map((alarm) => ({ ...alarm, nodeId: alarm.subject, role: status.role })),
+    )
+    .filter(({ kind }) => kind === 'node-slow');
   const first = slow.find(({ role }) => role === 'leader') ?? slow[0];
   if (first === undefined) return undefined;
   const repair = `Check the host of n${first.nodeId} for other load and for quotas, or replace the node.`;

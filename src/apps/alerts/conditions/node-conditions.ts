@@ -7,7 +7,8 @@ import {
   type NodeStatus,
   PROBLEMS,
 } from '../../../client/cluster/cluster-state.ts';
-import { decodeReason } from '../../../lib/base/error-reason.ts';
+import type { AlarmKind } from '../../../lib/base/alarm-kind.ts';
+import { classifyAlarms } from '../../../lib/base/error-reason.ts';
 import { type ConditionName, conditionOf } from './condition-table.ts';
 import { CLOCKS_MIN, LastKnownConditions } from './last-known-conditions.ts';
 
@@ -25,33 +26,37 @@ interface DiskSample {
   readonly isSlow: boolean;
 }
 
-interface AlarmKind {
+interface AlarmAlert {
   readonly name: ConditionName;
   /** Whether the problem affects only the node that reports it. Otherwise it affects the whole cluster. */
   readonly isOwn: boolean;
 }
 
-/** Alarm codes that raise no alert: they are only setup advice, or polling detects the same problem sooner. */
-const IGNORED_ALARMS: ReadonlySet<string> = new Set(['UNPROTECTED', 'UNREACHABLE']);
-
-const STORE_FULL: AlarmKind = { name: 'store-full', isOwn: false };
-const QUOTA: AlarmKind = { name: 'quota', isOwn: false };
-const KINDS: Readonly<Record<string, AlarmKind>> = {
-  BACKUP_LATE: { name: 'backup-late', isOwn: false },
-  CERTIFICATE_REFUSED: { name: 'certificate', isOwn: true },
-  INDEX_FAILED: { name: 'index-failed', isOwn: false },
-  LEARNER_BEHIND: { name: 'node-behind', isOwn: false },
-  LOG_CORRUPT: { name: 'node-damaged', isOwn: true },
-  MACHINE_FAILED: { name: 'machine-failed', isOwn: false },
-  NO_SPACE: { name: 'disk-full', isOwn: true },
-  STATE_CORRUPT: { name: 'node-damaged', isOwn: false },
-  TIMEOUT: { name: 'node-slow', isOwn: false },
-};
-const KINDS_BY_REASON: Readonly<Record<string, AlarmKind>> = {
+const STORE_FULL: AlarmAlert = { name: 'store-full', isOwn: false };
+const NODE_BUSY: AlarmAlert = { name: 'node-busy', isOwn: true };
+/** An alarm raises no alert if it is only setup advice, or if polling detects the same problem sooner. */
+const ALERTS: Readonly<Record<AlarmKind, AlarmAlert | undefined>> = {
+  'backup-late': { name: 'backup-late', isOwn: false },
   'ca-expiry': { name: 'certificate', isOwn: false },
-  'slow-node': { name: 'node-slow', isOwn: true },
+  certificate: { name: 'certificate', isOwn: true },
+  'disk-full': { name: 'disk-full', isOwn: true },
+  'disk-values-full': STORE_FULL,
+  'index-failed': { name: 'index-failed', isOwn: false },
+  'leader-distant': { name: 'node-slow', isOwn: false },
+  'log-damaged': { name: 'node-damaged', isOwn: true },
+  'machine-failed': { name: 'machine-failed', isOwn: false },
+  'memory-exceeded': STORE_FULL,
+  'node-behind': { name: 'node-behind', isOwn: false },
+  'node-slow': { name: 'node-slow', isOwn: true },
+  'node-unreachable': undefined,
+  'query-slow': NODE_BUSY,
+  'queues-full': STORE_FULL,
+  'quota-full': { name: 'quota', isOwn: false },
+  'rate-limited': NODE_BUSY,
+  'state-damaged': { name: 'node-damaged', isOwn: false },
+  'store-full': STORE_FULL,
+  unprotected: undefined,
 };
-const DEFAULT_KIND: AlarmKind = { name: 'node-busy', isOwn: true };
 
 /** Evaluates the health of the nodes. It retains their earlier state, because some problems only show over time. */
 export class NodeConditions {
@@ -130,7 +135,7 @@ export class NodeConditions {
     }
     if (isDue) this.#disks.set(nodeId, { atMs, syncs, slow, isSlow });
     const text = `The disk of n${nodeId} takes more than 100 ms for most log writes.`;
-    const isReported = alarms.some((alarm) => decodeReason(alarm) === 'slow-node');
+    const isReported = classifyAlarms({ nodeId, counts, alarms }).some(({ kind }) => kind === 'node-slow');
     return isSlow && !isReported ? [conditionOf('node-slow', `n${nodeId}`, text)] : [];
   }
 }
@@ -158,18 +163,12 @@ function clockConditions(statuses: readonly NodeStatus[]): readonly Condition[] 
 /** Converts node alarms into conditions. A cluster-wide problem that several nodes report becomes one condition. */
 function alarmConditions(statuses: readonly NodeStatus[]): readonly Condition[] {
   const found = new Map<string, Condition>();
-  for (const { nodeId, alarms, counts } of statuses) {
-    const { storeAlarms = 0, quotaAlarms = 0 } = counts;
-    for (const [at, { code, message }] of alarms.entries()) {
-      if (IGNORED_ALARMS.has(code)) continue;
-      // Store, quota and disk alarms share one code, so their position in the list tells them apart.
-      const full = at < storeAlarms ? STORE_FULL : at < storeAlarms + quotaAlarms ? QUOTA : undefined;
-      const kind = KINDS_BY_REASON[decodeReason({ code, message }) ?? ''] ?? KINDS[code];
-      const { name, isOwn: isNodeLocal } = full ?? kind ?? DEFAULT_KIND;
-      const subject = isNodeLocal ? `n${nodeId}` : '';
-      const key = `${name} ${subject}`;
-      if (!found.has(key)) found.set(key, conditionOf(name, subject, message));
-    }
+  for (const { kind, reporter, message } of statuses.flatMap(classifyAlarms)) {
+    const alert = Object.hasOwn(ALERTS, kind) ? ALERTS[kind] : NODE_BUSY;
+    if (alert === undefined) continue;
+    const subject = alert.isOwn ? `n${reporter}` : '';
+    const key = `${alert.name} ${subject}`;
+    if (!found.has(key)) found.set(key, conditionOf(alert.name, subject, message));
   }
   return [...found.values()];
 }

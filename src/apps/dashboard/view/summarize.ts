@@ -4,6 +4,7 @@ import { errorMessage, StoreError } from '../../../lib/base/errors.ts';
 import { plural } from '../../../lib/text/plural.ts';
 import type { Health, NodeRow, ServiceRow, UnservedRow } from '../dashboard-update.ts';
 import type { ScannedQueue } from '../sources/failing-jobs.ts';
+import { alarmsAbout } from './node-rows.ts';
 
 /** The inputs of the cluster summary. */
 export interface SummaryInput {
@@ -110,9 +111,8 @@ function problemOf({ name, address, notes }: NodeRow, { nodes }: ClusterState): 
   if (problem !== undefined) return `${who} ${problem}`;
   // Show only the first clause of the note. The node's row shows the rest, including the advice.
   const [note = ''] = notes;
-  const hasRaised = (each: typeof node): boolean =>
-    each?.status?.alarms.some(({ message }) => note.startsWith(message)) === true;
-  const reporter = [node, ...nodes].find(hasRaised)?.name ?? who;
+  const [alarm] = node === undefined ? [] : alarmsAbout(node, nodes);
+  const reporter = alarm === undefined ? who : `n${alarm.reporter}`;
   return `${reporter} reports: ${note.split(/[.:;](?:\s|$)| \(/)[0]?.trim()}`;
 }
 

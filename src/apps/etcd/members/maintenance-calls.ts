@@ -1,5 +1,6 @@
 import type { NodeStatus } from '../../../client/cluster/cluster-state.ts';
 import { STORE_FULL_SHARE } from '../../../core/machine/framework/limits.ts';
+import { classifyAlarms } from '../../../lib/base/error-reason.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { type CallContext, type EtcdCall, refused, unary } from '../calls/etcd-call.ts';
 import { EtcdError } from '../calls/etcd-error.ts';
@@ -131,16 +132,17 @@ export function alarmsOf({
   counts,
 }: Pick<NodeStatus, 'nodeId' | 'alarms' | 'counts'>): readonly Message<'AlarmMember'>[] {
   const {
-    storeAlarms = alarms.length,
-    quotaAlarms = 0,
+    storeAlarms,
     stateBytesUsed = 0,
     stateBytesMax = Infinity,
     diskValueBytes = 0,
     diskValueBytesMax = Infinity,
   } = counts;
-  // The first alarms also warn of a store that is merely getting full, and of quotas. In etcd, NOSPACE means that
-  // writes fail, and health checks fail with it. Any later NO_SPACE alarm is about the node's disk.
-  const isDiskFull = alarms.slice(storeAlarms + quotaAlarms).some(({ code }) => code === 'NO_SPACE');
+  // In etcd, NOSPACE means that writes fail, unlike a store that is getting full. Early releases, which lack that count,
+  // report both alike.
+  const isDiskFull =
+    storeAlarms !== undefined &&
+    classifyAlarms({ nodeId, alarms, counts }).some(({ kind }) => kind === 'disk-full');
   const isFull =
     isDiskFull ||
     stateBytesUsed > STORE_FULL_SHARE * stateBytesMax ||

@@ -84,6 +84,7 @@ test('an alarm names the recoverable range once no segment was stored for two mi
   expect(logHealth(store.tree, reportedWallMs + 120_001).alarms).toEqual([
     {
       code: 'BACKUP_LATE',
+      kind: 'backup-late',
       message: expect.stringMatching(/no segment for 2 minutes.*00:00:05 to .*00:00:09/),
     },
   ]);

@@ -294,6 +294,7 @@ test('a failing `expire` backs off and raises an alarm, until it succeeds or is 
     expect(await runner.alarms()).toEqual([
       {
         code: 'MACHINE_FAILED',
+        kind: 'machine-failed',
         message: expect.stringContaining('user do not run, because expire fails with Error: no luck'),
       },
     ]);

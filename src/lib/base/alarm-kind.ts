@@ -1,0 +1,22 @@
+/** The condition that an alarm reports. Several share an error code, and later releases may add more. */
+export type AlarmKind =
+  | 'backup-late'
+  | 'ca-expiry'
+  | 'certificate'
+  | 'disk-full'
+  | 'disk-values-full'
+  | 'index-failed'
+  | 'leader-distant'
+  | 'log-damaged'
+  | 'machine-failed'
+  | 'memory-exceeded'
+  | 'node-behind'
+  | 'node-slow'
+  | 'node-unreachable'
+  | 'query-slow'
+  | 'queues-full'
+  | 'quota-full'
+  | 'rate-limited'
+  | 'state-damaged'
+  | 'store-full'
+  | 'unprotected';
