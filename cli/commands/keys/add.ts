@@ -44,7 +44,7 @@ export function addAddCommand(parent: Command): void {
             .add(by, { ...limits, ...(ttl !== undefined && { ttlMs: ttl }), ...work.call })
         : ifUnchanged(work, ifRev, { kind: 'add', key: toKey(key), by, ...limits, ...ends });
     const { value, changed } = await adding.catch((error: unknown) => {
-      if (!(error instanceof StoreError) || !error.message.endsWith('is not an integer')) throw error;
+      if (!(error instanceof StoreError) || error.reason !== 'no-number') throw error;
       const advice = 'Use another key, or set this one to a number with `npx kvorum put`.';
       throw new StoreError(error.code, `the value of ${JSON.stringify(key)} is not an integer`, { advice });
     });

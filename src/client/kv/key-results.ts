@@ -37,7 +37,7 @@ export function refusal(reason: KvRefusal): StoreError {
     case 'fenced':
       return new StoreError('LOCK_GONE', 'the lock that the write requires is no longer held');
     case 'no-number':
-      return new StoreError('BAD_REQUEST', 'the value of the key is not an integer');
+      return new StoreError('BAD_REQUEST', 'the value of the key is not an integer', { reason });
     case 'too-many-keys':
       return new StoreError('BAD_REQUEST', 'the range has more than 10,000 keys: allow `inParts`');
     default:

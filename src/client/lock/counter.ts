@@ -72,5 +72,5 @@ export class Counter {
 }
 
 function notAnIntegerError(): StoreError {
-  return new StoreError('BAD_REQUEST', 'the value of the key is not an integer');
+  return new StoreError('BAD_REQUEST', 'the value of the key is not an integer', { reason: 'no-number' });
 }

@@ -13,6 +13,8 @@ export type ErrorReason =
   | 'changed-twice' // a transaction changes a key twice
   | 'skipped' // an operator has skipped the command
   | 'no-signer' // the node lacks the key of the CA
+  | 'no-number' // the value of a counter is not an integer
+  | 'provisional-denial' // a node refuses credentials by its own state, which it could not confirm with a quorum
   | 'no-status' // no node has reported its status
   | 'other-project'; // something other than the project's cluster has its port
 
@@ -28,11 +30,6 @@ export const CA_EXPIRY_PREFIX = 'the CA of the cluster ends';
 
 export const CANNOT_AUTHENTICATE = 'this node cannot authenticate you right now';
 export const LACKS_STATE = 'the node is waiting for its state, so try another one';
-
-/** Whether a node refuses credentials by its own state, which it could not confirm with a quorum. */
-export function isProvisionalDenial({ message }: { readonly message: string }): boolean {
-  return message.startsWith(CANNOT_AUTHENTICATE) && !message.endsWith(LACKS_STATE);
-}
 
 /** Derives the reason of a node's error; undefined if its code says it all. */
 export function decodeReason({
@@ -54,6 +51,10 @@ export function decodeReason({
       return message === SKIPPED_MESSAGE ? 'skipped' : undefined;
     case 'CONFIG_INVALID':
       return message === NO_SIGNER ? 'no-signer' : undefined;
+    case 'NO_LEADER':
+      return message.startsWith(CANNOT_AUTHENTICATE) && !message.endsWith(LACKS_STATE)
+        ? 'provisional-denial'
+        : undefined;
     default:
       return undefined;
   }

@@ -17,6 +17,12 @@ export const STORED_PHRASES: readonly (readonly [stored: string, shown: string])
   ['it did not answer for ', 'it did not respond for '],
   [' took its place', ' replaced it'],
   [' would take its place', ' would replace it'],
+  ['pieces come back only from', 'units return to stock only from'],
+  [' pieces can come back', ' units can return to stock'],
+  [' pieces of product ', ' units of product '],
+  [' pieces of one product', ' units of one product'],
+  [' pieces cannot be written off', ' units cannot be written off'],
+  [' pieces can be supplied', ' units can be supplied'],
 ];
 
 /** Returns a text that may come from the replicated state, worded for people. Not for output that scripts read. */

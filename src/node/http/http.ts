@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream';
+import type { ErrorReason } from '../../lib/base/error-reason.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import { isHttp1, OTHER_VERSION } from '../../lib/process/is-http-1.ts';
 
@@ -34,6 +35,7 @@ export interface Refusal {
   readonly status: number;
   readonly code: ErrorCode;
   readonly message: string;
+  readonly reason?: ErrorReason | undefined;
 }
 
 /** Time in ms after which a receiver that reads nothing is disconnected, since an open stream costs memory. */

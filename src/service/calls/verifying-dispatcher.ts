@@ -1,4 +1,4 @@
-import { describeTlsFailure } from '../../lib/tls/describe-tls-failure.ts';
+import { isCertificateRejected } from '../../lib/tls/describe-tls-failure.ts';
 
 /** The part of undici's interface that `fetch` uses, in all of its versions. */
 interface Dispatching {
@@ -40,8 +40,9 @@ export class VerifyingDispatcher implements Dispatching {
     if (this.#own !== undefined && !this.isMockActive) return sendAgain();
     const watching = Object.create(handler) as Handler;
     watching[method] = (...values) => {
-      // Nothing of the request was sent or read before the handshake.
-      if (isCertificateRefused(values.at(-1))) sendAgain();
+      const error = values.at(-1);
+      // Other failures of a TLS 1.3 handshake may arrive after the request's body was read.
+      if (error instanceof Error && isCertificateRejected(error)) sendAgain();
       else handler[method]?.apply(watching, values);
     };
     return this.#shared.dispatch(options, watching);
@@ -57,11 +58,6 @@ export class VerifyingDispatcher implements Dispatching {
       ? new EnvHttpProxyAgent({ ...this.#options, requestTls: this.#options.connect })
       : new Agent(this.#options);
   }
-}
-
-/** Other failures of a TLS 1.3 handshake may arrive after the request's body was read. */
-function isCertificateRefused(error: unknown): boolean {
-  return error instanceof Error && describeTlsFailure(error)?.startsWith('its certificate') === true;
 }
 
 function usesEnvironmentProxy(): boolean {

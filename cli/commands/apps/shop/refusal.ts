@@ -1,4 +1,5 @@
 import type { ShopRefusal } from '../../../../src/core/machine/features/shop/shop-types.ts';
+import { rewordStored } from '../../../../src/lib/text/reword-stored.ts';
 import type { CliContext } from '../../../connection/data-command.ts';
 import { EXIT, type ExitStatus } from '../../../output/exit-status.ts';
 import { CommandFailure } from '../../../output/failure.ts';
@@ -54,7 +55,7 @@ export function accepted<T extends { readonly kind: string }>(reply: T | Refused
   if (isRefused(reply)) {
     if (reply.archived === true) throw archivedOrder(reply.message);
     const code = reply.reason.toUpperCase().replaceAll('-', '_');
-    throw new CommandFailure(code, EXIT_STATUS[reply.reason], inUnits(reply.message));
+    throw new CommandFailure(code, EXIT_STATUS[reply.reason], rewordStored(reply.message));
   }
   return reply as Exclude<T, Refused>;
 }
@@ -78,14 +79,6 @@ export async function acceptedIn<T extends { readonly kind: string }>(
       message = message.replace(new RegExp(`product ${id}\\b`), (text) => `${text} (${sku})`);
   }
   return accepted<T>({ ...reply, message });
-}
-
-/** Rewords a replicated message, which the state machine cannot change. */
-function inUnits(message: string): string {
-  return message
-    .replace(/^pieces come back/, 'units return to stock')
-    .replace('pieces can come back', 'pieces can return to stock')
-    .replaceAll(/(?<=\d )pieces\b/g, 'units');
 }
 
 /** Returns the failure for an order that was archived. */

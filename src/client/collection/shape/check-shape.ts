@@ -13,6 +13,7 @@ import { excerpt } from '../../../lib/text/excerpt.ts';
 export interface ShapeIssue {
   /** True for a wrong kind or enum value. An unknown or a missing field only deserves a warning. */
   readonly isError: boolean;
+  readonly path: string;
   readonly message: string;
 }
 
@@ -39,12 +40,12 @@ const TAGGED_KINDS: Readonly<Record<string, ShapeKind>> = {
 export function checkShape(shape: Shape, json: unknown, stored: unknown, path = ''): readonly ShapeIssue[] {
   if (isAny(shape) || (stored !== undefined && JSON.stringify(json) === JSON.stringify(stored))) return [];
   if (shape.length === 0)
-    return json === undefined ? [] : [{ isError: false, message: `the schema has no field ${path}` }];
+    return json === undefined ? [] : [{ isError: false, path, message: `the schema has no field ${path}` }];
   if (json === undefined)
-    return has(shape, 'absent') ? [] : [{ isError: false, message: `the schema requires ${path}` }];
+    return has(shape, 'absent') ? [] : [{ isError: false, path, message: `the schema requires ${path}` }];
   if (!accepts(shape, json)) {
     const shown = excerpt(JSON.stringify(json));
-    return [{ isError: true, message: `${path} must be ${describeShape(shape)}, not ${shown}` }];
+    return [{ isError: true, path, message: `${path} must be ${describeShape(shape)}, not ${shown}` }];
   }
   const inner = (name: string | number): string => (path === '' ? String(name) : `${path}.${name}`);
   const fields = fieldsOf(json);

@@ -87,10 +87,10 @@ export class PublishedShapes {
     const errors = errorsOf(this.#newest);
     if (errors.length === 0) return [];
     this.#newestWithValues ??= this.withEnumValues(this.#newest, { keepsKinds: false });
-    const remaining = new Set(errorsOf(this.#newestWithValues).map(pathOf));
+    const remaining = new Set(errorsOf(this.#newestWithValues).map(({ path }) => path));
     return errors
-      .filter((error) => !remaining.has(pathOf(error)))
-      .map(({ message }) => ({ isError: false, message: `by the newest schema, ${message}` }));
+      .filter(({ path }) => !remaining.has(path))
+      .map(({ path, message }) => ({ isError: false, path, message: `by the newest schema, ${message}` }));
   }
 
   /** Under a `derive` without `derived`, adds the kinds that the first documents have. */
@@ -114,10 +114,6 @@ export class PublishedShapes {
     this.#completed.set(base, completed);
     return completed;
   }
-}
-
-function pathOf({ message }: ShapeIssue): string {
-  return message.slice(0, message.indexOf(' must be '));
 }
 
 function olderVariants(json: unknown, _: Shape, older: Shape): Shape {
