@@ -254,7 +254,7 @@ export class StatusMonitor {
     this.#logRefusal(refusal);
     const { role, leader, term, lastIndex, commitIndex } = status;
     if (role !== this.#role || leader !== this.#leader) {
-      this.#log.info('role', { role, term, leader, lastIndex, commitIndex });
+      this.#log.info('role', { role, term, leader, lastIndex, commitIndex, cause: status.roleCause });
       this.#role = role;
       this.#leader = leader;
     }

@@ -2,7 +2,7 @@ import type { Index, NodeId, Term } from '../../lib/base/flavor.ts';
 import type { Configuration } from './configuration.ts';
 import type { Entry, Position } from './entry.ts';
 import { holdsLease } from './read-index.ts';
-import type { RaftState, Transfer } from './state.ts';
+import type { RaftState, RoleCause, Transfer } from './state.ts';
 
 /** Role of a node in the current term. */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
@@ -24,6 +24,10 @@ export class Inspection {
 
   get role(): Role {
     return this.#state.role.kind;
+  }
+
+  get roleCause(): RoleCause {
+    return this.#state.roleCause;
   }
 
   get term(): Term {

@@ -58,7 +58,7 @@ export function step(state: RaftState, message: Message): void {
   if (message.term > state.term) {
     if (isDisruptive(message) && isLeaderAlive(state)) return;
     if (carriesSenderTerm(message)) {
-      state.becomeFollower(undefined);
+      state.becomeFollower(undefined, 'higher-term');
       state.enterTerm(message.term, undefined);
     }
   }

@@ -52,6 +52,7 @@ export class ScriptedCluster {
     | 'holdsLeaseAt'
     | 'isStateLost'
     | 'leadsByTransfer'
+    | 'roleCause'
   > {
     const raft = this.raft(id).inspect();
     const { role, term, vote, leader, commitIndex, appliedIndex, stableIndex } = raft;

@@ -248,3 +248,16 @@ test.for([
   leader.unfit = unfit;
   expect(leader.transferLeadership(undefined, { isForced: true })).toEqual({ kind: 'accepted', to });
 });
+
+test('each node records why its role has changed', () => {
+  const play = ScriptedCluster.withLeader(3);
+  const causeOf = (id: number) => play.raft(id).inspect().roleCause;
+  play.raft(1).transferLeadership(3);
+  play.settle();
+  expect([1, 2, 3].map(causeOf)).toEqual(['higher-term', 'higher-term', 'transfer']);
+  play.isolate(3);
+  while (play.raft(3).role === 'leader') play.tick(1, [3]);
+  expect(causeOf(3)).toBe('quorum-lost');
+  play.tick(40, [3]);
+  expect(causeOf(3)).toBe('election-timeout');
+});

@@ -6,6 +6,7 @@ import type { FailedMigration, MachineStatus } from '../../machine/root/versions
 import type { KeyQuota } from '../../machine/store/quota/quota-requests.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { RaftMemberStatus } from '../../raft/member-status.ts';
+import type { RoleCause } from '../../raft/state.ts';
 
 /** A node whose state differs from that of a majority, or from that of other nodes if no majority agrees. */
 export interface Divergence {
@@ -60,6 +61,7 @@ export interface Straggler {
 export interface RaftStatus {
   readonly id: NodeId;
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader';
+  readonly roleCause: RoleCause;
   readonly term: number;
   readonly leader: NodeId | undefined;
   readonly commitIndex: Index;

@@ -30,6 +30,7 @@ export function raft(id: number, changes: Partial<RaftInspection> = {}): RaftIns
   return {
     id,
     role: 'follower',
+    roleCause: 'start',
     term: 1,
     vote: undefined,
     leader: undefined,
