@@ -29,6 +29,16 @@ export function numbersIn([createRevision, modRevision, version]: KvNumbersRow |
   return { createRevision, modRevision, version: Math.abs(version), expires: version < 0 };
 }
 
+/** Returns the value of a stored row. */
+export function valueOfRow(row: KvRow): Uint8Array {
+  return row[3];
+}
+
+/** Returns the deadline or lease of a stored row; undefined if the key does not expire. */
+export function expiryOfRow(row: KvRow): KvLife | undefined {
+  return row[4];
+}
+
 /** Stores the record of a key, replacing any existing record. */
 export function putKv(records: Records, key: string, record: KvRecord): void {
   records.put(key, toKvRow(record));
