@@ -1,6 +1,5 @@
 import { commandCount } from '../core/machine/root/built-in-requests.ts';
 import type { Input } from '../core/replica/shared/input.ts';
-import { SLOW_WRITE_MS } from './disk/disk-writer.ts';
 
 /** Number of consecutive turns (see `TurnLoop`) with exactly one request after which the load counts as serial. */
 const TURNS_MIN = 4;
@@ -9,10 +8,6 @@ const TURNS_MIN = 4;
  * must have arrived during that turn, possibly with others.
  */
 const WAITED_MS = 0.04;
-/**
- * After a slow write, this many extra single-request turns (see `TurnLoop`) must pass before writes are synchronous again.
- */
-const SLOW_TURNS = 100;
 
 /**
  * Detects serial load: requests that arrive one at a time. Under serial load, a turn (one batch of inputs, see `TurnLoop`)
@@ -47,17 +42,12 @@ export class SerialLoadDetector {
     }
     const requests = fromLeader + fromClients;
     if (requests === 1) this.#consecutiveTurns++;
-    else if (requests > 1) this.#consecutiveTurns = Math.min(this.#consecutiveTurns, 0);
+    else if (requests > 1) this.#consecutiveTurns = 0;
   }
 
   /** Records when a turn (one batch of inputs, see `TurnLoop`) ended. */
   ended(atMs: number): void {
     this.#endedMs = atMs;
-  }
-
-  /** Records how long a synchronous disk write took. */
-  wrote(ms: number): void {
-    if (ms > SLOW_WRITE_MS) this.#consecutiveTurns = -SLOW_TURNS;
   }
 }
 

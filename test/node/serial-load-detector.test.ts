@@ -49,17 +49,6 @@ test('all messages from a leader in one turn count as one request', () => {
   expect(after(many, many, many, many, [COMMAND, ...many]).isSerial).toBe(false);
 });
 
-test('after a slow synchronous write, synchronous writes are suspended for many turns', () => {
-  const lone = after(...FEW);
-  lone.wrote(49);
-  expect(lone.isSerial).toBe(true);
-  lone.wrote(500);
-  for (let turn = 0; turn < 100; turn++) lone.turn([COMMAND]);
-  expect(lone.isSerial).toBe(false);
-  for (const inputs of FEW) lone.turn(inputs);
-  expect(lone.isSerial).toBe(true);
-});
-
 test('under serial load, a new request is handled immediately unless it arrived during a turn', () => {
   const answer: Input = {
     kind: 'message',

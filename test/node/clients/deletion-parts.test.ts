@@ -18,7 +18,7 @@ function secondPart({ other = 'kv', clientMs = 1, quorumMs = 0.5, version = PROT
   send({ kind: 'put' }, 0);
   expect(send(FIRST, 1)).toEqual(FIRST);
   parts.arrived(other, { kind: 'other' }, 50);
-  parts.replied(connection, 100);
+  parts.replied(connection, FIRST, { more: true }, 100);
   return send({ ...FIRST, keysMax: 500 }, 100 + clientMs)?.keysMax;
 }
 
@@ -43,7 +43,27 @@ test('a deletion ends although writers add more than a small part in each round 
     keys += 3_000;
     parts.arrived('kv', { kind: 'put' }, nowMs);
     keys -= parts.resize(connection, { ...FIRST, keysMax: 500 }, PROTOCOL_VERSION, nowMs).keysMax ?? 10_000;
-    parts.replied(connection, nowMs);
+    parts.replied(connection, FIRST, { more: true }, nowMs);
   }
   expect(keys).toBeLessThanOrEqual(0);
+});
+
+test('concurrent deletions of one connection keep their own counts', () => {
+  const keys = { few: 10_000, many: 900_000 };
+  const parts = new DeletionParts(
+    () => 0,
+    (deletion) => ('prefix' in deletion && deletion.prefix === 'few' ? keys.few : keys.many),
+  );
+  const connection = {};
+  const sizes = [0, 1, 2].flatMap((nowMs) =>
+    (['few', 'many'] as const).map((prefix) => {
+      const deletion = { ...FIRST, prefix, keysMax: 500 };
+      parts.arrived('kv', { kind: 'put' }, nowMs);
+      const { keysMax } = parts.resize(connection, deletion, PROTOCOL_VERSION, nowMs);
+      keys[prefix] -= keysMax ?? 0;
+      parts.replied(connection, deletion, { more: true }, nowMs);
+      return keysMax;
+    }),
+  );
+  expect(sizes).toEqual([undefined, undefined, 500, 500, 500, 500]);
 });

@@ -117,6 +117,18 @@ test('a synchronous log write needs an idle disk', async () => {
   expect(isWritten({ write: write(4) })).toBe(false);
 });
 
+test('after a slow write, synchronous writes are suspended for many writes', () => {
+  const meter = new WaitMeter(10);
+  const bench = new Bench({ meter });
+  bench.atOnce = () => true;
+  const isWrittenAfter = (tookMs: number): boolean => {
+    meter.wroteLog(tookMs);
+    return bench.disk.writeLogSync({ ...EMPTY_OUTPUT, write: write(1) });
+  };
+  expect([isWrittenAfter(49), isWrittenAfter(500)]).toEqual([true, false]);
+  expect(Array.from({ length: 100 }, () => isWrittenAfter(1)).indexOf(true)).toBe(99);
+});
+
 test('after a failed synchronous write, the disk accepts no more writes', () => {
   const bench = new Bench();
   const error = new Error('input/output error');
