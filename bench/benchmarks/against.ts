@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { z } from 'zod';
 import type { connect } from '../../src/client/client.ts';
 import type { defineCollection } from '../../src/client/collection/define-collection.ts';
 import type { Bench, Measurements, Benchmark } from '../benchmark.ts';
@@ -29,6 +30,9 @@ const TURNS = 10;
 const QUICK_DIVISOR = 20;
 /** Number of documents with which the loads of collections begin, and number in one operation of `bulk-load`. */
 const TICKETS = { first: 100_000, bulk: 250 } as const;
+const IDLE_WATCHES = 10_000;
+const LARGE_VALUE = new Uint8Array(100_000);
+const SCANNED_DOCUMENTS = 1_000;
 const MICROS_PER_SECOND = 1e6;
 
 /** Another build of Kvorum. */
@@ -60,6 +64,8 @@ interface Load {
    * up to a third to the cost of each put.
    */
   readonly warmUpTurns: number;
+  /** The measurement that is compared; the servers' CPU time by default. */
+  readonly figure?: 'clientMicros';
   /** An export that early releases lack. */
   readonly needs?: keyof Library;
   /** Starts the processes of a build. */
@@ -124,6 +130,22 @@ const LOADS: readonly Load[] = [
     },
   },
   {
+    name: 'idle-watches',
+    asks: `CPU time of three nodes per put of 100 KB beside ${IDLE_WATCHES} idle watches, 64 in flight`,
+    inFlight: 64,
+    count: 100,
+    warmUpTurns: 3,
+    start: (bench, build) => startIdleWatches(bench, build, 'other/'),
+  },
+  {
+    name: 'idle-and-busy-watches',
+    asks: 'the same, while one more watch receives the puts',
+    inFlight: 64,
+    count: 100,
+    warmUpTurns: 3,
+    start: (bench, build) => startIdleWatches(bench, build, 'large/'),
+  },
+  {
     name: 'custom-commands',
     asks: 'CPU time of three nodes per trivial command of a custom state machine, 256 in flight',
     inFlight: 256,
@@ -155,6 +177,15 @@ const LOADS: readonly Load[] = [
     count: 1_000,
     warmUpTurns: 10,
     start: (bench, build) => startTickets(bench, build, pagesOf),
+  },
+  {
+    name: 'normalized-scans',
+    asks: `CPU time of the client per scan of ${SCANNED_DOCUMENTS} documents that its schema changes`,
+    figure: 'clientMicros',
+    inFlight: 1,
+    count: 20,
+    warmUpTurns: 1,
+    start: startNormalizedScans,
   },
   {
     name: 'bulk-load',
@@ -208,7 +239,9 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
   return LOADS.map((load) => ({
     name: load.name,
     asks: load.asks,
-    bars: [{ figure: 'cpuMicros', over: other.name, wants: 'at most', bar: limit, moonshot: 1 }],
+    bars: [
+      { figure: load.figure ?? 'cpuMicros', over: other.name, wants: 'at most', bar: limit, moonshot: 1 },
+    ],
     turns: TURNS,
     begin: async (bench) => {
       const builds = [
@@ -277,6 +310,35 @@ async function startTickets(
   const count = TICKETS.first / (bench.isQuick ? QUICK_DIVISOR : 1);
   await store.load(count);
   return { target, operation: operationOn(store, count) };
+}
+
+/** @param prefix - that of one more watch, whose events are read */
+async function startIdleWatches(bench: Bench, build: Build, prefix: string): Promise<Loaded> {
+  const target = await startCluster(bench, build);
+  const { client } = target;
+  for (let at = 0; at < IDLE_WATCHES - 1; at++) client.watch({ prefix: `tenant/${at}/` });
+  void readToEnd(client.watch({ prefix }));
+  return {
+    target,
+    operation: async (sequence) =>
+      void (await client.kv.put(`large/${sequence % 100}`, LARGE_VALUE, { timeoutMs: 60_000 })),
+  };
+}
+
+async function startNormalizedScans(bench: Bench, build: Build): Promise<Loaded> {
+  const target = await startCluster(bench, build);
+  const open = (tag: z.ZodString) => {
+    const schema = z.object({ id: z.number(), tags: z.array(tag) });
+    return target.client.collection(build.exported.defineCollection('tagged', { schema, key: 'id' }));
+  };
+  const tags = Array.from({ length: 60 }, (_, at) => `Tag${at}`);
+  await open(z.string()).insertMany(Array.from({ length: SCANNED_DOCUMENTS }, (_, id) => ({ id, tags })));
+  const normalized = open(z.string().toLowerCase());
+  return { target, operation: () => readToEnd(normalized.scan()) };
+}
+
+async function readToEnd(items: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of items);
 }
 
 async function startCounter(bench: Bench, build: Build): Promise<Loaded> {
