@@ -23,7 +23,6 @@ export interface Threshold {
   readonly over?: string | readonly string[];
   readonly wants: 'at least' | 'at most';
   readonly bar: number;
-  readonly moonshot: number;
   /** Unit to print after the number; `×` by default, for a ratio. */
   readonly unit?: string;
 }

@@ -239,9 +239,7 @@ export function benchmarksAgainst(other: OtherBuild, limit: number): readonly Be
   return LOADS.map((load) => ({
     name: load.name,
     asks: load.asks,
-    bars: [
-      { figure: load.figure ?? 'cpuMicros', over: other.name, wants: 'at most', bar: limit, moonshot: 1 },
-    ],
+    bars: [{ figure: load.figure ?? 'cpuMicros', over: other.name, wants: 'at most', bar: limit }],
     turns: TURNS,
     begin: async (bench) => {
       const builds = [

@@ -33,7 +33,7 @@ const run = promisify(execFile);
 export const BACKUP_BENCHMARK: Benchmark = {
   name: 'backup',
   asks: 'puts at a fixed rate, during a backup of 900 MiB and without one',
-  bars: [{ figure: 'p99Ms', over: 'without', wants: 'at most', bar: 2, moonshot: 1.2 }],
+  bars: [{ figure: 'p99Ms', over: 'without', wants: 'at most', bar: 2 }],
   begin: async (bench) => {
     const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
     const state = { stateMib: bench.isQuick ? STATE_MIB_QUICK : STATE_MIB, valueBytes: VALUE_BYTES };
@@ -55,7 +55,7 @@ export const BACKUP_BENCHMARK: Benchmark = {
 export const CONTINUOUS_BACKUP_BENCHMARK: Benchmark = {
   name: 'continuous-backup',
   asks: "the nodes' CPU time for a put, with continuous backup and without",
-  bars: [{ figure: 'cpuMicros', over: 'without', wants: 'at most', bar: 1.1, moonshot: 1.03 }],
+  bars: [{ figure: 'cpuMicros', over: 'without', wants: 'at most', bar: 1.1 }],
   begin: async (bench) => {
     const shipped = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
     const plain = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));

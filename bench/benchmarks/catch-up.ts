@@ -16,7 +16,7 @@ const QUIET_MS = 10_000;
 export const CATCH_UP_BENCHMARK: Benchmark = {
   name: 'catch-up',
   asks: 'an empty follower catches up with 1 GiB, when idle and under 200 puts per second',
-  bars: [{ figure: 'mbPerSecond', wants: 'at least', bar: 60, moonshot: 200, unit: 'MB/s' }],
+  bars: [{ figure: 'mbPerSecond', wants: 'at least', bar: 60, unit: 'MB/s' }],
   begin: async (bench) => {
     const stateMib = bench.isQuick ? STATE_MIB_QUICK : STATE_MIB;
     const nodeFlags = [`--limit=stateBytesMax=${4 * stateMib * MIB}`];

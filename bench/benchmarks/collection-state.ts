@@ -17,7 +17,7 @@ const SETTLED_MS = 1_000;
 export const COLLECTION_STATE_BENCHMARK: Benchmark = {
   name: 'collection-state',
   asks: "a document's memory, and the CPU time of an empty follower's catch-up and of its restart, with 500,000 documents",
-  bars: [{ figure: 'catchUpOverStart', wants: 'at most', bar: 3.3, moonshot: 1.5 }],
+  bars: [{ figure: 'catchUpOverStart', wants: 'at most', bar: 3.3 }],
   rounds: 3,
   begin: async (bench) => {
     const store = await startKvorum(bench);

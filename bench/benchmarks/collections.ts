@@ -21,7 +21,7 @@ const PAGES_IN_FLIGHT = 64;
 const FIRST_PAGED = 4 * PAGE_TICKETS;
 /** Rate of the puts of another client during a backfill or a deletion. */
 const OTHERS_PER_SECOND = 200;
-const OTHERS_BAR = { figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' } as const;
+const OTHERS_BAR = { figure: 'othersP99Ms', wants: 'at most', bar: 100, unit: ' ms' } as const;
 
 export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
   besidePostgres('collections', 100_000),
@@ -35,7 +35,7 @@ export const COLLECTION_BENCHMARKS: readonly Benchmark[] = [
   backfill({
     name: 'idle-backfill',
     asks: 'a new index over 1,000,000 documents, on an idle cluster',
-    bars: [{ figure: 'backfillSeconds', wants: 'at most', bar: 40, moonshot: 10, unit: 's' }],
+    bars: [{ figure: 'backfillSeconds', wants: 'at most', bar: 40, unit: 's' }],
     measure: async (_, addIndex) => ({ backfillSeconds: await secondsOf(addIndex) }),
   }),
   {
@@ -93,9 +93,9 @@ function besidePostgres(name: string, tickets: number): Benchmark {
     name,
     asks: `inserts and pages of ${PAGE_TICKETS} with ${tickets.toLocaleString('en')} documents and two indexes`,
     bars: [
-      { figure: 'insertsPerSecond', over: 'postgres', wants: 'at least', bar: 1, moonshot: 3 },
-      { figure: 'pagesPerSecond', over: 'postgres', wants: 'at least', bar: 1, moonshot: 3 },
-      { figure: 'insertsPerSecond', over: 'postgres-quorum', wants: 'at least', bar: 1.5, moonshot: 3 },
+      { figure: 'insertsPerSecond', over: 'postgres', wants: 'at least', bar: 1 },
+      { figure: 'pagesPerSecond', over: 'postgres', wants: 'at least', bar: 1 },
+      { figure: 'insertsPerSecond', over: 'postgres-quorum', wants: 'at least', bar: 1.5 },
     ],
     rounds: 3,
     begin: async (bench) => {

@@ -10,7 +10,7 @@ export interface ComparedPuts {
   /** Description of the difference between the two clusters. */
   readonly difference: string;
   /** Threshold for the CPU time of a put, as a multiple of that of the plain cluster. */
-  readonly bar: Pick<Threshold, 'bar' | 'moonshot'>;
+  readonly bar: Pick<Threshold, 'bar'>;
   /** Creates the cluster with the difference. It may use this port and the next few. */
   readonly create: (port: number) => Promise<Target>;
 }

@@ -8,6 +8,6 @@ export const CONNECTIONS = 128;
 export const CONNECTIONS_BENCHMARK: Benchmark = comparedPuts({
   name: 'connections',
   difference: `${CONNECTIONS} connections`,
-  bar: { bar: 6, moonshot: 2 },
+  bar: { bar: 6 },
   create: (firstPort) => KvorumTarget.create({ firstPort, connections: CONNECTIONS }),
 });

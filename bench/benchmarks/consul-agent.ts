@@ -22,10 +22,10 @@ export const CONSUL_AGENT_BENCHMARK: Benchmark = {
   name: 'consul-agent',
   asks: `${BLOCKING_QUERIES} blocking queries, and DNS, with ${SERVICES * INSTANCES} instances of ${SERVICES} services`,
   bars: [
-    { figure: 'wakeMs', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' },
-    { figure: 'wokenOthers', wants: 'at most', bar: 0, moonshot: 0, unit: ' requests' },
-    { figure: 'questionsPerCore', wants: 'at least', bar: 20_000, moonshot: 50_000, unit: '/s' },
-    { figure: 'rssMib', wants: 'at most', bar: 200, moonshot: 120, unit: ' MiB' },
+    { figure: 'wakeMs', wants: 'at most', bar: 100, unit: ' ms' },
+    { figure: 'wokenOthers', wants: 'at most', bar: 0, unit: ' requests' },
+    { figure: 'questionsPerCore', wants: 'at least', bar: 20_000, unit: '/s' },
+    { figure: 'rssMib', wants: 'at most', bar: 200, unit: ' MiB' },
   ],
   begin: async (bench) => {
     const target = await bench.start(await ConsulTarget.create(bench.nextPort()));

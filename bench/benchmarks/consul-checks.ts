@@ -16,7 +16,7 @@ const REGISTRATIONS_IN_FLIGHT = 64;
 export const CONSUL_CHECKS_BENCHMARK: Benchmark = {
   name: 'consul-checks',
   asks: `${CHECKS} HTTP checks, each every ${INTERVAL_MS / 1_000} s`,
-  bars: [{ figure: 'corePercent', wants: 'at most', bar: 50, moonshot: 25, unit: ' % of a core' }],
+  bars: [{ figure: 'corePercent', wants: 'at most', bar: 50, unit: ' % of a core' }],
   begin: async (bench) => {
     const target = await bench.start(await ConsulTarget.create(bench.nextPort()));
     const service = createServer((_, response) => response.end());

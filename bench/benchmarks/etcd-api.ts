@@ -35,8 +35,8 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
     name: 'etcd-api-puts',
     asks: `puts via the etcd API from h2load, ${IN_FLIGHT} in flight, or more with distance`,
     bars: [
-      { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 1.8, moonshot: 3 },
-      { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
+      { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 1.8 },
+      { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1 },
     ],
     supportsRtt: true,
     begin: (bench) => {
@@ -50,7 +50,7 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
   {
     name: 'http-api-puts',
     asks: `puts via the HTTP API and via etcd's JSON gateway from h2load, on ${IN_FLIGHT} connections`,
-    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 2, moonshot: 4 }],
+    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 2 }],
     begin: (bench) =>
       subjects(
         bench,
@@ -62,8 +62,8 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
     name: 'etcd-api-reads',
     asks: `linearizable reads via the etcd API from h2load, ${IN_FLIGHT} in flight, or more with distance`,
     bars: [
-      { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 3, moonshot: 5 },
-      { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
+      { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 3 },
+      { figure: 'processorUs', over: 'etcd', wants: 'at most', bar: 1 },
     ],
     supportsRtt: true,
     begin: (bench) => {
@@ -75,8 +75,8 @@ export const ETCD_API_BENCHMARKS: readonly Benchmark[] = [
     name: 'etcd-api-events',
     asks: 'time from a put to its event on an otherwise idle gRPC connection',
     bars: [
-      { figure: 'p50Ms', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
-      { figure: 'p99Ms', over: 'etcd', wants: 'at most', bar: 1, moonshot: 0.5 },
+      { figure: 'p50Ms', over: 'etcd', wants: 'at most', bar: 1 },
+      { figure: 'p99Ms', over: 'etcd', wants: 'at most', bar: 1 },
     ],
     begin: async (bench) =>
       (await startStores(bench)).map((side) => ({

@@ -19,9 +19,9 @@ export const FAILOVER_BENCHMARK: Benchmark = {
   name: 'failover',
   asks: `time to the next put after kill -9 of the leader, the same at ${DISTANT_RTT_MS} ms, and after SIGSTOP`,
   bars: [
-    { figure: 'pauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.2, moonshot: 0.1 },
-    { figure: 'distantPauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.8, moonshot: 0.5 },
-    { figure: 'silentPauseMs', over: PEER_NAMES, wants: 'at most', bar: 1.2, moonshot: 1 },
+    { figure: 'pauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.2 },
+    { figure: 'distantPauseMs', over: PEER_NAMES, wants: 'at most', bar: 0.8 },
+    { figure: 'silentPauseMs', over: PEER_NAMES, wants: 'at most', bar: 1.2 },
   ],
   rounds: 5,
   begin: async (bench) => {

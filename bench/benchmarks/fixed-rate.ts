@@ -8,7 +8,7 @@ const PER_SECOND = 3_000;
 export const FIXED_RATE_BENCHMARK: Benchmark = {
   name: 'fixed-rate',
   asks: `${PER_SECOND} puts per second from one client, measured from when each was due`,
-  bars: [{ figure: 'failures', wants: 'at most', bar: 0, moonshot: 0, unit: 'puts' }],
+  bars: [{ figure: 'failures', wants: 'at most', bar: 0, unit: 'puts' }],
   supportsRtt: true,
   begin: async (bench) => {
     const [store] = await bench.stores([]);

@@ -18,7 +18,7 @@ const ROUND_MS = 10_000;
 export const GATEWAY_CHANGES_BENCHMARK: Benchmark = {
   name: 'gateway-changes',
   asks: 'requests through a gateway with 1,000 routes, while one changes every second, and while none does',
-  bars: [{ figure: 'p99Ms', over: 'without', wants: 'at most', bar: 1.5, moonshot: 1.2 }],
+  bars: [{ figure: 'p99Ms', over: 'without', wants: 'at most', bar: 1.5 }],
   rounds: 5,
   begin: async (bench) => {
     const service = await startService();

@@ -36,21 +36,21 @@ const DESCRIPTION = 'requests proxied per second of CPU time, with all requests 
 export const GATEWAY_BENCHMARK: Benchmark = {
   name: 'gateway',
   asks: DESCRIPTION,
-  bars: [{ figure: 'perCpuSecond', over: PEERS, wants: 'at least', bar: 0.45, moonshot: 0.7 }],
+  bars: [{ figure: 'perCpuSecond', over: PEERS, wants: 'at least', bar: 0.45 }],
   begin: (bench) => begin(bench, 'http1'),
 };
 
 export const GATEWAY_HTTP2_BENCHMARK: Benchmark = {
   name: 'gateway-http2',
   asks: `${DESCRIPTION}, from HTTP/2 clients over TLS to an HTTP/1.1 service`,
-  bars: [{ figure: 'perCpuSecond', over: PEERS, wants: 'at least', bar: 0.6, moonshot: 1 }],
+  bars: [{ figure: 'perCpuSecond', over: PEERS, wants: 'at least', bar: 0.6 }],
   begin: (bench) => begin(bench, 'http2'),
 };
 
 export const GATEWAY_GRPC_BENCHMARK: Benchmark = {
   name: 'gateway-grpc',
   asks: `${DESCRIPTION}, as gRPC calls`,
-  bars: [{ figure: 'perCpuSecond', over: PEERS, wants: 'at least', bar: 0.33, moonshot: 0.5 }],
+  bars: [{ figure: 'perCpuSecond', over: PEERS, wants: 'at least', bar: 0.33 }],
   begin: (bench) => begin(bench, 'grpc'),
 };
 

@@ -30,8 +30,8 @@ export const JOBS_BENCHMARK: Benchmark = {
   name: 'jobs',
   asks: `small jobs that one Node process sends and processes, ${IN_FLIGHT} in flight, of which 10 or 100 run at once`,
   bars: CONCURRENCIES.flatMap((concurrency) => [
-    { figure: `perSecond${concurrency}`, over: 'bullmq', wants: 'at least', bar: 1, moonshot: 2 },
-    { figure: `cpu${concurrency}`, over: 'bullmq', wants: 'at most', bar: 1, moonshot: 0.5 },
+    { figure: `perSecond${concurrency}`, over: 'bullmq', wants: 'at least', bar: 1 },
+    { figure: `cpu${concurrency}`, over: 'bullmq', wants: 'at most', bar: 1 },
   ]),
   begin: async (bench) => {
     const targets: JobsTarget[] = (await bench.stores([])).filter(hasJobs);
@@ -53,7 +53,7 @@ export const JOBS_BENCHMARK: Benchmark = {
 export const JOB_TENANTS_BENCHMARK: Benchmark = {
   name: 'job-tenants',
   asks: "the start of one tenant's job beside another tenant's backlog of 200,000 jobs",
-  bars: [{ figure: 'busyOverIdle', wants: 'at most', bar: 2, moonshot: 1.2 }],
+  bars: [{ figure: 'busyOverIdle', wants: 'at most', bar: 2 }],
   rounds: 3,
   begin: async (bench) => {
     const { client } = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));

@@ -27,9 +27,9 @@ export const LARGE_TXN_BENCHMARK: Benchmark = {
   name: 'large-txn',
   asks: `${PUTS} puts in one transaction, and puts of other clients meanwhile`,
   bars: [
-    { figure: 'cpuOverAlone', wants: 'at most', bar: 0.5, moonshot: 0.2 },
-    { figure: 'othersP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' },
-    { figure: 'otherProcessP99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' },
+    { figure: 'cpuOverAlone', wants: 'at most', bar: 0.5 },
+    { figure: 'othersP99Ms', wants: 'at most', bar: 100, unit: ' ms' },
+    { figure: 'otherProcessP99Ms', wants: 'at most', bar: 100, unit: ' ms' },
   ],
   begin: async (bench) => {
     const start = async (): Promise<KvorumTarget> => {

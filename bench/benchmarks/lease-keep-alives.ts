@@ -10,7 +10,7 @@ const TTL_SECONDS = 3_600;
 export const LEASE_KEEP_ALIVES_BENCHMARK: Benchmark = {
   name: 'lease-keep-alives',
   asks: `renewals of single leases from one Node process, ${IN_FLIGHT} in flight`,
-  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5, moonshot: 10 }],
+  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5 }],
   begin: async (bench) => {
     const { warmUpMs, durationMs } = bench;
     const stores = (await bench.stores(['etcd'])).filter(isLeasing);

@@ -15,7 +15,7 @@ const LOADS: readonly Load[] = [
     asks: 'puts from one Node process, 256 in flight',
     operation: 'put',
     inFlight: 256,
-    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 10, moonshot: 20 }],
+    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 10 }],
   },
   {
     name: 'put-one-by-one',
@@ -24,14 +24,14 @@ const LOADS: readonly Load[] = [
     inFlight: 1,
     // OS scheduling changes the latency of a single put by up to half, for seconds at a time.
     rounds: 9,
-    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 2.5, moonshot: 4 }],
+    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 2.5 }],
   },
   {
     name: 'gets',
     asks: 'linearizable gets from one Node process, 256 in flight',
     operation: 'get',
     inFlight: 256,
-    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 20, moonshot: 50 }],
+    bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 20 }],
   },
 ];
 

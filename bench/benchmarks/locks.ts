@@ -8,7 +8,7 @@ const IN_FLIGHT = 256;
 export const LOCKS_BENCHMARK: Benchmark = {
   name: 'locks',
   asks: `locks that one Node process acquires and releases, ${IN_FLIGHT} in flight`,
-  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5, moonshot: 10 }],
+  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5 }],
   supportsRtt: true,
   begin: async (bench) => {
     const { warmUpMs, durationMs } = bench;

@@ -29,8 +29,8 @@ export const NATIVE_LOAD_BENCHMARK: Benchmark = {
   name: 'native-load',
   asks: 'puts from one Node process, against etcd driven by h2load, both at their best concurrency',
   bars: [
-    { figure: 'perSecond', over: 'etcd, h2load', wants: 'at least', bar: 2, moonshot: 4 },
-    { figure: 'singleMs', over: 'etcd, h2load', wants: 'at most', bar: 1.1, moonshot: 1 },
+    { figure: 'perSecond', over: 'etcd, h2load', wants: 'at least', bar: 2 },
+    { figure: 'singleMs', over: 'etcd, h2load', wants: 'at most', bar: 1.1 },
   ],
   supportsRtt: true,
   begin: async (bench) => {

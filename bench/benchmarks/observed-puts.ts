@@ -6,6 +6,6 @@ import { comparedPuts } from './compared-puts.ts';
 export const OBSERVED_PUTS_BENCHMARK: Benchmark = comparedPuts({
   name: 'observed-puts',
   difference: 'alerts and an open dashboard',
-  bar: { bar: 1.03, moonshot: 1 },
+  bar: { bar: 1.03 },
   create: (port) => ObservedKvorum.create(port),
 });

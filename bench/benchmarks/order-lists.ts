@@ -26,7 +26,7 @@ const PASSWORD_HASH = {
 export const ORDER_LISTS_BENCHMARK: Benchmark = {
   name: 'order-lists',
   asks: 'lists of a shop with 1,000,000 orders of 100,000 users over HTTP, for ten clerks at once',
-  bars: [{ figure: 'slowestP99Ms', wants: 'at most', bar: 50, moonshot: 20, unit: 'ms' }],
+  bars: [{ figure: 'slowestP99Ms', wants: 'at most', bar: 50, unit: 'ms' }],
   rounds: 3,
   begin: async (bench) => {
     const environment = { KVORUM_SHOP_KEY: KEY };

@@ -11,7 +11,7 @@ type Put = (sequence: number) => Promise<void>;
 export const PACED_BENCHMARK: Benchmark = {
   name: 'paced-puts',
   asks: "puts at half of etcd's peak rate, measured from when each was due",
-  bars: [{ figure: 'p99Ms', over: 'etcd', wants: 'at most', bar: 0.5, moonshot: 0.25 }],
+  bars: [{ figure: 'p99Ms', over: 'etcd', wants: 'at most', bar: 0.5 }],
   supportsRtt: true,
   begin: async (bench) => {
     const stores = await bench.stores(['etcd']);

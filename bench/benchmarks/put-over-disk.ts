@@ -12,7 +12,7 @@ const MANY_IN_FLIGHT = 256;
 export const PUT_OVER_DISK_BENCHMARK: Benchmark = {
   name: 'put-over-disk',
   asks: 'puts, 1 in flight and no other store running, and the same bytes written and synced by three processes at once',
-  bars: [{ figure: 'p50Ms', over: 'disk', wants: 'at most', bar: 2.5, moonshot: 1.6 }],
+  bars: [{ figure: 'p50Ms', over: 'disk', wants: 'at most', bar: 2.5 }],
   begin: async (bench) => {
     const [store] = await bench.stores([]);
     await bench.once(store, 'fill', () => fill(store, bench));

@@ -12,7 +12,7 @@ const PREFIX = 'bench/000';
 export const RANGES_BENCHMARK: Benchmark = {
   name: 'ranges',
   asks: `ranges of ${KEYS} keys from one Node process, ${IN_FLIGHT} in flight`,
-  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 3, moonshot: 10 }],
+  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 3 }],
   begin: async (bench) => {
     const { warmUpMs, durationMs } = bench;
     const stores = (await bench.stores(['etcd'])).filter(isRanged);

@@ -29,10 +29,10 @@ export function reconnectBenchmark(other?: BuiltCommit & { readonly name: string
     bars:
       other === undefined
         ? [
-            { figure: 'restartHandshakes', wants: 'at most', bar: 2, moonshot: 1.7, unit: 'per client' },
-            { figure: 'critical', wants: 'at most', bar: 0, moonshot: 0, unit: 'instances' },
+            { figure: 'restartHandshakes', wants: 'at most', bar: 2, unit: 'per client' },
+            { figure: 'critical', wants: 'at most', bar: 0, unit: 'instances' },
           ]
-        : [{ figure: 'restartMs', over: other.name, wants: 'at most', bar: 1.25, moonshot: 0.5 }],
+        : [{ figure: 'restartMs', over: other.name, wants: 'at most', bar: 1.25 }],
     begin: async (bench) => [
       { name: 'kvorum', measure: () => measure(bench, { library: resolve('dist/package/index.js') }) },
       ...(other === undefined ? [] : [{ name: other.name, measure: () => measure(bench, other) }]),

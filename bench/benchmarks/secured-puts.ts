@@ -6,6 +6,6 @@ import { comparedPuts } from './compared-puts.ts';
 export const SECURED_PUTS_BENCHMARK: Benchmark = comparedPuts({
   name: 'secured-puts',
   difference: 'TLS and authentication',
-  bar: { bar: 1.15, moonshot: 1.05 },
+  bar: { bar: 1.15 },
   create: (firstPort) => SecuredKvorum.create({ firstPort }),
 });

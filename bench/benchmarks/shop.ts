@@ -16,7 +16,7 @@ type Operation = () => Promise<unknown>;
 export const SHOP_BENCHMARK: Benchmark = {
   name: 'shop',
   asks: 'orders per second over HTTP, during a storm of logins and without one',
-  bars: [{ figure: 'p99Ms', over: 'without', wants: 'at most', bar: 4, moonshot: 2 }],
+  bars: [{ figure: 'p99Ms', over: 'without', wants: 'at most', bar: 4 }],
   begin: async (bench) => {
     const target = await bench.start(
       await HttpFront.create({ firstPort: bench.nextPort() }, ['shop', 'serve']),

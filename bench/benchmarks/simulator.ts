@@ -14,7 +14,7 @@ const SEEDS_APART = 100_000;
 export const SIMULATOR_BENCHMARK: Benchmark = {
   name: 'simulator',
   asks: 'simulated time of a cluster of 5 nodes under load, with all faults and checks, on one core',
-  bars: [{ figure: 'timesRealTime', wants: 'at least', bar: 600, moonshot: 1800, unit: '×' }],
+  bars: [{ figure: 'timesRealTime', wants: 'at least', bar: 600, unit: '×' }],
   begin: ({ isQuick }) => {
     let firstSeed = 1;
     const measure = async (): Promise<Measurements> => {

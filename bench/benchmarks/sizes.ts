@@ -36,7 +36,7 @@ function puts(target: KvorumTarget, keys: number, bench: Bench, loads = 1): Prom
 export const FIVE_NODES_BENCHMARK: Benchmark = {
   name: 'five-nodes',
   asks: 'puts on 5 nodes and on 3, 256 in flight',
-  bars: [{ figure: 'perSecond', over: '3 nodes', wants: 'at least', bar: 0.6, moonshot: 0.75 }],
+  bars: [{ figure: 'perSecond', over: '3 nodes', wants: 'at least', bar: 0.6 }],
   begin: async (bench) => {
     const five = await startFilled(bench, bench.keys, 5);
     const three = await startFilled(bench, bench.keys);
@@ -51,9 +51,9 @@ export const MILLION_KEYS_BENCHMARK: Benchmark = {
   name: 'million-keys',
   asks: 'puts, restart and memory with 1,000,000 keys',
   bars: [
-    { figure: 'perSecond', over: '10,000 keys', wants: 'at least', bar: 0.8, moonshot: 0.95 },
-    { figure: 'restartMs', wants: 'at most', bar: 3000, moonshot: 1000, unit: 'ms' },
-    { figure: 'rssMib', wants: 'at most', bar: 600, moonshot: 300, unit: 'MiB' },
+    { figure: 'perSecond', over: '10,000 keys', wants: 'at least', bar: 0.8 },
+    { figure: 'restartMs', wants: 'at most', bar: 3000, unit: 'ms' },
+    { figure: 'rssMib', wants: 'at most', bar: 600, unit: 'MiB' },
   ],
   begin: async (bench) => {
     const keys = bench.isQuick ? 10 * bench.keys : MILLION;
@@ -85,7 +85,7 @@ export const MILLION_KEYS_BENCHMARK: Benchmark = {
 export const LARGE_VALUES_BENCHMARK: Benchmark = {
   name: 'large-values',
   asks: '1 MiB values, and the same bytes written and synced to three files',
-  bars: [{ figure: 'bytesPerSecond', over: 'disk', wants: 'at least', bar: 0.3, moonshot: 0.6 }],
+  bars: [{ figure: 'bytesPerSecond', over: 'disk', wants: 'at least', bar: 0.3 }],
   begin: async (bench) => {
     const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
     const value = new Uint8Array(MIB).fill(0x61);

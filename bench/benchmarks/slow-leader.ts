@@ -31,9 +31,9 @@ export const SLOW_LEADER_BENCHMARK: Benchmark = {
   name: 'slow-leader',
   asks: `time to recover from a leader's slow disk, processor or link (${SLOW_SECONDS} s: never), and the latency afterwards`,
   bars: Object.keys(FAULTS).flatMap((cause): Threshold[] => [
-    { figure: `${cause}RecoverySeconds`, wants: 'at most', bar: 15, moonshot: 8, unit: 's' },
-    { figure: `${cause}OverHealthy`, wants: 'at most', bar: 1.5, moonshot: 1.1 },
-    { figure: `${cause}AfterMs`, over: 'etcd', wants: 'at most', bar: 0.5, moonshot: 0.1 },
+    { figure: `${cause}RecoverySeconds`, wants: 'at most', bar: 15, unit: 's' },
+    { figure: `${cause}OverHealthy`, wants: 'at most', bar: 1.5 },
+    { figure: `${cause}AfterMs`, over: 'etcd', wants: 'at most', bar: 0.5 },
   ]),
   rounds: 1,
   begin: async (bench) => [

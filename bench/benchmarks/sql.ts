@@ -39,8 +39,8 @@ export const SQL_BENCHMARK: Benchmark = {
   name: 'sql',
   asks: `a join with a group by over ${DOCUMENTS.toLocaleString('en')} documents of two collections`,
   bars: [
-    { figure: 'clientCpuPerDocument', wants: 'at most', bar: 15, moonshot: 5, unit: ' µs' },
-    { figure: 'clientPeakMib', wants: 'at most', bar: 400, moonshot: 200, unit: ' MiB' },
+    { figure: 'clientCpuPerDocument', wants: 'at most', bar: 15, unit: ' µs' },
+    { figure: 'clientPeakMib', wants: 'at most', bar: 400, unit: ' MiB' },
   ],
   rounds: 3,
   begin: async (bench) => {
@@ -70,7 +70,7 @@ export const SQL_BENCHMARK: Benchmark = {
 export const SQL_REFRESH_BENCHMARK: Benchmark = {
   name: 'sql-refresh',
   asks: `the join of \`sql\` over ${REFRESHED_DOCUMENTS.toLocaleString('en')} documents, and again after ${CHANGES} changes`,
-  bars: [{ figure: 'percentOfFirst', wants: 'at most', bar: 10, moonshot: 5, unit: ' %' }],
+  bars: [{ figure: 'percentOfFirst', wants: 'at most', bar: 10, unit: ' %' }],
   rounds: 5,
   begin: async (bench) => {
     const count = bench.isQuick ? TICKETS_QUICK : REFRESHED_DOCUMENTS / 2;

@@ -16,7 +16,7 @@ const run = promisify(execFile);
 export const START_BENCHMARK: Benchmark = {
   name: 'start',
   asks: 'CPU time of `kvorum get`, and of an empty Node script',
-  bars: [{ figure: 'cpuMs', over: 'node -e 0', wants: 'at most', bar: 1.6, moonshot: 1.3 }],
+  bars: [{ figure: 'cpuMs', over: 'node -e 0', wants: 'at most', bar: 1.6 }],
   begin: async (bench) => {
     const target = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
     const key = keyOf(0, 1);

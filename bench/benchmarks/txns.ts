@@ -9,7 +9,7 @@ const IN_FLIGHT = 256;
 export const TXNS_BENCHMARK: Benchmark = {
   name: 'txns',
   asks: `transactions from one Node process, ${IN_FLIGHT} in flight`,
-  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5, moonshot: 10 }],
+  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5 }],
   supportsRtt: true,
   begin: async (bench) => {
     const { keys, warmUpMs, durationMs } = bench;

@@ -19,11 +19,11 @@ export const VALUES_ON_DISK_BENCHMARK: Benchmark = {
   name: 'values-on-disk',
   asks: `a node with --values-on-disk and without, with ${DOCUMENTS.toLocaleString('en')} documents of 2 KB and three indexes`,
   bars: [
-    { figure: 'residentMib', over, wants: 'at most', bar: 0.27, moonshot: 0.1 },
-    { figure: 'getMicros', over, wants: 'at most', bar: 1.5, moonshot: 1 },
-    { figure: 'pageMicros', over, wants: 'at most', bar: 2, moonshot: 1 },
-    { figure: 'insertMicros', over, wants: 'at most', bar: 1.15, moonshot: 1 },
-    { figure: 'writtenBytes', over, wants: 'at most', bar: 1, moonshot: 0.5 },
+    { figure: 'residentMib', over, wants: 'at most', bar: 0.27 },
+    { figure: 'getMicros', over, wants: 'at most', bar: 1.5 },
+    { figure: 'pageMicros', over, wants: 'at most', bar: 2 },
+    { figure: 'insertMicros', over, wants: 'at most', bar: 1.15 },
+    { figure: 'writtenBytes', over, wants: 'at most', bar: 1 },
   ],
   rounds: 1,
   begin: (bench) =>

@@ -15,7 +15,7 @@ const DRAIN_MS = 60_000;
 export const WATCHED_KEYS_BENCHMARK: Benchmark = {
   name: 'watched-keys',
   asks: `${CLIENTS} watchers on each of ${KEYS} keys, and ${PUTS_PER_SECOND} puts per second`,
-  bars: [{ figure: 'p99Ms', wants: 'at most', bar: 100, moonshot: 20, unit: ' ms' }],
+  bars: [{ figure: 'p99Ms', wants: 'at most', bar: 100, unit: ' ms' }],
   begin: async (bench) => {
     const [store] = await bench.stores([]);
     if (!(store instanceof KvorumTarget)) throw new TypeError('the first store is Kvorum');

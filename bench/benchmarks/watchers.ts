@@ -13,7 +13,7 @@ const DRAIN_MS = 60_000;
 export const WATCHERS_BENCHMARK: Benchmark = {
   name: 'watchers',
   asks: `events delivered to ${WATCHERS} watchers of one prefix`,
-  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5, moonshot: 10 }],
+  bars: [{ figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 5 }],
   begin: async (bench) => {
     const stores = (await bench.stores(['etcd'])).filter(isWatchable);
     const { durationMs } = bench;

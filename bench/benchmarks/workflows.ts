@@ -21,7 +21,7 @@ const STEPS = ['reserve', 'charge', 'pack', 'ship', 'notify'];
 export const WORKFLOWS_BENCHMARK: Benchmark = {
   name: 'workflows',
   asks: `workflows of ${STEPS.length} empty steps that one Node process starts and runs, ${IN_FLIGHT} at a time`,
-  bars: [{ figure: 'perSecond', over: 'dbos', wants: 'at least', bar: 3.5, moonshot: 10 }],
+  bars: [{ figure: 'perSecond', over: 'dbos', wants: 'at least', bar: 3.5 }],
   begin: async (bench) => {
     const kvorum = await bench.start(await KvorumTarget.create({ firstPort: bench.nextPort() }));
     const own = await subjectOf(bench, kvorum, startWorkflows(kvorum));

@@ -50,10 +50,9 @@ export const ZOOKEEPER_BENCHMARK: Benchmark = {
       over: 'zookeeper',
       wants: 'at least',
       bar,
-      moonshot: 2 * bar,
     })),
-    { figure: 'idleMib', over: 'zookeeper', wants: 'at most', bar: 1.3, moonshot: 1 },
-    { figure: 'loadedMib', over: 'zookeeper', wants: 'at most', bar: 1, moonshot: 0.5 },
+    { figure: 'idleMib', over: 'zookeeper', wants: 'at most', bar: 1.3 },
+    { figure: 'loadedMib', over: 'zookeeper', wants: 'at most', bar: 1 },
   ],
   begin: async (bench) => {
     const own = await startKvorum(bench);

@@ -9,7 +9,7 @@ export interface ThresholdResult extends Omit<Threshold, 'over'> {
   readonly reached: number | undefined;
   /** Range of the rounds. */
   readonly spread: Spread | undefined;
-  readonly met: 'moonshot' | 'bar' | 'no' | 'not measured';
+  readonly met: 'yes' | 'no' | 'not measured';
 }
 
 /** Compares the stores with the highest rate that the load generator itself can reach. */
@@ -64,7 +64,7 @@ export function evaluateBenchmark(
 
 /** Whether every threshold was measured and met. */
 export function meetsThresholds(answers: readonly BenchmarkResult[]): boolean {
-  return answers.every(({ verdicts }) => verdicts.every(({ met }) => met === 'bar' || met === 'moonshot'));
+  return answers.every(({ verdicts }) => verdicts.every(({ met }) => met === 'yes'));
 }
 
 /** Applies `summary` to the values of each of a subject's measurements over all rounds. */
@@ -104,10 +104,8 @@ function evaluateThreshold(bar: Comparison, rounds: readonly Round[]): Threshold
   });
   if (values.length === 0) return { ...bar, reached: undefined, spread: undefined, met: 'not measured' };
   const reached = median(values);
-  const reaches = (limit: number): boolean =>
-    bar.wants === 'at least' ? reached >= limit : reached <= limit;
-  const met = reaches(bar.moonshot) ? 'moonshot' : reaches(bar.bar) ? 'bar' : 'no';
-  return { ...bar, reached, spread: spread(values), met };
+  const isMet = bar.wants === 'at least' ? reached >= bar.bar : reached <= bar.bar;
+  return { ...bar, reached, spread: spread(values), met: isMet ? 'yes' : 'no' };
 }
 
 function ceilingOf(medians: Readonly<Record<string, Measurements>>): Ceiling | undefined {

@@ -1,13 +1,13 @@
 import type { BenchmarkResult } from './benchmark-result.ts';
 import { formatNumber } from './format-number.ts';
 
-const HEAD = ['QUESTION', 'FIGURE', 'KVORUM', 'OTHER', 'REACHED', 'LOW..HIGH', 'BAR', 'MOONSHOT', 'MET'];
+const HEAD = ['BENCHMARK', 'METRIC', 'KVORUM', 'OTHER', 'REACHED', 'LOW..HIGH', 'TARGET', 'MET'];
 
 /** Returns a row of headings, then one row for each threshold. */
 export function thresholdRows(answers: readonly BenchmarkResult[]): readonly (readonly string[])[] {
   const rows = answers.flatMap(({ name, medians, verdicts }) =>
     verdicts.map((each) => {
-      const { figure, over, unit = '×', wants, bar, moonshot, reached, met } = each;
+      const { figure, over, unit = '×', wants, bar, reached, met } = each;
       const sign = wants === 'at least' ? '≥' : '≤';
       const own = medians['kvorum']?.[figure];
       const other = over === undefined ? undefined : medians[over]?.[figure];
@@ -21,7 +21,6 @@ export function thresholdRows(answers: readonly BenchmarkResult[]): readonly (re
           ? ''
           : `${formatNumber(each.spread.low)}..${formatNumber(each.spread.high)}`,
         `${sign} ${bar}`,
-        `${sign} ${moonshot}`,
         met,
       ];
     }),

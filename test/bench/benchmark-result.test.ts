@@ -9,8 +9,8 @@ import { evaluateBenchmark } from '../../bench/report/benchmark-result.ts';
 import { markdown } from '../../bench/report/markdown.ts';
 import { table } from '../../bench/report/table.ts';
 
-const RATIO: Threshold = { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 2, moonshot: 4 };
-const LIMIT: Threshold = { figure: 'p99Ms', wants: 'at most', bar: 10, moonshot: 5, unit: 'ms' };
+const RATIO: Threshold = { figure: 'perSecond', over: 'etcd', wants: 'at least', bar: 2 };
+const LIMIT: Threshold = { figure: 'p99Ms', wants: 'at most', bar: 10, unit: 'ms' };
 
 function resultOf(bar: Threshold, rounds: readonly Readonly<Record<string, Measurements>>[]) {
   const question = { name: 'puts', asks: 'how many', bars: [bar], begin: () => Promise.reject(new Error()) };
@@ -24,7 +24,7 @@ function rounds(...pairs: readonly (readonly [kvorum: number, etcd: number])[]) 
 test('a ratio is computed for each round, and the median of them is reported', () => {
   // The host was ten times slower in the second round; the third round was an outlier.
   const [verdict] = resultOf(RATIO, rounds([300, 100], [30, 10], [900, 100])).verdicts;
-  expect(verdict).toMatchObject({ reached: 3, spread: { low: 3, high: 9, relative: 2 }, met: 'bar' });
+  expect(verdict).toMatchObject({ reached: 3, spread: { low: 3, high: 9, relative: 2 }, met: 'yes' });
 });
 
 test('a row labels its ratio unless it is the quotient of the two medians', () => {
@@ -63,16 +63,16 @@ test('against an upper limit, the best peer is the one with the lowest median', 
 
 test.each([
   [rounds([100, 100]), 'no'],
-  [rounds([200, 100]), 'bar'],
-  [rounds([400, 100]), 'moonshot'],
+  [rounds([200, 100]), 'yes'],
+  [rounds([400, 100]), 'yes'],
 ])('results %j against a threshold: %s', (each, met) => {
   expect(resultOf(RATIO, each).verdicts[0]?.met).toBe(met);
 });
 
 test.each([
   [11, 'no'],
-  [10, 'bar'],
-  [5, 'moonshot'],
+  [10, 'yes'],
+  [5, 'yes'],
 ])('%d ms against an upper limit: %s', (p99Ms, met) => {
   expect(resultOf(LIMIT, [{ kvorum: { p99Ms } }]).verdicts[0]?.met).toBe(met);
 });
