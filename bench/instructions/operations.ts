@@ -1,0 +1,148 @@
+import { BATCH_WRITES_MAX, packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
+import { LEASE_KEYS_MAX } from '../../src/core/machine/store/keys/kv-limits.ts';
+import type { KvPut } from '../../src/core/machine/store/keys/kv-types.ts';
+import { LEASES } from '../../src/core/machine/store/keys/lease-requests.ts';
+import { PASSWORD_HASH } from '../../src/testing/simulation/workloads/shop/login-traffic.ts';
+import type { ServerFrame } from '../../src/wire/frames.ts';
+import { keyOf, VALUE } from '../benchmarks/keys.ts';
+import type { VirtualClient } from './virtual-client.ts';
+
+/** A row of the report. Each step sends one message, and waits for its responses. */
+export interface Operation {
+  readonly description: string;
+  /** Steps of a round. */
+  readonly steps: number;
+  /** Rounds before the counted one, in which V8 compiles the code. */
+  readonly warmUpRounds: number;
+  readonly perStep: number;
+  /** Virtual time of a step, which determines the share of ticks and state writes. */
+  readonly stepMs: number;
+  /** Creates the records, and returns the function that encodes each step. */
+  readonly prepare: (client: VirtualClient) => (step: number) => Uint8Array;
+  /** Returns the number of successful operations that a response reports. */
+  readonly countDone: (frame: ServerFrame) => number;
+}
+
+const KEYS = 10_000;
+const INSTANCES = 1_000;
+const BATCHES = 4;
+const HOUR_MS = 3_600_000;
+const SERIAL = { steps: 4_000, warmUpRounds: 4, perStep: 1, stepMs: 1 } as const;
+const BATCHED = { steps: 80, warmUpRounds: 4, perStep: BATCHES * BATCH_WRITES_MAX, stepMs: 5 } as const;
+
+export const OPERATIONS: Readonly<Record<string, Operation>> = {
+  'single-put': {
+    description: 'a put, one at a time',
+    ...SERIAL,
+    prepare: (client) => (step) => client.commands('kv', putOf(step)),
+    countDone: countResults(({ kind }) => kind === 'put'),
+  },
+  'batched-put': {
+    description: `a put, ${BATCHED.perStep} at a time`,
+    ...BATCHED,
+    prepare: prepareBatches,
+    // Each plain put has three numbers in the result of its batch.
+    countDone: (frame) =>
+      frame.kind === 'result' ? (frame.result as unknown[]).filter(Number.isInteger).length / 3 : 0,
+  },
+  get: {
+    description: 'a linearizable get, one at a time',
+    ...SERIAL,
+    prepare: (client) => {
+      putAll(client, KEYS, putOf);
+      return (step) => client.query('kv', { kind: 'get', key: keyOf(step, KEYS) });
+    },
+    countDone: countResults(({ entry }) => Buffer.compare((entry as KvPut).value, VALUE) === 0),
+  },
+  'watch-event': {
+    description: 'a batched put with its event',
+    ...BATCHED,
+    steps: 50,
+    prepare: (client) => {
+      client.watch('bench/');
+      return prepareBatches(client);
+    },
+    countDone: (frame) => (frame.kind === 'watch-events' ? frame.events.length : 0),
+  },
+  heartbeat: {
+    description: 'a registry heartbeat, one at a time',
+    ...SERIAL,
+    prepare: (client) => {
+      for (let at = 0; at < INSTANCES; at++)
+        client.run('registry', {
+          kind: 'register',
+          service: 'api',
+          id: `i${at}`,
+          address: '10.0.0.1',
+          port: 80,
+        });
+      return (step) =>
+        client.commands('registry', { kind: 'heartbeat', service: 'api', id: `i${step % INSTANCES}` });
+    },
+    countDone: countResults(({ kind }) => kind === 'alive'),
+  },
+  order: {
+    description: 'an order, one at a time',
+    ...SERIAL,
+    steps: 1_500,
+    prepare: prepareOrders,
+    countDone: countResults(({ kind }) => kind === 'order'),
+  },
+  revocation: {
+    description: `the revocation of a lease with ${LEASE_KEYS_MAX} keys`,
+    steps: 1,
+    warmUpRounds: 1,
+    perStep: 1,
+    stepMs: 1,
+    prepare: (client) => (step) => {
+      const { id } = client.run<{ id: string }>(LEASES, { kind: 'grant', ttlMs: HOUR_MS });
+      // The lease of the warm-up is smaller, to save time.
+      const keys = step === 0 ? KEYS : LEASE_KEYS_MAX;
+      putAll(client, keys, (at) => ({ kind: 'put', key: keyOf(at, keys), value: VALUE, lease: id }));
+      return client.commands(LEASES, { kind: 'revoke', id });
+    },
+    countDone: countResults(({ keys }) => keys === LEASE_KEYS_MAX),
+  },
+};
+
+function putOf(sequence: number): KvPut {
+  return { kind: 'put', key: keyOf(sequence, KEYS), value: VALUE };
+}
+
+function batchOf(first: number, length: number, put: (at: number) => KvPut): unknown {
+  return packBatch(Array.from({ length }, (_, at) => put(first + at)));
+}
+
+function putAll(client: VirtualClient, count: number, put: (at: number) => KvPut): void {
+  for (let first = 0; first < count; first += BATCH_WRITES_MAX)
+    client.run('kv', batchOf(first, Math.min(BATCH_WRITES_MAX, count - first), put));
+}
+
+function prepareBatches(client: VirtualClient): (step: number) => Uint8Array {
+  return (step) => {
+    const firsts = Array.from({ length: BATCHES }, (_, at) => (step * BATCHES + at) * BATCH_WRITES_MAX);
+    return client.commands('kv', ...firsts.map((first) => batchOf(first, BATCH_WRITES_MAX, putOf)));
+  };
+}
+
+function prepareOrders(client: VirtualClient): (step: number) => Uint8Array {
+  const mug = { kind: 'add-product', name: 'Mug', description: '', priceMinor: 1_250, stock: 1_000_000 };
+  const { productId } = client.run<{ product: { productId: number } }>('shop', mug).product;
+  const userIds = Array.from({ length: INSTANCES }, (_, at) => {
+    const user = {
+      kind: 'register-user',
+      name: `u${at}`,
+      email: `u${at}@example.org`,
+      passwordHash: PASSWORD_HASH,
+    };
+    return client.run<{ user: { userId: number } }>('shop', user).user.userId;
+  });
+  const lines = [{ productId, quantity: 1 }];
+  return (step) => client.commands('shop', { kind: 'place-order', userId: userIds[step % INSTANCES], lines });
+}
+
+function countResults(
+  isDone: (result: Readonly<Record<string, unknown>>) => boolean,
+): Operation['countDone'] {
+  return (frame) => Number(frame.kind === 'result' && isDone(frame.result as Record<string, unknown>));
+}
