@@ -7,6 +7,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
+import { readRelease } from '../src/lib/process/release.ts';
 import { BenchRun } from './bench-run.ts';
 import type { Measurements, Benchmark } from './benchmark.ts';
 import { benchmarksAgainst } from './benchmarks/against.ts';
@@ -20,6 +21,7 @@ import { charts } from './report/charts.ts';
 import { formatNumber } from './report/format-number.ts';
 import { markdown } from './report/markdown.ts';
 import { noisyHostWarning } from './report/noisy-host-warning.ts';
+import { storeTable } from './report/store-table.ts';
 import { table } from './report/table.ts';
 import { scriptFlags } from './script-flags.ts';
 import { builtCommit } from './targets/built-commit.ts';
@@ -128,11 +130,13 @@ function formatMeasurements(measurements: Measurements): string {
 }
 
 async function report(answers: readonly BenchmarkResult[]): Promise<void> {
+  const stores = storeTable(answers, [{ name: 'kvorum', version: readRelease() }, ...bench.peers]);
+  const summary = stores === undefined ? '' : `${stores}\n\n`;
   await mkdir(flags.out, { recursive: true });
   await writeFile(join(flags.out, 'bench.json'), `${JSON.stringify({ machine, answers }, null, 2)}\n`);
-  await writeFile(join(flags.out, 'bench.md'), `${machine}\n\n${markdown(answers)}\n`);
+  await writeFile(join(flags.out, 'bench.md'), `${machine}\n\n${summary}${markdown(answers)}\n`);
   for (const [name, svg] of charts(answers)) await writeFile(join(flags.out, name), svg);
-  console.log(flags.json ? JSON.stringify({ machine, answers }) : table(answers));
+  console.log(flags.json ? JSON.stringify({ machine, answers }) : summary + table(answers));
   const warning = noisyHostWarning(answers);
   if (warning !== undefined) note(warning);
   note(`results, tables and charts: ${flags.out}`);

@@ -33,12 +33,12 @@ import { FIVE_NODES_BENCHMARK, LARGE_VALUES_BENCHMARK, MILLION_KEYS_BENCHMARK } 
 import { SLOW_LEADER_BENCHMARK } from './slow-leader.ts';
 import { SQL_BENCHMARK, SQL_REFRESH_BENCHMARK } from './sql.ts';
 import { START_BENCHMARK } from './start.ts';
+import { STORES_BENCHMARK } from './stores.ts';
 import { TXNS_BENCHMARK } from './txns.ts';
 import { VALUES_ON_DISK_BENCHMARK } from './values-on-disk.ts';
 import { WATCHED_KEYS_BENCHMARK } from './watched-keys.ts';
 import { WATCHERS_BENCHMARK } from './watchers.ts';
 import { WORKFLOWS_BENCHMARK } from './workflows.ts';
-import { ZOOKEEPER_BENCHMARK } from './zookeeper.ts';
 
 /** All benchmarks, in the order in which they run. */
 export const BENCHMARKS: readonly Benchmark[] = [
@@ -51,7 +51,7 @@ export const BENCHMARKS: readonly Benchmark[] = [
   LARGE_TXN_BENCHMARK,
   RANGES_BENCHMARK,
   NATIVE_LOAD_BENCHMARK,
-  ZOOKEEPER_BENCHMARK,
+  STORES_BENCHMARK,
   ...ETCD_API_BENCHMARKS,
   PACED_BENCHMARK,
   FIXED_RATE_BENCHMARK,

@@ -60,7 +60,8 @@ function ceilingText({ perSecond, reached, clientBusy, bounds }: Ceiling): strin
   return `Ceiling of the ${GENERATOR}: ${formatNumber(perSecond)}/s; reached: ${parts.join(', ')}. ${busy} ${verdict}`;
 }
 
-function markdownTable([head = [], ...rows]: readonly (readonly string[])[]): string {
+/** Formats rows, of which the first has the headings. */
+export function markdownTable([head = [], ...rows]: readonly (readonly string[])[]): string {
   const [title = '', ...body] = aligned([head, ...rows], markdownLine).split('\n');
   return [title, title.replaceAll(/[^|]/g, '-'), ...body].join('\n');
 }

@@ -9,7 +9,7 @@ const BENCH = join(import.meta.dirname, '../../../dist/bench/bench.js');
 const TIMEOUT_MS = 240_000;
 
 test('the benchmark compares keys, memory and failover with ZooKeeper', { timeout: TIMEOUT_MS }, async () => {
-  const flags = ['--quick', '--json', '--only=zookeeper,failover', '--peers=zookeeper'];
+  const flags = ['--quick', '--json', '--only=stores,failover', '--peers=zookeeper'];
   const words = [BENCH, ...flags, '--out', temporaryDirectory()];
   const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: TIMEOUT_MS });
   const { answers } = JSON.parse(stdout) as { readonly answers: readonly BenchmarkResult[] };

@@ -1,22 +1,26 @@
 import { pathToFileURL } from 'node:url';
 import type { Client, connect } from '../../src/client/client.ts';
+import { present } from '../../src/lib/base/assert.ts';
 import type { Bench, Benchmark, Subject, Threshold } from '../benchmark.ts';
+import { callsPerSecond, hasH2load, messageOf, putsPerSecond } from '../measure/h2load.ts';
 import { usageOf } from '../measure/usage.ts';
 import { untilSteady } from '../measure/warm-up.ts';
 import { OWN_LIBRARY } from '../targets/built-commit.ts';
+import { EtcdTarget } from '../targets/etcd.ts';
 import { KvorumTarget } from '../targets/kvorum.ts';
+import { PEER_NAMES } from '../targets/peers.ts';
 import type { KeyLoad, Servers } from '../targets/target.ts';
 import { ZooKeeperTarget } from '../targets/zookeeper.ts';
 import { fill, keyOf, VALUE } from './keys.ts';
 
 type Concurrency = Pick<KeyLoad, 'connections' | 'inFlight'>;
-/** Runs a load, and returns the number of its operations. */
+/** Runs a load, and returns its operations per second. */
 type RunLoad = (load: KeyLoad) => Promise<number>;
 
 interface Figure {
   readonly kind: KeyLoad['kind'];
   readonly concurrencies: readonly Concurrency[];
-  /** The ratio to ZooKeeper that Kvorum should reach. */
+  /** The ratio to the fastest peer that Kvorum should reach. */
   readonly bar: number;
 }
 
@@ -34,29 +38,34 @@ const FIGURES: Readonly<Record<string, Figure>> = {
   staleGets: { kind: 'stale-get', concurrencies: CONCURRENT, bar: 1 },
   singlePuts: { kind: 'put', concurrencies: [SERIAL], bar: 1.1 },
 };
+/** Puts in a batch that is formed by hand, as in ZooKeeperDriver.java. */
+const MULTI_PUTS = 64;
 /** Duration of each window of a warm-up, in ms. */
 const WINDOW_MS = 2_400;
 
 /**
- * Compares operations per second and memory with ZooKeeper. Each store has its own client, and the concurrency at which
+ * Compares operations per second and memory with the peers. Each store has its fastest client, and the concurrency at which
  * it was fastest at the end of the warm-up.
  */
-export const ZOOKEEPER_BENCHMARK: Benchmark = {
-  name: 'zookeeper',
-  asks: 'operations per second and memory, against ZooKeeper with its Java client',
+export const STORES_BENCHMARK: Benchmark = {
+  name: 'stores',
+  asks: 'operations per second and memory, against etcd under h2load and ZooKeeper with its Java client',
   bars: [
     ...Object.entries(FIGURES).map(([figure, { bar }]): Threshold => ({
       figure,
-      over: 'zookeeper',
+      over: PEER_NAMES,
       wants: 'at least',
       bar,
     })),
-    { figure: 'idleMib', over: 'zookeeper', wants: 'at most', bar: 1.3 },
-    { figure: 'loadedMib', over: 'zookeeper', wants: 'at most', bar: 1 },
+    { figure: 'idleMib', over: PEER_NAMES, wants: 'at most', bar: 1.3 },
+    { figure: 'loadedMib', over: PEER_NAMES, wants: 'at most', bar: 1 },
   ],
   begin: async (bench) => {
-    const own = await startKvorum(bench);
-    return bench.hasPeer('zookeeper') ? [own, await startZooKeeper(bench)] : [own];
+    const subjects = [await startKvorum(bench)];
+    if (bench.hasPeer('etcd') && hasH2load()) subjects.push(await startEtcd(bench));
+    else if (bench.hasPeer('etcd')) bench.note('h2load is not on the PATH, so etcd is not measured');
+    if (bench.hasPeer('zookeeper')) subjects.push(await startZooKeeper(bench));
+    return subjects;
   },
 };
 
@@ -67,14 +76,46 @@ async function startKvorum(bench: Bench): Promise<Subject> {
   const idleMib = rssMibOf(store);
   await fill(store, bench);
   const keys = Array.from({ length: bench.keys }, (_, at) => keyOf(at, bench.keys));
-  return warmedUp(bench, store, idleMib, (load) => runOnKvorum(store.clients, keys, load));
+  return warmedUp(bench, store, idleMib, (load) => rateOf(() => runOnKvorum(store.clients, keys, load)));
+}
+
+async function startEtcd(bench: Bench): Promise<Subject> {
+  const store = await bench.start(await EtcdTarget.create(bench.nextPort()));
+  const idleMib = rssMibOf(store);
+  await fill(store, bench);
+  const keys = Array.from({ length: MULTI_PUTS }, (_, at) => Buffer.from(keyOf(at, bench.keys)));
+  return warmedUp(bench, store, idleMib, (load) => runOnEtcd(store, keys, load));
+}
+
+/** h2load repeats one request, so a put or a get always has the same key, and a batch the same keys. */
+async function runOnEtcd(
+  store: EtcdTarget,
+  keys: readonly Uint8Array[],
+  { kind, inFlight, durationMs }: KeyLoad,
+): Promise<number> {
+  const load = { url: await store.leaderEndpoint(), inFlight, durationMs };
+  const key = present(keys[0], 'there are keys');
+  const revision = (): Promise<number> => store.revision();
+  if (kind === 'put') {
+    const message = messageOf('PutRequest', { key, value: VALUE });
+    return putsPerSecond({ ...load, path: '/etcdserverpb.KV/Put', message }, revision);
+  }
+  if (kind === 'multi') {
+    const message = messageOf('TxnRequest', {
+      success: keys.map((each) => ({ request_put: { key: each, value: VALUE } })),
+    });
+    const batches = { ...load, inFlight: inFlight / MULTI_PUTS, path: '/etcdserverpb.KV/Txn', message };
+    return MULTI_PUTS * (await putsPerSecond(batches, revision));
+  }
+  const message = messageOf('RangeRequest', { key, serializable: kind === 'stale-get' });
+  return callsPerSecond({ ...load, path: '/etcdserverpb.KV/Range', message });
 }
 
 async function startZooKeeper(bench: Bench): Promise<Subject> {
   const store = await bench.start(await ZooKeeperTarget.create(bench.nextPort()));
   const idleMib = rssMibOf(store);
   await store.prepareLoad(bench.keys, CONNECTIONS_MAX);
-  return warmedUp(bench, store, idleMib, (load) => store.run(load));
+  return warmedUp(bench, store, idleMib, (load) => rateOf(() => store.run(load)));
 }
 
 /** The counterpart of `load` in ZooKeeperDriver.java. Like that, it records no latencies. */
@@ -119,7 +160,7 @@ async function warmedUp(bench: Bench, store: Servers, idleMib: number, run: RunL
       const rates: Record<string, number> = {};
       for (const [name, load] of loads) {
         await run({ ...load, durationMs: bench.durationMs / 3 });
-        rates[name] = await rateOf(run, { ...load, durationMs: bench.durationMs });
+        rates[name] = await run({ ...load, durationMs: bench.durationMs });
       }
       return { ...rates, idleMib, loadedMib: rssMibOf(store) };
     },
@@ -134,14 +175,14 @@ async function fastestLoad(
   const tried = [];
   for (const concurrency of concurrencies) {
     const load = { kind, ...concurrency, durationMs: totalMs / concurrencies.length };
-    tried.push({ load, rate: await rateOf(run, load) });
+    tried.push({ load, rate: await run(load) });
   }
   return tried.reduce((best, each) => (each.rate > best.rate ? each : best));
 }
 
-async function rateOf(run: RunLoad, load: KeyLoad): Promise<number> {
+async function rateOf(countOperations: () => Promise<number>): Promise<number> {
   const startMs = performance.now();
-  const operations = await run(load);
+  const operations = await countOperations();
   return (operations * 1000) / (performance.now() - startMs);
 }
 

@@ -1,0 +1,46 @@
+import type { BenchmarkResult } from './benchmark-result.ts';
+import { formatNumber } from './format-number.ts';
+import { markdownTable } from './markdown.ts';
+
+/** A column of the table. */
+export interface StoreVersion {
+  readonly name: string;
+  readonly version: string;
+}
+
+const ROWS: readonly (readonly [benchmark: string, metric: string, title: string])[] = [
+  ['stores', 'puts', 'Concurrent puts per second'],
+  ['stores', 'batchedPuts', "The same, with the peers' puts batched by hand"],
+  ['stores', 'singlePuts', 'Puts per second, one at a time'],
+  ['stores', 'gets', 'Linearizable gets per second'],
+  ['stores', 'staleGets', 'Stale gets per second'],
+  ['failover', 'pauseMs', 'Write pause after the leader crashes, ms'],
+  ['failover', 'silentPauseMs', 'Write pause after the leader falls silent, ms'],
+  ['stores', 'idleMib', "A node's memory when idle, MiB"],
+  ['stores', 'loadedMib', "A node's memory after these loads, MiB"],
+];
+
+/**
+ * Formats the medians of `stores` and `failover` with a column for each store; undefined if neither has run. The brackets
+ * hold Kvorum's figure divided by the peer's.
+ */
+export function storeTable(
+  results: readonly BenchmarkResult[],
+  stores: readonly StoreVersion[],
+): string | undefined {
+  const rows = ROWS.flatMap(([benchmark, metric, title]) => {
+    const medians = results.find(({ name }) => name === benchmark)?.medians;
+    const own = medians?.['kvorum']?.[metric];
+    if (own === undefined) return [];
+    const cells = stores.map(({ name }) => {
+      const value = medians?.[name]?.[metric];
+      if (value === undefined) return '';
+      return name === 'kvorum'
+        ? formatNumber(own)
+        : `${formatNumber(value)} (${Number((own / value).toPrecision(2))})`;
+    });
+    return [[title, ...cells]];
+  });
+  const head = ['', ...stores.map(({ name, version }) => `${name} ${version}`)];
+  return rows.length === 0 ? undefined : markdownTable([head, ...rows]);
+}
