@@ -124,3 +124,15 @@ test('a drain is stored and read as in release 0.18, and an undo prints the resu
   await agent.put('/v1/agent/service/maintenance/db?enable=true');
   await expect.poll(() => drain(false, 'db', 'db', '--agent', String(agent.server.url))).toBe('draining');
 });
+
+test('a rejected update keeps a valid one that was still waiting for the cluster', async () => {
+  const { fixture, registry, statusOf } = await setUp();
+  const agent = await fixture.agent();
+  await agent.put(REGISTER, DB);
+  await until('the registration', () => statusOf('db'));
+  await fixture.cluster.stop(1);
+  await agent.put('/v1/agent/service/maintenance/db?enable=true');
+  for (const change of [{ Tags: ['valid'] }, REJECTED]) await agent.put(REGISTER, { ...DB, ...change });
+  await fixture.cluster.startNode(1);
+  await expect.poll(async () => (await registry.lookup('db'))[0]?.tags).toEqual(['valid']);
+});
