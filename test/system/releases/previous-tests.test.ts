@@ -28,6 +28,10 @@ const CHANGES: readonly Change[] = [
     failure: 'Command failed: sh install.sh',
     entry: 'Existing sites keep their `install.sh`',
   },
+  {
+    test: 'a destructive command shows what will be lost in a terminal, and asks for confirmation',
+    failure: 'history compact 2',
+  },
 ];
 
 /** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */

@@ -69,6 +69,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
       isStopped = true;
       program.forwardSignal(stop, isAgain);
     });
+    releaseWarnings();
     const program = new UserProgram(words, { parent: connectedParent(flags), environment });
     const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
     if (fault !== undefined) {

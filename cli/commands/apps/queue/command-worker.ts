@@ -74,7 +74,7 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
   }
   // Remove the listener limit, because each running command adds listeners to this process and its output streams.
   for (const emitter of [process, context().stdout, context().stderr]) emitter.setMaxListeners(0);
-  await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS }, async ({ client }) => {
+  await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS, follow: true }, async ({ client }) => {
     const { job, concurrency, onFree } = work;
     const { notice: noticeMs } = flags;
     const closing = new AbortController();
