@@ -8,8 +8,13 @@ const BYTES_MAX = 2 * RECORD_BYTES_MAX;
 /** No part counts for more than in `sizeOf`. */
 const OBJECT_BYTES = 4;
 
-interface Budget {
+/** `copyPlain` or `copyCanonical`. */
+export type Copy = <T>(value: T) => T;
+
+interface Pass {
+  /** Remaining budget. */
   bytes: number;
+  readonly isCanonical: boolean;
 }
 
 /**
@@ -20,45 +25,54 @@ interface Budget {
  */
 export function copyPlain<T>(value: T): T {
   if (typeof value !== 'object' && value !== 0) return value;
-  return copyPart(value, 0, { bytes: BYTES_MAX }) as T;
+  return copyPart(value, 0, { bytes: BYTES_MAX, isCanonical: false }) as T;
 }
 
-function copyPart(value: unknown, depth: number, budget: Budget): unknown {
+/**
+ * Like `copyPlain`, and gives every NaN the same bits. Those of a computed NaN depend on the processor and on how V8 has
+ * optimized the code, and nodes compare hashes of them.
+ */
+export function copyCanonical<T>(value: T): T {
+  return copyPart(value, 0, { bytes: BYTES_MAX, isCanonical: true }) as T;
+}
+
+function copyPart(value: unknown, depth: number, pass: Pass): unknown {
+  if (pass.isCanonical && Number.isNaN(value)) return Number.NaN;
   if (typeof value !== 'object' || value === null) return value === 0 ? 0 : value;
   if (depth >= DEPTH_MAX)
     throw new PlainnessError(`a record or result is nested deeper than ${VALUE_DEPTH_MAX}`);
-  if (Array.isArray(value)) return copyItems(value, depth, budget);
+  if (Array.isArray(value)) return copyItems(value, depth, pass);
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype || prototype === null) return copyFields(value, depth, budget);
+  if (prototype === Object.prototype || prototype === null) return copyFields(value, depth, pass);
   if (value instanceof Uint8Array) {
-    spend(budget, value.length);
+    spend(pass, value.length);
     return new Uint8Array(value);
   }
   discardPromise(value);
   return value;
 }
 
-function copyItems(items: readonly unknown[], depth: number, budget: Budget): unknown[] {
+function copyItems(items: readonly unknown[], depth: number, pass: Pass): unknown[] {
   const { length } = items;
-  spend(budget, length);
+  spend(pass, length);
   const copy: unknown[] = [];
-  for (let at = 0; at < length; at++) copy.push(copyPart(items[at], depth + 1, budget));
+  for (let at = 0; at < length; at++) copy.push(copyPart(items[at], depth + 1, pass));
   return copy;
 }
 
-function copyFields(fields: object, depth: number, budget: Budget): object {
+function copyFields(fields: object, depth: number, pass: Pass): object {
   const copy: Record<string, unknown> = {};
   let count = 0;
   for (const name in fields) {
     if (name === '__proto__') throw new PlainnessError('a record or result has a field named __proto__');
-    copy[name] = copyPart((fields as Readonly<Record<string, unknown>>)[name], depth + 1, budget);
+    copy[name] = copyPart((fields as Readonly<Record<string, unknown>>)[name], depth + 1, pass);
     count++;
   }
-  spend(budget, count);
+  spend(pass, count);
   return copy;
 }
 
-function spend(budget: Budget, bytes: number): void {
-  budget.bytes -= OBJECT_BYTES + bytes;
-  if (budget.bytes < 0) throw new ValueTooLargeError(`a record or result has more than ${BYTES_MAX} bytes`);
+function spend(pass: Pass, bytes: number): void {
+  pass.bytes -= OBJECT_BYTES + bytes;
+  if (pass.bytes < 0) throw new ValueTooLargeError(`a record or result has more than ${BYTES_MAX} bytes`);
 }

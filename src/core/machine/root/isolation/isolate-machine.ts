@@ -16,7 +16,7 @@ import { type MachineMonitor, MachineRuleError } from '../../framework/machine-m
 import type { AnyMachine, Applied, At, MachineEvent, Parsed } from '../../framework/machine.ts';
 import { isSteps, type Steps } from '../../framework/steps.ts';
 import { discardPromise, synchronous } from '../../framework/synchronous.ts';
-import { copyPlain } from './copy-plain.ts';
+import { type Copy, copyCanonical, copyPlain } from './copy-plain.ts';
 import { IsolatedRecords } from './isolated-records.ts';
 
 type SourceHandler = (source: string) => void;
@@ -36,8 +36,8 @@ export function isolateMachine(machine: AnyMachine, monitor: MachineMonitor): An
     parseCommand: (value) => calls.parse(value, () => machine.parseCommand(value)),
     parseQuery: (value) => calls.parse(value, () => machine.parseQuery(value)),
     apply: (records, command, at) =>
-      calls.change(records, at, (own, isIsolated) => {
-        if (isIsolated) return copyApplied(synchronous(machine.apply(own, copyPlain(command), at)));
+      calls.change(records, at, (own, copy) => {
+        if (copy) return copyApplied(synchronous(machine.apply(own, copyPlain(command), at)), copy);
         const applied = machine.apply(own, command, at);
         discardPromise(applied);
         return applied;
@@ -45,9 +45,9 @@ export function isolateMachine(machine: AnyMachine, monitor: MachineMonitor): An
     query: (records, query) => calls.query(records, query),
     ...(expire && {
       expire: (records, at) =>
-        calls.change(records, at, (own, isIsolated) => {
+        calls.change(records, at, (own, copy) => {
           const events = synchronous(expire.call(machine, own, at));
-          return isIsolated ? copyEvents(events) : events;
+          return copy ? copyEvents(events, copy) : events;
         }),
     }),
     ...(nextDeadlineMs && { nextDeadlineMs: (records) => calls.deadline(records, nextDeadlineMs) }),
@@ -119,12 +119,13 @@ class MachineCalls {
     }
   }
 
-  /** Runs code that may change the records while a log entry is applied. */
-  change<T>(records: Records, at: At, call: (records: Records, isIsolated: boolean) => T): T {
+  /** Runs code that may change the records while a log entry is applied. If it is isolated, `copy` is for its output. */
+  change<T>(records: Records, at: At, call: (records: Records, copy?: Copy) => T): T {
     if (at.clusterVersion < SINCE.machineIsolation)
-      return this.#run(undefined, this.#warn, () => call(records, false));
-    const own = new IsolatedRecords(records, records as RecordSpace);
-    return this.#run(own, this.#onSource, () => call(own, true));
+      return this.#run(undefined, this.#warn, () => call(records));
+    const copy = at.clusterVersion < SINCE.canonicalNaN ? copyPlain : copyCanonical;
+    const own = new IsolatedRecords(records, records as RecordSpace, copy);
+    return this.#run(own, this.#onSource, () => call(own, copy));
   }
 
   query(records: ReadRecords, query: unknown): unknown {
@@ -197,19 +198,19 @@ function sourceError(source: string): MachineRuleError {
   return new MachineRuleError(`${source} differs between nodes: ${instead}`);
 }
 
-function copyApplied({ result, events, refused }: Applied<unknown>): Applied<unknown> {
-  if (refused === true) return { result: copyPlain(result), events: NO_EVENTS, refused };
-  return { result: copyPlain(result), events: copyEvents(events) };
+function copyApplied({ result, events, refused }: Applied<unknown>, copy: Copy): Applied<unknown> {
+  if (refused === true) return { result: copy(result), events: NO_EVENTS, refused };
+  return { result: copy(result), events: copyEvents(events, copy) };
 }
 
-function copyEvents(events: readonly MachineEvent[]): readonly MachineEvent[] {
+function copyEvents(events: readonly MachineEvent[], copy: Copy): readonly MachineEvent[] {
   if (!Array.isArray(events)) throw new MachineRuleError('the events must be an array, which may be empty');
   if (events.length === 0) return NO_EVENTS;
   const checked: MachineEvent[] = [];
   for (const { kind, key, value } of events as readonly MachineEvent[]) {
     if (typeof kind !== 'string' || typeof key !== 'string')
       throw new MachineRuleError('the kind and the key of an event must be strings');
-    checked.push({ kind, key, value });
+    checked.push({ kind, key, value: Number.isNaN(value) ? copy(value) : value });
   }
-  return checked.some(({ value }) => typeof value === 'object') ? copyPlain(checked) : checked;
+  return checked.some(({ value }) => typeof value === 'object') ? copy(checked) : checked;
 }

@@ -3,7 +3,7 @@ import type { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords, RecordEntry, RecordRangeOptions, Records } from '../../../records/records.ts';
 import { ValueTooLargeError } from '../../../records/size-of.ts';
 import { MachineRuleError } from '../../framework/machine-monitor.ts';
-import { copyPlain } from './copy-plain.ts';
+import { type Copy, copyPlain } from './copy-plain.ts';
 
 /** Maximum length of a key. A key shares an arena chunk, which has less than 16 MiB, with its value. */
 const KEY_BYTES_MAX = 15 * 1024 * 1024;
@@ -20,6 +20,7 @@ export class IsolatedRecords implements Records {
   readonly #records: ReadRecords;
   /** The same records; undefined if they are read-only. */
   readonly #writable: RecordSpace | undefined;
+  readonly #copyWritten: Copy;
   #isOpen = false;
   #operations = 0;
   #writes = 0;
@@ -27,9 +28,10 @@ export class IsolatedRecords implements Records {
   /** For each key created since the first iteration began, the value of `#writes` after its creation. */
   #created: Map<string, number> | undefined;
 
-  constructor(records: ReadRecords, writable?: RecordSpace) {
+  constructor(records: ReadRecords, writable?: RecordSpace, copyWritten: Copy = copyPlain) {
     this.#records = records;
     this.#writable = writable;
+    this.#copyWritten = copyWritten;
   }
 
   /** Allows or forbids all operations. It is static so that the state machine does not see it. */
@@ -80,7 +82,7 @@ export class IsolatedRecords implements Records {
   }
 
   put(key: string, value: unknown): void {
-    const copy = copyPlain(value);
+    const copy = this.#copyWritten(value);
     const records = this.#beginWrite(key);
     if (key.length > KEY_BYTES_MAX)
       throw new ValueTooLargeError(`the key of a record has more than ${KEY_BYTES_MAX} bytes`);
