@@ -5,7 +5,7 @@ import type { NodeId } from '../src/lib/base/flavor.ts';
 import { isObject } from '../src/lib/base/is-object.ts';
 import type { DirectoryIdentity } from '../src/lib/files/directory-identity.ts';
 import { removeFileSync } from '../src/lib/files/persist-file.ts';
-import type { ProcessIdentity } from '../src/lib/process/process-identity.ts';
+import type { ProcessIdentity } from '../src/lib/platform/process-identity.ts';
 import { OPERATOR_FILE } from '../src/node/auth/login-tokens.ts';
 import { damaged, readJson, writeJson } from './json-file.ts';
 import { readProcess } from './local-process.ts';

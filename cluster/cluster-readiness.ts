@@ -1,5 +1,5 @@
 import type { NodeId } from '../src/lib/base/flavor.ts';
-import type { ProcessState } from '../src/lib/process/process-identity.ts';
+import type { ProcessState } from '../src/lib/platform/process-identity.ts';
 import type { ClusterDirectory } from './cluster-file.ts';
 import { lastLines } from './last-lines.ts';
 import { fetchStatus } from './node-http.ts';

@@ -1,4 +1,5 @@
 import { ERROR_FACTS } from '../src/lib/base/errors.ts';
+import { STATE_POLL_INTERVAL_MS } from '../src/lib/platform/process-identity.ts';
 import { sleep } from '../src/lib/process/retry.ts';
 import { exitCode } from '../src/node/stop-reason.ts';
 import { withClusterLock } from './cluster-lock.ts';
@@ -10,8 +11,6 @@ import { isReady, type LocalPart, waitUntilReady } from './local-part.ts';
 import { PROGRAM_KINDS } from './supervisor/program-kinds.ts';
 import { runWithRestarts, type ProgramEnd } from './supervisor/run-with-restarts.ts';
 
-/** Interval in ms between liveness checks of a process. It is longer outside Linux, where each check has to spawn `ps`. */
-const POLL_INTERVAL_MS = process.platform === 'linux' ? 250 : 2_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 const NO_REASON = 'it gave no reason; it may have been killed';
 
@@ -65,7 +64,7 @@ export class ClusterSupervisor {
         ({ token } = this.#cluster);
         await this.#restartWithToken(signal).catch(() => undefined);
       }
-      await sleep(POLL_INTERVAL_MS, { signal });
+      await sleep(STATE_POLL_INTERVAL_MS, { signal });
     }
     over.abort();
     await Promise.all(supervised.values());
@@ -125,7 +124,7 @@ export class ClusterSupervisor {
     while (!stop.aborted && !supervised.hasDied) {
       if (!hasWorked && supervised.state === 'running') hasWorked = await isReady(part.kind, part.address());
       await supervised.throttleWhileSlow(stop);
-      await sleep(POLL_INTERVAL_MS, { signal: stop });
+      await sleep(STATE_POLL_INTERVAL_MS, { signal: stop });
     }
     const isRemoved = typeof id === 'number' && (await this.#cluster.hasRecordedRemoval(id));
     if (isRemoved) return { isFinal: true, reason: 'the cluster has removed it' };

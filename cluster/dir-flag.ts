@@ -1,8 +1,10 @@
 import { DEFAULT_DIRECTORY } from '../src/client/default-endpoints.ts';
+import { forShell, powerShellString } from '../src/lib/platform/shell.ts';
 
 /** Returns the `--dir` flag to append to a command that is suggested to the user; empty for the default directory. */
 export function dirFlag({ dir }: { readonly dir: string }): string {
-  return dir === DEFAULT_DIRECTORY ? '' : ` --dir ${shellWord(dir)}`;
+  if (dir === DEFAULT_DIRECTORY) return '';
+  return ` --dir ${forShell({ posix: shellWord, powerShell: powerShellString })(dir)}`;
 }
 
 /** Formats a text as one shell word, quoted if necessary. */

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import type { ProcessState } from '../src/lib/process/process-identity.ts';
+import type { ProcessState } from '../src/lib/platform/process-identity.ts';
 import { withClusterLock } from './cluster-lock.ts';
 import { isReady } from './local-part.ts';
 import { isFree } from './ports.ts';

@@ -2,7 +2,7 @@ import type { ClusterObservation, ClusterState } from '../src/client/cluster/clu
 import { evaluateCluster } from '../src/client/cluster/evaluate-cluster.ts';
 import { StoreError } from '../src/lib/base/errors.ts';
 import type { NodeId } from '../src/lib/base/flavor.ts';
-import type { ProcessState } from '../src/lib/process/process-identity.ts';
+import type { ProcessState } from '../src/lib/platform/process-identity.ts';
 import type { NodeStatus } from '../src/wire/client-frames.ts';
 
 /** State of a node's process, and the status that the node itself reports. */

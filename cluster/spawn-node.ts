@@ -1,5 +1,5 @@
 import type { NodeId } from '../src/lib/base/flavor.ts';
-import type { ProcessIdentity } from '../src/lib/process/process-identity.ts';
+import type { ProcessIdentity } from '../src/lib/platform/process-identity.ts';
 import type { LocalNodeAddress } from './cluster-file.ts';
 import { programPath, spawnProcess } from './spawn-process.ts';
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import { runIfKilled } from './programs/user-program.ts';
+import { runIfKilled } from '../src/lib/platform/programs.ts';
 
 export interface TemporaryFolder extends Disposable {
   readonly path: string;

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findProgram } from '../../cluster/find-program.ts';
 import { throttle } from '../../cluster/throttle.ts';
+import { findProgram } from '../../src/lib/platform/programs.ts';
 import type { Bench, Benchmark, Measurements, Subject, Threshold } from '../benchmark.ts';
 import { median } from '../measure/statistics.ts';
 import { EtcdTarget } from '../targets/etcd.ts';

@@ -7,6 +7,7 @@ import { describeGroups } from '../../cluster/partition.ts';
 import { DEFAULT_ENDPOINTS } from '../../src/client/default-endpoints.ts';
 import { findProjectClusters } from '../../src/client/target/project-cluster.ts';
 import { addressesIn, type Target } from '../../src/client/target/resolve-target.ts';
+import { exportCommand } from '../../src/lib/platform/shell.ts';
 import { splitList } from '../../src/lib/text/split-list.ts';
 
 /**
@@ -30,7 +31,7 @@ export function localAdvice(
     return `The cluster in ${dir} is not running; \`npx kvorum ${start}${dirFlag({ dir })}\` starts it.`;
   }
   if (isTried) return undefined;
-  return `The cluster in ${dir} uses other ports: \`export KVORUM_ENDPOINTS=${cluster.endpoints.join(',')}\``;
+  return `The cluster in ${dir} uses other ports: \`${exportCommand('KVORUM_ENDPOINTS', cluster.endpoints.join(','))}\``;
 }
 
 /** Returns the directory of the project's cluster if a command uses it, also by naming its endpoints. */

@@ -1,7 +1,7 @@
-import { openSync } from 'node:fs';
 import { createInterface } from 'node:readline/promises';
 import { WriteStream } from 'node:tty';
 import type { Command } from 'commander';
+import { openTerminalDevice } from '../../src/lib/platform/files.ts';
 import { context } from '../context.ts';
 import { EXIT } from '../output/exit-status.ts';
 import { CommandFailure } from '../output/failure.ts';
@@ -97,9 +97,7 @@ export async function askYes(question: string, subjects: readonly string[] = [])
 /** Opens the controlling terminal for writing; undefined if the process has none. */
 function openTerminal(): WriteStream | undefined {
   try {
-    return new WriteStream(
-      openSync(process.platform === 'win32' ? String.raw`\\.\CONOUT$` : '/dev/tty', 'r+'),
-    );
+    return new WriteStream(openTerminalDevice());
   } catch {
     return undefined;
   }

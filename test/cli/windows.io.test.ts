@@ -6,7 +6,7 @@ import { InProcessCluster } from '../node/in-process-cluster.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { PROGRAM, startNode } from './run-cli.ts';
 
-/** Imitates Windows, which cannot sync a directory. Native addons still see the real platform. */
+/** Imitates Windows on a network share, which cannot sync a directory. Native addons still see the real platform. */
 const WINDOWS = `const fs = require('node:fs');
 const real = process.platform;
 const isOwn = () => !/node_modules|node:/.test(String(new Error().stack).split('\\n')[3]);
@@ -27,12 +27,12 @@ function runOnWindows(line: string, cwd: string) {
   }).ended;
 }
 
-test.each(['dev', 'cluster start', 'node --dir data --id 1 --cluster-id c --members 1=127.0.0.1:1'])(
+test.each(['up', 'cluster pause 1', 'cluster slow 1', 'run --service app --instances 1..2 -- node'])(
   '%s points to WSL 2, and writes no file',
   async (line) => {
     const cwd = temporaryDirectory();
     const { status, stderr } = await runOnWindows(line, cwd);
-    expect(stderr).toContain('run it in WSL 2');
+    expect(stderr).toContain('is not supported on Windows: use WSL 2');
     expect(status).not.toBe(0);
     expect(readdirSync(cwd)).toEqual([]);
   },

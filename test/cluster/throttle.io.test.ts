@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { LocalProcess } from '../../cluster/local-process.ts';
 import { spawnProcess } from '../../cluster/spawn-process.ts';
-import { stateOf } from '../../src/lib/process/process-identity.ts';
+import { stateOf } from '../../src/lib/platform/process-identity.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 test.for([

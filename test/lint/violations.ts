@@ -61,6 +61,11 @@ const anywhere: readonly Violation[] = [
     source: "export const done = process.stdout.write('a');",
     rule: 'no-restricted-properties',
   },
+  ...['src/lib/files', 'src/client', 'cli', 'cluster'].map((folder) => ({
+    path: `${folder}/platform.ts`,
+    source: 'export const system: unknown = process.platform;',
+    rule: 'no-restricted-properties',
+  })),
   { path: 'src/node/default.ts', source: 'export default 1;', rule: 'no-default-export' },
   {
     path: 'src/node/floating.ts',
@@ -117,6 +122,7 @@ export const VIOLATIONS: readonly Violation[] = [...inTheRings, ...anywhere];
 
 /** Files that break no rule: examples of what the layers may do. */
 export const ALLOWED: readonly Pick<Violation, 'path' | 'source'>[] = [
+  { path: 'src/lib/platform/system.ts', source: 'export const system: unknown = process.platform;' },
   { path: 'src/wire/shape.ts', source: 'export interface Shape { readonly side: number }' },
   ...INSIDE.map((ring) => ({ path: `src/${ring}/thing.ts`, source: 'export const thing = 1;' })),
 ];

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { findProgram } from '../../cluster/find-program.ts';
+import { findProgram } from '../../src/lib/platform/programs.ts';
 
 const run = promisify(execFile);
 

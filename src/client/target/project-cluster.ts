@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { StoreError } from '../../lib/base/errors.ts';
 import { type DirectoryIdentity, isCopyOf } from '../../lib/files/directory-identity.ts';
-import { isKnownDead, type ProcessIdentity, stateOf } from '../../lib/process/process-identity.ts';
+import { isKnownDead, type ProcessIdentity, stateOf } from '../../lib/platform/process-identity.ts';
 import { warnOnce } from '../../lib/process/warn-once.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';
 import { DEFAULT_DIRECTORY } from '../default-endpoints.ts';

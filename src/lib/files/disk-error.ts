@@ -52,12 +52,12 @@ export function systemCode(error: unknown): string | undefined {
 
 /** Whether the disk is full, or this user's quota is exceeded. LevelDB reports that only in its message. */
 export function isDiskFull(error: unknown): boolean {
-  return isCausedBy(error, FULL_CODES, /no space left|quota exceeded/i);
+  return isCausedBy(error, FULL_CODES, /no space left|quota exceeded|not enough space on the disk/i);
 }
 
 /** Whether the error is a denied permission for a file or directory. LevelDB reports that only in its message. */
 export function isDenied(error: unknown): boolean {
-  return isCausedBy(error, DENIED_CODES, /permission denied|operation not permitted/i);
+  return isCausedBy(error, DENIED_CODES, /permission denied|operation not permitted|: access is denied/i);
 }
 
 /** Whether the error or one of its causes has one of these codes, or a message that matches the pattern. */

@@ -1,8 +1,8 @@
 import { open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { StoreError } from '../base/errors.ts';
+import { trySyncDirectory } from '../platform/sync-directory.ts';
 import { systemCode } from './disk-error.ts';
-import { trySyncDirectory } from './sync-directory.ts';
 
 export interface NewFile {
   readonly path: string;

@@ -6,7 +6,7 @@ import { StoreError } from '../../lib/base/errors.ts';
 import { msgpackCodec } from '../../lib/codec/msgpack-codec.ts';
 import { exists } from '../../lib/files/disk-error.ts';
 import { persistFile } from '../../lib/files/persist-file.ts';
-import { syncDirectory } from '../../lib/files/sync-directory.ts';
+import { syncDirectory } from '../../lib/platform/sync-directory.ts';
 import type { NewClusterIdentity } from '../disk/recover-directory.ts';
 import { requireEmpty } from '../peers/join-directory.ts';
 import { acquireDirectoryLock } from '../storage/directory-lock.ts';

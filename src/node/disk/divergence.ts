@@ -5,7 +5,7 @@ import type { Divergence } from '../../core/replica/shared/status.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { replaceFile } from '../../lib/files/atomic-file.ts';
 import { diskError, unlessMissing } from '../../lib/files/disk-error.ts';
-import { syncDirectory } from '../../lib/files/sync-directory.ts';
+import { syncDirectory } from '../../lib/platform/sync-directory.ts';
 import type { StopReason } from '../stop-reason.ts';
 
 const NAME = 'diverged';

@@ -1,4 +1,5 @@
 import { statfs } from 'node:fs/promises';
+import { fundamentalBlockBytes } from '../../lib/platform/files.ts';
 
 /** Space that an unprivileged process may still use on a file system. */
 export interface FreeSpace {
@@ -18,7 +19,6 @@ interface FileSystemStatus {
 
 /** Up to this size in bytes, `bsize` is taken as the block size without asking. */
 const USUAL_BLOCK_BYTES = 4_096;
-const STAT_TIMEOUT_MS = 5_000;
 
 /**
  * Returns a function that reads the free space of one file system. Blocks are counted in `frsize`; on virtiofs and other
@@ -33,15 +33,4 @@ export function freeSpaceReader(
     if (frsize === undefined && bsize > USUAL_BLOCK_BYTES) asked ??= fundamentalBlockBytes(directory);
     return { bytes: bavail * (frsize ?? (await asked) ?? bsize), files: files > 0 ? ffree : Infinity };
   };
-}
-
-/** Asks the `stat` program of GNU or BusyBox for `frsize`. Returns undefined if there is none. */
-async function fundamentalBlockBytes(directory: string): Promise<number | undefined> {
-  if (process.platform !== 'linux') return undefined;
-  const { execFile } = await import('node:child_process');
-  return new Promise((resolve) => {
-    execFile('stat', ['-f', '-c', '%S', '--', directory], { timeout: STAT_TIMEOUT_MS }, (_, text) =>
-      resolve(Number(text) > 0 ? Number(text) : undefined),
-    );
-  });
 }

@@ -8,7 +8,7 @@ import { checkEndpoints } from '../../client/options.ts';
 import { assert } from '../../lib/base/assert.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { NodeId } from '../../lib/base/flavor.ts';
-import { syncDirectory } from '../../lib/files/sync-directory.ts';
+import { syncDirectory } from '../../lib/platform/sync-directory.ts';
 import { poll } from '../../lib/process/retry.ts';
 import { wildcardAddress } from '../../lib/process/wildcard-address.ts';
 import { clusterName } from '../../lib/text/cluster-name.ts';

@@ -7,7 +7,7 @@ import { ClusterDirectory } from '../../../cluster/cluster-file.ts';
 import { LocalShop } from '../../../cluster/local-shop.ts';
 import { DEFAULT_ENDPOINTS } from '../../../src/client/default-endpoints.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import { identify } from '../../../src/lib/process/process-identity.ts';
+import { identify } from '../../../src/lib/platform/process-identity.ts';
 import { setUp } from '../../client/fixture.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { run } from '../run-cli.ts';

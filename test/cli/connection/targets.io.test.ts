@@ -14,7 +14,7 @@ import { ClusterDirectory } from '../../../cluster/cluster-file.ts';
 import { ClusterRun, endRun, publishEndpoints } from '../../../cluster/cluster-run.ts';
 import { connect } from '../../../src/client/client.ts';
 import { resolveTarget } from '../../../src/client/target/resolve-target.ts';
-import { identify } from '../../../src/lib/process/process-identity.ts';
+import { identify } from '../../../src/lib/platform/process-identity.ts';
 import { InProcessCluster } from '../../node/in-process-cluster.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';

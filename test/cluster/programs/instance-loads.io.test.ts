@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { portsWithWaiting, readCpuTimes, InstanceLoads } from '../../../cluster/programs/instance-loads.ts';
+import { portsWithWaiting, InstanceLoads } from '../../../cluster/programs/instance-loads.ts';
+import { readCpuTimes } from '../../../src/lib/platform/cpu-times.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
 import { until } from '../../support/until.ts';
 

@@ -5,7 +5,7 @@ import { note } from '../../../cli/output/output.ts';
 import { writeJson } from '../../../cluster/json-file.ts';
 import { claimSite, SiteSupervisor } from '../../../cluster/site/site-supervisor.ts';
 import type { PlannedProgram } from '../../../cluster/site/supervised-program.ts';
-import { identify } from '../../../src/lib/process/process-identity.ts';
+import { identify } from '../../../src/lib/platform/process-identity.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('after a stop, a new configuration starts no process', async () => {

@@ -1,7 +1,7 @@
 import type { LocalCluster } from '../../../cluster/local-cluster.ts';
 import { fetchStatus } from '../../../cluster/node-http.ts';
 import type { NodeId } from '../../../src/lib/base/flavor.ts';
-import type { ProcessState } from '../../../src/lib/process/process-identity.ts';
+import type { ProcessState } from '../../../src/lib/platform/process-identity.ts';
 
 const INTERVAL_MS = 200;
 

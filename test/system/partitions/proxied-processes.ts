@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { spawnNode } from '../../../cluster/spawn-node.ts';
 import { SeededRandom } from '../../../src/lib/base/seeded-random.ts';
-import { type ProcessIdentity, signal, stateOf } from '../../../src/lib/process/process-identity.ts';
+import { type ProcessIdentity, signal, stateOf } from '../../../src/lib/platform/process-identity.ts';
 import type { NodeStatus } from '../../../src/wire/client-frames.ts';
 import { FaultNetwork, type ProxiedNode } from '../../stress/faults/fault-network.ts';
 import { freePorts } from '../../support/free-ports.ts';

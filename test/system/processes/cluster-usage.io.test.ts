@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { ClusterDirectory } from '../../../cluster/cluster-file.ts';
 import { present } from '../../../src/lib/base/assert.ts';
-import { identify } from '../../../src/lib/process/process-identity.ts';
+import { identify } from '../../../src/lib/platform/process-identity.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { kvorum } from './command.ts';
 

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { identify } from '../../../src/lib/process/process-identity.ts';
+import { identify } from '../../../src/lib/platform/process-identity.ts';
 import { until } from '../../support/until.ts';
 import { launch } from './command.ts';
 import type { PerTestCluster, StatusRow } from './per-test-cluster.ts';

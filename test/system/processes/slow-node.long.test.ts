@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { LocalCluster } from '../../../cluster/local-cluster.ts';
-import { stateOf } from '../../../src/lib/process/process-identity.ts';
+import { stateOf } from '../../../src/lib/platform/process-identity.ts';
 import { run } from '../../cli/run-cli.ts';
 import { until } from '../../support/until.ts';
 import { usePerTestCluster } from './per-test-cluster.ts';

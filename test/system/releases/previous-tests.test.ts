@@ -34,6 +34,9 @@ const CHANGES: readonly Change[] = [
   },
 ];
 
+/** Tests that expect a refusal on Windows. They would now start nodes on a mere imitation of it, and never stop them. */
+const OBSOLETE = 'points to WSL 2, and writes no file';
+
 /** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */
 const RACES = join(ROOT, 'test/system/releases/previous-tests.patch');
 
@@ -69,7 +72,14 @@ test("the last release's tests pass with this build, apart from the listed chang
   await runIn(
     checkout,
     'node_modules/.bin/vitest',
-    ['run', '--config', 'test/vitest.config.ts', ...PROJECTS, ...FILES],
+    [
+      'run',
+      '--config',
+      'test/vitest.config.ts',
+      `--testNamePattern=^(?!.*${OBSOLETE})`,
+      ...PROJECTS,
+      ...FILES,
+    ],
     {
       env: { ...env, CLI: 'process', TEST_REPORT: report },
       maxBuffer: Infinity,

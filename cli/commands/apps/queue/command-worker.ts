@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { findProgram } from '../../../../cluster/find-program.ts';
 import {
   COMMAND_NOT_FOUND,
   exitStatusOfSignal,
@@ -11,6 +10,7 @@ import type { JobRun } from '../../../../src/client/jobs/job-run.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { DAY_MS, SECOND_MS } from '../../../../src/lib/base/time-units.ts';
+import { checkArguments, findProgram } from '../../../../src/lib/platform/programs.ts';
 import { connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
@@ -72,6 +72,7 @@ export async function workByCommand(flags: WorkFlags, work: CommandWork): Promis
     context().setExitStatus(COMMAND_NOT_FOUND);
     return;
   }
+  checkArguments(work.command);
   // Remove the listener limit, because each running command adds listeners to this process and its output streams.
   for (const emitter of [process, context().stdout, context().stderr]) emitter.setMaxListeners(0);
   await withClient({ ...flags, timeout: REQUEST_TIMEOUT_MS, follow: true }, async ({ client }) => {

@@ -2,12 +2,13 @@ import { resolve } from 'node:path';
 import { dirFlag, shellWord } from '../../../../cluster/dir-flag.ts';
 import type { LocalCluster } from '../../../../cluster/local-cluster.ts';
 import { addressesIn, resolveTarget } from '../../../../src/client/target/resolve-target.ts';
+import { exportCommand, forShell, powerShellString } from '../../../../src/lib/platform/shell.ts';
 import { savedLogins } from '../../../connection/saved-logins.ts';
 import { note } from '../../../output/output.ts';
 import type { OpenShop } from './open-shop.ts';
 import type { StartFlags } from './start-options.ts';
 
-interface CurlOptions {
+interface ExampleOrder {
   /** Address of the shop, such as `http://127.0.0.1:7404`. */
   readonly url: string;
   /** Path of the file that holds the shop's staff key. */
@@ -24,10 +25,11 @@ export function printWhatToTry(cluster: LocalCluster, flags: StartFlags): void {
   printConsulHint(cluster);
   printEtcdHint(cluster);
   note(`\nThe cluster is ready at ${cluster.endpoints.join(', ')}. Try it in another terminal:`);
-  if (!isDefaultCluster(cluster)) note(`  export KVORUM_ENDPOINTS=${cluster.endpoints.join(',')}`);
+  if (!isDefaultCluster(cluster)) note(`  ${exportCommand('KVORUM_ENDPOINTS', cluster.endpoints.join(','))}`);
   note('  npx kvorum put greeting hi');
   note('  npx kvorum get greeting');
-  note("  npx kvorum watch --prefix ''");
+  // Windows PowerShell drops an empty argument.
+  note(`  npx kvorum watch ${forShell({ posix: "--prefix ''", powerShell: 'greeting' })}`);
   if (cluster.nodes.length > 1)
     note(`  npx kvorum cluster kill leader${dirFlag(flags)}      # then put again`);
   if (flags.shop !== true) note(`  npx kvorum dashboard      # nodes and services in a browser`);
@@ -66,7 +68,8 @@ export function printShopHints({ shop }: LocalCluster, { product }: OpenShop): v
   const toTry = product === undefined ? '' : ' Register, log in, order and pay:';
   note(`\nThe shop is ready at ${url}.${toTry}`);
   const keyPath = resolve(shop.directory.keyPath);
-  const lines = product === undefined ? [] : curlLines({ url, keyPath, ...product });
+  const linesOf = forShell({ posix: curlLines, powerShell: powerShellLines });
+  const lines = product === undefined ? [] : linesOf({ url, keyPath, ...product });
   for (const line of lines) note(`  ${line}`);
   note(`The API documentation is at ${url}/docs.`);
 }
@@ -83,7 +86,7 @@ export function printShopAccess({ shop }: LocalCluster, { admin }: OpenShop): vo
  * Returns commands for sh, bash and zsh that register a user, log in, order a product and pay. They can be repeated,
  * because the user name contains a timestamp. Only staff may record a payment, so the last command uses the staff key.
  */
-function curlLines({ url, keyPath, sku, priceMinor, currency }: CurlOptions): readonly string[] {
+function curlLines({ url, keyPath, sku, priceMinor, currency }: ExampleOrder): readonly string[] {
   const order = { lines: [{ sku, quantity: 1 }] };
   const amount = { amountMinor: priceMinor, currency };
   return [
@@ -94,5 +97,19 @@ function curlLines({ url, keyPath, sku, priceMinor, currency }: CurlOptions): re
     `  -d ${shellWord(JSON.stringify(order))})`,
     `curl -H "Authorization: Bearer $key" -H "Idempotency-Key: $order" $shop/orders/$order/payments \\`,
     `  -d '{"provider":"bank","reference":"'$order'","state":"captured","amount":${JSON.stringify(amount)}}'`,
+  ];
+}
+
+/** The requests of `curlLines` for PowerShell, whose versions differ in how they pass quotes to `curl`. */
+function powerShellLines({ url, keyPath, sku, priceMinor, currency }: ExampleOrder): readonly string[] {
+  const amount = `@{ amountMinor = ${priceMinor}; currency = '${currency}' }`;
+  return [
+    `$shop = '${url}/v1'; $name = "ada$(Get-Random)"; $key = Get-Content -LiteralPath ${powerShellString(keyPath)}`,
+    `function post($path, $body, $headers = @{}) { irm "$shop/$path" -Method Post -Headers $headers -ContentType 'application/json; charset=utf-8' -Body (ConvertTo-Json $body) }`,
+    `post users @{ name = $name; email = "$name@example.org"; password = 'correct horse' }`,
+    `$token = (post sessions @{ name = $name; password = 'correct horse' }).token`,
+    `$order = (post 'orders?checkout=true' @{ lines = @(@{ sku = ${powerShellString(sku)}; quantity = 1 }) } @{ Authorization = "Bearer $token" }).id`,
+    `$payment = @{ provider = 'bank'; reference = "$order"; state = 'captured'; amount = ${amount} }`,
+    `post "orders/$order/payments" $payment @{ Authorization = "Bearer $key"; 'Idempotency-Key' = "$order" }`,
   ];
 }

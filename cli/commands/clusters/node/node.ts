@@ -2,6 +2,7 @@ import { constants } from 'node:os';
 import type { Command } from 'commander';
 import { NODE_EXIT_MEANINGS } from '../../../../cluster/supervisor/program-kinds.ts';
 import { ERROR_FACTS, StoreError } from '../../../../src/lib/base/errors.ts';
+import { requireStorage } from '../../../../src/lib/files/load-level.ts';
 import { requireNodeJs } from '../../../../src/lib/process/require-node-js.ts';
 import { hasTerminal, onStopSignal, type StopSignal } from '../../../../src/lib/process/stop-signals.ts';
 import type { EventLog } from '../../../../src/node/event-log.ts';
@@ -105,6 +106,7 @@ async function startOrExit(flags: NodeFlags, log: EventLog, command: Command): P
   const signals = new StopSignalHandler(log);
   try {
     requireNodeJs();
+    await requireStorage(flags.dir);
     const { launchNode } = await import('../../../../src/operations/node/launch-node.ts');
     return await launchNode(flags, log, signals);
   } catch (error) {

@@ -4,7 +4,7 @@ import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFile, makeFolder } from '../../../lib/files/persist-file.ts';
-import { trySyncDirectory } from '../../../lib/files/sync-directory.ts';
+import { trySyncDirectory } from '../../../lib/platform/sync-directory.ts';
 import { DRAIN_REASON } from '../catalog/check-shapes.ts';
 import type { Outcome } from '../checks/outcome.ts';
 import { hostScopedKey, type ServiceDefinition } from './service-definition.ts';

@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { exists, unlessMissing } from '../../../lib/files/disk-error.ts';
 import { persistFile, checkOutputPath } from '../../../lib/files/persist-file.ts';
-import { type Exit, Subprocess } from '../../../lib/process/subprocess.ts';
+import type { Exit } from '../../../lib/platform/programs.ts';
+import { Subprocess } from '../../../lib/process/subprocess.ts';
 
 /** Mode of a new file. nginx and HAProxy may run as another user. */
 const MODE = 0o644;

@@ -1,10 +1,11 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { access, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { access, readdir, readFile, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Order } from '../../../core/machine/features/shop/shop-types.ts';
 import { replaceFileBy } from '../../../lib/files/atomic-file.ts';
 import { unlessMissing } from '../../../lib/files/disk-error.ts';
-import { syncDirectory } from '../../../lib/files/sync-directory.ts';
+import { move } from '../../../lib/platform/files.ts';
+import { syncDirectory } from '../../../lib/platform/sync-directory.ts';
 
 /** A complete file that is not part of the archive yet, because the cluster may still reject it. */
 export interface PendingFile {
@@ -77,7 +78,7 @@ export class ArchiveDirectory {
 
   /** Makes a pending file part of the archive, unless another process already has. */
   async publish({ pendingPath, path }: PendingFile): Promise<void> {
-    await unlessMissing(rename(pendingPath, path));
+    await unlessMissing(move(pendingPath, path));
     await access(path);
     await syncDirectory(this.#path);
   }

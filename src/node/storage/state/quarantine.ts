@@ -1,6 +1,7 @@
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncDirectory } from '../../../lib/files/sync-directory.ts';
+import { move } from '../../../lib/platform/files.ts';
+import { syncDirectory } from '../../../lib/platform/sync-directory.ts';
 
 interface QuarantinedDatabase {
   readonly number: number;
@@ -33,7 +34,7 @@ export class Quarantine {
   async add(database: string): Promise<string> {
     const last = (await this.#list()).at(-1);
     const path = join(this.#path, `set-aside-${(last?.number ?? 0) + 1}`);
-    await rename(database, path);
+    await move(database, path);
     await syncDirectory(this.#path);
     await writeLabel(path, 'pending');
     await this.prune(INSPECTED_MAX);

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { HAS_UNIX_SOCKETS } from '../../../lib/platform/files.ts';
 
 /**
  * The standard input of a child process. Unlike with a pipe of `spawn`, this process keeps the reading end too, so it
@@ -19,7 +20,7 @@ export class InputChannel {
 
   /** Returns undefined on Windows, which has no Unix domain sockets in Node.js. */
   static async open(): Promise<InputChannel | undefined> {
-    if (process.platform === 'win32') return undefined;
+    if (!HAS_UNIX_SOCKETS) return undefined;
     // Only this user can enter the directory, and so connect.
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
     const path = join(directory, 'in');

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { systemCode, unlessMissing } from '../../../lib/files/disk-error.ts';
 import { requireDirectory, requireMounted } from '../../../lib/files/mounted-disk.ts';
 import { persistFileBy } from '../../../lib/files/persist-file.ts';
-import { trySyncDirectory } from '../../../lib/files/sync-directory.ts';
+import { trySyncDirectory } from '../../../lib/platform/sync-directory.ts';
 import { writeSynced } from '../write-synced.ts';
 import { type BackupStorage, type FileStatus, isDamage, type WriteOptions } from './backup-storage.ts';
 

@@ -7,7 +7,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { ClusterDirectory } from '../../../../cluster/cluster-file.ts';
 import { findFreeBlock } from '../../../../cluster/ports.ts';
 import { present } from '../../../../src/lib/base/assert.ts';
-import { identify } from '../../../../src/lib/process/process-identity.ts';
+import { identify } from '../../../../src/lib/platform/process-identity.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { clusterPort } from '../../../support/worker-ports.ts';

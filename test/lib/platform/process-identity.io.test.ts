@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
-import { identify, signal, stateOf } from '../../../src/lib/process/process-identity.ts';
-import type { ProcessIdentity } from '../../../src/lib/process/process-identity.ts';
+import { identify, signal, stateOf } from '../../../src/lib/platform/process-identity.ts';
+import type { ProcessIdentity } from '../../../src/lib/platform/process-identity.ts';
 import { imitatePlatform } from '../../support/imitate-platform.ts';
 import { until } from '../../support/until.ts';
 
@@ -58,4 +58,13 @@ test('on macOS, an identity holds in every time zone, and one of release 0.15 in
   vi.stubEnv('TZ', 'EST5');
   expect(stateOf(identity)).toBe('running');
   expect(stateOf({ ...identity, startedUtc: 'before' })).toBe('stopped');
+});
+
+test('on macOS, an identity holds while the flags of the process change', () => {
+  imitatePlatform('darwin');
+  const { pid, startedAt, startedUtc = '' } = startSleeper();
+  const time = startedUtc.slice(-'Sat Jan  2 03:04:05 2027'.length);
+  for (const flags of ['+   ', 's  ', 'Ns+ ', ''])
+    expect(stateOf({ pid, startedAt, startedUtc: flags + time })).toBe('running');
+  expect(stateOf({ pid, startedAt, startedUtc: `S${time}` })).toBe('stopped');
 });

@@ -1,5 +1,7 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { systemCode } from '../files/disk-error.ts';
+import { isOpenExclusively } from './files.ts';
+import { type LifeFile, signalByLifeFile } from './life-file.ts';
 
 /**
  * Identifies one process by pid and start time. A pid alone is not enough, because the OS reuses pids. The start time
@@ -13,6 +15,8 @@ export interface ProcessIdentity {
   readonly startedUtc?: string;
   /** The PID namespace in which `pid` is valid. A container has its own. Absent before release 0.16. */
   readonly namespace?: string;
+  /** Path of the life file, which takes the place of the start time on Windows. */
+  readonly lifeFile?: string;
 }
 
 export type ProcessState = 'running' | 'paused' | 'stopped';
@@ -23,10 +27,14 @@ interface Observed {
   readonly letter: string;
 }
 
+/** Suitable interval in ms between calls of `stateOf`. It is longer where each call has to spawn `ps`. */
+export const STATE_POLL_INTERVAL_MS: number = ['linux', 'win32'].includes(process.platform) ? 250 : 2_000;
+
 const UTC_FORMAT = { TZ: 'UTC0', LC_ALL: 'C' };
 
 /** Identifies the process that currently has this pid; undefined if there is none. */
-export function identify(pid: number): ProcessIdentity | undefined {
+export function identify(pid: number, life?: LifeFile): ProcessIdentity | undefined {
+  if (life !== undefined) return { pid, startedAt: '', namespace: ownNamespace(), lifeFile: life.path };
   const observed = observe(pid);
   if (observed === undefined) return undefined;
   const inUtc = process.platform === 'linux' ? undefined : observe(pid, UTC_FORMAT);
@@ -39,16 +47,26 @@ export function identify(pid: number): ProcessIdentity | undefined {
 }
 
 /** Returns the state of a process. It is also `stopped` if the pid has been reused by another process. */
-export function stateOf({ pid, startedAt, startedUtc }: ProcessIdentity): ProcessState {
+export function stateOf({ pid, startedAt, startedUtc, lifeFile }: ProcessIdentity): ProcessState {
+  if (lifeFile !== undefined) return isOpenExclusively(lifeFile) ? 'running' : 'stopped';
   const observed = observe(pid, startedUtc === undefined ? {} : UTC_FORMAT);
-  if (observed === undefined || observed.startedAt !== (startedUtc ?? startedAt)) return 'stopped';
+  if (observed === undefined || withoutFlags(observed.startedAt) !== withoutFlags(startedUtc ?? startedAt))
+    return 'stopped';
   return observed.letter === 'T' ? 'paused' : 'running';
+}
+
+/**
+ * The `ps` of macOS prints flags after the state's letter, such as + for the foreground, which change while a process
+ * lives. PID files keep them, since releases before 0.19 compare the whole text.
+ */
+function withoutFlags(startedAt: string): string {
+  return startedAt.replace(/^(?:[<>+AELNSVWXls]+ +)+/, '');
 }
 
 /** Whether a process has certainly exited. In contrast, `stateOf` calls every process stopped that it cannot see. */
 export function isKnownDead(identity: ProcessIdentity): boolean {
   if (identity.namespace !== ownNamespace() || stateOf(identity) !== 'stopped') return false;
-  if (observeAny(identity.pid) !== undefined) return true;
+  if (identity.lifeFile !== undefined || observeAny(identity.pid) !== undefined) return true;
   try {
     // Other users' processes may be hidden, or `ps` may be missing.
     return !process.kill(identity.pid, 0);
@@ -69,6 +87,7 @@ function ownNamespace(): string {
 export function signal(identity: ProcessIdentity, name: NodeJS.Signals): boolean {
   if (stateOf(identity) === 'stopped') return false;
   try {
+    if (identity.lifeFile !== undefined) return signalByLifeFile(identity.pid, identity.lifeFile, name);
     return process.kill(identity.pid, name);
   } catch (error) {
     if (systemCode(error) === 'ESRCH') return false; // The process has just exited.

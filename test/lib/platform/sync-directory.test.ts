@@ -5,7 +5,8 @@ import {
   syncDirectorySync,
   trySyncDirectory,
   trySyncDirectorySync,
-} from '../../../src/lib/files/sync-directory.ts';
+} from '../../../src/lib/platform/sync-directory.ts';
+import { imitatePlatform } from '../../support/imitate-platform.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test.runIf(process.platform === 'linux')(
@@ -23,3 +24,13 @@ test('a tolerant sync reports other errors', async () => {
   await expect(trySyncDirectory(missing)).rejects.toThrow('ENOENT');
   expect(() => trySyncDirectorySync(missing)).toThrow('ENOENT');
 });
+
+test.runIf(process.platform === 'linux')(
+  'on Windows, a strict sync tolerates a refusal, as by a share',
+  async () => {
+    imitatePlatform('win32');
+    await syncDirectory('/proc');
+    syncDirectorySync('/proc');
+    await expect(syncDirectory('/proc/missing')).rejects.toThrow('ENOENT');
+  },
+);

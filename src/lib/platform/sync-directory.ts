@@ -4,36 +4,46 @@
  */
 
 import { closeSync, fsyncSync, openSync } from 'node:fs';
-import { open } from 'node:fs/promises';
-import { systemCode } from './disk-error.ts';
+import { type FileHandle, open } from 'node:fs/promises';
+import { systemCode } from '../files/disk-error.ts';
 
 /**
  * Error codes of a directory sync that the system does not support, or that fails because the user cannot read the
  * directory.
  */
 const CANNOT_SYNC: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EINVAL', 'EISDIR', 'ENOTSUP']);
+/** Windows flushes only through a handle with write access, which POSIX denies for a directory. */
+const OPEN_FLAGS = process.platform === 'win32' ? 'r+' : 'r';
 
 /** Fsyncs a directory off the main thread, since that may take seconds on a busy disk. */
 export async function syncDirectory(directory: string): Promise<void> {
-  // Windows has no such call. Only clients run there.
-  if (process.platform === 'win32') return;
-  const handle = await open(directory, 'r');
+  let handle: FileHandle | undefined;
   try {
+    handle = await open(directory, OPEN_FLAGS);
     await handle.sync();
+  } catch (error) {
+    ignoreShareRefusal(error);
   } finally {
-    await handle.close();
+    await handle?.close();
   }
 }
 
 /** Synchronous version of `syncDirectory`. */
 export function syncDirectorySync(directory: string): void {
-  if (process.platform === 'win32') return;
-  const descriptor = openSync(directory, 'r');
+  let descriptor: number | undefined;
   try {
+    descriptor = openSync(directory, OPEN_FLAGS);
     fsyncSync(descriptor);
+  } catch (error) {
+    ignoreShareRefusal(error);
   } finally {
-    closeSync(descriptor);
+    if (descriptor !== undefined) closeSync(descriptor);
   }
+}
+
+/** Makes the names of LevelDB's files durable. Except on Windows, LevelDB does that itself. */
+export async function syncLevelDirectory(directory: string): Promise<void> {
+  if (process.platform === 'win32') await syncDirectory(directory);
 }
 
 /** Fsyncs a directory if the system allows it. Still throws if the disk fails. */
@@ -48,6 +58,12 @@ export function trySyncDirectorySync(directory: string): void {
   } catch (error) {
     ignoreCannotSync(error);
   }
+}
+
+/** A network share of Windows refuses to sync a directory. Commands may write there, whereas nodes do not start there. */
+function ignoreShareRefusal(error: unknown): void {
+  if (process.platform !== 'win32') throw error;
+  ignoreCannotSync(error);
 }
 
 function ignoreCannotSync(error: unknown): void {
