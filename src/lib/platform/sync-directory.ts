@@ -41,6 +41,16 @@ export function syncDirectorySync(directory: string): void {
   }
 }
 
+/** Flushes a file to stable storage, off the main thread. */
+export async function syncFile(path: string): Promise<void> {
+  const file = await open(path, OPEN_FLAGS);
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
 /** Makes the names of LevelDB's files durable. Except on Windows, LevelDB does that itself. */
 export async function syncLevelDirectory(directory: string): Promise<void> {
   if (process.platform === 'win32') await syncDirectory(directory);
