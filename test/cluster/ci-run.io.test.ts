@@ -22,6 +22,7 @@ function checkOut(npm: string, files = {}): string {
     'cluster/build/setup.mjs': "import { writeFileSync } from 'node:fs';\nwriteFileSync('built', '');",
     '.ci/install': '#!/bin/sh\ntest -e built',
     '.ci/portability': '#!/bin/sh',
+    '.ci/wine': '#!/bin/sh\nexec "$@"',
     'bin/actionlint': '#!/bin/sh',
     'bin/npm': `#!/bin/sh\n${npm}`,
     ...files,
@@ -51,9 +52,15 @@ function runStage(stage: string, npm = 'test -e built'): { status: number | null
   return { status, lastLine: stdout.trimEnd().split('\n').at(-1) ?? '' };
 }
 
-test.for(['static', 'peers', 'kubernetes'])('the stage %s runs alone in a clean checkout', (stage) => {
-  expect(runStage(stage)).toEqual({ status: 0, lastLine: expect.stringMatching(/^[1-9] passed, 0 failed$/) });
-});
+test.for(['static', 'peers', 'kubernetes', 'platforms'])(
+  'the stage %s runs alone in a clean checkout',
+  (stage) => {
+    expect(runStage(stage)).toEqual({
+      status: 0,
+      lastLine: expect.stringMatching(/^[1-9] passed, 0 failed$/),
+    });
+  },
+);
 
 test('a command that fails before the last one of its stage fails the run', () => {
   expect(runStage('static', 'test "$3" != lint')).toEqual({

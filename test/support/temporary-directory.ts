@@ -1,12 +1,16 @@
 import { mkdtempSync, rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+
+/** A process that was just killed may still be writing. */
+const REMOVAL = { recursive: true, force: true, maxRetries: 3 };
 
 /** Directories that await removal, oldest first. */
 const directories: string[] = [];
 
 // Stress programs run without vitest, and so without the hooks in setup.ts.
-process.once('exit', () => removeDirectories(0));
+process.once('exit', () => directories.forEach(remove));
 
 /**
  * Creates an empty directory. It is removed after the current test; after the test file if no test is running; and on
@@ -29,16 +33,17 @@ export async function inTemporaryDirectory<T>(body: (directory: string) => Promi
 }
 
 /** Returns a function that removes the directories created between this call and its own. */
-export function directoryCleanup(): () => void {
+export function directoryCleanup(): () => Promise<void> {
   const first = directories.length;
-  return () => removeDirectories(first);
-}
-
-function removeDirectories(first: number): void {
-  for (const directory of directories.splice(first)) remove(directory);
+  return async () => {
+    for (const directory of directories.splice(first)) {
+      // Windows may not remove an open file, so streams must be able to finish closing meanwhile.
+      if (process.platform === 'win32') await rm(directory, REMOVAL);
+      else remove(directory);
+    }
+  };
 }
 
 function remove(directory: string): void {
-  // A process that was just killed may still be writing.
-  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  rmSync(directory, REMOVAL);
 }

@@ -159,6 +159,22 @@ export const SITE: readonly string[] = ['test/system/peers/site/site.test.ts'];
 /** Run by `npm run test:kubernetes`: the control plane of Kubernetes needs most of a host. */
 export const KUBERNETES: readonly string[] = ['test/system/peers/kubernetes/**/*.test.ts'];
 
+/** Files of `npm test` that need a POSIX system, and so do not run on Windows. */
+export const POSIX: readonly string[] = [
+  // Creates a symbolic link, which needs a privilege on Windows.
+  'test/apps/gateway/settings/import-settings.test.ts',
+  // Deletes an open log of `kvorum up`, which Windows does not run.
+  'test/cluster/site/process-log.test.ts',
+  // Parses the mount tables of Linux.
+  'test/operations/node/wait-for-disk.test.ts',
+];
+
+/** Run by `npm run test:platform` on any system: what a developer does first, and what differs between systems. */
+export const PLATFORM: readonly string[] = ['test/system/platforms/*.test.ts'];
+
+/** Run by `npm run test:emulated` on Linux: they need `.ci/install emulators`. */
+export const EMULATED: readonly string[] = ['test/system/platforms/emulated/*.test.ts'];
+
 /** Run by `npm run test:nodes` on several versions of Node: they depend on its Unicode data, or on undocumented parts. */
 export const NODES: readonly string[] = [
   'test/apps/gateway/https/client-certificates.io.test.ts',

@@ -9,6 +9,7 @@ import { CONNECTION_GROUP } from '../../../cli/output/help-page.ts';
 import { createProgram } from '../../../cli/program.ts';
 import { PROGRAM_KINDS, type ProgramKind } from '../../../cluster/supervisor/program-kinds.ts';
 import { present } from '../../../src/lib/base/assert.ts';
+import { withSlashes } from '../../support/posix-paths.ts';
 import { anchorOf, code, escapeHtml, fenced, linkTo, paragraphs, type Row, table } from './markdown.ts';
 
 /** A longer note stands once on its page, and later commands link to it. */
@@ -222,7 +223,7 @@ function defaultOf(option: Option | Argument): string {
   // The reference must not depend on the host that generates it.
   if (option.name() === 'node' && defaultValue === hostname()) return 'the hostname';
   if (option.name() === 'jobs' && defaultValue === availableParallelism()) return 'the number of CPUs';
-  return defaultValueDescription ?? code(String(defaultValue ?? ''));
+  return defaultValueDescription ?? code(withSlashes(String(defaultValue ?? '')));
 }
 
 function isConnectionFlag({ helpGroupHeading }: Option): boolean {
