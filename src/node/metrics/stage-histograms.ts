@@ -88,7 +88,8 @@ class StageHistogram {
   #count(): void {
     for (const ms of this.#notesMs.subarray(0, this.#notes)) {
       this.#durations.observe(ms);
-      this.#histogram.record(Math.max(1, Math.round(ms * 1e6)));
+      // `record` throws above 2^53 ns, or 104 days, for which a process may have been paused.
+      this.#histogram.record(Math.min(Math.max(1, Math.round(ms * 1e6)), Number.MAX_SAFE_INTEGER));
     }
     this.#notes = 0;
   }

@@ -32,3 +32,10 @@ test('every stage of a put is measured, and reported over HTTP', async () => {
   // The disks of these nodes are in memory, so these two stages never happen.
   expect(measured).toEqual(STAGES.filter((stage) => stage !== 'log-write' && stage !== 'fdatasync'));
 });
+
+test('a stage that spans a pause of 115 days is counted', () => {
+  const stages = new StageHistograms();
+  stages.took('fdatasync', 115 * 86_400_000);
+  expect(stages.diskCounts).toEqual({ logSyncs: 1, slowLogSyncs: 1 });
+  expect(stages.report().find(({ stage }) => stage === 'fdatasync')?.count).toBe(1);
+});
