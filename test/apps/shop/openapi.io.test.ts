@@ -100,3 +100,13 @@ test('every problem says what to do next', () => {
   for (const [code, { status, advice }] of Object.entries(PROBLEMS))
     expect([code, status >= 400 && status < 600, /^[A-Z].*\.$/.test(advice)]).toEqual([code, true, true]);
 });
+
+test('the document declares int64 for each integer that is not limited to 32 bits', async () => {
+  const formats = new Set<string>();
+  JSON.parse(await (await fetch(`${shop.server.url}/openapi.json`)).text(), (_, schema) => {
+    if (schema?.type === 'integer')
+      formats.add(`${schema.maximum < 2 ** 31 ? 'small' : 'large'} ${schema.format}`);
+    return schema;
+  });
+  expect([...formats].toSorted()).toEqual(['large int64', 'small undefined']);
+});
