@@ -6,7 +6,7 @@ export interface AuditLimits {
   readonly auditDays: number;
   /** Maximum total size of the audit files, in bytes. Above it, the oldest files are deleted before `auditDays` is over. */
   readonly auditBytesMax: number;
-  /** A file is rotated and compressed when it reaches this many bytes. */
+  /** A file is rotated and compressed when it reaches this many bytes, and once a day. */
   readonly auditFileBytes: number;
 }
 

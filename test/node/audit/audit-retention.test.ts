@@ -1,9 +1,12 @@
 import { readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { DAY_MS } from '../../../src/lib/base/time-units.ts';
 import { applyRetention, fileName } from '../../../src/node/audit/audit-files.ts';
 import { AUDIT_LIMITS } from '../../../src/node/audit/audit-limits.ts';
+import { AuditTrail } from '../../../src/node/audit/audit-trail.ts';
+import { SILENT_LOG } from '../../../src/node/event-log.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('a jump of the wall clock deletes no audit file that is still within its retention period', async () => {
@@ -16,3 +19,34 @@ test('a jump of the wall clock deletes no audit file that is still within its re
   await applyRetention(folder, AUDIT_LIMITS);
   expect(readdirSync(folder).toSorted()).toEqual([`${recent}.gz`, open]);
 });
+
+test.each([[[]], [[2]]])(
+  'a quiet node deletes its only file after auditDays, and then records %j',
+  async (later: number[]) => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const directory = temporaryDirectory();
+    const trail = new AuditTrail(directory, AUDIT_LIMITS, SILENT_LOG);
+    // Lets the retention at the start finish.
+    await setImmediate();
+    const note = (index: number): void => {
+      const by = { user: 'ann', address: '127.0.0.1' };
+      trail.onChange({
+        by,
+        index,
+        revision: index,
+        wallMs: 0,
+        machine: 'kv',
+        kind: 'put',
+        record: undefined,
+      });
+      trail.flush();
+    };
+    note(1);
+    utimesSync(join(directory, 'audit', fileName(1, 1)), 0, 0);
+    vi.advanceTimersByTime(DAY_MS);
+    later.forEach(note);
+    await trail.close();
+    expect(readdirSync(join(directory, 'audit'))).toEqual(later.map((index) => fileName(index, index)));
+  },
+);
