@@ -28,7 +28,19 @@ test("a clock ahead of the leader's submits only the times that are due on both 
   times.onResult(DAY_MS, nowMs, 2 * MINUTE_MS + 50);
   expect(times.due(nowMs)).toBe(2 * MINUTE_MS);
   times.onResult(2 * MINUTE_MS, nowMs, undefined);
-  expect(times.next(nowMs)).toBe(nowMs + MINUTE_MS - 50);
+  expect(times.next(nowMs + 40_000)).toBe(nowMs + MINUTE_MS - 50);
+});
+
+test('after a sleep, a run is submitted until the leader has followed the clock, and then nothing polls', () => {
+  const times = new ScheduleTimes(makeSchedule({ everyMs: DAY_MS }));
+  times.onResult(0, 0, undefined);
+  const wokeMs = DAY_MS + 1_000;
+  times.onResult(DAY_MS, wokeMs, 1_000);
+  expect(times.due(wokeMs)).toBeUndefined();
+  const laterMs = times.next(wokeMs);
+  expect([laterMs - wokeMs, times.due(laterMs)]).toEqual([30_000, DAY_MS]);
+  times.onResult(DAY_MS, laterMs, undefined);
+  expect([times.due(laterMs), times.next(laterMs)]).toEqual([undefined, 2 * DAY_MS]);
 });
 
 test('a wait for tomorrow ends when the clock is set backwards or forwards', async () => {
