@@ -5,7 +5,7 @@ import type { CallOptions } from '../options.ts';
 import type { LeaseId } from './lease-id.ts';
 
 /** Allowed clock drift between client and leader, as a fraction of the TTL. Matches the nodes' `clockDriftMax`. */
-const CLOCK_DRIFT_SHARE = 0.1;
+export const CLOCK_DRIFT_SHARE = 0.1;
 
 /** The TTL of a lease, and how much of it remains. */
 export interface LeaseTime {

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { memoryStore } from '../../../src/testing/memory/memory-store.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
@@ -263,3 +264,42 @@ test('a lock with a TTL of 60 days does not overflow its timers', async () => {
   // Node fires a timer immediately if its delay does not fit into 31 bits.
   expect(Math.max(...pauses)).toBeLessThan(2 ** 31);
 });
+
+test.each(['held', 'being released'])(
+  'a lock that is lost while %s is freed after the outage, unlike a lease of the user',
+  async (state) => {
+    using clock = StoppedClock.ofClients();
+    const { cluster, client } = await setUp(1);
+    const ttlMs = 200;
+    const own = await client.leases.grant({ ttlMs });
+    const held = await client.locks.mutex('m').lock({ ttlMs });
+    cluster.leader = undefined;
+    const released = state === 'held' ? undefined : held.release();
+    clock.advance(ttlMs);
+    // A release does not wait for the cluster.
+    await Promise.all([released, held.release()]);
+    expect(own.signal.aborted).toBe(true);
+    clock.advance(ttlMs / 10);
+    cluster.leader = 1;
+    const other = clientOf(cluster.endpoints);
+    await until('the revocation', async () => (await other.locks.list()).length === 0);
+    expect(await other.leases.list()).toMatchObject([{ id: own.id }]);
+  },
+);
+
+test.each([900, 5_000])(
+  'a holder that notices its loss after %i ms has a tenth of the TTL to stop',
+  async (lostMs) => {
+    using clock = StoppedClock.ofClients();
+    await using store = memoryStore({ time: 'virtual' });
+    const held = await store.locks.mutex('m').lock({ ttlMs: 1_000 });
+    clock.advance(lostMs);
+    expect(held.signal.aborted).toBe(true);
+    clock.advance(99);
+    // Gives an early revocation the time to happen.
+    await sleep(100);
+    expect(await store.locks.list()).toHaveLength(1);
+    clock.advance(1);
+    await until('the revocation', async () => (await store.locks.list()).length === 0);
+  },
+);
