@@ -3,6 +3,9 @@
 import { SINCE } from '../../../lib/base/version.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import { AppliedAt } from '../framework/applied-at.ts';
+import type { AnyBuiltInMachine, BuiltInMachines } from '../framework/built-in-machine.ts';
+import type { Command } from '../framework/command.ts';
+import { expireRecordsMax } from '../framework/limits.ts';
 import type { AnyMachine } from '../framework/machine.ts';
 import {
   readEnabledMachines,
@@ -15,26 +18,69 @@ import { readPendingErasure } from '../store/history/erasure-records.ts';
 import { hasOutdated, MVCC_LIMITS } from '../store/history/history.ts';
 import { MVCC } from '../store/history/mvcc-requests.ts';
 import type { AppliedEntry, Rules } from './applied-entry.ts';
-import { isBuiltIn } from './built-in-requests.ts';
+import { isBatch, isBuiltIn } from './built-in-requests.ts';
 import { deadlineOf, hasPassed, isDue, runExpire } from './run-machine.ts';
 import { isExpirySuspended } from './time-limit/entry-progress.ts';
 import { activeMachine } from './versions/active-machine.ts';
 
+/** Size of a round of `expireBacklog`, in records. Each round has its own revision. */
+const ROUND_RECORDS = expireRecordsMax({ clusterVersion: SINCE.expiryPerWrite });
+
 /**
  * Lets each state machine process its due deadlines. Runs only when log time has moved, that is, once for a batch of
  * commands with the same log time. Otherwise a batch could do the maximum expiry work once per command.
+ *
+ * Such a batch can add more deadlines than one round removes. So while there is a backlog, each entry also expires as
+ * many records as it writes.
  */
 export function expireDue(entry: AppliedEntry, state: RootState, hasTimeMoved: boolean): RootState {
   const { tree, logged, place, progress } = entry;
-  const { expiring, history } = entry.rules;
-  if (!hasTimeMoved && readVersion(tree) >= SINCE.expiryOnlyAsTimeMoves) return state;
+  const { builtIn, expiring, history } = entry.rules;
+  const version = readVersion(tree);
+  const isRoundDue = hasTimeMoved || version < SINCE.expiryOnlyAsTimeMoves;
+  // Entries with one write share a round, which costs much less than one for each.
+  const shared = !hasTimeMoved && place.index % ROUND_RECORDS === 0 ? ROUND_RECORDS : 0;
+  const backlogMax = version < SINCE.expiryPerWrite ? 0 : shared + countBulkWrites(builtIn, logged);
+  if (!isRoundDue && backlogMax === 0) return state;
   let reached = state;
   for (const each of expiring) {
+    const hasShare = backlogMax > 0 && builtIn.get(each.name)?.expireBacklog !== undefined;
+    if (!isRoundDue && !hasShare) continue;
     const machine = activeMachine(each, tree);
     if (progress?.beginsExpiry(tree, machine.name, reached) === false) continue;
     if (!mayExpire(machine, tree) || !isDue(machine, tree, logged)) continue;
-    reached = runExpire(machine, tree, reached, new AppliedAt(tree, reached, logged, place), history);
+    if (isRoundDue)
+      reached = runExpire(machine, tree, reached, new AppliedAt(tree, reached, logged, place), history);
+    if (hasShare) reached = expireBacklog(entry, machine, reached, backlogMax);
     if (progress !== undefined) progress.hasChanged = true;
+  }
+  return reached;
+}
+
+/** Returns how many records with a deadline a command may write; 0 for a command with a single write. */
+export function countBulkWrites(builtIn: BuiltInMachines, { machine, body }: Command): number {
+  const count = isBatch(machine, body) ? body.others.length : (builtIn.get(machine)?.writeCount?.(body) ?? 1);
+  return count > 1 ? count : 0;
+}
+
+/** Expires up to about `recordsMax` records that were due before this entry's log time. */
+function expireBacklog(
+  entry: AppliedEntry,
+  machine: AnyBuiltInMachine,
+  state: RootState,
+  recordsMax: number,
+): RootState {
+  const { rules, tree, logged, place, progress } = entry;
+  let reached = state;
+  for (let left = recordsMax; left > 0; left -= ROUND_RECORDS) {
+    if (!hasPassed(deadlineOf(machine, tree).ms, logged.timeMs - 1)) break;
+    if (progress?.begins(machine.name, reached) === false) break;
+    const size = Math.min(left, ROUND_RECORDS);
+    const round: AnyMachine = {
+      ...machine,
+      expire: (records, at) => machine.expireBacklog?.(records, at, size) ?? [],
+    };
+    reached = runExpire(round, tree, reached, new AppliedAt(tree, reached, logged, place), rules.history);
   }
   return reached;
 }

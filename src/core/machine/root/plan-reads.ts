@@ -5,6 +5,7 @@ import type { RecordTree } from '../../records/record-tree.ts';
 import type { BuiltInMachines } from '../framework/built-in-machine.ts';
 import type { Command, LoggedCommand } from '../framework/command.ts';
 import { decodeInternal } from '../framework/internal-command.ts';
+import { countBulkWrites } from './deadlines.ts';
 import { type Txn, TXN } from './txn/txn-requests.ts';
 
 /** A plan, and what it is made from. */
@@ -27,7 +28,7 @@ export function planEntry(planning: Planning, logged: LoggedCommand): void {
   const { plan, builtIn, tree } = planning;
   const internal = decodeInternal(logged);
   for (const { name, planReads } of builtIn.values()) {
-    planReads?.expire(plan, tree.space(name), logged.timeMs);
+    planReads?.expire(plan, tree.space(name), logged.timeMs, countBulkWrites(builtIn, logged));
     if (internal?.kind === 'feature') planReads?.internal(plan, tree.space(name), internal.body as object);
   }
   planCommand(planning, logged);

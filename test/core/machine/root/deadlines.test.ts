@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { packBatch } from '../../../../src/core/machine/root/batch/batch-requests.ts';
+import { PROTOCOL_18, SINCE } from '../../../../src/lib/base/version.ts';
+import { builtInMachines } from '../../../../src/node/built-in-machines.ts';
+import { Store } from '../store.ts';
+
+const value = new Uint8Array(1);
+const puts = (prefix: string, length: number) =>
+  Array.from({ length }, (_, at) => ({ kind: 'put', key: `${prefix}${at}`, value, ttlMs: 10 }) as const);
+
+/** Returns how many overdue keys a group commit of these commands expires. */
+function expiredBy(raiseTo: number, commands: readonly object[]): number {
+  const store = new Store(builtInMachines());
+  store.tick({ raiseTo });
+  for (let part = 0; part < 10; part++) store.run('kv', packBatch(puts(`a${part}/`, 100)));
+  store.timeMs += 20;
+  for (const command of commands) store.run('kv', command);
+  return 1_000 - store.tree.space('kv').count('a', 'b');
+}
+
+test.each([
+  ['one put', 0, puts('b', 1)],
+  ['100 puts', 0, puts('b', 100)],
+  ['512 puts', 512, puts('b', 512)],
+  ['four batches', 512, ['b', 'c', 'd', 'e'].map((prefix) => packBatch(puts(prefix, 128)))],
+  ['a batch without TTLs', 0, [packBatch(puts('b', 128).map(({ ttlMs: _, ...put }) => put))]],
+])('a group commit of %s expires %i more keys than under version 18', (_, more, commands) => {
+  expect(expiredBy(PROTOCOL_18, commands)).toBe(256);
+  expect(expiredBy(SINCE.expiryPerWrite, commands)).toBe(256 + more);
+});
