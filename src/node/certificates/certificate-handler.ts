@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
+import { describeExpiry } from '../../core/machine/framework/credential-expiry.ts';
 import { getToken, type TokenRecord } from '../../core/machine/store/auth/auth-records.ts';
 import { AUTH } from '../../core/machine/store/auth/auth-requests.ts';
 import type { Member } from '../../core/raft/configuration.ts';
@@ -91,6 +92,8 @@ export class CertificateHandler {
     const hash = hashOf(token);
     const known: TokenRecord | undefined = records && getToken(records, binaryText(hash, 0, hash.length));
     if (known?.joins !== true) return 'the token has expired, was revoked, or belongs to another cluster';
+    const expiry = describeExpiry('token', known.endsWallMs, this.#options.clusterWallMs());
+    if (expiry !== undefined) return expiry;
     if (known.usedBy !== incarnation) return 'this node has not joined with this token';
     const members = [...(this.#options.members()?.values() ?? [])];
     return members.find((member) => member.incarnation === incarnation)?.id ?? 'this node is not a member';

@@ -81,6 +81,8 @@ test('a change with an unknown outcome gets 504, and its retry takes effect once
 
 test('a session that is revoked while the watches are down is rejected immediately', async () => {
   const { cluster, client, server } = await start(5_000);
+  // A session from 1970 would not be served from the cache.
+  cluster.wallMs = Date.now;
   const { users } = client.shop;
   await users.register({ name: 'ada', email: 'ada@example.org', password: 'p' });
   const started = await users.startSession({ name: 'ada', password: 'p' });

@@ -29,6 +29,7 @@ test('a node without its records admits no new caller, but keeps the callers tha
     records: () => records,
     permissions: () => new Permissions(),
     catchUp: () => Promise.resolve(records !== undefined),
+    clusterWallMs: () => 0,
   });
   authenticator.follow(tree);
   const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
@@ -88,7 +89,7 @@ test('a certificate that names no user can be mapped to one, until the mapping i
 function authenticatorOf({ tree }: Store): { checked(certificate: CheckedCertificate): Promise<string> } {
   const records = (): RecordTree => tree;
   const options = { clusterId: 'test', permissions: () => undefined, catchUp: async () => true };
-  const authenticator = new Authenticator({ ...options, records });
+  const authenticator = new Authenticator({ ...options, records, clusterWallMs: () => 0 });
   return {
     checked: async (certificate) => {
       const known = knownCertificate(certificate, records);
@@ -124,4 +125,26 @@ test('a partitioned node sends callers with a new token to another node', async 
   const [status, message] = await refusalOf(cluster.address(lonely), headers);
   expect([status, message]).toEqual([503, expect.stringContaining('cannot authenticate you right now')]);
   await cluster.client(leader, headers);
+});
+
+test("the cluster's wall clock refuses an expired token, also on an open connection, but does not delete it", async () => {
+  const store = new Store(builtInMachines()).upgrade();
+  const hash = createHash('sha256').update(TOKEN).digest();
+  store.run('kvorum-auth', { kind: 'put-user', name: 'ada', roles: ['admin'] });
+  store.run('kvorum-auth', { kind: 'add-token', user: 'ada', hash, ttlMs: 60_000 });
+  let wallMs = store.aheadMs + store.timeMs + 59_999;
+  const options = { clusterId: 'test', permissions: () => undefined, catchUp: async () => true };
+  const authenticator = new Authenticator({
+    ...options,
+    records: () => store.tree,
+    clusterWallMs: () => wallMs,
+  });
+  const ada = { authorization: `Bearer ${TOKEN}`, certificate: undefined, address: '::1' };
+  const verdict = await authenticator.admit(ada);
+  if (!('principal' in verdict)) throw new Error(verdict.refusal);
+  wallMs++;
+  const refusal = 'the token has expired: it was valid until 1970-01-01T01:24:21Z';
+  expect([await authenticator.admit(ada), verdict.principal.revalidate()]).toEqual([{ refusal }, refusal]);
+  wallMs--;
+  expect(await authenticator.admit(ada)).toHaveProperty('principal');
 });

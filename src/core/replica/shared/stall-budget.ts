@@ -5,7 +5,7 @@ const PERIOD_MS = 10 * MINUTE_MS;
 /** Skips that end within this time of each other share one record. */
 const RESOLUTION_MS = 1_000;
 
-/** Limits how much of a leader's stalls log time skips in any period, since tokens expire by log time too. */
+/** Limits how much of a leader's stalls log time skips in any period, so that TTLs still end under a leader that keeps stalling. */
 export class StallBudget {
   #skips: { readonly untilMs: number; ms: number }[] = [];
 

@@ -22,6 +22,8 @@ afterAll(() => void vi.unstubAllEnvs());
 
 test('a shop session authenticates its user until it is revoked', async () => {
   const gate = await startGate({ auth: ['session'] });
+  // A session from 1970 would not be served from the cache.
+  gate.cluster.wallMs = Date.now;
   const { token, userId } = await logIn(gate);
   const { status, body } = await gate.ask(bearer(token));
   expect([status, body.identity]).toMatchObject([200, { kind: 'user', id: String(userId) }]);

@@ -106,3 +106,9 @@ test('a leader change on an idle cluster delays a TTL by at most three seconds',
   cluster.tick(10 * SECOND_TICKS);
   expect(cluster.leader.replica.status().lastIndex).toBe(lastIndex);
 });
+
+test('a node ignores a jump of its own clock also before its next turn', () => {
+  const cluster = started();
+  const { nowMs } = cluster;
+  expect(cluster.leader.replica.clusterWallMs({ monotonicMs: nowMs, wallMs: nowMs + DAY_MS })).toBe(nowMs);
+});

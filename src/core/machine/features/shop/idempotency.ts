@@ -8,6 +8,7 @@ import { byteOrder, orderedKey } from '../../../../lib/base/binary-string.ts';
 import { isRecord } from '../../../../lib/base/is-object.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import type { Records } from '../../../records/records.ts';
+import { describeExpiryAt } from '../../framework/credential-expiry.ts';
 import type { Applied, At } from '../../framework/machine.ts';
 import { ExpiringList } from './expiring-list.ts';
 import { readOrder } from './order-records.ts';
@@ -63,7 +64,7 @@ export function replayResult(
   }
   if (!isSecret(command) || cached.kind !== command.kind) return keyReused(command);
   if ('userId' in command && command.userId !== cached.userId) return keyReused(command);
-  return replaySecretResult(records, command, cached, index ?? 0);
+  return replaySecretResult(records, command, cached, index ?? 0, at);
 }
 
 /** Caches the result of a command for retries. A refusal is not cached, since it had no effect. */
@@ -90,6 +91,7 @@ function replaySecretResult(
   command: SecretCommand & Repeatable,
   { userId, sessionId, plain }: CachedSecretResult,
   index: number,
+  at: At,
 ): Applied<ShopResult> {
   if (plain !== undefined) {
     if (command.kind === 'issue-reset')
@@ -104,6 +106,8 @@ function replaySecretResult(
     const session = isStarted ? replaceToken(records, { userId, sessionId }, command.tokenHash) : known;
     if (user === undefined || session === undefined)
       return refuse('unknown-session', 'the session has ended');
+    const expiry = describeExpiryAt('session', session.expiresWallMs, at);
+    if (expiry !== undefined) return refuse('unknown-session', expiry);
     return { result: { kind: 'session', session, user }, events: [] };
   }
   if (user === undefined) return keyReused(command);

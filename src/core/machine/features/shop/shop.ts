@@ -13,7 +13,7 @@ import { applyProductCommand, readProduct } from './products.ts';
 import { refuse, type Refused } from './refusal.ts';
 import { applySettingsCommand } from './settings.ts';
 import { expireShop, nextShopDeadlineMs, upgradeShop } from './shop-maintenance.ts';
-import { queryShop } from './shop-query.ts';
+import { hideExpiredSession, queryShop } from './shop-query.ts';
 import { SHOP_COMMANDS, SHOP_REQUESTS } from './shop-requests.ts';
 import type { ShopCommand, ShopResult } from './shop-types.ts';
 import { getUser, readLastUserDeletion } from './user-records.ts';
@@ -26,6 +26,7 @@ import { applyUserCommand } from './users.ts';
 export const shop: MachineOf<typeof SHOP_REQUESTS> = defineBuiltInMachine(SHOP_REQUESTS, {
   apply: applyShop,
   query: queryShop,
+  hideExpired: hideExpiredSession,
   spacesFor: ({ kind }) => [
     SHOP_REQUESTS.name,
     ...(kind === 'read-order' ? ['root'] : []),

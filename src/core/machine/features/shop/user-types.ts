@@ -31,7 +31,7 @@ export interface ShopSession {
   readonly startedWallMs: number;
   /** Wall-clock time of the start or the last renewal, in ms since 1970. */
   readonly renewedWallMs: number;
-  /** Wall-clock time in ms since 1970 at which the session expires unless renewed. Informational: expiry uses log time. */
+  /** Wall-clock time in ms since 1970 at which the session expires unless renewed. */
   readonly expiresWallMs: number;
 }
 

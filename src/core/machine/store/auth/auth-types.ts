@@ -69,7 +69,7 @@ export type AuthCommand =
       readonly hash: Uint8Array;
       /** Where the token is used. Informational only. */
       readonly label?: string;
-      /** The token expires after this much log time. */
+      /** The token expires after this much log time or wall-clock time, whichever passes first. */
       readonly ttlMs?: number;
       /** Whether this is a join token, which admits one new node and allows nothing else. */
       readonly joins?: boolean;
@@ -153,7 +153,7 @@ export interface AuthToken {
   readonly certificate?: boolean;
   /** Whether a new node has joined with the token. */
   readonly used?: boolean;
-  /** Creation and expiry time on the wall clock, in ms since 1970. The actual expiry is decided by log time. */
+  /** Creation and expiry time on the wall clock, in ms since 1970. */
   readonly createdWallMs: number;
   readonly endsWallMs?: number;
 }

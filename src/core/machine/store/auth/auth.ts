@@ -4,6 +4,7 @@ import { SINCE } from '../../../../lib/base/version.ts';
 import type { ReadRecords, Records } from '../../../records/records.ts';
 import { AppliedAt } from '../../framework/applied-at.ts';
 import { defineBuiltInMachine, type MachineOf } from '../../framework/built-in-machine.ts';
+import { describeExpiryAt } from '../../framework/credential-expiry.ts';
 import { expireRecordsMax } from '../../framework/limits.ts';
 import type { Applied, At, MachineEvent } from '../../framework/machine.ts';
 import * as limits from './auth-limits.ts';
@@ -59,7 +60,7 @@ function applyAuth(records: Records, command: AuthCommand, at: At): Applied<Auth
       records.put(table.certificatesKey(command.user), at.wallMs);
       return done('user', command.user);
     case 'use-token':
-      return useToken(records, command);
+      return useToken(records, command, at);
     case 'set-mode':
       return setMode(records, command);
     default:
@@ -191,11 +192,17 @@ function endToken(records: Records, id: number): Applied<AuthResult> {
 }
 
 /** Marks a join token as used. The token is kept until it expires, so that the node can retry after a lost response. */
-function useToken(records: Records, { hash: bytes, by }: CommandOf<'use-token'>): Applied<AuthResult> {
+function useToken(
+  records: Records,
+  { hash: bytes, by }: CommandOf<'use-token'>,
+  at: At,
+): Applied<AuthResult> {
   const hash = binaryText(bytes, 0, bytes.length);
   const token = table.getToken(records, hash);
   if (token?.joins !== true)
     return refuse('unknown-token', 'the token has ended, was taken back, or is not of this cluster');
+  const expiry = describeExpiryAt('token', token.endsWallMs, at);
+  if (expiry !== undefined) return refuse('unknown-token', expiry);
   if (token.usedBy !== undefined && token.usedBy !== by)
     return refuse('token-used', 'another node has joined with this token: each one needs its own');
   table.putToken(records, hash, { ...token, usedBy: by });

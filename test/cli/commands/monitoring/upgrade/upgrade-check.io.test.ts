@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
+import { checkTokens } from '../../../../../cli/commands/monitoring/upgrade/operator-tasks.ts';
 import { upgradeChecks } from '../../../../../cli/commands/monitoring/upgrade/upgrade-checks.ts';
 import { connect } from '../../../../../src/client/client.ts';
-import { PROTOCOL_VERSION } from '../../../../../src/lib/base/version.ts';
+import { DAY_MS } from '../../../../../src/lib/base/time-units.ts';
+import { PROTOCOL_VERSION, PROTOCOL_18 } from '../../../../../src/lib/base/version.ts';
 import { InProcessCluster } from '../../../../node/in-process-cluster.ts';
 import { until } from '../../../../support/until.ts';
 import { run } from '../../../run-cli.ts';
@@ -76,4 +78,31 @@ test('the upgrade check names the command that gives the alerts role of release 
   const [, repair = ''] = /the role alerts needs --read queue: `npx kvorum (.*)`/.exec(stdout) ?? [];
   expect(await run(repair.split(' '), { endpoints })).toMatchObject({ status: 0 });
   expect(await run(['upgrade', 'check'], { endpoints })).toMatchObject({ status: 0 });
+});
+
+test('the upgrade check names the overdue tokens that an earlier release still accepts', async () => {
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
+  for (const [user, options] of Object.entries({
+    ann: { ttlMs: DAY_MS },
+    bob: { ttlMs: 3 * DAY_MS },
+    eve: {},
+  })) {
+    await client.auth.addUser(user);
+    await client.auth.createToken(user, options);
+  }
+  const reports = await client.statusAll();
+  const counts = { clusterWallMs: Date.now() + 2 * DAY_MS };
+  const check = (protocol: number) =>
+    checkTokens(
+      { client, call: { timeoutMs: 60_000, signal: new AbortController().signal } },
+      reports.map((report) =>
+        'status' in report ? { ...report, status: { ...report.status, protocol, counts } } : report,
+      ),
+    );
+  expect(await check(PROTOCOL_18)).toMatchObject({
+    state: 'note',
+    detail: expect.stringMatching(/: \d+ \(ann\)\. /),
+  });
+  expect(await check(PROTOCOL_VERSION)).toMatchObject({ state: 'ready' });
 });
