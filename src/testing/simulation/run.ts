@@ -1,6 +1,7 @@
 import { decodeInternal } from '../../core/machine/framework/internal-command.ts';
 import { MVCC_BYTES_MAX } from '../../core/machine/framework/limits.ts';
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
+import type { RootState } from '../../core/machine/framework/root-records.ts';
 import { isBuiltIn } from '../../core/machine/root/built-in-requests.ts';
 import { createRoot, type Root } from '../../core/machine/root/root.ts';
 import { createTimedRoot } from '../../core/machine/root/time-limit/timed-root.ts';
@@ -118,6 +119,16 @@ const COLLECTIONS_SHARE = 0.15;
 const WORKFLOWS_SHARE = 0.25;
 const ELECTION_RUNS_SHARE = 0.08;
 
+/** Every so many seeds, the revision and the log time start just below 2^32, and cross it within seconds. */
+export const AGED_SEED_INTERVAL = 37;
+const AGED_STATE: RootState = {
+  index: 0,
+  timeMs: 2 ** 32 - 2_000,
+  revision: 2 ** 32 - 20,
+  compactedRevision: 2 ** 32 - 20,
+  historyBytes: 0,
+};
+
 function names(machines: readonly AnyMachine[]): readonly string[] {
   return machines.map(({ name }) => name);
 }
@@ -152,6 +163,7 @@ export function builtInSubject(swarm: Swarm, seed = 0): Subject {
       { name: 'quotas', isForEveryNode: true, check: checkQuotas },
     ],
     erases: features.chance(ERASURES_SHARE),
+    ...(seed > 0 && seed % AGED_SEED_INTERVAL === 0 && { startState: AGED_STATE }),
   };
   const extended = features.chance(COLLECTIONS_SHARE) ? withCollections(subject) : subject;
   return features.chance(WORKFLOWS_SHARE) ? withDefinedWorkflows(extended) : extended;
@@ -198,7 +210,8 @@ export function runSeed(
 }
 
 /** Builds a simulated cluster that runs the state machines of the system under test. */
-export function buildWorld(seed: number, swarm: Swarm, { machines, upgradeFrom }: Subject): World {
+export function buildWorld(seed: number, swarm: Swarm, subject: Subject): World {
+  const { machines, upgradeFrom, startState } = subject;
   const { historyRevisionsMax: revisionsMax } = swarm.limits;
   const past = { ageMs: revisionsMax * AGE_MS_PER_REVISION, bytesMax: MVCC_BYTES_MAX };
   const history = { ...DEFAULT_HISTORY_LIMITS, revisionsMax, past };
@@ -217,6 +230,7 @@ export function buildWorld(seed: number, swarm: Swarm, { machines, upgradeFrom }
     bareRoot: rootOf(builtIn),
     oldRoot: old && rootOf([...builtIn, ...old]),
     codec: msgpackCodec,
+    startState,
     timed: (root, limit) => createTimedRoot(machinesOf.get(root) ?? [], () => limit, undefined, history),
   });
 }
@@ -336,13 +350,13 @@ function checkInvariants(world: World, nodes: readonly SimulatedNode[], { invari
   }
 }
 
-function checkHistory(world: World, { workloads }: Subject, revision: Revision): void {
+function checkHistory(world: World, { workloads, startState }: Subject, revision: Revision): void {
   const { calls, watchers } = world;
   const { reference } = world.safety;
   markHistory(world);
   checkOrder(calls);
   checkExactlyOnce(calls, reference);
-  checkLogTime(calls, reference);
+  checkLogTime(calls, reference, startState?.timeMs);
   checkSessionsLive(reference);
   checkRolloutHistory(reference);
   checkRestoredState(reference.tree);

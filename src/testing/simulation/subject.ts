@@ -1,4 +1,5 @@
 import type { AnyMachine } from '../../core/machine/framework/machine.ts';
+import type { RootState } from '../../core/machine/framework/root-records.ts';
 import type { ReadRecords } from '../../core/records/records.ts';
 import type { SeededRandom } from '../../lib/base/seeded-random.ts';
 import type { Swarm } from './faults/swarm.ts';
@@ -16,6 +17,8 @@ export interface Subject {
   readonly erases?: boolean;
   /** @internal Starts processes that keep running after the faults have stopped. */
   readonly drive?: (world: World, random: SeededRandom) => void;
+  /** @internal The revision and log time at which the cluster starts, instead of 0. */
+  readonly startState?: RootState;
   /** @internal Adapts the configuration that the seed has drawn. */
   readonly adapt?: (swarm: Swarm) => Swarm;
 }

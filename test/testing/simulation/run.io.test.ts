@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { replayCommand, runSeed } from '../../../src/testing/simulation/run.ts';
+import { readRootState, type RootState } from '../../../src/core/machine/framework/root-records.ts';
+import {
+  replayCommand,
+  runSeed,
+  AGED_SEED_INTERVAL,
+  builtInSubject,
+} from '../../../src/testing/simulation/run.ts';
+import type { Workload } from '../../../src/testing/simulation/workloads/workload.ts';
 import { BASE } from './check-seeds.ts';
 
 test('a crash that loses a received snapshot takes back nothing that a client saw', () => {
@@ -37,4 +44,27 @@ test('the replay command of a run contains its options', () => {
   expect(replayCommand({ seed: 7, nodes: 5, seconds: 20, faults: ['crash', 'drop'] })).toBe(
     'npm run sim -- --seed 7 --nodes 5 --seconds 20 --faults crash,drop',
   );
+});
+
+test('some seeds start just below 2^32, and their revision and log time cross it', () => {
+  const reached: RootState[] = [];
+  const options = { seed: AGED_SEED_INTERVAL, nodes: 3, seconds: 5, faults: [] };
+  const { failure } = runSeed(options, (swarm, seed) => {
+    const subject = builtInSubject(swarm, seed);
+    const observer: Workload = {
+      name: 'end',
+      next: () => undefined,
+      check: ({ reference }) => void reached.push(subject.startState!, readRootState(reference.tree)),
+    };
+    return {
+      ...subject,
+      workloads: [...subject.workloads, observer],
+      adapt: () => ({ ...swarm, clients: { ...swarm.clients, operationsPerSecond: 100 } }),
+    };
+  });
+  expect(failure).toBeUndefined();
+  expect(reached.map(({ revision, timeMs }) => [revision > 2 ** 32, timeMs > 2 ** 32])).toEqual([
+    [false, false],
+    [true, true],
+  ]);
 });

@@ -13,7 +13,6 @@ interface Stamped {
 const NAME = 'log time';
 /** Tolerance in ms, since both timestamps are rounded to whole ms. */
 const ROUNDING_MS = 2;
-const BEGINNING: Stamped = { index: 0, timeMs: 0, callUs: 0, returnUs: 0 };
 
 /**
  * Checks that log time (the timestamps of log entries) never runs faster than the fastest clock. Between two
@@ -25,6 +24,7 @@ const BEGINNING: Stamped = { index: 0, timeMs: 0, callUs: 0, returnUs: 0 };
 export function checkLogTime(
   calls: readonly CallRecord[],
   { entries }: Pick<CommittedHistory, 'entries'>,
+  startMs = 0,
 ): void {
   const stamped: Stamped[] = [];
   for (const { call, answer, callUs, returnUs } of calls) {
@@ -33,7 +33,7 @@ export function checkLogTime(
     if (timeMs !== undefined) stamped.push({ index: answer.index, timeMs, callUs, returnUs });
   }
   stamped.sort((a, b) => a.index - b.index);
-  let before = BEGINNING;
+  let before: Stamped = { index: 0, timeMs: startMs, callUs: 0, returnUs: 0 };
   for (const each of stamped) {
     const passedMs = ((each.returnUs - before.callUs) / 1000) * CLOCK_RATE_MAX + ROUNDING_MS;
     const advancedMs = each.timeMs - before.timeMs;

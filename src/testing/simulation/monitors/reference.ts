@@ -4,6 +4,8 @@ import {
   writeMembers,
   readRootState,
   readVersion,
+  type RootState,
+  writeRootState,
 } from '../../../core/machine/framework/root-records.ts';
 import type { Root } from '../../../core/machine/root/root.ts';
 import { decodeToApply } from '../../../core/machine/root/txn/txn-chunks.ts';
@@ -32,7 +34,10 @@ export interface ReferenceEntry {
 }
 
 /** The subset of the reference model that is needed to check a run's history. */
-export type CommittedHistory = Pick<Reference, 'entries' | 'effectOf' | 'changesOf' | 'eventsOf' | 'tree'>;
+export type CommittedHistory = Pick<Reference, 'entries' | 'effectOf' | 'changesOf' | 'eventsOf' | 'tree'> & {
+  /** Sum of all jumps of the nodes' wall clocks, in ms. */
+  readonly clockJumpsMs?: number;
+};
 
 const NAME = 'exactly once';
 
@@ -52,6 +57,8 @@ export class Reference implements CommittedChanges {
   readonly #ledger: Ledger;
   /** Number of retries that were served from their session's cached result. */
   retries = 0;
+  /** @internal See `CommittedHistory`. */
+  clockJumpsMs = 0;
   /** Entry in which each command took effect, by session and sequence. */
   readonly #effects = new Map<string, ReferenceEntry>();
   #index: Index = 0;
@@ -62,6 +69,13 @@ export class Reference implements CommittedChanges {
     this.#root = root;
     this.#codec = codec;
     this.#ledger = ledger;
+  }
+
+  /** @internal Replaces the empty state. The change counts as part of the first entry. */
+  startFrom(state: RootState): void {
+    writeRootState(this.tree, state);
+    this.#noteChanges(1);
+    this.#revision = state.revision;
   }
 
   get index(): Index {
@@ -144,10 +158,10 @@ export class Reference implements CommittedChanges {
 
   #noteChanges(index: Index): void {
     const changes = this.tree.takeChanges();
-    this.#changes.set(
-      index,
-      Array.from(changes, (change) => this.#noteChange(change)),
-    );
+    this.#changes.set(index, [
+      ...this.changesOf(index),
+      ...Array.from(changes, (change) => this.#noteChange(change)),
+    ]);
     changes.close();
   }
 

@@ -1,3 +1,5 @@
+import { SESSION_MS } from '../../../../core/machine/features/shop/shop-limits.ts';
+import { DAY_MS } from '../../../../lib/base/time-units.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, type ShopRead, type ShopRule, type ShopStep } from './shop-step.ts';
 
@@ -32,11 +34,13 @@ export class SessionsEnd implements ShopRule {
   }
 
   /** Checks the result of a session lookup by token. */
-  read({ index, query, answer }: ShopRead): void {
+  read({ index, query, answer }: ShopRead, clockJumpsMs = 0): void {
     if (query.kind !== 'read-session' || answer.kind !== 'session') return;
     const known = this.#tokens.get(String(query.tokenHash)) ?? 0;
     const expected = this.#live.has(known) ? known : undefined;
     const found = answer.session?.sessionId;
+    // No run lasts a day, so only jumps of about a session's lifetime let it expire by the wall clock.
+    if (found === undefined && clockJumpsMs > SESSION_MS - DAY_MS) return;
     claimAt(found === expected, { index }, () => `a read found session ${found}, by the books ${expected}`);
   }
 
