@@ -194,3 +194,20 @@ test('express-session: a save keeps the whole lifetime, although the stored cook
   }
   await kv.delete('session/rolling');
 });
+
+test('express-session: a session ends at its last renewed deadline, even if its key remains', async () => {
+  const store = load('./session-store.js').sessionStore(clients[0]);
+  const data = { cookie: { originalMaxAge: 3_600_000 }, user: 'ann' };
+  vi.useFakeTimers({ toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const getAfter = (ms: number) => {
+    vi.setSystemTime(Date.now() + ms);
+    return promisify(store.get)('dated');
+  };
+  await promisify(store.set)('dated', data);
+  expect(await getAfter(3_000_000)).toMatchObject(data);
+  await promisify(store.touch)('dated', { ...data, user: 'outdated' });
+  expect(await getAfter(3_000_000)).toMatchObject(data);
+  expect(await getAfter(600_000)).toBeNull();
+  await kv.delete('session/dated');
+});
