@@ -1,6 +1,6 @@
 /**
  * Injects clock and disk faults inside a node's process, for hosts without the tools to inject them from outside.
- * `NODE_OPTIONS=--import=…` loads this file into every thread of the node, before any other code. It patches `Date` and
+ * `NODE_OPTIONS=--import=…` loads this file into every thread of the node, before any other code. It patches the clocks and
  * the writes of `node:fs`, and reads the current faults from two small files. It uses none of the node's code.
  */
 
@@ -23,6 +23,7 @@ const REREAD_INTERVAL_MS = 100;
 const { readFileSync, appendFileSync, fdatasyncSync, fstatSync, openSync, writeSync } = fs;
 const RealDate = Date;
 const realNow = Date.now.bind(Date);
+const realMonotonicMs = performance.now.bind(performance);
 
 /**
  * Returns a getter for the content of the file that an environment variable names. It rereads the file at most ten
@@ -34,7 +35,7 @@ function watched<T>(variable: string, initial: T, parse: (text: string) => T): (
   let readMs = -Infinity;
   let value = initial;
   return () => {
-    const nowMs = performance.now();
+    const nowMs = realMonotonicMs();
     if (nowMs - readMs < REREAD_INTERVAL_MS) return value;
     readMs = nowMs;
     try {
@@ -46,7 +47,10 @@ function watched<T>(variable: string, initial: T, parse: (text: string) => T): (
   };
 }
 
-const offsetMs = watched('KVORUM_CLOCK_FILE', 0, (text) => 1000 * Number(text));
+const offsets = watched('KVORUM_CLOCK_FILE', { wallMs: 0, monotonicMs: 0 }, (text) => {
+  const [wallMs = 0, monotonicMs = 0] = text.split(' ').map((seconds) => 1000 * Number(seconds));
+  return { wallMs, monotonicMs };
+});
 const disk = watched<ShimmedDisk>('KVORUM_DISK_FILE', {}, (text) => JSON.parse(text) as ShimmedDisk);
 
 let notedMs = -Infinity;
@@ -68,12 +72,15 @@ function shimClock(): void {
     }
 
     static override now(): number {
-      const offset = offsetMs();
+      const offset = offsets().wallMs;
       if (offset !== 0) noteShift();
       return Math.round(realNow() + offset);
     }
   }
   globalThis.Date = ShiftedDate as DateConstructor;
+  const atStart = offsets();
+  performance.now = () => realMonotonicMs() + (offsets().monotonicMs - atStart.monotonicMs);
+  Object.defineProperty(performance, 'timeOrigin', { value: performance.timeOrigin + atStart.wallMs });
 }
 
 function count(what: string): void {

@@ -6,8 +6,8 @@ import { launch } from './command.ts';
 export class LoneNode implements AsyncDisposable {
   readonly #process: ChildProcess;
 
-  constructor(flags: readonly string[]) {
-    this.#process = launch(['node', ...flags]);
+  constructor(flags: readonly string[], env: NodeJS.ProcessEnv = process.env) {
+    this.#process = launch(['node', ...flags], undefined, env);
     // Drain the pipes, so that a full pipe does not block the node.
     this.#process.stdout?.resume();
     this.#process.stderr?.resume();
