@@ -225,3 +225,12 @@ test('a header that yields the key is no title, although a later cell names the 
   const { documents } = await (await importer())('a.csv', 'name\nid\n', '--key-field id --key-from name');
   expect(documents).toEqual([{ id: '["id"]', name: 'id' }]);
 });
+
+test('rows of data are no title, although a later one has the name of the key field', async () => {
+  const imported = await (await importer())('a.csv', 'code,lang\nUS,en\nID,id\nDE,de\n', '--key-field id');
+  expect(imported).toMatchObject({
+    status: 2,
+    documents: [],
+    stderr: expect.stringContaining('lacks the key field'),
+  });
+});
