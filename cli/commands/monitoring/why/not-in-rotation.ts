@@ -105,7 +105,7 @@ export function explainRotation(
       first?.status === 'passing'
         ? 'Register it with the port on which it listens, and with a weight above 0.'
         : first?.status === 'draining' || first?.wasDrained === true
-          ? `A drain lasts until the instance registers again. If an operator drained it, \`npx kvorum service drain ${shellQuote(service)} ${shellQuote(first.id)} --undo\` brings it back.`
+          ? `Readiness ends no drain, and only its agent's API ends a maintenance mode. If an operator drained it, \`npx kvorum service drain ${shellQuote(service)} ${shellQuote(first.id)} --undo\` brings it back.`
           : hasCheck
             ? 'Fix the problem that the check reports; the instance comes back automatically.'
             : 'Restart it, or check the end of its log: `npx kvorum logs` shows the logs on this host.',
