@@ -72,15 +72,22 @@ function expireBacklog(
 ): RootState {
   const { rules, tree, logged, place, progress } = entry;
   let reached = state;
-  for (let left = recordsMax; left > 0; left -= ROUND_RECORDS) {
+  for (let left = recordsMax; left > 0;) {
     if (!hasPassed(deadlineOf(machine, tree).ms, logged.timeMs - 1)) break;
     if (progress?.begins(machine.name, reached) === false) break;
     const size = Math.min(left, ROUND_RECORDS);
+    let expired = 0;
     const round: AnyMachine = {
       ...machine,
-      expire: (records, at) => machine.expireBacklog?.(records, at, size) ?? [],
+      expire: (records, at) => {
+        const events = machine.expireBacklog?.(records, at, size) ?? [];
+        expired = events.length;
+        return events;
+      },
     };
     reached = runExpire(round, tree, reached, new AppliedAt(tree, reached, logged, place), rules.history);
+    // A lease expires with all its keys, so a round can exceed its size.
+    left -= Math.max(size, expired);
   }
   return reached;
 }

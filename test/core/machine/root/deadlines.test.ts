@@ -28,3 +28,15 @@ test.each([
   expect(expiredBy(PROTOCOL_18, commands)).toBe(256);
   expect(expiredBy(SINCE.expiryPerWrite, commands)).toBe(256 + more);
 });
+
+test('the keys of an expired lease count towards what a bulk write expires', () => {
+  const store = new Store(builtInMachines()).upgrade();
+  for (const lease of ['1', '2', '3', '4', '5'].map((digit) => digit.repeat(8))) {
+    store.run('kvorum-lease', { kind: 'grant', id: lease, ttlMs: 5_000 });
+    const success = puts(`a${lease}/`, 1_000).map(({ ttlMs: _, ...put }) => ({ ...put, lease }));
+    store.run('kvorum-txn', { kind: 'txn', success });
+  }
+  store.timeMs += 6_000;
+  store.run('kvorum-txn', { kind: 'txn', success: puts('b', 1_000) });
+  expect(store.tree.space('kv').count('a', 'b')).toBe(3_000);
+});
