@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
+import { connect } from '../../../src/client/client.ts';
 import { run } from '../../cli/run-cli.ts';
 import { startService } from '../../service/fixture.ts';
 import { cases } from '../../support/cases.ts';
@@ -135,4 +136,22 @@ test('a rejected update keeps a valid one that was still waiting for the cluster
   for (const change of [{ Tags: ['valid'] }, REJECTED]) await agent.put(REGISTER, { ...DB, ...change });
   await fixture.cluster.startNode(1);
   await expect.poll(async () => (await registry.lookup('db'))[0]?.tags).toEqual(['valid']);
+});
+
+test('an update outlasts an outage that is longer than the timeout, and a deregistration cancels it', async () => {
+  const { fixture, registry, statusOf } = await setUp();
+  const client = connect(fixture.cluster.address(1), { timeoutMs: 3_000, onConnection: () => undefined });
+  onTestFinished(() => client.close());
+  const agent = await fixture.agent({ client });
+  for (const service of [DB, { Name: 'web', Port: 80 }]) await agent.put(REGISTER, service);
+  await until('the registrations', async () => (await statusOf('db')) && statusOf('web'));
+  await fixture.cluster.stop(1);
+  await agent.put(REGISTER, { Name: 'web', Port: 81 });
+  await agent.put(REGISTER, { ...DB, Check: { ...DB.Check, TTL: '2h' } });
+  await agent.put('/v1/agent/service/deregister/db');
+  // This call fails after the update's first attempt.
+  await expect(client.kv.get('a')).rejects.toThrow();
+  await fixture.cluster.startNode(1);
+  await expect.poll(async () => (await registry.lookup('web'))[0]?.port).toBe(81);
+  await expect.poll(() => statusOf('db')).toBeUndefined();
 });
