@@ -52,7 +52,7 @@ test('at an agent, the status follows the model under drains, checks, maintenanc
     await agent.put(REGISTER, DB);
     await settle();
     for (const [kind, isOn] of generated) {
-      if (kind === 'drain') await drain(isOn, 'db', 'db', '--agent', String(agent.server.url));
+      if (kind === 'drain') await drain(isOn, 'db', 'db', '--agent', agent.server.url);
       if (kind === 'failure') await agent.put(`/v1/agent/check/${isOn ? 'fail' : 'pass'}/alive`);
       if (kind === 'service') await agent.put(`/v1/agent/service/maintenance/db?enable=${isOn}`);
       if (kind === 'host') await agent.put(`/v1/agent/maintenance?enable=${isOn}`);
@@ -111,7 +111,7 @@ test('a drain is stored and read as in release 0.18, and an undo prints the resu
   const first = await fixture.agent({ directory });
   await first.put(REGISTER, DB);
   await until('the registration', () => statusOf('db'));
-  await drain(true, 'db', 'db', '--agent', String(first.server.url));
+  await drain(true, 'db', 'db', '--agent', first.server.url);
   await first.stop();
   const file = join(directory, 'services', readdirSync(join(directory, 'services'))[0]!);
   const { isDrained: _, ...earlier } = JSON.parse(readFileSync(file, 'utf8'));
@@ -123,7 +123,7 @@ test('a drain is stored and read as in release 0.18, and an undo prints the resu
   await agent.put('/v1/agent/service/maintenance/db?enable=false');
   expect((await agent.request('/v1/agent/checks')).body).toHaveProperty('_service_maintenance:db');
   await agent.put('/v1/agent/service/maintenance/db?enable=true');
-  await expect.poll(() => drain(false, 'db', 'db', '--agent', String(agent.server.url))).toBe('draining');
+  await expect.poll(() => drain(false, 'db', 'db', '--agent', agent.server.url)).toBe('draining');
 });
 
 test('a rejected update keeps a valid one that was still waiting for the cluster', async () => {
@@ -150,7 +150,7 @@ test('an update outlasts an outage that is longer than the timeout, and a deregi
   await agent.put(REGISTER, { ...DB, Check: { ...DB.Check, TTL: '2h' } });
   await agent.put('/v1/agent/service/deregister/db');
   // This call fails after the update's first attempt.
-  await expect(client.kv.get('a')).rejects.toThrow();
+  await expect(client.kv.get('a')).rejects.toHaveProperty('code');
   await fixture.cluster.startNode(1);
   await expect.poll(async () => (await registry.lookup('web'))[0]?.port).toBe(81);
   await expect.poll(() => statusOf('db')).toBeUndefined();

@@ -11,7 +11,7 @@ import type { ExternalHost, HostNote, TaggedAddress } from '../catalog/host-note
 import { checksIn, type CheckDefinition, noteOfCheck } from '../checks/check-definition.ts';
 import { ConsulError } from '../http/consul-error.ts';
 import { inLowerCase } from '../http/consul-request.ts';
-import { type LowerFields, numberIn, objectIn, textIn, textsIn } from '../http/lower-fields.ts';
+import { itemText, type LowerFields, numberIn, objectIn, textIn, textsIn } from '../http/lower-fields.ts';
 
 /** A service as it was registered with this agent. */
 export interface ServiceDefinition extends Pick<HostNote, 'socketPath' | 'locality'> {
@@ -122,8 +122,7 @@ export function requireName(name: string): string {
 /** @param name - field that holds a map of strings with user-defined keys */
 export function metaIn(fields: LowerFields, name: string = 'meta'): Readonly<Record<string, string>> {
   return Object.fromEntries(
-    // Go decodes a null in a map of strings as the empty string.
-    Object.entries(objectIn(fields, name)).map(([key, value]) => [key, value === null ? '' : String(value)]),
+    Object.entries(objectIn(fields, name)).map(([key, value]) => [key, itemText(value)]),
   );
 }
 

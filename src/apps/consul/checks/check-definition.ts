@@ -2,7 +2,15 @@ import type { InstanceCheck } from '../../../core/machine/features/registry/regi
 import { readDuration } from '../../../lib/text/duration.ts';
 import type { CheckNote } from '../catalog/host-note.ts';
 import { ConsulError } from '../http/consul-error.ts';
-import { listIn, type LowerFields, numberIn, objectIn, textIn, textsIn } from '../http/lower-fields.ts';
+import {
+  listIn,
+  itemText,
+  type LowerFields,
+  numberIn,
+  objectIn,
+  textIn,
+  textsIn,
+} from '../http/lower-fields.ts';
 
 export type CheckStatus = InstanceCheck['status'];
 
@@ -182,7 +190,7 @@ function headersIn(fields: LowerFields): Readonly<Record<string, string | readon
   const headers = objectIn(fields, 'header');
   return Object.fromEntries(
     Object.entries(headers).map(([name, given]) => {
-      const values = [given ?? []].flat().map((value: unknown) => (value === null ? '' : String(value)));
+      const values = [given ?? []].flat().map(itemText);
       // A request has one `Host` header, and Node rejects a list for it.
       return [name, /^host$/i.test(name) ? (values[0] ?? '') : values];
     }),

@@ -49,3 +49,9 @@ export function listIn(fields: LowerFields, name: string): readonly LowerFields[
 function fieldError(name: string, what: string): ConsulError {
   return new ConsulError(400, `Request decode failed: the field ${JSON.stringify(name)} must be ${what}`);
 }
+
+/** Reads an item of a list or map of strings. Go decodes a null there as the empty string. */
+export function itemText(value: unknown): string {
+  const text = String(value);
+  return value === null ? '' : text;
+}
