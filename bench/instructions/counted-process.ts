@@ -12,5 +12,5 @@ void Promise.all([import('./operations.ts'), import('./run-operation.ts')]).then
 
 /** A forked process inherits the count so far, and valgrind prints it when that process exits, here after a failed exec. */
 function printCount(): void {
-  spawnSync('./no-such-program', { stdio: 'inherit' });
+  spawnSync(`${process.execPath}.missing`, { stdio: 'inherit' });
 }

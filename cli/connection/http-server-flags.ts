@@ -1,12 +1,8 @@
 /** What the commands share that serve HTTP as a registered service. */
 
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import type { ServeOptions } from '../../src/apps/shared/open-server.ts';
 import type { Client } from '../../src/client/client.ts';
-import {
-  DEREGISTER_AFTER_MAX_MS,
-  DEREGISTER_AFTER_MIN_MS,
-} from '../../src/core/machine/features/registry/registry-limits.ts';
 import { errorStack, StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
 import { parseListenHost } from '../../src/lib/process/wildcard-address.ts';
@@ -49,12 +45,9 @@ export function addHttpServerFlags(command: Command, port: number): Command {
 }
 
 export function heartbeatGraceOption(): Option {
-  const summary = 'how long the instance keeps its traffic while its heartbeats cannot reach the cluster';
-  return new Option('--heartbeat-grace <time>', summary).argParser((text) => {
-    const graceMs = parseTime(text);
-    if (graceMs >= DEREGISTER_AFTER_MIN_MS && graceMs <= DEREGISTER_AFTER_MAX_MS) return graceMs;
-    throw new InvalidArgumentError('It must be from 1s to 7d.');
-  });
+  const summary =
+    'how long the instance keeps its traffic while its heartbeats cannot reach the cluster, 1s to 7d';
+  return new Option('--heartbeat-grace <time>', summary).argParser(parseTime);
 }
 
 export function httpServerOptions({

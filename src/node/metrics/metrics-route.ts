@@ -98,8 +98,7 @@ function nodeMetrics({
     ...(Number.isFinite(freeBytes)
       ? [single('gauge', 'kvorum_disk_free_bytes', 'Free space on the disk of the node.', freeBytes)]
       : []),
-    alarmMetric('kvorum_alarms', 'code', alarms),
-    alarmMetric('kvorum_alarms_by_kind', 'kind', alarms),
+    ...alarmMetrics(alarms),
     ...metrics.requests.metrics,
     failedLogins(metrics),
     metrics.quotaRefusals.metric,
@@ -162,15 +161,25 @@ function backupLogMetrics(counts: NodeStatus['counts']): readonly Metric[] {
   ];
 }
 
-function alarmMetric(name: string, label: 'code' | 'kind', alarms: NodeStatus['alarms']): Metric {
-  const values = alarms.flatMap((alarm) => alarm[label] ?? []);
-  return {
-    kind: 'gauge',
-    name,
-    help: `Alarms of the node by their ${label}. The status of the node describes them.`,
-    samples: [...new Set(values)].map((value) => ({
-      labels: { [label]: value },
-      value: values.filter((each) => each === value).length,
-    })),
-  };
+function alarmMetrics(alarms: NodeStatus['alarms']): readonly Metric[] {
+  return [
+    {
+      kind: 'gauge',
+      name: 'kvorum_alarms',
+      help: 'Alarms of the node by their code. The status of the node describes them.',
+      samples: [...new Set(alarms.map(({ code }) => code))].map((code) => ({
+        labels: { code },
+        value: alarms.filter((alarm) => alarm.code === code).length,
+      })),
+    },
+    {
+      kind: 'gauge',
+      name: 'kvorum_alarms_by_kind',
+      help: 'Alarms of the node by their kind. The status of the node describes them.',
+      samples: [...new Set(alarms.flatMap(({ kind }) => kind ?? []))].map((kind) => ({
+        labels: { kind },
+        value: alarms.filter((alarm) => alarm.kind === kind).length,
+      })),
+    },
+  ];
 }

@@ -125,9 +125,9 @@ test('`field` types have a shape, and zod 3 has none', () => {
     'output',
   );
   expect(checkShape(shape, { tags: ['a', 'c'], other: 1 }, undefined)).toEqual([
-    { isError: true, message: 'tags.1 must be "a" or "b", not "c"' },
-    { isError: false, message: 'the schema has no field other' },
-    { isError: false, message: 'the schema requires id' },
+    { isError: true, path: 'tags.1', message: 'tags.1 must be "a" or "b", not "c"' },
+    { isError: false, path: 'other', message: 'the schema has no field other' },
+    { isError: false, path: 'id', message: 'the schema requires id' },
   ]);
   expect(readShape(z3.object({ id: z3.string() }), 'output')).toEqual(ANY);
 });
