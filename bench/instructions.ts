@@ -4,6 +4,7 @@
  */
 
 import { execFile, spawnSync } from 'node:child_process';
+import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
@@ -14,15 +15,20 @@ import { aligned } from './report/table.ts';
 import { scriptFlags } from './script-flags.ts';
 import { builtCommit } from './targets/built-commit.ts';
 
-const VALGRIND_FLAGS = ['--tool=cachegrind', '--cache-sim=no', '--cachegrind-out-file=/dev/null'];
-/** With these, V8 compiles and collects garbage at the same points in every run. */
-const PREDICTABLE_FLAGS = [
-  '--predictable',
-  '--predictable-gc-schedule',
-  '--no-incremental-marking',
-  '--hash-seed=1',
-  '--random-seed=1',
+/** Compilations and full garbage collections are left out: they are rare and large, so chance would decide their share. */
+const VALGRIND_FLAGS = [
+  '--tool=callgrind',
+  '--instr-atstart=no',
+  '--dump-before=uv_loadavg',
+  '--toggle-collect=v8::internal::Compiler::CompileOptimized*',
+  '--toggle-collect=v8::internal::Heap::MarkCompact()',
+  '--collect-atstart=yes',
 ];
+/** With these, V8 compiles and collects garbage at the same points in every run. */
+const PREDICTABLE_FLAGS = ['--predictable', '--no-incremental-marking', '--hash-seed=1', '--random-seed=1'];
+/** Prevents `rep movsb` and `rep stosb`, for which valgrind counts one instruction per byte. */
+const GLIBC_TUNABLES =
+  'glibc.cpu.x86_rep_movsb_threshold=0x7fffffff:glibc.cpu.x86_rep_stosb_threshold=0x7fffffff';
 const OWN_ROOT = resolve('.');
 const NAMES = Object.keys(OPERATIONS);
 
@@ -59,14 +65,17 @@ console.log(
 
 async function count(program: string, name: string, { steps, perStep }: Operation): Promise<number> {
   const node = [process.execPath, ...HEAP_FLAGS, ...PREDICTABLE_FLAGS, program, name];
-  const env = { PATH: process.env['PATH'] };
-  const { stderr } = await promisify(execFile)('valgrind', [...VALGRIND_FLAGS, ...node], { env });
-  // The last count is that of the whole process.
-  const [start, end] = Array.from(stderr.matchAll(/I\s+refs:\s+([\d,]+)/g), ([, digits = '']) =>
-    Number(digits.replaceAll(',', '')),
-  ).slice(-3, -1);
-  if (start === undefined || end === undefined) throw new Error(`valgrind printed no counts: ${stderr}`);
-  return Math.round((end - start) / (steps * perStep));
+  const env = { PATH: process.env['PATH'], GLIBC_TUNABLES };
+  const profile = `${program}.${name}`;
+  // The first dump ends where the counted steps begin.
+  const counted = `${profile}.2`;
+  rmSync(counted, { force: true });
+  await promisify(execFile)('valgrind', [...VALGRIND_FLAGS, `--callgrind-out-file=${profile}`, ...node], {
+    env,
+  });
+  const total = /^totals: (\d+)/m.exec(readFileSync(counted, 'utf8'))?.[1];
+  if (total === undefined) throw new Error(`${counted} has no total`);
+  return Math.round(Number(total) / (steps * perStep));
 }
 
 async function bundleCommit(commit: string): Promise<string> {

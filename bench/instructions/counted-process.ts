@@ -1,16 +1,20 @@
-/** The process that valgrind runs. Its argument names an operation. */
+/** The process that callgrind runs. Its argument names an operation. */
 
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
+import { loadavg } from 'node:os';
 
 // A node's modules are also imported dynamically, which changes how they are bundled.
 void Promise.all([import('./operations.ts'), import('./run-operation.ts')]).then(
   ([{ OPERATIONS }, { runOperation }]) => {
     const operation = OPERATIONS[process.argv[2] ?? ''];
-    if (operation !== undefined) runOperation(operation, printCount);
+    if (operation !== undefined) runOperation(operation, countInstructions);
   },
 );
 
-/** A forked process inherits the count so far, and valgrind prints it when that process exits, here after a failed exec. */
-function printCount(): void {
-  spawnSync(`${process.execPath}.missing`, { stdio: 'inherit' });
+/** Callgrind writes and resets its count at each call of `loadavg`. Without instrumentation, the rest runs much faster. */
+function countInstructions(run: () => void): void {
+  execFileSync('vgdb', [`--pid=${process.pid}`, 'instrumentation', 'on'], { stdio: 'ignore' });
+  loadavg();
+  run();
+  loadavg();
 }

@@ -27,8 +27,8 @@ const KEYS = 10_000;
 const INSTANCES = 1_000;
 const BATCHES = 4;
 const HOUR_MS = 3_600_000;
-const SERIAL = { steps: 4_000, warmUpRounds: 4, perStep: 1, stepMs: 1 } as const;
-const BATCHED = { steps: 80, warmUpRounds: 4, perStep: BATCHES * BATCH_WRITES_MAX, stepMs: 5 } as const;
+const SERIAL = { steps: 2_000, warmUpRounds: 7, perStep: 1, stepMs: 1 } as const;
+const BATCHED = { steps: 40, warmUpRounds: 5, perStep: BATCHES * BATCH_WRITES_MAX, stepMs: 5 } as const;
 
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'single-put': {
@@ -57,7 +57,6 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'watch-event': {
     description: 'a batched put with its event',
     ...BATCHED,
-    steps: 50,
     prepare: (client) => {
       client.watch('bench/');
       return prepareBatches(client);
@@ -84,7 +83,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   order: {
     description: 'an order, one at a time',
     ...SERIAL,
-    steps: 1_500,
+    steps: 700,
     prepare: prepareOrders,
     countDone: countResults(({ kind }) => kind === 'order'),
   },

@@ -9,9 +9,9 @@ const SETTLE_MS = 2_000;
 /**
  * Runs the warm-up and the counted steps of an operation, and checks their results.
  *
- * @param mark - called before and after the counted steps
+ * @param count - runs and counts the last round
  */
-export function runOperation(operation: Operation, mark: () => void): void {
+export function runOperation(operation: Operation, count: (run: () => void) => void): void {
   const { steps, warmUpRounds, perStep, stepMs, prepare, countDone } = operation;
   const cluster = new VirtualCluster();
   const client = new VirtualClient(cluster);
@@ -20,14 +20,16 @@ export function runOperation(operation: Operation, mark: () => void): void {
     cluster.responses.length = 0;
     const messages = Array.from({ length: steps }, (_, step) => encode(round * steps + step));
     cluster.advance(SETTLE_MS);
-    if (round === warmUpRounds) mark();
-    for (const message of messages) {
-      cluster.receive(message);
-      cluster.advance(stepMs);
-    }
-    cluster.advance(SETTLE_MS);
+    const run = (): void => {
+      for (const message of messages) {
+        cluster.receive(message);
+        cluster.advance(stepMs);
+      }
+      cluster.advance(SETTLE_MS);
+    };
+    if (round < warmUpRounds) run();
+    else count(run);
   }
-  mark();
   const done = client.takeFrames().reduce((sum, frame) => sum + countDone(frame), 0);
   assert(done === steps * perStep, `all ${steps * perStep} operations succeed, not only ${done}`);
   assert(new Set(cluster.revisions).size === 1, 'all replicas have applied them');
