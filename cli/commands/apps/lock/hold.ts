@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/user-program.ts';
 import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
+import { checkArguments } from '../../../../src/lib/platform/programs.ts';
 import { connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
@@ -48,6 +49,7 @@ function lockTakenError(name: string): CommandFailure {
 }
 
 function runLocked(name: string, words: readonly string[], flags: HoldFlags): Promise<void> {
+  checkArguments(words);
   return withClient(flags, async ({ client, call, signal }) => {
     await client.ready(call);
     if (flags.wait === undefined) releaseWarnings();
