@@ -82,8 +82,11 @@ test('a program receives all arguments unchanged', async () => {
 test.runIf(IS_WINDOWS)('a batch file receives its arguments unchanged, or is refused', async () => {
   const project = await connectedProject();
   expect(JSON.parse(await project.run('exec -- forward', ...AWKWARD))).toEqual(AWKWARD);
-  for (const [at, line] of ['exec', 'lock a', 'queue work mails', 'run --service app --restart'].entries())
-    expect(await project.start(`${line} -- ./forward`, UNQUOTABLE[at]!).ended).toMatchObject({
+  const lines = ['exec', 'lock a', 'queue work mails', 'run --service app --restart', 'watch a', 'dev'];
+  for (const [at, line] of lines.entries())
+    expect(
+      await project.start(`${line} -- ./forward`, UNQUOTABLE[at % UNQUOTABLE.length]!).ended,
+    ).toMatchObject({
       status: 2,
       stdout: '',
       stderr: expect.stringContaining('is a batch file'),
