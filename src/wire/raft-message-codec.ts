@@ -111,14 +111,17 @@ const ENTRY_FIELDS = 3;
 
 /** Converts a Raft message to its row: the array of its field values, starting with its kind number. */
 export function messageRow(message: Message): FrameFields {
-  const head = [MESSAGE_KINDS[message.kind], message.from, message.to, message.term];
+  const { from, to, term } = message;
+  const kind = MESSAGE_KINDS[message.kind];
+  const head = [kind, from, to, term];
   switch (message.kind) {
+    // Every write sends these two, and spreading `head` is slow.
     case 'append-request': {
       const { previous, commitIndex } = message;
-      return [...head, previous.index, previous.term, commitIndex, flatEntries(message)];
+      return [kind, from, to, term, previous.index, previous.term, commitIndex, flatEntries(message)];
     }
     case 'append-accepted':
-      return [...head, message.matchIndex];
+      return [kind, from, to, term, message.matchIndex];
     case 'machines': {
       const modules = message.modules?.map(({ name, version, paths }) => [name, version, paths]);
       return [...head, message.names, message.asks, ...(modules === undefined ? [] : [modules])];
@@ -136,7 +139,7 @@ export function messageRow(message: Message): FrameFields {
       const { entries } = message;
       return [
         ...head,
-        entries.flatMap(({ index, term, kind, data }) => [index, term, ENTRY_KINDS[kind], data]),
+        entries.flatMap((entry) => [entry.index, entry.term, ENTRY_KINDS[entry.kind], entry.data]),
       ];
     }
     default:

@@ -71,6 +71,6 @@ export class Outbox {
       this.#immediate.push(held.message);
       released += 1;
     }
-    this.#held.splice(0, released);
+    if (released > 0) this.#held.splice(0, released);
   }
 }

@@ -1,3 +1,4 @@
+import { takeAll } from '../../../lib/base/take-all.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { Message, SnapshotRequest } from '../../raft/message.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -66,12 +67,12 @@ export class SnapshotTraffic {
 
   /** Messages to send since the last call. */
   takeMessages(): readonly Message[] {
-    return this.#send.splice(0);
+    return takeAll(this.#send);
   }
 
   /** Returns the disk operations for an incoming snapshot (`StageStep`) that were queued since the last call. */
   takeStage(): readonly StageStep[] {
-    return this.#stage.splice(0);
+    return takeAll(this.#stage);
   }
 
   #receive(chunk: SnapshotRequest, host: SnapshotHost): void {
