@@ -12,8 +12,14 @@ export interface Rules {
   readonly machines: ReadonlyMap<string, AnyMachine>;
   readonly builtIn: BuiltInMachines;
   /** State machines with deadlines, which are checked before every command. */
-  readonly expiring: readonly AnyMachine[];
+  readonly expiring: readonly ExpiringMachine[];
   readonly history: EventHistoryLimits;
+}
+
+interface ExpiringMachine {
+  readonly machine: AnyMachine;
+  /** Its space, if the deadline cached there alone decides whether it is due: it has no versions and no backoff. */
+  readonly cachedIn: string | undefined;
 }
 
 /** The position of a command in the log. */

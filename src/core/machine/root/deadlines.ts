@@ -19,7 +19,7 @@ import { hasOutdated, MVCC_LIMITS } from '../store/history/history.ts';
 import { MVCC } from '../store/history/mvcc-requests.ts';
 import type { AppliedEntry, Rules } from './applied-entry.ts';
 import { isBatch, isBuiltIn } from './built-in-requests.ts';
-import { deadlineOf, hasPassed, isDue, runExpire } from './run-machine.ts';
+import { deadlineOf, hasPassed, isDue, isKnownIdle, runExpire } from './run-machine.ts';
 import { isExpirySuspended } from './time-limit/entry-progress.ts';
 import { activeMachine } from './versions/active-machine.ts';
 
@@ -43,7 +43,9 @@ export function expireDue(entry: AppliedEntry, state: RootState, hasTimeMoved: b
   const backlogMax = version < SINCE.expiryPerWrite ? 0 : shared + countBulkWrites(builtIn, logged);
   if (!isRoundDue && backlogMax === 0) return state;
   let reached = state;
-  for (const each of expiring) {
+  for (const { machine: each, cachedIn } of expiring) {
+    if (progress === undefined && cachedIn !== undefined && isKnownIdle(tree.space(cachedIn), logged))
+      continue;
     const hasShare = backlogMax > 0 && builtIn.get(each.name)?.expireBacklog !== undefined;
     if (!isRoundDue && !hasShare) continue;
     const machine = activeMachine(each, tree);

@@ -2,6 +2,7 @@
 
 import { InvariantError } from '../../../lib/base/assert.ts';
 import { SINCE } from '../../../lib/base/version.ts';
+import type { RecordSpace } from '../../records/record-space.ts';
 import type { RecordTree } from '../../records/record-tree.ts';
 import { sizeOf, type ValueLimits } from '../../records/size-of.ts';
 import type { CommandOutcome, CommandRefusal } from '../framework/command.ts';
@@ -207,6 +208,12 @@ export function isDue(machine: AnyMachine, tree: RecordTree, now: Pick<At, 'time
   if (machine.expire === undefined) return false;
   const backoff = backoffOf(machine, tree);
   return backoff === undefined ? hasWork(machine, tree, now) : backoff.retryMs <= now.timeMs;
+}
+
+/** Whether the cached deadline of these records has not passed. Unlike `isDue`, it reads no field of the state machine. */
+export function isKnownIdle({ derived }: RecordSpace, now: Pick<At, 'timeMs' | 'wallMs'>): boolean {
+  const next = derived as Deadline | undefined;
+  return next !== undefined && !hasPassed(next.ms, now.timeMs) && !hasPassed(next.wallMs, now.wallMs);
 }
 
 function hasWork(
