@@ -57,7 +57,10 @@ function sizeOfObject(value: object, depth: number): number {
   if (Array.isArray(value)) {
     let bytes = 0;
     // An index loop is faster than `for of`. Both read an array hole as undefined.
-    for (let at = 0; at < value.length; at++) bytes += sizeOf(value[at], depth + 1);
+    for (let at = 0; at < value.length; at++) {
+      const item: unknown = value[at];
+      bytes += typeof item === 'number' ? NUMBER_BYTES : sizeOf(item, depth + 1);
+    }
     return bytes;
   }
   const prototype: unknown = Object.getPrototypeOf(value);

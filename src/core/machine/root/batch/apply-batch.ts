@@ -1,4 +1,3 @@
-import type { RecordSpace } from '../../../records/record-space.ts';
 import type { RecordTree } from '../../../records/record-tree.ts';
 import { sizeOf } from '../../../records/size-of.ts';
 import type { At } from '../../framework/machine.ts';
@@ -32,28 +31,27 @@ export function applyBatch(
   history: EventHistoryLimits,
   applyWrite: (state: RootState, write: BatchWrite, plain: PlainPuts | undefined) => MachineStep,
 ): MachineStep {
-  prefetchBatch(tree.space(KV), batch);
+  const records = tree.space(KV);
+  const hashes = keyHashesOf(batch);
+  // Prefetching lets the CPU cache misses of the puts overlap.
+  if (batch.count >= PREFETCH_WRITES_MIN || records.isFarApart) records.table.lookAhead(hashes);
   const plain = new PlainPuts(tree, at, history);
   const result: (number | WriteOutcome)[] = [];
   let state = before;
-  for (const reader = new BatchReader(batch); reader.next();) {
-    const { item } = reader;
+  const reader = new BatchReader(batch);
+  for (let each = 0; reader.next(); each++) {
+    const { item, isPacked, keyFrom: from, keyTo: to } = reader;
     if (item.kind === 'refused') {
       result.push(item);
       continue;
     }
-    const step = applyWrite(state, item, reader.isPacked ? plain : undefined);
+    if (isPacked) records.seek(item.key, { bytes: batch.bytes, from, to }, hashes[each] ?? 0);
+    const step = applyWrite(state, item, isPacked ? plain : undefined);
     state = step.state;
     addOutcome(result, step);
   }
   const outcome = { kind: 'applied', result, revision: state.revision, index: at.index } as const;
   return { state, outcome, added: undefined, resultBytes: sizeOf(result) };
-}
-
-/** Prefetches the records of a batch's packed puts, so that their CPU cache misses overlap. */
-function prefetchBatch(records: RecordSpace, batch: Batch): void {
-  if (batch.count < PREFETCH_WRITES_MIN && !records.isFarApart) return;
-  records.table.lookAhead(keyHashesOf(batch));
 }
 
 function addOutcome(outcomes: (number | WriteOutcome)[], { outcome }: MachineStep): void {
