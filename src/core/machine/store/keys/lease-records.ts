@@ -61,12 +61,13 @@ export function rescheduleExpiryCheck(records: Records, lease: LeaseRecord): voi
 
 /** Removes a lease. Returns the keys that were attached to it. */
 export function removeLease(records: Records, lease: LeaseRecord): readonly string[] {
-  const keys = [...keysOf(records, lease.id)];
-  for (const key of keys) records.delete(`a${lease.id}k${key}`);
+  const prefix = `a${lease.id}k`;
+  const attached = Array.from(records.range(prefix, `a${lease.id}l`), ([key]) => key);
+  for (const key of attached) records.delete(key);
   records.delete(queueKey(lease));
   records.delete(`l${lease.id}`);
   records.put('n', countLeases(records) - 1);
-  return keys;
+  return attached.map((key) => key.slice(prefix.length));
 }
 
 export function countLeases(records: ReadRecords): number {
