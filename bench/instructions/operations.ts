@@ -1,5 +1,4 @@
 import { BATCH_WRITES_MAX, packBatch } from '../../src/core/machine/root/batch/batch-requests.ts';
-import { LEASE_KEYS_MAX } from '../../src/core/machine/store/keys/kv-limits.ts';
 import type { KvPut } from '../../src/core/machine/store/keys/kv-types.ts';
 import { LEASES } from '../../src/core/machine/store/keys/lease-requests.ts';
 import { PASSWORD_HASH } from '../../src/testing/simulation/workloads/shop/login-traffic.ts';
@@ -88,19 +87,17 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     countDone: countResults(({ kind }) => kind === 'order'),
   },
   revocation: {
-    description: `the revocation of a lease with ${LEASE_KEYS_MAX} keys`,
+    description: `the revocation of a lease with ${KEYS} keys`,
     steps: 1,
     warmUpRounds: 1,
     perStep: 1,
     stepMs: 1,
-    prepare: (client) => (step) => {
+    prepare: (client) => () => {
       const { id } = client.run<{ id: string }>(LEASES, { kind: 'grant', ttlMs: HOUR_MS });
-      // The lease of the warm-up is smaller, to save time.
-      const keys = step === 0 ? KEYS : LEASE_KEYS_MAX;
-      putAll(client, keys, (at) => ({ kind: 'put', key: keyOf(at, keys), value: VALUE, lease: id }));
+      putAll(client, KEYS, (at) => ({ ...putOf(at), lease: id }));
       return client.commands(LEASES, { kind: 'revoke', id });
     },
-    countDone: countResults(({ keys }) => keys === LEASE_KEYS_MAX),
+    countDone: countResults(({ keys }) => keys === KEYS),
   },
 };
 
