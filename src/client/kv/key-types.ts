@@ -107,7 +107,10 @@ export interface ListOptions extends Omit<ScanOptions, keyof KvFilter | 'reverse
 }
 
 export interface DeleteRangeOptions extends WriteOptions {
-  /** Whether a range of more than 10,000 keys may be deleted non-atomically, in several revisions. */
+  /**
+   * Whether a range of more than 10,000 keys may be deleted non-atomically, in several revisions. While other clients
+   * wait, the parts after the first are smaller, unless the call has a `timeoutMs` or a `fence`.
+   */
   readonly inParts?: boolean;
 }
 

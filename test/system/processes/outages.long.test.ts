@@ -225,7 +225,7 @@ test("every cell of the manual's table of outages is true", { timeout: 600_000 }
   await check(probes);
 
   let heal: () => void = ignore;
-  await check(probes, 'Cut', async () => {
+  await check(probes, 'Services partitioned', async () => {
     heal = site.network.inject(
       IDS.map((id) => ['client', id]),
       { cut: true },
@@ -242,12 +242,12 @@ test("every cell of the manual's table of outages is true", { timeout: 600_000 }
 
   await check(probes, 'No quorum', () => kill(nodes.slice(1)));
   await until('the report', () => servers.running[0]!.stderr().includes('the store is unavailable'));
-  await check(probes, 'No node', () => kill(nodes));
+  await check(probes, 'All nodes down', () => kill(nodes));
   await kill(servers.running);
   servers = site.servers();
   probes = { ...servers.probes, ...site.application('third') };
   await until('the restart', async () => (await probes['Gateway, with `heartbeatGraceMs`']!()) === 'works');
-  await check(probes, 'Restart meanwhile');
+  await check(probes, 'Starts during the outage');
   nodes = site.nodes();
   await check(probes);
 
