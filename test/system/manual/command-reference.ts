@@ -2,8 +2,9 @@
 
 import type { EventEmitter } from 'node:events';
 import { availableParallelism, hostname } from 'node:os';
-import type { Argument, Command, Option } from 'commander';
+import { type Argument, Command, type Option } from 'commander';
 import { fieldOf, loadProgram } from '../../../cli/commands/clusters/up/load-site.ts';
+import { addConfirmFlags } from '../../../cli/input/confirm.ts';
 import { EXIT_MEANINGS, exitStatusHelp } from '../../../cli/output/exit-status.ts';
 import { CONNECTION_GROUP } from '../../../cli/output/help-page.ts';
 import { createProgram } from '../../../cli/program.ts';
@@ -31,6 +32,8 @@ const COMMON_FLAGS = visibleOptions(
     'ttl is a command',
   ),
 ).filter((option) => isConnectionFlag(option) || ['json', 'quiet'].includes(option.name()));
+/** The flags of destructive commands. The index describes them once too. */
+const CONFIRM_FLAGS = addConfirmFlags(new Command()).options;
 
 /** The pages of the reference, with the names of their commands and help groups. A command's name comes first. */
 export const COMMAND_TOPICS: Readonly<Record<string, readonly string[]>> = {
@@ -73,6 +76,9 @@ export function commandIndex(): string {
     table(['Flag', 'Description'], COMMON_FLAGS.filter((option) => !isConnectionFlag(option)).map(flagRow)),
     '## Connection flags',
     table(['Flag', 'Description'], COMMON_FLAGS.filter(isConnectionFlag).map(flagRow)),
+    '## Confirmation flags',
+    'A destructive command has these flags if its section names them.',
+    table(['Flag', 'Description'], CONFIRM_FLAGS.map(flagRow)),
   ]);
 }
 
@@ -114,9 +120,9 @@ export async function clusterSections(): Promise<string> {
 /** @param earlier - the commands above this one on its page */
 function commandSection(command: Command, earlier: readonly Command[]): readonly string[] {
   const options = visibleOptions(command);
-  const own = options.filter(
-    (option) => option.description !== 'print JSON' && !isAmong(option, COMMON_FLAGS),
-  );
+  const confirms = CONFIRM_FLAGS.every((option) => isAmong(option, options));
+  const shared = confirms ? [...COMMON_FLAGS, ...CONFIRM_FLAGS] : COMMON_FLAGS;
+  const own = options.filter((option) => option.description !== 'print JSON' && !isAmong(option, shared));
   const rows = [
     ...command.registeredArguments
       .filter(({ description }) => description !== '')
@@ -133,6 +139,7 @@ function commandSection(command: Command, earlier: readonly Command[]): readonly
     aliases.length === 0 ? '' : `Aliases: ${aliases.join(', ')}.`,
     subcommands.length === 0 ? '' : `Subcommands: ${subcommands.join(', ')}.`,
     rows.length === 0 ? '' : table([hasArguments ? 'Argument or flag' : 'Flag', 'Description'], rows),
+    confirms ? '`--dry-run` previews; `--yes` [confirms](../commands.md#confirmation-flags).' : '',
     subcommands.length === 0 ? missingFlags(options) : '',
     // Each subcommand has its own examples.
     subcommands.length === 0 ? formatExamples(command) : '',
