@@ -11,8 +11,8 @@ export type Exit = [status: number | null, signal: NodeJS.Signals | null];
 
 const WINDOWS_EXTENSIONS = ['.com', '.exe', '.bat', '.cmd'];
 const CRASH_SIGNALS: readonly unknown[] = ['SIGABRT', 'SIGSEGV', 'SIGBUS', 'SIGILL', 'SIGFPE'];
-/** Their exit statuses on Windows: abort, fail-fast, access violation, illegal instruction and division by zero. */
-const CRASH_STATUSES = [3, 0xc000_0409, 0xc000_0005, 0xc000_001d, 0xc000_0094];
+/** Their exception codes on Windows: fail-fast (abort), access violation, illegal instruction and division by zero. */
+const CRASH_STATUSES = [0xc000_0409, 0xc000_0005, 0xc000_001d, 0xc000_0094];
 /** Exit statuses of a process that Ctrl-C or `taskkill` has terminated on Windows. */
 const CONTROL_C_STATUS = 0xc000_013a;
 const TASKKILL_STATUS = 1;
@@ -123,8 +123,7 @@ export function exitOf(child: ChildProcess): Exit {
 /** Names the failure in native code that has terminated a process; undefined if there was none. */
 export function crashOf([status, signal]: Exit): string | undefined {
   if (status === null) return CRASH_SIGNALS.includes(signal) ? String(signal) : undefined;
-  const isCrash = process.platform === 'win32' && CRASH_STATUSES.includes(status);
-  return isCrash ? `0x${status.toString(16)}` : undefined;
+  return CRASH_STATUSES.includes(status) ? `0x${status.toString(16)}` : undefined;
 }
 
 /**
