@@ -3,11 +3,15 @@
 import { type Command, Option } from 'commander';
 import type { ServeOptions } from '../../src/apps/shared/open-server.ts';
 import type { Client } from '../../src/client/client.ts';
+import {
+  DEREGISTER_AFTER_MAX_MS,
+  DEREGISTER_AFTER_MIN_MS,
+} from '../../src/core/machine/features/registry/registry-limits.ts';
 import { errorStack, StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
 import { parseListenHost } from '../../src/lib/process/wildcard-address.ts';
 import type { JoinOptions } from '../../src/service/join.ts';
-import { parseListenPort, parsePause, parseTime, timeOption } from '../input/parsers.ts';
+import { parseListenPort, parsePause, timeOption, timeParser } from '../input/parsers.ts';
 import { note } from '../output/output.ts';
 
 export interface HttpServerFlags {
@@ -47,7 +51,8 @@ export function addHttpServerFlags(command: Command, port: number): Command {
 export function heartbeatGraceOption(): Option {
   const summary =
     'how long the instance keeps its traffic while its heartbeats cannot reach the cluster, 1s to 7d';
-  return new Option('--heartbeat-grace <time>', summary).argParser(parseTime);
+  const parse = timeParser({ min: DEREGISTER_AFTER_MIN_MS, max: DEREGISTER_AFTER_MAX_MS });
+  return new Option('--heartbeat-grace <time>', summary).argParser(parse);
 }
 
 export function httpServerOptions({

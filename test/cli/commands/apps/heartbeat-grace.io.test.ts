@@ -3,7 +3,7 @@ import { RemoteService } from '../../../../src/service/calls/remote-service.ts';
 import { setUp } from '../../../client/fixture.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/until.ts';
-import { start } from '../../run-cli.ts';
+import { run, start } from '../../run-cli.ts';
 
 const SERVER = `require('node:http').createServer((_, r) => r.end()).listen(Number(process.env.PORT), '127.0.0.1')`;
 
@@ -28,4 +28,15 @@ test.each([
   await expect.poll(async () => (await remote.fetch('/livez')).status).toBe(200);
   running.process.kill('SIGTERM');
   await running.ended;
+});
+
+test.each(['14d', '500ms'])('`run` refuses a grace of %s before it starts the program', async (grace) => {
+  const { endpoints } = (await setUp(1)).cluster;
+  const flags = ['--service', 'web', '--port', String((await freePorts(1))[0]), '--heartbeat-grace', grace];
+  const ended = await run(['run', ...flags, '--', process.execPath, '-p', '"started"'], { endpoints });
+  expect(ended).toMatchObject({
+    status: 2,
+    stdout: '',
+    stderr: expect.stringContaining('--heartbeat-grace'),
+  });
 });
