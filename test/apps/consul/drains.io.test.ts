@@ -155,3 +155,19 @@ test('an update outlasts an outage that is longer than the timeout, and a deregi
   await expect.poll(async () => (await registry.lookup('web'))[0]?.port).toBe(81);
   await expect.poll(() => statusOf('db')).toBeUndefined();
 });
+
+test('a rejected check changes nothing, and the service still reports its health', async () => {
+  const { fixture, statusOf } = await setUp();
+  const agent = await fixture.agent();
+  const Checks = Array.from({ length: 32 }, (_, at) => ({ ...DB.Check, CheckID: `web-${at}` }));
+  for (const service of [DB, { Name: 'web', Port: 80, Checks }]) await agent.put(REGISTER, service);
+  await until('the registrations', async () => (await statusOf('db')) && statusOf('web'));
+  const before = (await agent.request('/v1/agent/checks')).body;
+  const surplus = { ID: 'alive', Name: 'alive', TTL: '1h', ServiceID: 'web' };
+  expect(await agent.put('/v1/agent/check/register', surplus)).toMatchObject({ status: 400 });
+  expect((await agent.request('/v1/agent/checks')).body).toEqual(before);
+  expect(await agent.put('/v1/agent/check/register', { ...surplus, ID: 'web-0' })).toMatchObject({
+    status: 200,
+  });
+  await expect.poll(() => statusOf('web')).toBe('critical');
+});
