@@ -304,4 +304,8 @@ test('an import accepts the enum values of an older shape with a warning, and no
   expect(await load('1,paused,2')).toMatchObject(ended(0, 'by the newest schema, status must be'));
   expect(await load('2,pasued,1')).toMatchObject(ended(2, 'not "pasued"'));
   expect(await all('things')).toEqual([{ id: 1, status: 'paused', level: 2 }]);
+  const rows = file('a.jsonl', '{"id":3,"level":1}\n{"id":4,"status":"paused","level":1}\n');
+  expect((await kvorum(`import things ${rows} --yes`)).stderr).toMatch(
+    /requires status.*newest schema, status/s,
+  );
 });
