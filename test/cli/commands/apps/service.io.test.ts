@@ -96,3 +96,20 @@ test('a user must confirm before an instance is removed or replaced, or the last
   expect(await ask('rm api one', 'yes\n')).toMatchObject({ status: 0 });
   expect(await client.registry.lookup('api')).toEqual([]);
 });
+
+test('register --keep warns once its token is refused', async () => {
+  const { cluster, client } = await setUp(1);
+  await client.auth.addUser('ada', { roles: ['admin'] });
+  const created = await client.auth.createToken('ada');
+  if (created.kind === 'refused') throw new Error(created.message);
+  const { id, token } = created;
+  const keep = start(['service', 'add', 'api', '127.0.0.1:80', '--ttl', '1s', '--keep'], {
+    endpoints: cluster.endpoints,
+    env: { KVORUM_TOKEN: token },
+  });
+  await until('the registration', () => keep.stderr().includes('until Ctrl-C'));
+  await client.auth.revokeToken(id);
+  await expect.poll(keep.stderr).toMatch(/warning: heartbeats fail: .*token/);
+  keep.process.kill('SIGTERM');
+  await keep.ended;
+});
