@@ -108,15 +108,9 @@ function lackOfSpace(
 }
 
 /** Refuses a command that needs a later cluster version. At this release's version, every command is supported. */
-function isSupported(
-  command: Command,
-  { root, leadership, maintenance: { versions } }: WriteContext,
-): Checked {
+function isSupported(command: Command, { root, maintenance: { versions } }: WriteContext): Checked {
   if (versions.cluster >= PROTOCOL_VERSION) return command;
-  const refusal = versions.refuse(`this command of ${command.machine}`, root.versionNeeded(command));
-  if (refusal === undefined) return command;
-  // The entries that a new leader has yet to apply may raise the version.
-  return leadership.isServing ? refusal : { code: 'TOO_BUSY', message: 'the new leader is applying its log' };
+  return versions.refuse(`this command of ${command.machine}`, root.versionNeeded(command)) ?? command;
 }
 
 /** Refuses a custom command that not every member can apply, or a transaction that contains one. */
