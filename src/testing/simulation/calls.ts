@@ -1,5 +1,6 @@
 import type { SessionStamp } from '../../core/machine/framework/command.ts';
 import type { Consistency } from '../../core/replica/shared/input.ts';
+import type { ReplicaReply } from '../../core/replica/shared/output.ts';
 import type { ErrorCode } from '../../lib/base/errors.ts';
 import type { Index, Revision } from '../../lib/base/flavor.ts';
 
@@ -25,6 +26,9 @@ export interface CallRecord {
   readonly answer: SimulatedAnswer;
 }
 
+/** A node's reply, with the `wallMs` of `SimulatedAnswer`. */
+export type TimedReply = ReplicaReply & { readonly wallMs?: number | undefined };
+
 /** Outcome of a call. */
 export type SimulatedAnswer =
   | {
@@ -34,6 +38,8 @@ export type SimulatedAnswer =
       readonly index: Index;
       /** Maximum staleness of a query's result: 0 if it is up to date, undefined if unknown. */
       readonly staleMs?: number | undefined;
+      /** @internal The cluster's wall-clock time at the node that responded. */
+      readonly wallMs?: number | undefined;
     }
   /** The call definitely had no effect. */
   | { readonly kind: 'refused'; readonly code: ErrorCode }

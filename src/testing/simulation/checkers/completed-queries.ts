@@ -6,6 +6,7 @@ export interface CompletedQuery<Query, Answer> {
   readonly index: Index;
   readonly query: Query;
   readonly answer: Answer;
+  readonly wallMs?: number | undefined;
 }
 
 /** The completed queries to one state machine, for a checker that compares them while it replays the log. */
@@ -17,7 +18,7 @@ export class CompletedQueries<Query, Answer> {
     this.#queries = calls
       .flatMap(({ call, answer }) =>
         call.machine === machine && call.kind === 'query' && answer.kind === 'ok'
-          ? [{ index: answer.index, query: call.body as Query, answer: answer.result as Answer }]
+          ? [{ ...answer, query: call.body as Query, answer: answer.result as Answer }]
           : [],
       )
       .sort((a, b) => a.index - b.index);

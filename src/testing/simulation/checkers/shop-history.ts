@@ -46,7 +46,7 @@ export function checkShopHistory(calls: readonly CallRecord[], reference: Commit
   const readUntil = (index: number): void => {
     for (const read of reads.before(index)) {
       checkRead(read, steps.shop);
-      sessions.read(read, reference.clockJumpsMs);
+      sessions.read(read);
     }
   };
   for (const entry of reference.entries.values()) {

@@ -111,7 +111,8 @@ export class Requests {
     const pending = this.#pending.get(given.caller);
     assert(pending !== undefined, 'a caller is answered once');
     this.#pending.delete(given.caller);
-    const reply = this.#readGuarantees.judge(node, pending.call, pending.askedUs, given);
+    const judged = this.#readGuarantees.judge(node, pending.call, pending.askedUs, given);
+    const reply = { ...judged, wallMs: node.replica?.clusterWallMs(node.clock.now(events.nowUs)) };
     const aborted = reply.kind === 'error' && pending.call.kind === 'query' && events.nowUs > pending.askedUs;
     if (aborted && reply.code !== 'TOO_BUSY') marks.count('read given up by a node that no longer leads');
     safety.answered(pending.call, reply, this.#dependencies.upgrade?.rootOf(node));

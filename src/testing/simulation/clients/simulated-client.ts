@@ -2,11 +2,10 @@ import type { Command, SessionStamp } from '../../../core/machine/framework/comm
 import { SESSION_WINDOW } from '../../../core/machine/framework/limits.ts';
 import type { Principal } from '../../../core/machine/framework/requests.ts';
 import type { Input } from '../../../core/replica/shared/input.ts';
-import type { ReplicaReply } from '../../../core/replica/shared/output.ts';
 import { ERROR_FACTS, type ErrorCode } from '../../../lib/base/errors.ts';
 import type { NodeId } from '../../../lib/base/flavor.ts';
 import type { SeededRandom } from '../../../lib/base/seeded-random.ts';
-import type { SimulatedAnswer, SimulatedCall, CallRecord } from '../calls.ts';
+import type { SimulatedAnswer, SimulatedCall, CallRecord, TimedReply } from '../calls.ts';
 import type { WatcherDependencies } from './watcher.ts';
 
 export interface SimulatedClientDependencies extends Pick<
@@ -22,7 +21,7 @@ export interface SimulatedClientDependencies extends Pick<
     node: NodeId,
     call: SimulatedCall,
     makeInput: (caller: number) => Input,
-    answer: (reply: ReplicaReply) => void,
+    answer: (reply: TimedReply) => void,
   ): void;
   settled(record: CallRecord): void;
 }
@@ -240,10 +239,10 @@ export class SimulatedClient {
     });
   }
 
-  #onReply(pending: Pending, attempt: number, reply: ReplicaReply): void {
+  #onReply(pending: Pending, attempt: number, reply: TimedReply): void {
     if (reply.kind === 'result') {
-      const { result, revision, index, staleMs } = reply;
-      this.#settle(pending, { kind: 'ok', result, revision, index, staleMs });
+      const { result, revision, index, staleMs, wallMs } = reply;
+      this.#settle(pending, { kind: 'ok', result, revision, index, staleMs, wallMs });
       return;
     }
     const { code, leader } = reply;

@@ -20,7 +20,6 @@ export interface NemesisDependencies extends MemberNemesisDependencies {
   readonly clients: readonly SimulatedClient[];
   readonly readers: readonly WatchReader[];
   readonly calmed: boolean;
-  readonly safety: { readonly reference: { clockJumpsMs: number } };
   drift(node: SimulatedNode, rate: number): void;
   retire(node: SimulatedNode): void;
   /** Every configuration that may be in force: the last committed one, and those of the running nodes. */
@@ -74,7 +73,6 @@ export class Nemesis {
         return this.#resolveTarget(action.target).stallDisk(action.lastsMs);
       case 'clock-jump':
         this.#resolveTarget(action.target).clock.jumpWall(action.byMs);
-        this.#dependencies.safety.reference.clockJumpsMs += Math.abs(action.byMs);
         return;
       case 'client-crash':
         this.#dependencies.clients[action.client % this.#dependencies.clients.length]?.crash();

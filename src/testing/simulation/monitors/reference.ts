@@ -34,10 +34,7 @@ export interface ReferenceEntry {
 }
 
 /** The subset of the reference model that is needed to check a run's history. */
-export type CommittedHistory = Pick<Reference, 'entries' | 'effectOf' | 'changesOf' | 'eventsOf' | 'tree'> & {
-  /** Sum of all jumps of the nodes' wall clocks, in ms. */
-  readonly clockJumpsMs?: number;
-};
+export type CommittedHistory = Pick<Reference, 'entries' | 'effectOf' | 'changesOf' | 'eventsOf' | 'tree'>;
 
 const NAME = 'exactly once';
 
@@ -57,8 +54,6 @@ export class Reference implements CommittedChanges {
   readonly #ledger: Ledger;
   /** Number of retries that were served from their session's cached result. */
   retries = 0;
-  /** @internal See `CommittedHistory`. */
-  clockJumpsMs = 0;
   /** Entry in which each command took effect, by session and sequence. */
   readonly #effects = new Map<string, ReferenceEntry>();
   #index: Index = 0;

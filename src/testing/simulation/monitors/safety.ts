@@ -4,11 +4,11 @@ import type { AppendRequest, Message, SnapshotRequest } from '../../../core/raft
 import type { SizedRecord } from '../../../core/records/record-view.ts';
 import type { Replica } from '../../../core/replica/replica.ts';
 import type { Input } from '../../../core/replica/shared/input.ts';
-import type { Output, ReplicaReply } from '../../../core/replica/shared/output.ts';
+import type { Output } from '../../../core/replica/shared/output.ts';
 import { decodeAck, decodeChunk } from '../../../core/replica/snapshots/snapshot-chunk.ts';
 import type { Codec } from '../../../lib/base/codec.ts';
 import type { Index, NodeId, Term } from '../../../lib/base/flavor.ts';
-import type { CallRecord } from '../calls.ts';
+import type { CallRecord, TimedReply } from '../calls.ts';
 import { deepEqual } from '../deep-equal.ts';
 import type { SimulatedNode } from '../nodes/simulated-node.ts';
 import { AcknowledgedIsSent } from '../properties/acknowledged-is-sent.ts';
@@ -166,11 +166,13 @@ export class Safety {
    *
    * @param root - the state machines of the node that responded
    */
-  answered(call: CallRecord['call'], reply: ReplicaReply, root: Root = this.#root): void {
+  answered(call: CallRecord['call'], reply: TimedReply, root: Root = this.#root): void {
     if (reply.kind !== 'result' || call.kind !== 'query' || reply.index !== this.reference.index) return;
     const expected = root.query(this.reference.tree, call.machine, call.body);
+    const visible = (result: unknown): unknown =>
+      root.builtIn.get(call.machine)?.hideExpired?.(result, reply.wallMs ?? 0) ?? result;
     claim(
-      expected.kind === 'answered' && deepEqual(expected.result, reply.result),
+      expected.kind === 'answered' && deepEqual(visible(expected.result), reply.result),
       'reads are right',
       () => `a query of ${call.machine} at index ${reply.index} gave ${JSON.stringify(reply.result)}`,
     );

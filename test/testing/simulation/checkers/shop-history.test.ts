@@ -171,3 +171,24 @@ test('a product whose counts do not match its orders is detected', () => {
   if (stored !== undefined) log.tree.put(stored[0], { ...stored[1], stock: 2 });
   expect(() => checkShopRecords(log.tree)).toThrow('product 3: stock 2, reserved 0, sold 0 of 3');
 });
+
+test("a read must find a session exactly until it expires by the responding node's clock", () => {
+  const log = new PlainLog([shop]);
+  const user = { kind: 'register-user', name: 'ada', email: 'ada@example.com', passwordHash: PASSWORD_HASH };
+  for (const body of [user, logIn, { kind: 'renew-session', tokenHash: logIn.tokenHash }]) {
+    log.timeMs += 1_000;
+    log.submit({ kind: 'command', machine: 'shop', body });
+  }
+  const body = { kind: 'read-session', tokenHash: logIn.tokenHash };
+  const answer = log.submit({ kind: 'query', machine: 'shop', body, consistency: 'linearizable' });
+  if (answer.kind !== 'ok') throw new Error('the query has failed');
+  const found = answer.result as Extract<ShopResult, { kind: 'session' }>;
+  const read = (result: object, lateMs: number) => () => {
+    const wallMs = found.session.expiresWallMs + lateMs;
+    checkShopHistory([{ ...log.calls.at(-1)!, answer: { ...answer, result, wallMs } }], log);
+  };
+  expect(read(found, -1)).not.toThrow();
+  expect(read(found, 0)).toThrow('a read found session 4');
+  expect(read({ kind: 'session' }, -1)).toThrow('a read found session undefined');
+  expect(read({ kind: 'session' }, 0)).not.toThrow();
+});

@@ -1,10 +1,8 @@
-import { SESSION_MS } from '../../../../core/machine/features/shop/shop-limits.ts';
-import { DAY_MS } from '../../../../lib/base/time-units.ts';
 import { SINCE } from '../../../../lib/base/version.ts';
 import { claimAt, type ShopRead, type ShopRule, type ShopStep } from './shop-step.ts';
 
 /**
- * Rule: a session's token is valid until the session is closed, or its user changes the password or is deleted. A
+ * Rule: a session's token is valid until the session expires or is closed, or its user changes the password or is deleted. A
  * session starts only with the current password, and a password reset token works once.
  */
 export class SessionsEnd implements ShopRule {
@@ -12,6 +10,8 @@ export class SessionsEnd implements ShopRule {
   readonly #live = new Map<number, number>();
   /** Ids of the sessions for which the shop currently stores a token. */
   readonly #found = new Set<number>();
+  /** Wall-clock time in ms until which each session's start or last renewal has made it valid. */
+  readonly #expiries = new Map<number, number>();
   /** Session of each token. */
   readonly #tokens = new Map<string, number>();
   /** Log index at which each user's password was set. 0 if it was set under a release that did not record this index. */
@@ -34,18 +34,17 @@ export class SessionsEnd implements ShopRule {
   }
 
   /** Checks the result of a session lookup by token. */
-  read({ index, query, answer }: ShopRead, clockJumpsMs = 0): void {
+  read({ index, query, answer, wallMs = 0 }: ShopRead): void {
     if (query.kind !== 'read-session' || answer.kind !== 'session') return;
     const known = this.#tokens.get(String(query.tokenHash)) ?? 0;
-    const expected = this.#live.has(known) ? known : undefined;
+    const expected = this.#live.has(known) && wallMs < (this.#expiries.get(known) ?? 0) ? known : undefined;
     const found = answer.session?.sessionId;
-    // No run lasts a day, so only jumps of about a session's lifetime let it expire by the wall clock.
-    if (found === undefined && clockJumpsMs > SESSION_MS - DAY_MS) return;
     claimAt(found === expected, { index }, () => `a read found session ${found}, by the books ${expected}`);
   }
 
   #apply(step: ShopStep, { command, result }: NonNullable<ShopStep['asked']>): void {
     const passwordIndex = step.version < SINCE.userAccounts ? 0 : step.index;
+    if (result.kind === 'session') this.#expiries.set(result.session.sessionId, result.session.expiresWallMs);
     switch (command.kind) {
       case 'register-user':
         if (result.kind === 'user') this.#passwords.set(result.user.userId, passwordIndex);
