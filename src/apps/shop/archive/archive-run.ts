@@ -14,7 +14,6 @@ import type { ArchiveFile, Order, OrderPosition } from '../../../core/machine/fe
 import { StoreError } from '../../../lib/base/errors.ts';
 import { OperationError } from '../../../lib/base/operation-error.ts';
 import { requireDirectory, requireMounted } from '../../../lib/files/mounted-disk.ts';
-import { uniqueClusterId } from '../../../lib/text/cluster-name.ts';
 import { ArchiveDirectory, type PendingFile } from './archive-directory.ts';
 
 export interface ArchiveRunOptions {
@@ -165,8 +164,7 @@ async function clusterIdOf({ client, call }: ArchiveRunOptions): Promise<string>
   let failure: unknown;
   for (const endpoint of client.endpoints) {
     try {
-      const { clusterId, counts } = await client.status(endpoint, call);
-      return uniqueClusterId(clusterId, counts['clusterNumber'] ?? client.clusterNumber);
+      return client.uniqueClusterId(await client.status(endpoint, call));
     } catch (error) {
       failure = error;
     }

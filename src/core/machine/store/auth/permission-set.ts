@@ -1,4 +1,5 @@
 import { byteOrder } from '../../../../lib/base/binary-string.ts';
+import { partitionPoint } from '../../../../lib/base/partition-point.ts';
 import type { Permission, Verb } from '../../framework/requests.ts';
 import { LEASES } from '../keys/lease-requests.ts';
 import { EVERYTHING } from './auth-types.ts';
@@ -88,13 +89,7 @@ export class Spans {
 
   /** Returns the last key range that starts at or before `key`. */
   #lastFrom(key: string): Span | undefined {
-    let [low, high] = [0, this.#spans.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#spans[middle]?.from ?? '') <= key) low = middle + 1;
-      else high = middle;
-    }
-    return this.#spans[low - 1];
+    return this.#spans[partitionPoint(this.#spans, ({ from }) => from <= key) - 1];
   }
 }
 

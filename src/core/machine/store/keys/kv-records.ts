@@ -7,10 +7,7 @@ import type { KvEntry, KvLife, KvRecord } from './kv-types.ts';
 type KvNumbersRow = readonly [createRevision: number, modRevision: number, version: number];
 export type KvRow = readonly [...KvNumbersRow, value: Uint8Array, life?: KvLife];
 
-export interface KvNumbers extends Omit<KvRecord, 'value' | 'life'> {
-  /** Whether the key expires. */
-  readonly expires: boolean;
-}
+export type KvNumbers = Omit<KvRecord, 'value' | 'life'>;
 
 /** Reads the record of a key; undefined if the key does not exist. */
 export function getKv(records: ReadRecords, key: string): KvRecord | undefined {
@@ -26,7 +23,7 @@ export function getKvNumbers(records: Records, key: string): KvNumbers | undefin
 
 /** Converts the numbers of a stored row to named fields. */
 export function numbersIn([createRevision, modRevision, version]: KvNumbersRow | KvRow): KvNumbers {
-  return { createRevision, modRevision, version: Math.abs(version), expires: version < 0 };
+  return { createRevision, modRevision, version: Math.abs(version) };
 }
 
 /** Returns the value of a stored row. */

@@ -8,6 +8,7 @@
  */
 
 import { displayText } from '../../../../lib/base/binary-string.ts';
+import { partitionPoint } from '../../../../lib/base/partition-point.ts';
 import { RecordSpace } from '../../../records/record-space.ts';
 import type { ReadRecords } from '../../../records/records.ts';
 import type { ReadSpaces } from '../../../records/spaces.ts';
@@ -58,15 +59,8 @@ export class QuotaState {
 
   /** Returns the longest prefix of the key that has a quota. Its `parent` chain holds the other matching prefixes. */
   of(key: string): LimitedPrefix | undefined {
-    let [low, high] = [0, this.prefixes.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.prefixes[middle]?.prefix ?? '') <= key) low = middle + 1;
-      else high = middle;
-    }
-    // `prefixes[low - 1]` is the last prefix that does not sort after the key. Every prefix that matches the key is
-    // either that entry or in its `parent` chain.
-    let found = this.prefixes[low - 1];
+    // Every prefix that matches the key is the last one that does not sort after it, or is in that one's `parent` chain.
+    let found = this.prefixes[partitionPoint(this.prefixes, ({ prefix }) => prefix <= key) - 1];
     while (found !== undefined && !key.startsWith(found.prefix)) found = found.parent;
     return found;
   }
