@@ -1,12 +1,10 @@
 import { loadNativeCrc32, type NativeCrc32 } from './native-crc32.ts';
 
 /** The native CRC-32 function, loaded lazily: most commands never need it, and start faster without it. */
-const native: { crc32?: NativeCrc32 } = {};
+const native: { crc32?: NativeCrc32; bytesUntilLoad: number } = { bytesUntilLoad: 16_384 };
 
-/** Minimum input length for which the native CRC-32 is loaded. */
-const NATIVE_BYTES_MIN = 512;
-/** Minimum input length for which it is used once loaded. For shorter input, JavaScript is faster than a native call. */
-const LOADED_BYTES_MIN = 64;
+/** Minimum input length for the native CRC-32. For shorter input, JavaScript is faster than one native call. */
+const NATIVE_BYTES_MIN = 64;
 /** The CRC-32 polynomial, as in zlib. Its bits are reversed: the highest bit stands for x^0. */
 export const POLYNOMIAL = 0xedb88320;
 const BITS_PER_BYTE = 8;
@@ -25,8 +23,11 @@ const TABLE: Int32Array = Int32Array.from({ length: 256 }, (_, byte) => {
  * native function is faster.
  */
 export function crc32(bytes: Uint8Array, before = 0): number {
-  if (bytes.length >= NATIVE_BYTES_MIN) return (native.crc32 ??= loadNativeCrc32())(bytes, before);
-  if (native.crc32 !== undefined && bytes.length >= LOADED_BYTES_MIN) return native.crc32(bytes, before);
+  if (native.crc32 === undefined) {
+    native.bytesUntilLoad -= bytes.length;
+    if (native.bytesUntilLoad <= 0) native.crc32 = loadNativeCrc32();
+  }
+  if (native.crc32 !== undefined && bytes.length >= NATIVE_BYTES_MIN) return native.crc32(bytes, before);
   let sum = ~before;
   for (let at = 0; at < bytes.length; at++) {
     sum = (TABLE[(sum ^ (bytes[at] ?? 0)) & 0xff] ?? 0) ^ (sum >>> BITS_PER_BYTE);
