@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { connect } from '../../../../src/client/client.ts';
 import { setUp } from '../../../client/fixture.ts';
+import { InProcessCluster } from '../../../node/in-process-cluster.ts';
 import { until } from '../../../support/until.ts';
 import { runAtTerminal } from '../../at-terminal.ts';
 import { run, start } from '../../run-cli.ts';
@@ -98,13 +100,14 @@ test('a user must confirm before an instance is removed or replaced, or the last
 });
 
 test('register --keep warns once its token is refused', async () => {
-  const { cluster, client } = await setUp(1);
+  await using cluster = await InProcessCluster.start(1);
+  await using client = connect(cluster.address(1));
   await client.auth.addUser('ada', { roles: ['admin'] });
   const created = await client.auth.createToken('ada');
   if (created.kind === 'refused') throw new Error(created.message);
   const { id, token } = created;
   const keep = start(['service', 'add', 'api', '127.0.0.1:80', '--ttl', '1s', '--keep'], {
-    endpoints: cluster.endpoints,
+    endpoints: [cluster.address(1)],
     env: { KVORUM_TOKEN: token },
   });
   await until('the registration', () => keep.stderr().includes('until Ctrl-C'));
