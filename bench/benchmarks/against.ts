@@ -31,6 +31,7 @@ const QUICK_DIVISOR = 20;
 /** Number of documents with which the loads of collections begin, and number in one operation of `bulk-load`. */
 const TICKETS = { first: 100_000, bulk: 250 } as const;
 const IDLE_WATCHES = 10_000;
+const PATH_LENGTH = 200;
 const LARGE_VALUE = new Uint8Array(100_000);
 const SCANNED_DOCUMENTS = 1_000;
 const MICROS_PER_SECOND = 1e6;
@@ -144,6 +145,14 @@ const LOADS: readonly Load[] = [
     count: 100,
     warmUpTurns: 3,
     start: (bench, build) => startIdleWatches(bench, build, 'large/'),
+  },
+  {
+    name: 'path-watches',
+    asks: `CPU time of three nodes per put beside idle watches of ${PATH_LENGTH} prefix lengths, 256 in flight`,
+    inFlight: 256,
+    count: 5_000,
+    warmUpTurns: 3,
+    start: startPathWatches,
   },
   {
     name: 'custom-commands',
@@ -320,6 +329,17 @@ async function startIdleWatches(bench: Bench, build: Build, prefix: string): Pro
     target,
     operation: async (sequence) =>
       void (await client.kv.put(`large/${sequence % 100}`, LARGE_VALUE, { timeoutMs: 60_000 })),
+  };
+}
+
+async function startPathWatches(bench: Bench, build: Build): Promise<Loaded> {
+  const target = await startCluster(bench, build);
+  const { client } = target;
+  for (let at = 0; at < PATH_LENGTH; at++) client.watch({ prefix: `${at}/`.padEnd(at, 'p') });
+  const name = 'p'.repeat(PATH_LENGTH);
+  return {
+    target,
+    operation: async (sequence) => void (await client.kv.put(`other/${sequence % 2_000}/${name}`, 'v')),
   };
 }
 

@@ -91,6 +91,15 @@ test('a watch without a start revision gets only later events', () => {
   expect(drain(hub, history)).toEqual([3, 5]);
 });
 
+test('a watch of a long prefix gets exactly its events', () => {
+  const hub = new WatchHub(limits);
+  const history = new History();
+  const path = 'p'.repeat(200);
+  open(hub, history, `${path}/a`, { prefix: true });
+  history.put(`${path}/b`, `${path}/a1`, path, 'other');
+  expect(drain(hub, history)).toEqual([2]);
+});
+
 test('a watch from a future revision gets no older event', () => {
   const hub = new WatchHub(limits);
   const history = new History();
