@@ -45,7 +45,8 @@ export function applyBatch(
       result.push(item);
       continue;
     }
-    if (isPacked) records.seek(item.key, { bytes: batch.bytes, from, to }, hashes[each] ?? 0);
+    if (isPacked && item.kind === 'put')
+      records.seek(item.key, { bytes: batch.bytes, from, to }, hashes[each] ?? 0);
     const step = applyWrite(state, item, isPacked ? plain : undefined);
     state = step.state;
     addOutcome(result, step);
