@@ -11,7 +11,8 @@ import { errorStack, StoreError } from '../../src/lib/base/errors.ts';
 import { readRelease } from '../../src/lib/process/release.ts';
 import { parseListenHost } from '../../src/lib/process/wildcard-address.ts';
 import type { JoinOptions } from '../../src/service/join.ts';
-import { parseListenPort, parsePause, timeOption, timeParser } from '../input/parsers.ts';
+import { parseListenPort, parsePause, parseTime, timeOption } from '../input/parsers.ts';
+import { badUsage } from '../output/failure.ts';
 import { note } from '../output/output.ts';
 
 export interface HttpServerFlags {
@@ -45,14 +46,21 @@ export function addHttpServerFlags(command: Command, port: number): Command {
         usual: '2s',
       }),
     )
-    .addOption(heartbeatGraceOption());
+    .addOption(heartbeatGraceOption())
+    .hook('preAction', checkHeartbeatGrace);
 }
 
 export function heartbeatGraceOption(): Option {
   const summary =
     'how long the instance keeps its traffic while its heartbeats cannot reach the cluster, 1s to 7d';
-  const parse = timeParser({ min: DEREGISTER_AFTER_MIN_MS, max: DEREGISTER_AFTER_MAX_MS });
-  return new Option('--heartbeat-grace <time>', summary).argParser(parse);
+  return new Option('--heartbeat-grace <time>', summary).argParser(parseTime);
+}
+
+/** A `preAction` hook. The registry would refuse the value only after the server or program has started. */
+export function checkHeartbeatGrace(command: Command): void {
+  const { heartbeatGrace: ms } = command.opts<HttpServerFlags>();
+  if (ms !== undefined && (ms < DEREGISTER_AFTER_MIN_MS || ms > DEREGISTER_AFTER_MAX_MS))
+    throw badUsage('--heartbeat-grace must be from 1s to 7d');
 }
 
 export function httpServerOptions({
