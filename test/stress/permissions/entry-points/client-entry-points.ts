@@ -77,6 +77,7 @@ export const CLIENT_ENTRY_POINTS: Readonly<Record<string, ClientEntryPoint>> = {
   metricsHistory: (client) => client.metricsHistory(client.endpoints[0] ?? '', AbortSignal.timeout(5_000)),
   requestNode: (client) =>
     client.requestNode(client.endpoints[0] ?? '', { method: 'POST', path: '/backup' }).then(expectOk),
+  uniqueClusterId: 'it sends nothing',
   unref: 'it sends nothing',
   close: 'it sends nothing',
 
