@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { DelayingProxy } from '../../bench/network/delaying-proxy.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
 import { run, start } from '../cli/run-cli.ts';
@@ -37,6 +38,7 @@ interface ObservedClient extends AsyncDisposable {
   readonly tried: (endpoint: string) => Promise<unknown>;
 }
 
+const PASSWORD = 'correct horse';
 const UNRELATED = ['namesake', 'other name', 'recovered namesake', 'parent', 'sibling'] as const;
 const STEPS = ['restart', 'restart both', 'put', 'delete', 'any', 'nearest', 'status'] as const;
 
@@ -175,6 +177,37 @@ test.for(['namesake', 'sibling'] as const)(
   },
 );
 
+test.for(['runs', 'starts later'])('a login omits the address of another cluster that %s', async (when) => {
+  await using pair = await startPair('namesake');
+  const { own, other } = pair;
+  await own.use(({ auth }) => auth.addUser('ann', { password: PASSWORD, roles: ['admin'] }));
+  await own.use(({ auth }) => auth.setMode('on'));
+  if (when === 'starts later') await other.stop();
+  const env = await logIn(own.endpoint);
+  if (when === 'starts later') await other.start();
+  const options = { env, cwd: temporaryDirectory() };
+  // That command takes the login's endpoints without its token, which only the other cluster would accept.
+  expect(await run(['backup', 'run', '--once', '--to', '.'], options)).toMatchObject({ status: 5 });
+  expect(await run(['audit'], options)).toMatchObject({ status: 0 });
+  expect((await run(['get', 'owner', '--endpoints', other.endpoint], options)).stdout.trim()).toBe('other');
+});
+
+test("a login through another address keeps those of all members, even a stopped one's", async () => {
+  await using guarded = await GuardedCluster.start(3, {});
+  const { cluster } = guarded;
+  await using admin = connect(cluster.address(1), { token: tokenOf('root'), timeoutMs: 60_000 });
+  await admin.auth.addUser('ann', { password: PASSWORD, roles: ['admin'] });
+  const [leader = 0, stopped = 0] = new Set([await cluster.leader(), 1, 2]);
+  await cluster.stop(stopped);
+  const [proxy, [port = 0]] = [new DelayingProxy(0), await freePorts(1)];
+  onTestFinished(() => proxy.close());
+  await proxy.add({ port, serverPort: Number(cluster.address(leader).split(':')[1]) });
+  const alias = `127.0.0.1:${port}`;
+  const { XDG_CONFIG_HOME } = await logIn(alias);
+  const { logins } = JSON.parse(readFileSync(join(XDG_CONFIG_HOME, 'kvorum/logins.json'), 'utf8'));
+  expect(logins[0].endpoints).toEqual([...[1, 2, 3].map((id) => cluster.address(id)), alias]);
+});
+
 test('a user who may only back up passes the check of a learned address', async () => {
   await using guarded = await GuardedCluster.start(2, {
     saver: [{ machine: 'cluster', may: 'read', from: 'backup', to: 'backup\0' }],
@@ -191,6 +224,16 @@ test('a user who may only back up passes the check of a learned address', async 
   const response = await client.requestNode(learned, { method: 'POST', path: '/backup' });
   expect(response.resume().statusCode).toBe(200);
 });
+
+/** Returns the variables with which commands use the login. */
+async function logIn(endpoint: string) {
+  const env = { XDG_CONFIG_HOME: temporaryDirectory(), KVORUM_PASSWORD: PASSWORD };
+  expect(await run(['login', 'ann', '--endpoints', endpoint], { env })).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('Logged in'),
+  });
+  return env;
+}
 
 /** Starts two clusters. In each, the key `owner` says which one it is. */
 async function startPair(relation: Relation): Promise<Pair> {

@@ -25,6 +25,11 @@ export class LearnedAddresses {
     this.#given = given;
   }
 
+  /** The addresses that the client's cluster has reported for its members. */
+  get advertised(): readonly string[] {
+    return [...this.#ownAddresses];
+  }
+
   /** Records a report of the node that serves the client's calls. */
   learn(node: AnnouncedCluster, members: readonly { readonly address: string }[]): void {
     this.#own = updateIdentity(this.#own, node);
