@@ -59,7 +59,7 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
       ttlMs: flags.ttl,
       program: words.join(' ').slice(0, LOCK_OWNER_LENGTH_MAX),
     };
-    const held =
+    await using held =
       flags.wait === 0
         ? await mutex.tryLock({ ...lockOptions, ...call })
         : await mutex.lock({ ...lockOptions, ...(flags.wait !== undefined && { timeoutMs: flags.wait }) });
@@ -76,7 +76,6 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
     const fault = await program.checkSpawn((error) => reportFailure(error, { json: flags.json }));
     if (fault !== undefined) {
       context().setExitStatus(fault);
-      await held.release();
       return;
     }
     const graceMs = Math.min(flags.ttl * GRACE_TTL_FRACTION, TIMER_MS_MAX);
@@ -94,7 +93,6 @@ function runLocked(name: string, words: readonly string[], flags: HoldFlags): Pr
     // Wait for the whole process group only after a stop signal or a lost lock. After a normal exit, a script's
     // background processes may keep running.
     if (isStopped || isLost) await program.waitForGroupExit(isLost ? graceMs : undefined);
-    await held.release();
     if (isLost) throw held.signal.reason;
     // A command that a signal terminated counts as failed, even if this process sent the signal: its work is incomplete.
     context().setExitStatus(status ?? exitStatusOfSignal(endedBy, false));

@@ -40,6 +40,11 @@ test('a command runs while it holds a lock, and its exit status is passed on', a
   expect(await client.locks.list()).toEqual([]);
   expect(await run(['lock', 'm', '--', 'no-such-program'], { endpoints })).toMatchObject({ status: 127 });
   expect(await client.locks.list()).toEqual([]);
+  // For these two, `spawn` throws instead of emitting an error.
+  for (const program of ['', `${process.execPath}/x`]) {
+    expect((await run(['lock', 'm', '--ttl', '10m', '--', program], { endpoints })).status).not.toBe(0);
+    expect(await client.locks.list()).toEqual([]);
+  }
 });
 
 test('a lock may have the name of a subcommand that was added later', async () => {
