@@ -28,17 +28,22 @@ const CHANGES: readonly Change[] = [
     failure: 'Command failed: sh install.sh',
     entry: 'Existing sites keep their `install.sh`',
   },
+  // That test reads the generated file with the last release's own parser.
   {
-    test: 'a destructive command shows what will be lost in a terminal, and asks for confirmation',
-    failure: 'history compact 2',
+    test: '`kvorum init` generates a site with a service of its own user, and without the shop',
+    failure: 'services.tasks.dir, line 24: is not a field',
+    entry: 'New sites run their service in `/srv/NAME`',
   },
 ];
 
 /** Tests that expect a refusal on Windows. They would now start nodes on a mere imitation of it, and never stop them. */
 const OBSOLETE = 'points to WSL 2, and writes no file';
 
-/** Removes races from that release's tests, and changes no assertion. Empty it with each release too. */
-const RACES = join(ROOT, 'test/system/releases/previous-tests.patch');
+/**
+ * Removes races from that release's tests, and updates reworded messages where the failure would hide a test's other
+ * cases. Empty it with each release too.
+ */
+const PATCH = join(ROOT, 'test/system/releases/previous-tests.patch');
 
 const FILES = [
   'test/cli/',
@@ -62,7 +67,7 @@ test("the last release's tests pass with this build, apart from the listed chang
   );
   await runIn(checkout, 'git', ['clone', '--quiet', '--shared', '--no-checkout', ROOT, '.']);
   await runIn(checkout, 'git', ['checkout', '--quiet', RELEASES.at(-1)!.commit]);
-  await runIn(checkout, 'git', ['apply', '--allow-empty', RACES]);
+  await runIn(checkout, 'git', ['apply', '--allow-empty', PATCH]);
   await runIn(checkout, 'npm', ['run', 'setup'], { env });
   rmSync(join(checkout, 'dist/package'), { recursive: true });
   cpSync(join(ROOT, 'dist/package'), join(checkout, 'dist/package'), { recursive: true });
