@@ -128,7 +128,7 @@ test('the file stays unchanged while the store is unavailable, and is updated af
   const { endpoints } = cluster;
   const file = join(temporaryDirectory(), 'kvorum.conf');
   await client.registry.registerOnce({ service: 'api', id: 'one', address: '10.0.0.1', port: 80 });
-  const exporter = start([...EXPORT, '--out', file, '--follow'], { endpoints });
+  const exporter = start([...EXPORT, '--out', file, '--follow', '--timeout', '5s'], { endpoints });
   await until('the file', () => exporter.stderr().includes('instances 1,'));
   const before = await readFile(file, 'utf8');
   await cluster.node(1).stop();
