@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DelayingProxy } from '../../bench/network/delaying-proxy.ts';
 import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
-import { run, start } from '../cli/run-cli.ts';
+import { run, runAsProcess, start } from '../cli/run-cli.ts';
 import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
 import { cases } from '../support/cases.ts';
 import { freePorts } from '../support/free-ports.ts';
@@ -39,6 +39,7 @@ interface ObservedClient extends AsyncDisposable {
 }
 
 const PASSWORD = 'correct horse';
+const PRINT_ENDPOINTS = ['--', process.execPath, '-p', 'process.env.KVORUM_ENDPOINTS'];
 const UNRELATED = ['namesake', 'other name', 'recovered namesake', 'parent', 'sibling'] as const;
 const STEPS = ['restart', 'restart both', 'put', 'delete', 'any', 'nearest', 'status'] as const;
 
@@ -177,11 +178,10 @@ test.for(['namesake', 'sibling'] as const)(
   },
 );
 
-test.for(['runs', 'starts later'])('a login omits the address of another cluster that %s', async (when) => {
+test.for(['runs', 'starts later'])('a login never leads to another cluster that %s', async (when) => {
   await using pair = await startPair('namesake');
   const { own, other } = pair;
-  await own.use(({ auth }) => auth.addUser('ann', { password: PASSWORD, roles: ['admin'] }));
-  await own.use(({ auth }) => auth.setMode('on'));
+  await requireLogin(own);
   if (when === 'starts later') await other.stop();
   const env = await logIn(own.endpoint);
   if (when === 'starts later') await other.start();
@@ -189,23 +189,61 @@ test.for(['runs', 'starts later'])('a login omits the address of another cluster
   // That command takes the login's endpoints without its token, which only the other cluster would accept.
   expect(await run(['backup', 'run', '--once', '--to', '.'], options)).toMatchObject({ status: 5 });
   expect(await run(['audit'], options)).toMatchObject({ status: 0 });
+  expect((await runAsProcess(['exec', ...PRINT_ENDPOINTS], options)).stdout.trim()).toBe(own.endpoint);
+  await own.stop();
+  expect((await run(['put', 'owner', 'own', '--timeout', '1s'], options)).stderr).toContain('UNREACHABLE');
+  if (when === 'starts later') {
+    // Only a new login can find out whose address this is.
+    await own.start();
+    expect(await run(['login', 'ann'], options)).toMatchObject({ status: 0 });
+  }
   expect((await run(['get', 'owner', '--endpoints', other.endpoint], options)).stdout.trim()).toBe('other');
 });
 
-test("a login through another address keeps those of all members, even a stopped one's", async () => {
+test('a login through a tunnel works at a member that becomes reachable later', async () => {
+  const member = await freeEndpoint();
+  await using node = new PublishedNode(await freeEndpoint(), member);
+  await node.start();
+  await requireLogin(node);
+  const options = { env: await logIn(node.endpoint), cwd: temporaryDirectory() };
+  await node.stop();
+  await node.listen({ listen: member });
+  expect(await run(['put', 'owner', 'ann'], options)).toMatchObject({ status: 0 });
+  expect((await run(['get', 'owner', '--endpoints', member], options)).stdout.trim()).toBe('ann');
+  expect((await run(['shell'], { ...options, input: 'get owner\n' })).stdout.trim()).toBe('ann');
+  for (const words of [['exec'], ['lock', 'name'], ['watch', 'owner', '--with-state', '--limit', '1']])
+    expect((await runAsProcess([...words, ...PRINT_ENDPOINTS], options)).stdout).toContain(member);
+  expect(await run(['login', 'ann'], options)).toMatchObject({ status: 0 });
+  expect(loginsIn(options.env)).toMatchObject([{ endpoints: [member, node.endpoint], unverified: [] }]);
+});
+
+test('a login replaces that of its own cluster, and none of another with the same member address', async () => {
+  await using pair = await startPair('namesake');
+  const { own, other } = pair;
+  await Promise.all([own, other].map(requireLogin));
+  const env = await logIn(other.endpoint);
+  const alias = await tunnelTo(own.endpoint);
+  await other.stop();
+  for (const endpoint of [own.endpoint, alias]) await logIn(endpoint, env.XDG_CONFIG_HOME);
+  await other.start();
+  expect(loginsIn(env)).toMatchObject([{ endpoints: [alias] }, { endpoints: [other.endpoint] }]);
+  const options = { env, cwd: temporaryDirectory() };
+  expect((await run(['get', 'owner'], options)).stdout.trim()).toBe('own');
+  expect((await run(['get', 'owner', '--endpoints', other.endpoint], options)).stdout.trim()).toBe('other');
+});
+
+test('a login checks the address of each member', async () => {
   await using guarded = await GuardedCluster.start(3, {});
   const { cluster } = guarded;
   await using admin = connect(cluster.address(1), { token: tokenOf('root'), timeoutMs: 60_000 });
   await admin.auth.addUser('ann', { password: PASSWORD, roles: ['admin'] });
   const [leader = 0, stopped = 0] = new Set([await cluster.leader(), 1, 2]);
   await cluster.stop(stopped);
-  const [proxy, [port = 0]] = [new DelayingProxy(0), await freePorts(1)];
-  onTestFinished(() => proxy.close());
-  await proxy.add({ port, serverPort: Number(cluster.address(leader).split(':')[1]) });
-  const alias = `127.0.0.1:${port}`;
-  const { XDG_CONFIG_HOME } = await logIn(alias);
-  const { logins } = JSON.parse(readFileSync(join(XDG_CONFIG_HOME, 'kvorum/logins.json'), 'utf8'));
-  expect(logins[0].endpoints).toEqual([...[1, 2, 3].map((id) => cluster.address(id)), alias]);
+  const alias = await tunnelTo(cluster.address(leader));
+  const running = [1, 2, 3].filter((id) => id !== stopped).map((id) => cluster.address(id));
+  expect(loginsIn(await logIn(alias))).toMatchObject([
+    { endpoints: [...running, alias], unverified: [cluster.address(stopped)] },
+  ]);
 });
 
 test('a user who may only back up passes the check of a learned address', async () => {
@@ -225,9 +263,25 @@ test('a user who may only back up passes the check of a learned address', async 
   expect(response.resume().statusCode).toBe(200);
 });
 
+async function requireLogin(node: PublishedNode): Promise<void> {
+  await node.use(({ auth }) => auth.addUser('ann', { password: PASSWORD, roles: ['admin'] }));
+  await node.use(({ auth }) => auth.setMode('on'));
+}
+
+async function tunnelTo(endpoint: string): Promise<string> {
+  const [proxy, [port = 0]] = [new DelayingProxy(0), await freePorts(1)];
+  onTestFinished(() => proxy.close());
+  await proxy.add({ port, serverPort: Number(endpoint.split(':')[1]) });
+  return `127.0.0.1:${port}`;
+}
+
+function loginsIn({ XDG_CONFIG_HOME }: { XDG_CONFIG_HOME: string }): unknown {
+  return JSON.parse(readFileSync(join(XDG_CONFIG_HOME, 'kvorum/logins.json'), 'utf8')).logins;
+}
+
 /** Returns the variables with which commands use the login. */
-async function logIn(endpoint: string) {
-  const env = { XDG_CONFIG_HOME: temporaryDirectory(), KVORUM_PASSWORD: PASSWORD };
+async function logIn(endpoint: string, directory = temporaryDirectory()) {
+  const env = { XDG_CONFIG_HOME: directory, KVORUM_PASSWORD: PASSWORD };
   expect(await run(['login', 'ann', '--endpoints', endpoint], { env })).toMatchObject({
     status: 0,
     stderr: expect.stringContaining('Logged in'),

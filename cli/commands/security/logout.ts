@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { addressesOf } from '../../../src/client/target/resolve-target.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { deleteLogin } from '../../connection/saved-logins.ts';
 import { notFound } from '../../output/failure.ts';
@@ -14,7 +15,7 @@ export function addLogoutCommand(program: Command): void {
     { skipsStopped: true },
   ).action(async ({ target: { login }, json = false }: DataFlags) => {
     if (login === undefined) throw notFound('no login is saved for this cluster');
-    const { user, endpoints } = login;
+    const [{ user }, endpoints] = [login, addressesOf(login)];
     await deleteLogin(login);
     if (json) printJson({ user, endpoints });
     else note(`Removed the login of ${user} at ${endpoints.join(', ')}.`);

@@ -1,6 +1,9 @@
 import type { ClusterIdentity } from '../../core/machine/features/backup/backup-requests.ts';
 import { clusterName, numberInId } from '../../lib/text/cluster-name.ts';
 
+/** The message of the UNREACHABLE error for a learned address at which another cluster responds. */
+export const OTHER_CLUSTER = 'from here, this address leads to another cluster';
+
 /** What a node's handshake says about its cluster. A node that refuses the client reveals only the number. */
 export interface AnnouncedCluster {
   readonly clusterId: string | undefined;
@@ -36,8 +39,8 @@ export class LearnedAddresses {
     for (const { address } of members) this.#ownAddresses.add(address);
   }
 
-  /** Records the addresses that a status probe has found. */
-  learnFromProbe(node: AnnouncedCluster, addresses: readonly string[]): void {
+  /** Records the addresses that a status probe has found, or that a login has saved. */
+  learnFromProbe(node: Partial<AnnouncedCluster>, addresses: readonly string[]): void {
     for (const address of addresses)
       this.#probed.set(address, updateIdentity(this.#probed.get(address), node));
   }
@@ -77,7 +80,7 @@ export class LearnedAddresses {
 /** Keeps a known number, since a node that has just restarted announces 0. */
 function updateIdentity(
   known: ClusterIdentity | undefined,
-  { clusterId = '', clusterNumber }: AnnouncedCluster,
+  { clusterId = '', clusterNumber }: Partial<AnnouncedCluster>,
 ): ClusterIdentity {
   return known?.clusterId === clusterId && !clusterNumber ? known : { clusterId, clusterNumber };
 }

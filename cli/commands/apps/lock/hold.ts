@@ -3,7 +3,7 @@ import { exitStatusOfSignal, UserProgram } from '../../../../cluster/programs/us
 import { LOCK_OWNER_LENGTH_MAX } from '../../../../src/core/machine/store/lock/lock-requests.ts';
 import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { checkArguments } from '../../../../src/lib/platform/programs.ts';
-import { connectedParent } from '../../../connection/connected-parent.ts';
+import { addRespondingEndpoint, connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { parsePause, parseTime, timeOption } from '../../../input/parsers.ts';
@@ -40,6 +40,7 @@ export function addLockHoldCommand(parent: Command): Command {
         usual: '10s',
       }),
     )
+    .hook('preAction', addRespondingEndpoint)
     .action((name: string, words: readonly string[], flags: HoldFlags) => runLocked(name, words, flags));
 }
 

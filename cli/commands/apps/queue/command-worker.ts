@@ -11,7 +11,7 @@ import { TIMER_MS_MAX } from '../../../../src/lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { DAY_MS, SECOND_MS } from '../../../../src/lib/base/time-units.ts';
 import { checkArguments, findProgram } from '../../../../src/lib/platform/programs.ts';
-import { connectedParent } from '../../../connection/connected-parent.ts';
+import { addRespondingEndpoint, connectedParent } from '../../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
 import { context } from '../../../context.ts';
 import { timeOption, timeParser } from '../../../input/parsers.ts';
@@ -45,12 +45,14 @@ export function workCommand(
       usual: '1h',
     },
   );
-  return dataCommand(parent, usage, summary, examples, { timeout }).addOption(
-    timeOption('--notice <time>', 'grace period for running commands after SIGTERM or Ctrl-C', {
-      parse: timeParser({ min: 0, max: COMMAND_TIMEOUT_MS_MAX }),
-      usual: '25s',
-    }),
-  );
+  return dataCommand(parent, usage, summary, examples, { timeout })
+    .hook('preAction', addRespondingEndpoint)
+    .addOption(
+      timeOption('--notice <time>', 'grace period for running commands after SIGTERM or Ctrl-C', {
+        parse: timeParser({ min: 0, max: COMMAND_TIMEOUT_MS_MAX }),
+        usual: '25s',
+      }),
+    );
 }
 
 export interface CommandWork {
