@@ -68,12 +68,18 @@ export function App({ shown: live, place, isConnected }: AppProps): JSX.Element 
             {isDenied ? 'Permission denied' : 'This view is currently unavailable'}: {problem}
           </p>
         )}
-        <Endpoints.Provider value={shown.nodes.map(({ address }) => address)}>
+        <Endpoints.Provider value={endpointsOf(shown)}>
           <view.Content key={view.name} shown={shown} place={place} filter={filterIn(place)} />
         </Endpoints.Provider>
       </main>
     </>
   );
+}
+
+/** Prefers the nodes that respond, since behind a published port, a member's address may lead to another cluster. */
+function endpointsOf({ nodes }: PageState): readonly string[] {
+  const responding = nodes.filter(({ behind }) => behind !== undefined);
+  return (responding.length > 0 ? responding : nodes).map(({ address }) => address);
 }
 
 /** The cluster summary. Screen readers announce it when it changes. */

@@ -6,7 +6,9 @@ import { type DashboardServer, serveDashboard } from '../../../../src/apps/dashb
 import { type Client, connect } from '../../../../src/client/client.ts';
 import { defineJob } from '../../../../src/client/jobs/define-job.ts';
 import { fill, ticket, tickets } from '../../../client/collection/fixture.ts';
+import { PublishedNode } from '../../../client/published-node.ts';
 import { InProcessCluster } from '../../../node/in-process-cluster.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/until.ts';
 import { AXE_VIOLATIONS, Browser } from './browser.ts';
 
@@ -191,6 +193,29 @@ test('a user can open another view and a service by keyboard, and go back', asyn
   expect(await browser.evaluate('location.search')).toBe('?view=services&service=api');
   await browser.evaluate('history.go(-2)');
   expect(await untilText('nav [aria-current=page]', /Overview/)).toBe('Overview');
+});
+
+test("a displayed command omits a member's address that leads to another cluster", async () => {
+  await using node = new PublishedNode(`127.0.0.1:${(await freePorts(1))[0]}`, cluster.address(1));
+  await node.start();
+  const instance = { service: 'web', id: '1', address: '10.0.0.1', port: 80, ttlMs: 600_000 };
+  await node.use(({ registry }) => registry.registerOnce(instance));
+  const published = await serveDashboard({
+    connect: (access) => connect(node.endpoint, { ...access, onConnection: () => undefined }),
+    guide: GATEWAY_GUIDE,
+    signals: false,
+  });
+  try {
+    await browser.goTo(new URL('?view=services&service=web', published.url).href);
+    await untilText('body', /does not respond here/);
+    await untilText('tbody', /passing/);
+    await tabTo('tbody button');
+    await browser.press('Enter', '\r');
+    expect(await untilText('dialog pre', /drain/)).toContain(`--endpoints ${node.endpoint} --`);
+  } finally {
+    await browser.goTo(dashboard.url);
+    await published.close();
+  }
 });
 
 test('a change first shows its command, and can be made by keyboard alone', async () => {
