@@ -10,11 +10,13 @@ import { type Client, connect } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/options.ts';
 import { run, runAsProcess, start } from '../cli/run-cli.ts';
 import { GuardedCluster, tokenOf } from '../node/guarded-cluster.ts';
+import { TestAuthority } from '../node/test-authority.ts';
 import { cases } from '../support/cases.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { until } from '../support/until.ts';
 import { PublishedNode } from './published-node.ts';
+import { startTlsProxy } from './tls-proxy.ts';
 
 /** What the other cluster is to the client's. A sibling was recovered from the same data. */
 type Relation =
@@ -192,6 +194,7 @@ test.for(['runs', 'starts later'])('a login never leads to another cluster that 
   expect((await runAsProcess(['exec', ...PRINT_ENDPOINTS], options)).stdout.trim()).toBe(own.endpoint);
   await own.stop();
   expect((await run(['put', 'owner', 'own', '--timeout', '1s'], options)).stderr).toContain('UNREACHABLE');
+  expect((await run(['login', 'ann'], options)).stderr).toContain('UNREACHABLE');
   if (when === 'starts later') {
     // Only a new login can find out whose address this is.
     await own.start();
@@ -224,12 +227,25 @@ test('a login replaces that of its own cluster, and none of another with the sam
   const env = await logIn(other.endpoint);
   const alias = await tunnelTo(own.endpoint);
   await other.stop();
-  for (const endpoint of [own.endpoint, alias]) await logIn(endpoint, env.XDG_CONFIG_HOME);
+  for (const endpoint of [own.endpoint, alias]) await logIn(endpoint, env);
   await other.start();
   expect(loginsIn(env)).toMatchObject([{ endpoints: [alias] }, { endpoints: [other.endpoint] }]);
   const options = { env, cwd: temporaryDirectory() };
   expect((await run(['get', 'owner'], options)).stdout.trim()).toBe('own');
   expect((await run(['get', 'owner', '--endpoints', other.endpoint], options)).stdout.trim()).toBe('other');
+});
+
+test("a login omits a member's address at which another CA's certificate is presented", async () => {
+  using ours = new TestAuthority('ours');
+  using theirs = new TestAuthority('theirs');
+  const identity = { kind: 'member', clusterId: 'kvorum', nodeId: 1 } as const;
+  const endpoint = await freeEndpoint();
+  await using node = new PublishedNode(endpoint, await startTlsProxy(endpoint, theirs.issue({ identity })));
+  await node.start();
+  await requireLogin(node);
+  const secure = await startTlsProxy(endpoint, ours.issue({ identity }));
+  const env = await logIn(secure, { KVORUM_CA: ours.pair.cert });
+  expect(loginsIn(env)).toMatchObject([{ endpoints: [secure], unverified: [] }]);
 });
 
 test('a login checks the address of each member', async () => {
@@ -280,8 +296,8 @@ function loginsIn({ XDG_CONFIG_HOME }: { XDG_CONFIG_HOME: string }): unknown {
 }
 
 /** Returns the variables with which commands use the login. */
-async function logIn(endpoint: string, directory = temporaryDirectory()) {
-  const env = { XDG_CONFIG_HOME: directory, KVORUM_PASSWORD: PASSWORD };
+async function logIn(endpoint: string, variables = {}) {
+  const env = { XDG_CONFIG_HOME: temporaryDirectory(), KVORUM_PASSWORD: PASSWORD, ...variables };
   expect(await run(['login', 'ann', '--endpoints', endpoint], { env })).toMatchObject({
     status: 0,
     stderr: expect.stringContaining('Logged in'),

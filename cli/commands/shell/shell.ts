@@ -10,7 +10,7 @@ import { keyVariable } from '../../../src/client/access/key-variable.ts';
 import { errorMessage } from '../../../src/lib/base/errors.ts';
 import { shellQuote } from '../../../src/lib/text/shell-quote.ts';
 import { splitLine } from '../../../src/lib/text/split-line.ts';
-import { addRespondingEndpoint } from '../../connection/connected-parent.ts';
+import { endpointsToPass } from '../../connection/connected-parent.ts';
 import { dataCommand, type DataFlags } from '../../connection/data-command.ts';
 import { noteLoginTarget } from '../../connection/note-login-target.ts';
 import { refuseOtherProject } from '../../connection/refuse-other-project.ts';
@@ -47,7 +47,6 @@ export function addShellCommand(parent: Command, create: CreateProgram): void {
     'npx kvorum shell --endpoints 10.0.0.1:7401',
   ])
     .addHelpText('after', HELP)
-    .hook('preAction', addRespondingEndpoint)
     .action(async (flags: DataFlags) => {
       noteLoginTarget(flags);
       if (flags.json === true)
@@ -111,6 +110,7 @@ async function runLine(
   if (words.length === 0 || line.startsWith('#')) return 0;
   try {
     await refuseOtherProject(flags);
+    environment['KVORUM_ENDPOINTS'] = await endpointsToPass(flags);
   } catch (error) {
     return reportFailure(error, {});
   }
