@@ -206,14 +206,13 @@ test("a displayed command omits a member's address that leads to another cluster
     signals: false,
   });
   try {
-    await browser.goTo(new URL('?view=services&service=web', published.url).href);
-    await untilText('body', /does not respond here/);
-    await untilText('tbody', /passing/);
-    await tabTo('tbody button');
-    await browser.press('Enter', '\r');
-    expect(await untilText('dialog pre', /drain/)).toContain(`--endpoints ${node.endpoint} --`);
+    await using own = await Browser.open();
+    const text = (): Promise<string> => own.evaluate('document.body.textContent');
+    await own.goTo(new URL('?view=services&service=web', published.url).href);
+    await expect.poll(text).toMatch(/does not respond here.*passing/s);
+    await own.evaluate("document.querySelector('tbody button').click()");
+    await expect.poll(text).toContain(`drain --endpoints ${node.endpoint} -- web 1`);
   } finally {
-    await browser.goTo(dashboard.url);
     await published.close();
   }
 });
