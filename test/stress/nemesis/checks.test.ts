@@ -5,6 +5,7 @@ import type { Order, Product } from '../../../src/core/machine/features/shop/sho
 import { CANARIES } from './canaries.ts';
 import { CHECKS } from './checks/all-checks.ts';
 import type { Evidence, FinalKey } from './checks/evidence.ts';
+import { checkRegisters } from './checks/registers.ts';
 import { checkSingleWriterKeys } from './checks/single-writer-keys.ts';
 import type { Operation } from './history.ts';
 import type { SeenEvent } from './workloads/watchers.ts';
@@ -350,4 +351,29 @@ test('a unit sold twice is detected, and so is an order that returned to an earl
   expect(complaints(withFinal({ orders: [ORDER, { ...ORDER, orderId: 3 }] })).join()).toContain(
     'has 2 orders',
   );
+});
+
+test('the register check decides a key whose writes all timed out during a long outage', () => {
+  const evidence = good();
+  const lost = Array.from({ length: 40 }, (_, at) =>
+    call({
+      workload: 'register',
+      key: 'register/1',
+      value: `v${at}`,
+      outcome: 'unknown',
+      ...(at % 3 === 0 ? { op: 'cas', expect: 'x' } : { op: 'put' }),
+    }),
+  );
+  const operations = [...evidence.operations, ...lost];
+  const endingWith = (text: string): Evidence => ({
+    ...evidence,
+    operations,
+    final: { ...evidence.final, keys: new Map(evidence.final.keys).set('register/1', key(text, 1)) },
+    watches: [[{ fromRevision: 1, events: [put(1, 'register/1', text)] }]],
+  });
+  expect(checkRegisters({ ...evidence, operations })).toEqual([]);
+  expect(checkRegisters(endingWith('v1'))).toEqual([]);
+  expect(checkRegisters(endingWith('v0'))).toEqual([
+    expect.stringContaining('register/1 is not linearizable'),
+  ]);
 });

@@ -20,7 +20,10 @@ export function checkRegisters(evidence: Evidence): readonly string[] {
     const output = evidence.final.keys.get(key)?.text;
     return { client: 'final', op: 'get', key, output, callNs: endNs + 1, returnNs: endNs + 2, outcome: 'ok' };
   });
-  const history = [...(operations as unknown as readonly HistoryOperation[]), ...lastReads];
+  const history = [
+    ...(withoutLostWrites(operations, evidence) as unknown as readonly HistoryOperation[]),
+    ...lastReads,
+  ];
   const { violations, undecided } = checkLinearizable(history);
   return [
     ...violations.map(
@@ -29,6 +32,20 @@ export function checkRegisters(evidence: Evidence): readonly string[] {
     ),
     ...undecided.map((key) => `${key}: the search for an order was given up`),
   ];
+}
+
+/**
+ * Omits the writes of unknown outcome that no watch has seen, since each would double the search. That hides no
+ * violation: an order without them is also one in which they never took effect.
+ */
+function withoutLostWrites(operations: readonly Operation[], evidence: Evidence): readonly Operation[] {
+  const events = allEvents(evidence);
+  if (events === undefined) return operations;
+  // A deletion has no value, and its event has no text.
+  const written = new Set(events.map(({ key, text }) => `${key} ${text}`));
+  return operations.filter(
+    ({ outcome, key, value }) => outcome !== 'unknown' || written.has(`${key} ${String(value)}`),
+  );
 }
 
 /**
