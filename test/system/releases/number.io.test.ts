@@ -11,9 +11,10 @@ const { version } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8
   readonly version: string;
 };
 
-test("the version number is higher than every release's, and contains the protocol version", () => {
+test("the version number is higher than every release's, and contains the protocol version if that is new", () => {
   const [major, minor] = version.split('.').map(Number);
-  expect([major, minor]).toEqual([0, PROTOCOL_VERSION]);
+  expect(major).toBe(0);
+  expect([RELEASES.at(-1)?.protocol, minor]).toContain(PROTOCOL_VERSION);
   for (const { number } of RELEASES)
     expect(version.localeCompare(number, 'en', { numeric: true }), `${version} after ${number}`).toBe(1);
 });

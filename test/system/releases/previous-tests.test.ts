@@ -21,23 +21,7 @@ interface Change {
   readonly entry?: string;
 }
 
-const CHANGES: readonly Change[] = [
-  // That test replaces `install` and `useradd` by stubs, so the unit's user can load nothing.
-  {
-    test: '`install.sh` checks and installs the files that the configuration names',
-    failure: 'Command failed: sh install.sh',
-    entry: 'Existing sites keep their `install.sh`',
-  },
-  // That test reads the generated file with the last release's own parser.
-  {
-    test: '`kvorum init` generates a site with a service of its own user, and without the shop',
-    failure: 'services.tasks.dir, line 24: is not a field',
-    entry: 'New sites run their service in `/srv/NAME`',
-  },
-];
-
-/** Tests that expect a refusal on Windows. They would now start nodes on a mere imitation of it, and never stop them. */
-const OBSOLETE = 'points to WSL 2, and writes no file';
+const CHANGES: readonly Change[] = [];
 
 /**
  * Removes races from that release's tests, and updates reworded messages where the failure would hide a test's other
@@ -77,14 +61,7 @@ test("the last release's tests pass with this build, apart from the listed chang
   await runIn(
     checkout,
     'node_modules/.bin/vitest',
-    [
-      'run',
-      '--config',
-      'test/vitest.config.ts',
-      `--testNamePattern=^(?!.*${OBSOLETE})`,
-      ...PROJECTS,
-      ...FILES,
-    ],
+    ['run', '--config', 'test/vitest.config.ts', ...PROJECTS, ...FILES],
     {
       env: { ...env, CLI: 'process', TEST_REPORT: report },
       maxBuffer: Infinity,

@@ -9,6 +9,7 @@ import {
   PROTOCOL_16,
   PROTOCOL_17,
   PROTOCOL_18,
+  PROTOCOL_19,
 } from '../../../src/lib/base/version.ts';
 import { IS_THOROUGH } from '../../support/cases.ts';
 
@@ -35,6 +36,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '62c0d778', number: '0.16.0', protocol: PROTOCOL_16 },
   { commit: '1ff93cfb', number: '0.17.0', protocol: PROTOCOL_17 },
   { commit: '8a3197f6', number: '0.18.0', protocol: PROTOCOL_18 },
+  { commit: '7c8b181f', number: '0.19.0', protocol: PROTOCOL_19 },
 ];
 
 /** The releases that tests build and run: the last one, and under `--all` every one. */
