@@ -15,7 +15,7 @@ import { formatPermission } from '../../core/machine/store/auth/permission-names
 import { StoreError } from '../../lib/base/errors.ts';
 import { withoutUndefined } from '../../lib/base/without-undefined.ts';
 import { hashPassword } from '../../lib/passwords/password.ts';
-import { subjectHashOf } from '../../lib/tls/certificate-parts.ts';
+import { hasHolder, subjectHashOf } from '../../lib/tls/certificate-parts.ts';
 import { subjectOf } from '../../lib/tls/certificate-problem.ts';
 import { identityOf } from '../../lib/tls/identity.ts';
 import { createJoinToken } from '../../lib/tls/join-token.ts';
@@ -229,8 +229,8 @@ export class AuthClient {
   }
 
   /**
-   * Maps a certificate from an external CA to a user. The mapping also covers later certificates with the same subject.
-   * The nodes must trust that CA. `revokeToken` removes the mapping.
+   * Maps a certificate from an external CA to a user. The mapping also covers later certificates with the same subject,
+   * or without a subject, with the same alternative names. The nodes must trust that CA. `revokeToken` removes the mapping.
    *
    * @param certificate - in PEM format
    */
@@ -254,12 +254,20 @@ export class AuthClient {
         'CONFIG_INVALID',
         'this is a CA certificate: specify the certificate that the CA signed for the person or application',
       );
+    if (!hasHolder(own))
+      throw new StoreError(
+        'CONFIG_INVALID',
+        'the certificate has neither a subject nor an alternative name',
+        {
+          advice: 'Issue it again with a common name or a DNS name.',
+        },
+      );
     const command: AuthCommand = {
       kind: 'add-token',
       user,
       hash: subjectHashOf(own),
       certificate: true,
-      label: label ?? subjectOf(own).slice(0, TOKEN_LABEL_LENGTH_MAX),
+      label: label ?? (subjectOf(own) || 'certificate').slice(0, TOKEN_LABEL_LENGTH_MAX),
       ...(ttlMs !== undefined && { ttlMs }),
     };
     return this.#command('token', command, options);

@@ -18,8 +18,12 @@ export const PURPOSE = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2
 
 /** DER tag of a certificate's extensions field. */
 const EXTENSIONS_TAG = 0xa3;
-/** DER tag of a URI among the subject alternative names. */
+/** DER tags of subject alternative names (RFC 5280, section 4.2.1.6). */
 const URI_TAG = 0x86;
+const IP_TAG = 0x87;
+const TEXT_NAME_TYPES: Readonly<Record<number, string>> = { 0x81: 'email', 0x82: 'DNS', [URI_TAG]: 'URI' };
+/** Printable ASCII without a space, which separates the names of a list. */
+const PLAIN_NAME = /^[!-~]+$/;
 
 /**
  * Returns the subject's raw DER encoding, which certificates issued by this CA must repeat byte for byte as their issuer.
@@ -30,12 +34,25 @@ export function subjectBytes(certificate: X509Certificate): Uint8Array {
   return parts[parts[0]?.tag === 0xa0 ? 5 : 4]?.bytes ?? new Uint8Array();
 }
 
+/** Whether a certificate has a subject or an alternative name. */
+export function hasHolder(certificate: X509Certificate): boolean {
+  return hasSubject(certificate) || alternativeNamesOf(certificate).length > 0;
+}
+
 /**
- * Returns the SHA-256 hash of the subject. The store identifies the holder by this hash if the certificate names no
- * Kvorum user.
+ * Returns the SHA-256 hash by which the store identifies the holder, if the certificate names no Kvorum user. It covers
+ * the subject, or without one all alternative names (RFC 5280, section 4.1.2.6). With neither, no other certificate shares it.
  */
 export function subjectHashOf(certificate: X509Certificate): Uint8Array {
-  return createHash('sha256').update(subjectBytes(certificate)).digest();
+  const holder = hasSubject(certificate) ? subjectBytes(certificate) : listAlternativeNames(certificate);
+  return createHash('sha256')
+    .update(holder.length > 0 ? holder : certificate.raw)
+    .digest();
+}
+
+/** Returns the sorted, distinct alternative names, as in `DNS:a.test, IP:10.0.0.1`. Stored mappings depend on this format. */
+export function listAlternativeNames(certificate: X509Certificate): string {
+  return [...new Set(alternativeNamesOf(certificate).map(formatAlternativeName))].toSorted().join(', ');
 }
 
 /** Returns the certificate's subject key identifier. */
@@ -55,11 +72,29 @@ export function issuedAtMs(certificate: X509Certificate): number {
 
 /** Returns the URIs among the subject alternative names. Node's string form of those names would need unquoting. */
 export function urisOf(certificate: X509Certificate): readonly string[] {
-  const [names] = extensionOf(certificate, EXTENSION.names) ?? [];
-  if (names === undefined) return [];
-  return parseDerValues(names.content)
+  return alternativeNamesOf(certificate)
     .filter(({ tag }) => tag === URI_TAG)
     .map(({ content }) => Buffer.from(content).toString('latin1'));
+}
+
+function hasSubject(certificate: X509Certificate): boolean {
+  const [subject] = parseDerValues(subjectBytes(certificate));
+  return subject !== undefined && parseDerValues(subject.content).some(({ content }) => content.length > 0);
+}
+
+function alternativeNamesOf(certificate: X509Certificate): readonly DerValue[] {
+  const [names] = extensionOf(certificate, EXTENSION.names) ?? [];
+  return names === undefined ? [] : parseDerValues(names.content).filter(({ content }) => content.length > 0);
+}
+
+/** Different names get different texts. Node's own form shows some types only as `<unsupported>`. */
+function formatAlternativeName({ tag, bytes, content }: DerValue): string {
+  const type = TEXT_NAME_TYPES[tag];
+  const value = Buffer.from(content);
+  if (type !== undefined && PLAIN_NAME.test(value.toString('latin1'))) return `${type}:${value.toString()}`;
+  if (tag === IP_TAG && value.length === 4) return `IP:${value.join('.')}`;
+  if (tag === IP_TAG) return `IP:${value.toString('hex').replaceAll(/.{4}(?!$)/g, '$&:')}`;
+  return `DER:${Buffer.from(bytes).toString('hex')}`;
 }
 
 function extensionOf(certificate: X509Certificate, id: string): readonly DerValue[] | undefined {

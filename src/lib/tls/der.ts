@@ -23,6 +23,8 @@ const SET = 0x31;
 /** Base of context-specific tags; add 0x20 for a constructed value. */
 const CONTEXT_SPECIFIC = 0x80;
 const CONSTRUCTED = 0x20;
+/** A length that BER allows, and DER does not. */
+const INDEFINITE_LENGTH = 0x80;
 
 /** First year that UTCTime cannot represent (RFC 5280, section 4.1.2.5). */
 const LONG_TIME_FROM_YEAR = 2050;
@@ -83,7 +85,7 @@ export function time(date: Date): Uint8Array {
     : der(GENERALIZED_TIME, Buffer.from(digits));
 }
 
-/** Parses the consecutive DER values in these bytes, which must come from a certificate that Node has already parsed. */
+/** Parses consecutive DER values. Returns none if the bytes are malformed, as they can be in a certificate that Node accepts. */
 export function parseDerValues(bytes: Uint8Array): readonly DerValue[] {
   const values: DerValue[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -92,7 +94,7 @@ export function parseDerValues(bytes: Uint8Array): readonly DerValue[] {
     const length =
       first < 0x80 ? first : bytes.subarray(at + 2, lengthEnd).reduce((sum, byte) => sum * 256 + byte, 0);
     const end = lengthEnd + length;
-    assert(end <= bytes.length, 'a value ends within its bytes');
+    if (first === INDEFINITE_LENGTH || end > bytes.length) return [];
     values.push({
       tag: bytes[at] ?? 0,
       bytes: bytes.subarray(at, end),

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import { issuedAtMs, subjectHashOf } from './certificate-parts.ts';
+import { hasHolder, issuedAtMs, subjectHashOf } from './certificate-parts.ts';
 import { certificateProblem, problemOfDates, subjectOf } from './certificate-problem.ts';
 import { type Identity, identityOf } from './identity.ts';
 import type { LoadedTls } from './load-tls.ts';
@@ -24,6 +24,7 @@ export class PresentedCertificate {
   /** The CAs against which the certificate was last verified. */
   #authorities: LoadedTls['authorities'] | undefined;
   #problem: string | undefined;
+  #name: string | undefined;
 
   /**
    * @param socket - connection on which the certificate was presented; undefined for the local certificate
@@ -54,7 +55,7 @@ export class PresentedCertificate {
     return issuedAtMs(this.#certificate);
   }
 
-  /** Hash of the subject. It stays the same when a certificate is renewed. */
+  /** See `subjectHashOf`. It stays the same when a certificate is renewed. */
   get subjectHash(): Uint8Array {
     return subjectHashOf(this.#certificate);
   }
@@ -66,9 +67,11 @@ export class PresentedCertificate {
     return [subject?.CN].flat().at(-1)?.normalize('NFC');
   }
 
-  /** Name of the certificate's holder: the user name, or else the subject's human-readable name. */
-  get name(): string {
-    return this.identity?.kind === 'user' ? this.identity.name : subjectOf(this.#certificate);
+  /** Name of the certificate's holder: the user name, or else as in `subjectOf`. Undefined if it names no holder. */
+  get name(): string | undefined {
+    if (this.identity?.kind === 'user') return this.identity.name;
+    this.#name ??= hasHolder(this.#certificate) ? subjectOf(this.#certificate) : undefined;
+    return this.#name;
   }
 
   /** Why the certificate is not valid now, as a phrase that follows "the certificate"; undefined if it is valid. */

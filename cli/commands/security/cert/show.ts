@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
+import { StoreError } from '../../../../src/lib/base/errors.ts';
 import { readSecret } from '../../../../src/lib/files/read-secret.ts';
 import { formatTimestamp } from '../../../../src/lib/text/timestamp.ts';
 import { context } from '../../../context.ts';
@@ -47,6 +48,8 @@ export function addShowCertCommand(parent: Command): void {
 async function show(file: string, flags: ShowFlags): Promise<void> {
   const { readCertificates } = await import('../../../../src/lib/tls/read-pem.ts');
   const found = readCertificates(await readFile(file), file);
+  if (found.some(({ validFrom, validTo }) => Number.isNaN(Date.parse(validFrom) + Date.parse(validTo))))
+    throw new StoreError('CONFIG_INVALID', `${file} contains a certificate with a malformed validity period`);
   const problems = await problemsOf(found, flags);
   const facts = await Promise.all(found.map(certificateInfoOf));
   for (const [at, each] of facts.entries()) {
@@ -116,10 +119,10 @@ function describe(facts: CertificateInfo, problem: string | undefined, { ca }: S
   const { holder, hosts, purposes, issuer, validFrom, validTo, sha256 } = facts;
   const good = ca === undefined ? 'good, if its CA is trusted: add --ca to check it' : 'good';
   return [
-    `holder     ${holder}`,
+    `holder     ${holder || '(no name)'}`,
     ...(hosts.length === 0 ? [] : [`hosts      ${hosts.join(', ')}`]),
     `use        ${purposes.join(', ')}`,
-    `signed by  ${issuer}`,
+    `signed by  ${issuer || '(no name)'}`,
     `counts     from ${formatTimestamp(Date.parse(validFrom))} to ${formatTimestamp(Date.parse(validTo))}`,
     `SHA-256    ${sha256}`,
     `verdict    ${problem === undefined ? good : `refused: it ${problem}`}`,

@@ -155,6 +155,8 @@ function checkCertificate({ socket }: HttpRequest): AuthenticatedCaller | string
   const shown = certificatePresentedBy(socket);
   if (shown === undefined) return 'the caller presented no certificate';
   if (shown.problem !== undefined) return `the certificate of the caller ${shown.problem}`;
+  if (shown.name === undefined)
+    return 'the certificate of the caller has neither a subject nor an alternative name';
   return { identity: { kind: 'certificate', id: shown.name, roles: [] } };
 }
 

@@ -34,6 +34,7 @@ import {
   type AuthUser,
   type CertificateClaims,
   type CertificateStatus,
+  EMPTY_SUBJECT_HASH,
   EVERYTHING,
 } from './auth-types.ts';
 import { PermissionSet } from './permission-set.ts';
@@ -132,7 +133,8 @@ export const getSecret = (records: ReadRecords): Uint8Array | undefined => recor
 /** Returns the user that a certificate authenticates, and whether `end-certificates` or a deletion has revoked it. */
 export function certificateStatus(records: ReadRecords, claims: CertificateClaims): CertificateStatus {
   const { subjectHash, commonName, madeMs } = claims;
-  const mapping = getToken(records, binaryText(subjectHash, 0, subjectHash.length));
+  const hash = binaryText(subjectHash, 0, subjectHash.length);
+  const mapping = hash === EMPTY_SUBJECT_HASH ? undefined : getToken(records, hash);
   const user = claims.user ?? (mapping?.certificate === true ? mapping.user : commonName);
   if (user === undefined) return { isRevoked: false };
   const revokedMs = records.get<number>(certificatesKey(user));

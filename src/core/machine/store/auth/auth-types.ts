@@ -15,13 +15,17 @@ export type AuthMode = 'off' | 'observe' | 'on';
 export interface CertificateClaims {
   /** The user in the certificate's URI. Only certificates that Kvorum has issued have one. */
   readonly user?: string | undefined;
-  /** SHA-256 hash of the subject, which may be mapped to a user. */
+  /** SHA-256 hash of the subject, or without one of the alternative names. It may be mapped to a user. */
   readonly subjectHash: Uint8Array;
   /** Common name of the subject. It names the user if neither of the above does. */
   readonly commonName?: string | undefined;
   /** Issue time, in ms since 1970. */
   readonly madeMs: number;
 }
+
+/** The `subjectHash` that releases before 0.20 compute for every certificate without a subject, as a binary string. */
+export const EMPTY_SUBJECT_HASH =
+  '\xe4\xf6\x0d\x0a\xa6\xd7\xf3\xd3\xb6\xa6\x49\x4b\x1c\x86\x1b\x99\xf6\x49\xc6\xf9\xec\x51\xab\xaf\x20\x1b\x20\xf2\x97\x32\x7c\x95';
 
 /** The user that a client certificate authenticates, if any, and whether the certificate is revoked. */
 export interface CertificateStatus {
