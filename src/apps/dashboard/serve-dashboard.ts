@@ -39,11 +39,10 @@ export async function serveDashboard(options: DashboardServerOptions): Promise<D
   const certificates = loadCertificates(options);
   const dashboard = new Dashboard(options, new SqlPage({ ...DASHBOARD_LIMITS, ...options.limits }));
   const server = await openServer(
-    (request, response) => {
-      if (certificates === undefined || request.socket instanceof TLSSocket)
-        void dashboard.handle(pathOf(request.url), request, response);
-      else redirectToHttps(request, response);
-    },
+    (request, response) =>
+      certificates === undefined || request.socket instanceof TLSSocket
+        ? dashboard.handle(pathOf(request.url), request, response)
+        : redirectToHttps(request, response),
     { host, port, onWait, limits: SERVER_LIMITS },
   ).catch(async (error: unknown) => {
     certificates?.close();

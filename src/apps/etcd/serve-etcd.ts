@@ -168,14 +168,14 @@ export async function serveEtcd(options: EtcdOptions): Promise<EtcdServer> {
 function httpHandler(
   parts: DispatchDependencies,
   node: NodeView,
-): (request: HttpRequest, response: HttpResponse) => void {
+): (request: HttpRequest, response: HttpResponse) => Promise<void> {
   const gateway = new JsonGateway(parts);
   return (request, response) => {
     const path = request.url?.split('?', 1)[0] ?? '';
     if (path.startsWith('/v3') && request.method === 'POST')
-      return void gateway.handle(path, response.req, response);
+      return gateway.handle(path, response.req, response);
     const query = new URLSearchParams(request.url?.slice(path.length));
-    void statusPage(path, query, parts, node).then(({ status, type, text }) => {
+    return statusPage(path, query, parts, node).then(({ status, type, text }) => {
       response.writeHead(status, { 'content-type': type }).end(request.method === 'HEAD' ? undefined : text);
     });
   };

@@ -79,7 +79,7 @@ const COMMAND_SCHEMA = Compile(
 export async function servePlay(options: PlayServerOptions): Promise<PlayServer> {
   const { port, signals } = options;
   const site = new PlaySite(options);
-  const server = await openServer((request, response) => void site.handle(request, response), {
+  const server = await openServer((request, response) => site.handle(request, response), {
     host: '127.0.0.1',
     port,
     limits: SERVER_LIMITS,

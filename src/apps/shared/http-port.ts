@@ -13,6 +13,7 @@ import { HttpLink } from '../../http/sockets/http-link.ts';
 import { inheritClientAddress } from '../../http/sockets/proxy-protocol.ts';
 import { withSharedReads } from '../../http/sockets/shared-reads.ts';
 import { SECOND_MS } from '../../lib/base/time-units.ts';
+import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import { connectionOf } from '../../lib/tls/tls-port.ts';
 import { isOverflowConnection } from './limit-connections.ts';
 import { LinkedMessage } from './linked-request.ts';
@@ -148,6 +149,7 @@ class ServerLinks {
       scheme: schemeOf(socket),
       limits,
       onRequest: (head, exchange) => this.#handle(link, head, exchange),
+      onBug: (error) => PROCESS_BOUNDARY.fail(socket, error),
       onFault: ({ message, kind }, _, isInBody) => {
         socket.off('timeout', onSilence);
         link.detach();

@@ -1,6 +1,7 @@
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createPlainServer, type Server as PlainServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import { isHttp1, OTHER_VERSION } from '../../lib/process/is-http-1.ts';
 import { listen, type ListenOptions } from '../../lib/process/listen.ts';
 import { limitConnections } from './limit-connections.ts';
@@ -28,6 +29,9 @@ export interface ServerOptions extends Omit<ListenOptions, 'signal'> {
   readonly refusal?: ProblemDetails;
 }
 
+/** If it throws or rejects, the request's connection is closed. */
+type RequestHandler = (...exchange: Parameters<RequestListener>) => void | Promise<void>;
+
 const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
 
 /**
@@ -37,7 +41,7 @@ const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
  * @throws StoreError PORT_IN_USE, CONFIG_INVALID
  */
 export async function openServer(
-  handler: RequestListener | undefined,
+  handler: RequestHandler | undefined,
   { host, port, onWait, limits, refusal = {} }: ServerOptions,
 ): Promise<Server> {
   const { headerBytesMax: maxHeaderSize, headersMs: headersTimeout, requestMs: requestTimeout } = limits;
@@ -60,9 +64,9 @@ export async function openServer(
   return server;
 }
 
-function onlyHttp1(handler: RequestListener, refusal: ProblemDetails): RequestListener {
+function onlyHttp1(handler: RequestHandler, refusal: ProblemDetails): RequestListener {
   return (request, response) => {
-    if (isHttp1(request)) return handler(request, response);
+    if (isHttp1(request)) return PROCESS_BOUNDARY.run(request.socket, () => handler(request, response));
     response.shouldKeepAlive = false;
     sendProblem(response, new Problem('malformed-request', OTHER_VERSION, refusal), undefined);
   };

@@ -23,6 +23,8 @@ export interface Http1ConnectionOptions {
    * @param isInBody - whether `onRequest` has received the request, whose handler has been reset
    */
   readonly onFault?: (fault: Http1Error, exchange: ServerExchange, isInBody: boolean) => void;
+  /** Gets any other exception. It is otherwise thrown, for a pipelined request at the code that ends the previous response. */
+  readonly onBug?: (error: unknown) => void;
 }
 
 const NOTHING = Buffer.alloc(0);
@@ -223,8 +225,10 @@ export class Http1Connection implements HttpConnection, ExchangeHost, RequestPar
     try {
       read();
     } catch (error) {
-      if (!(error instanceof Http1Error)) throw error;
-      this.#fail(error);
+      if (error instanceof Http1Error) return this.#fail(error);
+      if (this.#options.onBug === undefined) throw error;
+      this.#reader.stop();
+      this.#options.onBug(error);
     }
   }
 

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import type { HttpConnection } from '../message.ts';
 import { deferWrite } from './defer-write.ts';
 
@@ -59,7 +60,7 @@ export class HttpLink {
     if (this.#isDetached) return this.socket.push(Buffer.from(bytes));
     const { connection, socket } = this;
     this.#isReading = true;
-    connection.read(bytes);
+    PROCESS_BOUNDARY.run(socket, () => connection.read(bytes));
     this.#isReading = false;
     if (connection.isOver || connection.isFull !== socket.isPaused()) this.#scheduleWrite();
     return true;

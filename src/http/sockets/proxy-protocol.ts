@@ -1,5 +1,6 @@
 import type { Server } from 'node:http';
 import { isIP, type Socket, SocketAddress } from 'node:net';
+import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import { readProxyHeader } from '../proxy-header.ts';
 
 export interface ProxyProtocolOptions {
@@ -59,7 +60,8 @@ function awaitHeader(socket: Socket, { timeMs, onFault }: ProxyProtocolOptions, 
   };
   const timer = setTimeout(() => refuse(`no PROXY protocol header within ${timeMs} ms`), timeMs).unref();
   let bytes: Buffer = Buffer.alloc(0);
-  const take = (more: Buffer): void => {
+  const take = (more: Buffer): void => PROCESS_BOUNDARY.run(socket, () => read(more));
+  const read = (more: Buffer): void => {
     bytes = bytes.length === 0 ? more : Buffer.concat([bytes, more]);
     const header = readProxyHeader(bytes);
     if (header.kind === 'incomplete') return;

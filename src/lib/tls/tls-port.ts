@@ -7,6 +7,7 @@ import {
   type TlsOptions,
   type TLSSocket,
 } from 'node:tls';
+import { PROCESS_BOUNDARY } from '../process/connection-boundary.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import { PresentedCertificate } from './presented-certificate.ts';
 
@@ -64,11 +65,9 @@ export function acceptTls(
     if (!socket.destroyed) emit('connection', socket);
   };
   const onSecure = (socket: TLSSocket): void => {
-    const shown = notePresented(socket, certificates);
-    if (onCertificate === undefined || shown === undefined || shown.problem !== undefined)
-      return handOver(socket);
-    socket.on('error', () => socket.destroy());
-    void onCertificate(socket, shown).then(() => handOver(socket));
+    const checked = checkPresented(socket, certificates, onCertificate);
+    if (checked === undefined) handOver(socket);
+    else void checked.then(() => handOver(socket));
   };
   const secureServer = (options: SecureContextOptions): Server =>
     createHandshakeServer(
@@ -101,10 +100,11 @@ export function acceptTls(
     // At the connection limit, close the oldest connection that has not reached HTTP, so silent clients cannot fill it.
     if (oldest !== socket && open >= server.maxConnections - 1) oldest?.destroy();
     onFirstBytes(socket, (bytes) => {
-      if (bytes[0] === TLS_FIRST_BYTE) {
-        const hello = readClientHello(bytes);
-        return void serverOf(hello && readServerName(hello))?.emit('connection', socket);
-      }
+      if (bytes[0] === TLS_FIRST_BYTE)
+        return PROCESS_BOUNDARY.run(socket, () => {
+          const hello = readClientHello(bytes);
+          serverOf(hello && readServerName(hello))?.emit('connection', socket);
+        });
       opening.delete(socket);
       emit('connection', socket);
     });
@@ -125,12 +125,25 @@ export function acceptTls(
   };
 }
 
-function notePresented(socket: TLSSocket, certificates: HostCertificates): PresentedCertificate | undefined {
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return undefined;
-  const shown = new PresentedCertificate(certificate, socket, 'client', certificates);
-  PRESENTED.set(socket, shown);
-  return shown;
+/** Records a client's certificate. Returns a promise if the connection must wait for `onCertificate`. */
+function checkPresented(
+  socket: TLSSocket,
+  certificates: HostCertificates,
+  onCertificate: TlsPortOptions['onCertificate'],
+): Promise<void> | undefined {
+  const fail = (error: unknown): void => PROCESS_BOUNDARY.fail(socket, error);
+  try {
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) return undefined;
+    const shown = new PresentedCertificate(certificate, socket, 'client', certificates);
+    PRESENTED.set(socket, shown);
+    if (onCertificate === undefined || shown.problem !== undefined) return undefined;
+    socket.on('error', () => socket.destroy());
+    return onCertificate(socket, shown).catch(fail);
+  } catch (error) {
+    fail(error);
+    return undefined;
+  }
 }
 
 /**

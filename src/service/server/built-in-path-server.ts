@@ -1,7 +1,8 @@
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { detectHttpVersion } from '../../http/sockets/detect-http-version.ts';
+import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import type { BuiltInRoutes } from './built-in-routes.ts';
 import type { StreamRecorder } from './stream-recorder.ts';
 
@@ -26,9 +27,7 @@ export class BuiltInPathServer {
     this.#server = createServer((request, response) => {
       // A keep-alive connection would delay the service's shutdown.
       response.shouldKeepAlive = false;
-      const answer = routes.find(request);
-      if (answer !== undefined) return void answer(response);
-      response.writeHead(505, { 'content-type': 'text/plain' }).end('this service speaks HTTP/2\n');
+      PROCESS_BOUNDARY.run(request.socket, () => (routes.find(request) ?? refuseHttp1)(response));
     });
   }
 
@@ -42,8 +41,9 @@ export class BuiltInPathServer {
         return true;
       }
       const isHandled = emit(event, ...args);
+      const [stream, headers] = args as [ServerHttp2Stream, IncomingHttpHeaders];
       if (event === 'stream')
-        this.#notes.beginIfUnrecorded(...(args as [ServerHttp2Stream, IncomingHttpHeaders]));
+        PROCESS_BOUNDARY.run(stream, () => this.#notes.beginIfUnrecorded(stream, headers));
       return isHandled;
     };
   }
@@ -71,4 +71,8 @@ export class BuiltInPathServer {
     this.leave();
     this.#server.closeAllConnections();
   }
+}
+
+function refuseHttp1(response: ServerResponse): void {
+  response.writeHead(505, { 'content-type': 'text/plain' }).end('this service speaks HTTP/2\n');
 }

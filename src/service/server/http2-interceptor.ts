@@ -6,6 +6,7 @@ import type {
   ServerHttp2Session,
   ServerHttp2Stream,
 } from 'node:http2';
+import { PROCESS_BOUNDARY } from '../../lib/process/connection-boundary.ts';
 import { CONFIRMATION_PATH } from '../registry/confirmation.ts';
 import { withContext } from '../request-context.ts';
 import type { Workload } from '../service.ts';
@@ -55,20 +56,25 @@ export class Http2Interceptor implements Workload {
       if (event === 'session') this.#opened(args[0] as ServerHttp2Session);
       if (event === 'stream') {
         const [stream, headers] = args as [ServerHttp2Stream, IncomingHttpHeaders];
-        // The stream's connection may have been opened before this interceptor was installed.
-        this.#opened(stream.session as ServerHttp2Session);
-        if (confirm !== undefined && headers[':path'] === CONFIRMATION_PATH) {
-          sendText(stream, confirm());
-          return true;
-        }
-        eventStreams.track(headers[':method'], headers, stream);
+        return PROCESS_BOUNDARY.intercept(stream, handle, (pass) => {
+          // The stream's connection may have been opened before this interceptor was installed.
+          this.#opened(stream.session as ServerHttp2Session);
+          if (confirm !== undefined && headers[':path'] === CONFIRMATION_PATH) {
+            sendText(stream, confirm());
+            return true;
+          }
+          eventStreams.track(headers[':method'], headers, stream);
+          return pass();
+        });
       }
       if (event !== 'request') return handle();
       // The cast is safe: Node's HTTP/2 compatibility objects have all the fields that the request context needs.
       const [request, response] = args as [IncomingMessage, ServerResponse];
-      onArrival(request);
-      const { stream } = request as unknown as Http2ServerRequest;
-      return withContext(request, response, handle, own && ((id) => own.notes.begin(request, stream, id)));
+      return PROCESS_BOUNDARY.intercept(request.socket, handle, (pass) => {
+        onArrival(request);
+        const { stream } = request as unknown as Http2ServerRequest;
+        return withContext(request, response, pass, own && ((id) => own.notes.begin(request, stream, id)));
+      });
     };
   }
 

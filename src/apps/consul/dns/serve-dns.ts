@@ -2,6 +2,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, isIPv6, type Server, type Socket as Connection } from 'node:net';
 import { StoreError } from '../../../lib/base/errors.ts';
+import { ConnectionBoundary } from '../../../lib/process/connection-boundary.ts';
 import type { HostPort } from '../../../service/registry/reachable-address.ts';
 import { MESSAGE_BYTES_MAX, MessageWriter } from './message-writer.ts';
 import { type ParsedQuery, readMessage } from './read-message.ts';
@@ -36,13 +37,14 @@ export interface DnsOptions {
  */
 export async function serveDns({ place, zone, recursors, onBug }: DnsOptions): Promise<DnsServer> {
   const { tcp, udp, port } = await openPorts(place);
+  const boundary = new ConnectionBoundary({ onError: (error) => onBug(error) });
   const writer = new MessageWriter();
   const answer = async (bytes: Buffer, isTcp: boolean): Promise<Buffer | undefined> => {
     const message = readMessage(bytes);
     if (message === undefined) return undefined;
     const isQuestion = message.kind === 'question' || message.kind === 'strange';
     const isForeign = isQuestion && !zone.owns(message.labels.join('.'));
-    const said = isForeign ? { rcode: RCODES.refused, items: [] } : await respondTo(message, zone, onBug);
+    const said = isForeign ? { rcode: RCODES.refused, items: [] } : await respondTo(message, zone, boundary);
     // Also forward a reverse lookup without a match, because the agent knows only the cluster's addresses.
     const isUnknown =
       isForeign ||
@@ -60,13 +62,13 @@ export async function serveDns({ place, zone, recursors, onBug }: DnsOptions): P
   udp.on('message', (bytes: Buffer, from: RemoteInfo) => {
     void answer(bytes, false)
       .then((found) => found !== undefined && udp.send(found, from.port, from.address))
-      .catch(onBug);
+      .catch((error: unknown) => boundary.report(error));
   });
   const connections = new Set<Connection>();
   tcp.on('connection', (connection) => {
     connections.add(connection);
     connection.once('close', () => connections.delete(connection));
-    serveConnection(connection, (bytes) => answer(bytes, true), onBug);
+    serveConnection(connection, (bytes) => answer(bytes, true), boundary);
   });
   return {
     place: { address: place.address, port },
@@ -80,11 +82,7 @@ export async function serveDns({ place, zone, recursors, onBug }: DnsOptions): P
   };
 }
 
-async function respondTo(
-  message: ParsedQuery,
-  zone: Zone,
-  onBug: (error: unknown) => void,
-): Promise<DnsAnswer> {
+async function respondTo(message: ParsedQuery, zone: Zone, boundary: ConnectionBoundary): Promise<DnsAnswer> {
   const { kind, name, type } = message;
   if (kind === 'malformed') return { rcode: RCODES.malformed, items: [] };
   if (kind === 'other') return { rcode: RCODES.unknownRequest, items: [] };
@@ -93,7 +91,7 @@ async function respondTo(
     return await zone.answer(name, type);
   } catch (error) {
     // A StoreError is not a bug: it occurs when the store is unavailable and permissions cannot be checked.
-    if (!(error instanceof StoreError)) onBug(error);
+    if (!(error instanceof StoreError)) boundary.report(error);
     return { rcode: RCODES.failed, items: [] };
   }
 }
@@ -102,7 +100,7 @@ async function respondTo(
 function serveConnection(
   connection: Connection,
   answer: (bytes: Buffer) => Promise<Buffer | undefined>,
-  onBug: (error: unknown) => void,
+  boundary: ConnectionBoundary,
 ): void {
   let rest = Buffer.alloc(0);
   connection.setTimeout(IDLE_MS, () => connection.destroy());
@@ -113,16 +111,15 @@ function serveConnection(
       const end = 2 + rest.readUInt16BE(0);
       const message = rest.subarray(2, end);
       rest = rest.subarray(end);
-      void answer(message)
-        .then((found) => {
-          if (found === undefined || !connection.writable) return;
-          const length = Buffer.alloc(2);
-          length.writeUInt16BE(found.length);
-          connection.write(Buffer.concat([length, found]));
-          // Disconnect a client that does not read its responses, so that they cannot exhaust memory.
-          if (connection.writableLength > MESSAGE_BYTES_MAX * 4) connection.destroy();
-        })
-        .catch(onBug);
+      boundary.run(connection, async () => {
+        const found = await answer(message);
+        if (found === undefined || !connection.writable) return;
+        const length = Buffer.alloc(2);
+        length.writeUInt16BE(found.length);
+        connection.write(Buffer.concat([length, found]));
+        // Disconnect a client that does not read its responses, so that they cannot exhaust memory.
+        if (connection.writableLength > MESSAGE_BYTES_MAX * 4) connection.destroy();
+      });
     }
   });
 }
