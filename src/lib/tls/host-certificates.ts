@@ -3,7 +3,7 @@ import type { SecureContextOptions } from 'node:tls';
 import { errorMessage, StoreError } from '../base/errors.ts';
 import { DAY_MS } from '../base/time-units.ts';
 import { timestampText } from '../text/timestamp.ts';
-import { hostsOf, problemOfDates, purposesOf, subjectOf } from './certificate-problem.ts';
+import { expiresSoon, hostsOf, problemOfDates, purposesOf, subjectOf } from './certificate-problem.ts';
 import type { LoadedTls } from './load-tls.ts';
 import { ReloadingTls } from './reloading-tls.ts';
 
@@ -19,9 +19,8 @@ interface FileNames extends CertificateFiles {
 
 /** Delay in ms between attempts to read certificate files that were missing or invalid. */
 const RETRY_MS = 1000;
-/** Expiry warnings start when less time is left than the smaller of this and `EXPIRY_WARNING_SHARE` × lifetime. */
+/** Expiry warnings start at most this long before a certificate expires. */
 const EXPIRY_WARNING_MS = 14 * DAY_MS;
-const EXPIRY_WARNING_SHARE = 0.25;
 
 const NO_CA: LoadedTls['authorities'] = [];
 
@@ -74,9 +73,11 @@ export class HostCertificates {
     );
   }
 
-  /** Expiry times of the certificates, in ms since the Unix epoch, keyed by host name such as `*.example.org`. */
-  get expiryTimes(): ReadonlyMap<string, number> {
-    return new Map(Array.from(this.#byHost, ([host, tls]) => [host, expiryOf(tls)]));
+  /** The certificates, each with a host name such as `*.example.org`. */
+  get served(): readonly (readonly [host: string, certificate: X509Certificate])[] {
+    return [...this.#byHost].flatMap(([host, { certificate }]) =>
+      certificate ? [[host, certificate] as const] : [],
+    );
   }
 
   /** A warning about the first certificate in use that will expire. Undefined if none expires soon. */
@@ -86,7 +87,7 @@ export class HostCertificates {
     ];
     const [next] = used
       .flatMap(({ certificate }) => certificate ?? [])
-      .filter((each) => expiresSoon(each))
+      .filter((each) => expiresSoon(each, EXPIRY_WARNING_MS) && Date.now() < Date.parse(each.validTo))
       .toSorted((one, other) => Date.parse(one.validTo) - Date.parse(other.validTo));
     if (next === undefined) return undefined;
     const hosts = hostsOf(next).join(', ') || subjectOf(next);
@@ -217,18 +218,6 @@ function warningFor(certificate: X509Certificate | undefined, { cert }: FileName
   const isForServers = purposesOf(certificate).includes('server');
   const problem = problemOfDates(certificate) ?? (isForServers ? undefined : 'is not valid for a server');
   return problem && `The certificate in ${cert} ${problem}`;
-}
-
-/**
- * Whether the time left is below the smaller of `EXPIRY_WARNING_MS` and `EXPIRY_WARNING_SHARE` × lifetime. Automatic
- * renewal replaces a certificate before that point.
- */
-function expiresSoon({ validFrom, validTo }: X509Certificate): boolean {
-  const endMs = Date.parse(validTo);
-  const leftMs = endMs - Date.now();
-  return (
-    leftMs > 0 && leftMs < Math.min(EXPIRY_WARNING_MS, EXPIRY_WARNING_SHARE * (endMs - Date.parse(validFrom)))
-  );
 }
 
 /** Returns a certificate's expiry time. Callers compare these to pick the last to expire among a host's certificates. */

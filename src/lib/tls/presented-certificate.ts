@@ -27,13 +27,13 @@ export class PresentedCertificate {
   #name: string | undefined;
 
   /**
-   * @param socket - connection on which the certificate was presented; undefined for the local certificate
+   * @param socket - connection on which the certificate was presented
    * @param purpose - the holder's role in the connection
    * @param tls - the current CAs, which may change
    */
   constructor(
     certificate: X509Certificate,
-    socket: TLSSocket | undefined,
+    socket: TLSSocket,
     purpose: 'server' | 'client',
     tls: Pick<LoadedTls, 'authorities'>,
   ) {
@@ -42,8 +42,8 @@ export class PresentedCertificate {
     this.#expiresWallMs = Date.parse(certificate.validTo);
     this.#tls = tls;
     this.#purpose = purpose;
-    if (socket?.authorized === true) this.#authorities = tls.authorities;
-    else if (socket !== undefined) {
+    if (socket.authorized) this.#authorities = tls.authorities;
+    else {
       // Node's types declare an Error here, but the value is an error code.
       const reason = String(socket.authorizationError);
       this.#problem = this.#check() ?? (reason === ROOT_MISSING ? undefined : `is refused: ${reason}`);

@@ -13,14 +13,21 @@ for (const [network, bits] of [
 PRIVATE.addAddress('::1', 'ipv6');
 PRIVATE.addSubnet('fc00::', 7, 'ipv6');
 PRIVATE.addSubnet('fe80::', 10, 'ipv6');
+/** Pod networks use this range (RFC 6598), but so do load balancers and internet providers. */
+const SHARED = new BlockList();
+SHARED.addSubnet('100.64.0.0', 10, 'ipv4');
 
 /**
  * Whether a request comes from a private network address and not through a proxy. Only such internal callers may
  * read a process's reports, because the reports reveal routes, paths and services.
  */
-export function isInternalRequest(request: Pick<IncomingMessage, 'headers' | 'socket'>): boolean {
+export function isInternalRequest(
+  request: Pick<IncomingMessage, 'headers' | 'socket'>,
+  { isPrivatePort = false }: { readonly isPrivatePort?: boolean } = {},
+): boolean {
   const { remoteAddress: address = '' } = request.socket;
   const version = isIP(address);
   if (version === 0 || isForwarded(request)) return false;
-  return PRIVATE.check(address, version === 6 ? 'ipv6' : 'ipv4');
+  const family = version === 6 ? 'ipv6' : 'ipv4';
+  return PRIVATE.check(address, family) || (isPrivatePort && SHARED.check(address, family));
 }

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
+import { createAuthority } from '../../../src/lib/tls/issue-certificate.ts';
 import { exposureAlarm, isOpenToNodes } from '../../../src/node/tls/exposure.ts';
 import { PROTOCOL_HEADER } from '../../../src/wire/wire-limits.ts';
 import { startSecured } from '../secured-cluster.ts';
 import { TestAuthority } from '../test-authority.ts';
 
 const listen = { host: '10.0.0.1', port: 7401 };
+const daysAgo = (days: number) => new Date(Date.now() - days * 86_400_000);
 
 test('a node that other hosts can reach warns unless it has TLS and RBAC', () => {
   expect(exposureAlarm({ listen, tls: 'require', rights: 'on' })).toBeUndefined();
@@ -25,7 +27,7 @@ test('nodes on other hosts can join without a certificate unless TLS is required
 
 test('a node reports early that its certificate will expire, and counts its encrypted and plain connections', async () => {
   using authority = new TestAuthority();
-  await using cluster = await startSecured(authority, 1, {}, { days: 20 });
+  await using cluster = await startSecured(authority, 1, {}, { from: daysAgo(345), days: 365 });
   await cluster.leader();
   expect(cluster.logged('certificate')).toMatchObject([{ message: expect.stringContaining('expires on ') }]);
   const ca = authority.pair.cert;
@@ -41,7 +43,11 @@ test('a node reports early that its certificate will expire, and counts its encr
 });
 
 test('a node reports early that its CA will expire, since a new certificate would not help', async () => {
-  using authority = new TestAuthority('old', 20);
+  using authority = new TestAuthority(
+    'old',
+    undefined,
+    createAuthority({ name: 'old', from: daysAgo(3_630), days: 3_650 }),
+  );
   await using cluster = await startSecured(authority, 1);
   await cluster.leader();
   expect(cluster.logged('certificate')).toMatchObject([

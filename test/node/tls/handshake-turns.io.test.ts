@@ -4,6 +4,7 @@ import { type AddressInfo, createServer, Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import { createSecureContext, createServer as createTlsServer } from 'node:tls';
 import { expect, test } from 'vitest';
+import { PROCESS_BOUNDARY } from '../../../src/lib/process/connection-boundary.ts';
 import { AcceptGate, type Handshake } from '../../../src/node/http/accept-gate.ts';
 import { dialSecurely } from '../../../src/node/tls/secure-dialer.ts';
 import { sharePort } from '../../../src/node/tls/shared-port.ts';
@@ -26,7 +27,13 @@ test('handshakes of other nodes start before those of clients that came later', 
   const [node, client] = [await firstBytes(1), await firstBytes(undefined)];
   const server = createHttpServer();
   const secure = createTlsServer().removeAllListeners('connection');
-  sharePort(server, { secure, gate: new AcceptGate(), silentMs: 10_000, onSecured: () => undefined });
+  sharePort(server, {
+    secure,
+    gate: new AcceptGate(),
+    boundary: PROCESS_BOUNDARY,
+    silentMs: 10_000,
+    onSecured: () => undefined,
+  });
   const names = new Map<Socket, string>();
   const begun: (string | undefined)[] = [];
   secure.on('connection', (socket: Socket) => begun.push(names.get(socket)));
@@ -52,7 +59,13 @@ test('the handshake of a caller that hangs up while it waits never starts', asyn
   const gate = Object.assign(new AcceptGate(), {
     wait: (handshake: Handshake) => void waiting.push(handshake),
   });
-  sharePort(server, { secure, gate, silentMs: 3_600_000, onSecured: () => undefined });
+  sharePort(server, {
+    secure,
+    gate,
+    boundary: PROCESS_BOUNDARY,
+    silentMs: 3_600_000,
+    onSecured: () => undefined,
+  });
   const hello = await firstBytes(undefined);
   const caller = new Socket().connect((server.address() as AddressInfo).port, '127.0.0.1');
   await once(caller.resume().end(hello), 'close');

@@ -87,6 +87,31 @@ test('the alert for a dead node lasts until the node responds', async () => {
   expect(stdout).toContain('SUCCESS');
 });
 
+test('the alert for a certificate follows its lifetime, if the gateway reports that', async () => {
+  const directory = temporaryDirectory();
+  const series = (name: string, instance: string, hours: number) => ({
+    series: `kvorum_gateway_certificate_${name}_seconds{instance="${instance}"}`,
+    values: `${hours * 3_600}x240`,
+  });
+  const firing = (time: string, instances: readonly string[]) => ({
+    expr: 'count by (instance) (ALERTS{alertname="KvorumCertificateEnds",alertstate="firing"})',
+    eval_time: time,
+    exp_samples: instances.map((instance) => ({ labels: `{instance="${instance}"}`, value: 1 })),
+  });
+  const scenario = {
+    interval: '1m',
+    input_series: [series('start', 'new', 0), series('end', 'new', 4), series('end', 'old', 4)],
+    promql_expr_test: [firing('170m', ['old']), firing('190m', ['new', 'old'])],
+  };
+  await writeFile(resolve(directory, 'rules.json'), JSON.stringify(rulesFile()));
+  await writeFile(
+    resolve(directory, 'test.json'),
+    JSON.stringify({ rule_files: ['rules.json'], tests: [scenario] }),
+  );
+  const { stdout } = await promisify(execFile)('promtool', ['test', 'rules', `${directory}/test.json`]);
+  expect(stdout).toContain('SUCCESS');
+});
+
 test('a real Prometheus scrapes the metrics of every node and service, and can query them', async () => {
   const directory = temporaryDirectory();
   const [port] = await freePorts(1);

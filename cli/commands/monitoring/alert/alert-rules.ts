@@ -122,8 +122,12 @@ export const ALERT_RULES: readonly AlertRule[] = [
   },
   {
     name: 'KvorumCertificateEnds',
-    when: 'kvorum_gateway_certificate_end_seconds - time() < 7 * 86400',
-    for: '1h',
+    // Only in the last quarter of a lifetime. With `unless`, it also covers gateways before 0.20, which report no start.
+    when:
+      'kvorum_gateway_certificate_end_seconds - time() < 7 * 86400 unless ' +
+      '4 * (kvorum_gateway_certificate_end_seconds - time()) > ' +
+      'kvorum_gateway_certificate_end_seconds - kvorum_gateway_certificate_start_seconds',
+    for: '5m',
     isUrgent: false,
     summary: 'A certificate of gateway {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.',
     next: 'npx kvorum cert --help',

@@ -80,17 +80,29 @@ export class GatewayCertificates {
     return this.hasAny && (!isOrdered || this.hosts.names(host));
   }
 
-  /** Metric with the certificates' expiry times, for alerting. */
-  get metric(): Metric {
-    return {
+  /** Metrics with the certificates' validity periods, for alerting. */
+  get metrics(): readonly Metric[] {
+    const gauge = (name: string, field: 'validFrom' | 'validTo', help: string): Metric => ({
       kind: 'gauge',
-      name: 'kvorum_gateway_certificate_end_seconds',
-      help: "Expiry time of a host's certificate, in seconds since 1970.",
-      samples: Array.from(this.hosts.expiryTimes, ([host, endMs]) => ({
+      name,
+      help,
+      samples: this.hosts.served.map(([host, certificate]) => ({
         labels: { host },
-        value: endMs / 1_000,
+        value: Date.parse(certificate[field]) / 1_000,
       })),
-    };
+    });
+    return [
+      gauge(
+        'kvorum_gateway_certificate_start_seconds',
+        'validFrom',
+        "Time from which a host's certificate is valid, in seconds since 1970.",
+      ),
+      gauge(
+        'kvorum_gateway_certificate_end_seconds',
+        'validTo',
+        "Expiry time of a host's certificate, in seconds since 1970.",
+      ),
+    ];
   }
 
   /** Registry metadata that warns operators of a certificate that expires soon. */
