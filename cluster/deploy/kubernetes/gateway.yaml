@@ -8,6 +8,8 @@ spec:
   selector: { app.kubernetes.io/name: kvorum-gateway }
   ports:
     - { name: http, port: 80, targetPort: http }
+    # The same container port serves HTTPS, once the gateway has a certificate.
+    - { name: https, port: 443, targetPort: http }
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -43,8 +45,11 @@ spec:
           args: [kvorum, gateway, start, --log, errors, --response-timeout, 60s]
           env:
             - { name: KVORUM_ENDPOINTS, value: 'kvorum:7401' }
+            # Metrics, recent requests and the dashboard. Never add this port to the Service.
+            - { name: KVORUM_GATEWAY_METRICS_PORT, value: '9090' }
           ports:
             - { name: http, containerPort: 8080 }
+            - { name: metrics, containerPort: 9090 }
           livenessProbe:
             httpGet: { path: /livez, port: http }
             initialDelaySeconds: 10

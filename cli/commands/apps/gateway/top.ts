@@ -4,7 +4,9 @@ import type { GatewayReport } from '../../../../src/apps/gateway/traffic/gateway
 import { DEFAULT_DIRECTORY } from '../../../../src/client/default-endpoints.ts';
 import { isObject } from '../../../../src/lib/base/is-object.ts';
 import { retry, sleep } from '../../../../src/lib/process/retry.ts';
+import { cleanEnvironmentValue, variableOf } from '../../../../src/lib/text/clean-environment-value.ts';
 import { REPORT_PATH } from '../../../../src/service/gateway-views.ts';
+import { context } from '../../../context.ts';
 import { drawTables } from '../../../output/draw-tables.ts';
 import { EXIT, EXIT_MEANINGS, exitStatusHelp } from '../../../output/exit-status.ts';
 import { CommandFailure, reportFailure } from '../../../output/failure.ts';
@@ -13,7 +15,7 @@ import { ratesBetween } from './traffic-rates.ts';
 import { viewOf } from './traffic-tables.ts';
 
 interface TopFlags {
-  readonly url: string;
+  readonly url?: string;
   readonly once?: boolean;
   readonly json?: boolean;
 }
@@ -28,7 +30,10 @@ export function addGatewayTopCommand(parent: Command): void {
   parent
     .command('top')
     .description('Show live requests, errors and latency by route and instance, and why instances are out')
-    .option('--url <address>', 'address of the gateway', 'http://127.0.0.1:8080')
+    .option(
+      '--url <address>',
+      'address of the gateway (default: 127.0.0.1, on port KVORUM_GATEWAY_METRICS_PORT or else 8080)',
+    )
     .option('--once', 'show one second, and exit')
     .option('--json', 'print JSON: one object per second')
     .addHelpText('after', `\n${exitStatusHelp(EXIT_MEANINGS)}`)
@@ -36,9 +41,10 @@ export function addGatewayTopCommand(parent: Command): void {
 }
 
 async function top(flags: TopFlags): Promise<void> {
-  const { once = false, json = false } = flags;
+  const port = cleanEnvironmentValue(variableOf(context().env, 'KVORUM_GATEWAY_METRICS_PORT')) ?? 8080;
+  const { once = false, json = false, url: address = `127.0.0.1:${port}` } = flags;
   // As in curl, an address without a scheme defaults to HTTP.
-  const url = /^https?:\/\//i.test(flags.url) ? flags.url : `http://${flags.url}`;
+  const url = /^https?:\/\//i.test(address) ? address : `http://${address}`;
   let before = await read(url);
   let beforeMs = performance.now();
   let drawn = 0;
