@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import type { SecureContext } from 'node:tls';
 import { SECOND_MS } from '../../lib/base/time-units.ts';
 import type { Instance } from '../balancing/instance.ts';
 import type { InstanceAddress } from '../sockets/instance-link.ts';
@@ -16,6 +17,8 @@ import type {
 export interface InstanceDialer<T extends Instance> {
   addressOf(instance: T): InstanceAddress;
   isHttp2(instance: T): boolean;
+  /** The current certificates. After a change, new requests use new connections, since the old certificate will expire. */
+  secureContext?(): SecureContext | undefined;
 }
 
 /** The connection pools for the instances of one service. */
@@ -28,6 +31,7 @@ export class InstancePools<T extends Instance> {
   readonly #all = new Set<Pool>();
   /** Saves building a key for each request. */
   #known = new WeakMap<T, Pool>();
+  #secureContext: SecureContext | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(dialer: InstanceDialer<T>, limits: PoolLimits) {
@@ -36,6 +40,11 @@ export class InstancePools<T extends Instance> {
   }
 
   send(instance: T, request: InstanceRequest, handler: InstanceHandler): InstanceExchange {
+    const secureContext = this.#dialer.secureContext?.();
+    if (secureContext !== this.#secureContext) {
+      this.#secureContext = secureContext;
+      this.retain([]);
+    }
     // The WebSocket handshake uses HTTP/1. An instance in HTTP/2 never sees an offer of another protocol.
     if (request.upgrade === 'websocket') return this.#poolOf(instance, false).send(request, handler);
     let pool = this.#known.get(instance);

@@ -36,7 +36,11 @@ export class LocalCallProxy {
   readonly #server = createServer((socket) => this.#accept(socket));
   readonly #callers = new Set<HttpLink>();
   readonly #pools = new InstancePools<ServiceInstance>(
-    { addressOf: (instance) => this.#addressOf(instance), isHttp2: () => true },
+    {
+      addressOf: (instance) => this.#addressOf(instance),
+      isHttp2: () => true,
+      secureContext: () => this.#dependencies.secureContext(),
+    },
     LIMITS,
   );
   readonly #ticker: NodeJS.Timeout;

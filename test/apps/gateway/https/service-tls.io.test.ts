@@ -17,6 +17,7 @@ import { setUp } from '../../../client/fixture.ts';
 import { CA, writeCertificate } from '../../../lib/tls/certificate-files.ts';
 import { startService } from '../../../service/fixture.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { until } from '../../../support/until.ts';
 import { startInstance } from '../proxy/gateway-fixture.ts';
 import { startWithSettings } from './https-fixture.ts';
 
@@ -201,3 +202,31 @@ test('a service can change from plain HTTP to TLS without a failed request', asy
   await start({});
   for (let count = 0; count < 10; count++) expect(await ask()).toBe('TLS');
 });
+
+test.each(['http1', 'h2'] as const)(
+  'in %s, new requests present a replaced certificate, and one in flight finishes',
+  async (protocol) => {
+    const folder = temporaryDirectory();
+    const issue = (name: string) => writeCertificate(folder, 'gateway', { identity: { kind: 'user', name } });
+    let finish: (() => void) | undefined;
+    const options = { ...issueCertificate(CA, LOCAL), ca: CA.cert, requestCert: true, allowHTTP1: true };
+    const server = createHttp2Server(options, ({ socket, url }, response) => {
+      const name = String((socket as TLSSocket).getPeerCertificate().subject.CN);
+      if (url === '/slow') finish = () => response.end(name);
+      else response.end(name);
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const urls = [`https://127.0.0.1:${(server.address() as AddressInfo).port}`];
+    const service = { urls, protocol, tls: { ca: writeCa(folder), ...issue('old') } };
+    const { url } = await startWithSettings({ routes: [{ path: '/*', to: 'a' }], services: { a: service } });
+    const nameAt = async (path: string) => (await fetch(`${url}${path}`)).text();
+    const slow = nameAt('/slow');
+    const finishSlow = await until('the slow request', () => finish);
+    expect(await nameAt('/')).toBe('old');
+    issue('new');
+    await until('another connection', async () => (await nameAt('/')) !== 'old');
+    finishSlow();
+    expect([await slow, await nameAt('/')]).toEqual(['old', 'new']);
+  },
+);
