@@ -6,6 +6,7 @@ import { findSettingsErrors } from '../../../../src/apps/gateway/settings/checki
 import { clientOf, setUp } from '../../../client/fixture.ts';
 import { requestSecurely, CA } from '../../../lib/tls/certificate-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { until } from '../../../support/until.ts';
 import { PlainClient } from '../proxy/gateway-fixture.ts';
 import { startWithSettings } from './https-fixture.ts';
 import { ACME_CA, TestAuthority } from './test-authority.ts';
@@ -177,3 +178,67 @@ test('the configured ACME hosts must be ones that a CA can validate over HTTP', 
     'must be a URL that starts with `https://`',
   ]);
 });
+
+/** Starts a CA and a store. `start` adds a gateway for one host, and resolves once that has polled after any order. */
+async function startSite() {
+  const { authority, document, ports } = await startAuthority();
+  const { cluster, client } = await setUp(1);
+  const state = async (): Promise<Partial<HostState>> =>
+    JSON.parse((await client.kv.get('kvorum/gateway/secrets/acme/hosts/shop.example'))?.text() ?? '{}');
+  const start = async (email: string) => {
+    const own = clientOf(cluster.endpoints);
+    const polls = vi.spyOn(own.kv, 'scan');
+    const acme = { ...document.https?.acme, hosts: ['shop.example'], email };
+    ports.push((await startWithSettings({ https: { acme } }, { client: own, pollIntervalMs: 20 })).port);
+    await until('several polls', () => polls.mock.calls.length > 5);
+    return until('the end of the order', async () => {
+      const found = await state();
+      return found.nextMs !== undefined && found.orderedBy === undefined && found;
+    });
+  };
+  return { authority, start };
+}
+
+test('each request that a busy CA defers is repeated within the same order', async () => {
+  const { authority, start } = await startSite();
+  const deferred = new Set<string>();
+  authority.busyFor = (path) => (deferred.size < deferred.add(path).size ? '1' : undefined);
+  expect(await start('ann@shop.example')).toHaveProperty('cert');
+  expect([...deferred]).toEqual(expect.arrayContaining(['/dir', '/nonce', '/order', '/finalize/0']));
+  expect(authority.ordered).toHaveLength(1);
+});
+
+test.each(['/dir', '/nonce', '/order'])(
+  'a Retry-After of %s beyond the claim becomes the backoff',
+  async (busy) => {
+    const { authority, start } = await startSite();
+    authority.busyFor = (path) => (path === busy ? '3600' : undefined);
+    const earliestMs = Date.now() + 3_600_000;
+    expect((await start('ann@shop.example')).nextMs).toBeGreaterThanOrEqual(earliestMs);
+  },
+);
+
+test('other account settings end a backoff once each, and replace no certificate', async () => {
+  const { authority, start } = await startSite();
+  await start('a@example.org');
+  expect(await start('b@example.org')).toMatchObject({ problem: 'forbidden domain' });
+  const issued = await start('c@shop.example');
+  expect(issued).toHaveProperty('cert');
+  expect(await start('d@shop.example')).toEqual(issued);
+  expect(authority.contacts).toEqual([
+    'mailto:a@example.org',
+    'mailto:b@example.org',
+    'mailto:c@shop.example',
+  ]);
+});
+
+test.each([{ refusal: 'too many orders' }, { refusedHost: 'shop.example' }])(
+  'the backoff after %j outlasts other settings',
+  async (fault) => {
+    const { authority, start } = await startSite();
+    Object.assign(authority, fault);
+    const failed = await start('a@shop.example');
+    expect(failed).toHaveProperty('problem');
+    expect(await start('b@shop.example')).toEqual(failed);
+  },
+);

@@ -50,6 +50,10 @@ export class TestAuthority {
   refusal: string | undefined;
   /** A host whose challenge always fails. */
   refusedHost: string | undefined;
+  /** Returns `Retry-After` if a request for this path gets 503. */
+  busyFor: (path: string) => string | undefined = () => undefined;
+  /** The contacts of all requests for a new account. Those at `example.org` are rejected. */
+  readonly contacts: string[] = [];
   /** Whether the CA drops every connection. */
   isUnavailable = false;
   /** Key of the external account, which only one new account can bind; undefined if the CA accepts any account. */
@@ -89,6 +93,8 @@ export class TestAuthority {
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     if (this.isUnavailable) return void response.destroy();
+    const retryAfter = this.busyFor(request.url ?? '');
+    if (retryAfter !== undefined) return void response.writeHead(503, { 'retry-after': retryAfter }).end();
     const nonce = randomUUID();
     this.#nonces.add(nonce);
     response.setHeader('replay-nonce', nonce);
@@ -119,6 +125,9 @@ export class TestAuthority {
           : answer(200, { status: 'valid' }, { location: known[0] });
       if (this.externalKey !== undefined && (this.#accounts.size > 0 || !isBound(asked, this.externalKey)))
         return answer(401, { detail: 'the external account is not yours, or has an account already' });
+      const contact = String(asked.payload?.['contact']);
+      this.contacts.push(contact);
+      if (contact.endsWith('@example.org')) return answer(400, { detail: 'forbidden domain' });
       const place = at(`/accounts/${this.#accounts.size}`);
       this.#accounts.set(place, asked.key);
       return answer(201, { status: 'valid' }, { location: place });

@@ -6,7 +6,7 @@ import type { SecureContext } from 'node:tls';
 import { parseJsonOr } from '../../../../lib/base/parse-json.ts';
 import { type KeyedCertificate, requestCertificate } from '../../../../lib/tls/issue-certificate.ts';
 import { retryAfterMs } from '../../../../service/calls/retry-after.ts';
-import { type AcmeResponse, sendAcmeRequest } from './acme-request.ts';
+import { type AcmeCall, type AcmeResponse, sendAcmeRequest } from './acme-request.ts';
 
 export interface AcmeClientOptions {
   /** URL of the CA's directory. */
@@ -19,6 +19,8 @@ export interface AcmeClientOptions {
   readonly externalAccount?: { readonly id: string; readonly key: string } | undefined;
   /** Trust store for the CA's server certificate. Defaults to Node's. */
   readonly trust?: SecureContext | undefined;
+  /** Time until which requests to a busy CA are repeated, in ms since 1970. */
+  readonly retryUntilMs: number;
   readonly signal: AbortSignal;
 }
 
@@ -86,6 +88,7 @@ export class AcmeClient {
   #nonce: string | undefined;
   /** Whether this attempt counts towards the CA's rate limits: the CA may have received an order, or rejected a request. */
   #countsAgainstLimits = false;
+  #keepsBackoff = false;
 
   constructor(options: AcmeClientOptions) {
     this.#options = options;
@@ -97,6 +100,11 @@ export class AcmeClient {
 
   get countsAgainstLimits(): boolean {
     return this.#countsAgainstLimits;
+  }
+
+  /** Whether the order has hit a rate limit or failed its validation, which no other account settings would avoid. */
+  get keepsBackoff(): boolean {
+    return this.#keepsBackoff;
   }
 
   /**
@@ -122,8 +130,8 @@ export class AcmeClient {
   /** Finds or creates the account. */
   async #start(): Promise<Directory> {
     if (this.#directory !== undefined && this.#account !== undefined) return this.#directory;
-    const { directory: url, email, externalAccount, trust, signal } = this.#options;
-    const { status, text } = await sendAcmeRequest(url, { method: 'GET', trust, signal });
+    const { directory: url, email, externalAccount } = this.#options;
+    const { status, text } = await this.#send('GET', url);
     if (status !== 200) throw new AcmeError(`${url} responds with ${status}, so it is not an ACME directory`);
     const directory = JSON.parse(text) as Directory;
     this.#directory = directory;
@@ -151,7 +159,7 @@ export class AcmeClient {
     try {
       return (await this.#post(newAccount, { onlyReturnExisting: true })).headers.location;
     } catch (error) {
-      if (!(error instanceof AcmeError)) throw error;
+      if (!(error instanceof AcmeError) || error.retryAfterMs !== undefined) throw error;
       // Do not count the rejected lookup, so that the next attempt needs no backoff once the configuration is fixed.
       this.#countsAgainstLimits = false;
       return undefined;
@@ -166,8 +174,10 @@ export class AcmeClient {
     if (challenge === undefined) throw new AcmeError('the CA offers no http-01 challenge for this host');
     const thumbprint = createHash('sha256').update(JSON.stringify(this.#publicKey)).digest('base64url');
     await publish(challenge.token, `${challenge.token}.${thumbprint}`);
+    this.#keepsBackoff = true;
     await this.#post(challenge.url, {});
     await this.#pollUntil(authorization, ['valid']);
+    this.#keepsBackoff = false;
   }
 
   /** Polls an order or an authorization until it has one of these states. */
@@ -187,28 +197,44 @@ export class AcmeClient {
 
   /** Sends a signed request. Without a payload, it is a read (POST-as-GET). */
   async #post(url: string, payload?: object): Promise<AcmeResponse> {
-    const { trust, signal } = this.#options;
     for (let attempt = 1; ; attempt++) {
-      const nonce = this.#nonce ?? (await this.#newNonce());
-      this.#nonce = undefined;
-      const body = this.#signed(url, nonce, payload === undefined ? '' : JSON.stringify(payload));
-      const answer = await sendAcmeRequest(url, { method: 'POST', body, trust, signal });
+      const answer = await this.#send('POST', url, async () => {
+        const nonce = this.#nonce ?? (await this.#newNonce());
+        this.#nonce = undefined;
+        return this.#signed(url, nonce, payload === undefined ? '' : JSON.stringify(payload));
+      });
       this.#nonce = nonceIn(answer);
       if (answer.status < 400) return answer;
-      const problem = parseJsonOr<ProblemDocument>(answer.text, { detail: answer.text.slice(0, 200) });
-      if (problem.type === BAD_NONCE && attempt < NONCE_ATTEMPTS_MAX) continue;
+      if (problemIn(answer).type === BAD_NONCE && attempt < NONCE_ATTEMPTS_MAX) continue;
       this.#countsAgainstLimits = true;
-      throw new AcmeError(describe(problem), retryAfterMs(answer.headers['retry-after']));
+      throw errorOf(answer);
+    }
+  }
+
+  /**
+   * Sends a request, and repeats it after a 503 with `Retry-After`, by which a busy CA says that it has not processed it.
+   *
+   * @param createBody - called for each attempt, since a nonce is valid only once
+   */
+  async #send(
+    method: AcmeCall['method'],
+    url: string,
+    createBody?: () => Promise<string>,
+  ): Promise<AcmeResponse> {
+    const { trust, signal, retryUntilMs } = this.#options;
+    for (;;) {
+      const answer = await sendAcmeRequest(url, { method, body: await createBody?.(), trust, signal });
+      if (answer.status === 429) this.#keepsBackoff = true;
+      const afterMs = retryAfterMs(answer.headers['retry-after']);
+      if (answer.status !== 503 || afterMs === undefined) return answer;
+      const waitMs = Math.max(afterMs, POLL_INTERVAL_MS);
+      if (Date.now() + waitMs > retryUntilMs) throw errorOf(answer);
+      await sleep(waitMs, undefined, { signal });
     }
   }
 
   async #newNonce(): Promise<string> {
-    const { trust, signal } = this.#options;
-    const answer = await sendAcmeRequest(String(this.#directory?.newNonce), {
-      method: 'HEAD',
-      trust,
-      signal,
-    });
+    const answer = await this.#send('HEAD', String(this.#directory?.newNonce));
     const nonce = nonceIn(answer);
     if (nonce === undefined) throw new AcmeError('the CA returned no nonce');
     return nonce;
@@ -240,6 +266,14 @@ function encode(text: string): string {
 function nonceIn({ headers }: AcmeResponse): string | undefined {
   const nonce = headers['replay-nonce'];
   return typeof nonce === 'string' ? nonce : undefined;
+}
+
+function problemIn({ status, text }: AcmeResponse): ProblemDocument {
+  return parseJsonOr(text, { detail: text.slice(0, 200) || `the CA responds with ${status}` });
+}
+
+function errorOf(answer: AcmeResponse): AcmeError {
+  return new AcmeError(describe(problemIn(answer)), retryAfterMs(answer.headers['retry-after']));
 }
 
 function describe({ type, detail, subproblems = [] }: ProblemDocument = {}): string {

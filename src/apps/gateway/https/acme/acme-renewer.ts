@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { domainToASCII } from 'node:url';
 import type { Client } from '../../../../client/client.ts';
@@ -38,6 +38,8 @@ const STORE_TIMEOUT_MS = 2_000;
  */
 const INITIAL_BACKOFF_MS = 900_000;
 const BACKOFF_MS_MAX = 43_200_000;
+/** The last part of a claim, which is left for completing the order instead of waiting for a busy CA. */
+const ORDER_RESERVE_MS = 300_000;
 /** Fraction of a certificate's lifetime after which it is renewed. */
 const RENEWAL_FRACTION = 2 / 3;
 /** Jitter of the renewal time, as a fraction of the certificate's lifetime. */
@@ -176,12 +178,20 @@ export class AcmeRenewer {
     const isSameCa = state.directory === directory;
     // This gateway already holds the claim (`orderedBy`): its write succeeded, but the response may have been lost.
     if (isSameCa && state.orderedBy === this.#id) return this.#order(host, settings, state, modRevision);
-    if (isSameCa && Date.now() < state.nextMs) return;
-    const tries = isSameCa ? state.tries + 1 : 1;
+    const isEarly = isSameCa && Date.now() < state.nextMs;
+    if (isEarly && !isCorrected(state, settings)) return;
+    const tries = isSameCa && !isEarly ? state.tries + 1 : 1;
+    const { failedSettings: _, ...expired } = state;
     // Claim the order by compare-and-swap, so only one gateway places it. If that gateway dies, another retries at `nextMs`.
     const pauseMs = backoffMs(tries - 1, INITIAL_BACKOFF_MS, BACKOFF_MS_MAX) * (1 + Math.random() / 10);
     const nextMs = Date.now() + pauseMs;
-    const claimed: HostState = { ...state, directory, tries, nextMs, orderedBy: this.#id };
+    const claimed: HostState = {
+      ...(isEarly ? state : expired),
+      directory,
+      tries,
+      nextMs,
+      orderedBy: this.#id,
+    };
     const claim = await this.#certificateStore.replace(host, modRevision, claimed, this.#call);
     if (claim !== undefined) await this.#order(host, settings, claimed, claim);
   }
@@ -220,6 +230,7 @@ export class AcmeRenewer {
         accountKey,
         externalAccount: externalAccount && { ...externalAccount, key: secretOf(externalAccount.key) },
         trust: trust?.context,
+        retryUntilMs: Math.min(claimed.nextMs, Date.now() + INITIAL_BACKOFF_MS) - ORDER_RESERVE_MS,
         signal,
       });
       const { cert, key } = await client.order(host, (token, answer) =>
@@ -237,21 +248,34 @@ export class AcmeRenewer {
       };
     } catch (error) {
       const problem = errorMessage(error);
-      const { orderedBy: _, ...others } = claimed;
+      const { orderedBy: _, failedSettings = [], ...others } = claimed;
+      const waitMs = error instanceof AcmeError ? (error.retryAfterMs ?? 0) : 0;
       if (client?.countsAgainstLimits !== true) {
         // The failure does not count towards the CA's rate limits, so retry at the next poll. Report each reason once.
-        const nextMs = Date.now() + (this.#options.pollIntervalMs ?? POLL_INTERVAL_MS) / 2;
+        const nextMs = Date.now() + Math.max(waitMs, (this.#options.pollIntervalMs ?? POLL_INTERVAL_MS) / 2);
         if (problem !== claimed.problem) this.#options.onFault(failureText(host, problem, nextMs));
         return { ...others, tries: claimed.tries - 1, nextMs, problem };
       }
-      const laterMs = error instanceof AcmeError ? Date.now() + (error.retryAfterMs ?? 0) : 0;
-      const nextMs = Math.max(claimed.nextMs, laterMs);
+      const nextMs = Math.max(claimed.nextMs, Date.now() + waitMs);
       this.#options.onFault(failureText(host, problem, nextMs));
-      return { ...others, nextMs, problem };
+      if (client.keepsBackoff || waitMs > 0) return { ...others, nextMs, problem };
+      return { ...others, nextMs, problem, failedSettings: [...failedSettings, digestOf(settings)] };
     } finally {
       trust?.close();
     }
   }
+}
+
+function isCorrected({ orderedBy, failedSettings }: HostState, settings: AcmeSettings): boolean {
+  return orderedBy === undefined && failedSettings?.includes(digestOf(settings)) === false;
+}
+
+/** Covers the external account's key itself, so that correcting its variable counts as a change. */
+function digestOf({ email, ca, externalAccount }: AcmeSettings): string {
+  const account = externalAccount && [externalAccount.id, secretOf(externalAccount.key)];
+  return createHash('sha256')
+    .update(JSON.stringify([email, ca, account]))
+    .digest('base64url');
 }
 
 /** @throws AcmeError if the variable is missing from this gateway's environment */

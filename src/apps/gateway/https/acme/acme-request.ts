@@ -12,7 +12,7 @@ export interface AcmeResponse {
 
 export interface AcmeCall {
   readonly method: 'GET' | 'HEAD' | 'POST';
-  readonly body?: string;
+  readonly body?: string | undefined;
   /** Trust store for the CA's server certificate. Defaults to Node's. */
   readonly trust: SecureContext | undefined;
   readonly signal: AbortSignal;

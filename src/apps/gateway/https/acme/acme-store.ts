@@ -27,6 +27,11 @@ export interface HostState {
   readonly orderedBy?: string;
   /** Why the last order failed. */
   readonly problem?: string;
+  /**
+   * Digests of the account settings that have failed in this backoff; absent if other settings do not end it. With only
+   * the last one, two gateways with different settings would keep ending each other's backoff.
+   */
+  readonly failedSettings?: readonly string[];
 }
 
 /** State of a host that has never had a certificate. */
