@@ -230,7 +230,7 @@ function requireTls(server: Server, { needsCertificate }: { readonly needsCertif
     const [socket] = facts;
     if (event !== 'connection' || !(socket instanceof Socket)) return emit(event, ...facts);
     const shown = certificatePresentedBy(socket);
-    if (!(socket instanceof TLSSocket)) socket.end(PLAINTEXT_REJECTION);
+    if (!(socket instanceof TLSSocket)) socket.on('error', () => socket.destroy()).end(PLAINTEXT_REJECTION);
     else if (needsCertificate && (shown === undefined || shown.problem !== undefined)) socket.destroy();
     else return emit(event, ...facts);
     return true;
