@@ -200,6 +200,7 @@ export const NODES: readonly string[] = [
   'test/service/dispatchers.io.test.ts',
   'test/service/http-interceptor.io.test.ts',
   'test/service/tls.io.test.ts',
+  'test/system/processes/foreign-certificates.io.test.ts',
 ];
 
 /** Run with the tests of the package, which they install, and by `npm run test:nodes` on the newest Node. */

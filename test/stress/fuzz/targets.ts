@@ -1,4 +1,5 @@
 import { BACKUP_TARGET } from './backup-target.ts';
+import { CERTIFICATE_TARGET } from './certificate-target.ts';
 import { ETCD_TARGET } from './etcd-target.ts';
 import type { Target } from './fuzz.ts';
 import { HTTP1_TARGET } from './http1-target.ts';
@@ -20,4 +21,5 @@ export const TARGETS: readonly Target[] = [
   HTTP1_TARGET,
   ...HTTP2_TARGETS,
   ETCD_TARGET,
+  CERTIFICATE_TARGET,
 ];

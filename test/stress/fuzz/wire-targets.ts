@@ -32,6 +32,11 @@ export const WIRE_TARGETS: readonly Target[] = [
   { name: 'msgpack', attack: (random) => attackCodec(msgpackCodec, random) },
 ];
 
+/** Returns a corrupted message of a client or a peer. */
+export function hostileMessage(side: 'client' | 'peer', random: SeededRandom): Uint8Array {
+  return random.pick([damaged, misshapen])(random.pick({ client, peer }[side]), random);
+}
+
 function targetsOf(name: string, samples: readonly Uint8Array[], decode: Decode): readonly Target[] {
   return [
     { name: `${name}, bytes`, attack: (random) => tryDecode(decode, damaged(random.pick(samples), random)) },
