@@ -42,6 +42,8 @@ export interface Subscriber {
 
 /** The interface through which a watch reaches the cluster. */
 export interface WatchHost {
+  /** Called when a watch learns its first revision, and when it ends. */
+  onSettled(watch: Subscriber): void;
   /** Resubscribes a watch because its reader has caught up. */
   onHungry(watch: Subscriber): void;
   /** Cancels the subscription of a watch because its reader is slow or has stopped. */
@@ -165,6 +167,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     if (this.#nextRevision !== undefined) return;
     this.#nextRevision = fromRevision;
     this.#takeFrom = fromRevision;
+    this.#host.onSettled(this);
   }
 
   misses(after: Revision): boolean {
@@ -186,6 +189,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     this.#failure = failure;
     this.unlisten?.();
     this.#host.onSated(this);
+    this.#host.onSettled(this);
     this.#wake?.();
     for (const [at, reader] of this.#readers.drain().entries()) {
       if (at > 0 || failure === undefined) {

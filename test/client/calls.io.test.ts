@@ -209,6 +209,8 @@ test('calls and watches fail immediately if their cluster has been replaced by a
   await client.kv.put('a', '1');
   const watch = client.watch({ key: 'a' });
   const ended = failure(watch[Symbol.asyncIterator]().next());
+  // The watch has started once a later call completes.
+  await client.kv.get('a');
   cluster.clusterId = 'restored';
   cluster.fault = ({ kind }) => (kind === 'hello' ? undefined : 'cut-before');
   const put = await failure(client.kv.put('a', '2', { timeoutMs: 60_000 }));

@@ -5,6 +5,7 @@ import type { CallOptions, ClientSettings } from '../options.ts';
 import type { Reply } from './call.ts';
 import { Calls } from './calls.ts';
 import type { SeenRevision } from './seen-revision.ts';
+import type { WatchBarrier } from './watch-barrier.ts';
 
 interface FollowerReader {
   readonly connection: ReadConnection;
@@ -20,6 +21,7 @@ export class FollowerReads {
   readonly #directory: NodeDirectory;
   readonly #nextRequest: () => RequestId;
   readonly #seen: SeenRevision;
+  readonly #barrier: WatchBarrier;
   readonly #readers = new Map<ReadTarget, FollowerReader>();
   #isUnreferenced = false;
 
@@ -28,7 +30,9 @@ export class FollowerReads {
     directory: NodeDirectory,
     nextRequest: () => RequestId,
     seen: SeenRevision,
+    barrier: WatchBarrier,
   ) {
+    this.#barrier = barrier;
     this.#seen = seen;
     this.#settings = settings;
     this.#directory = directory;
@@ -84,7 +88,7 @@ export class FollowerReads {
       onRefused: (frame, error) => calls.onRefused(frame, error),
       onForeign: (error) => calls.onForeign(error),
     });
-    const calls = new Calls(this.#settings, connection, this.#nextRequest, this.#seen);
+    const calls = new Calls(this.#settings, connection, this.#nextRequest, this.#seen, this.#barrier);
     const reader = { connection, calls };
     this.#readers.set(target, reader);
     if (this.#isUnreferenced) this.unref();
