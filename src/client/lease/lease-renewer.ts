@@ -6,7 +6,7 @@ import type { CallOptions } from '../options.ts';
 import type { Lease } from './lease.ts';
 
 /** Fraction of its TTL after which a lease is renewed. */
-const RENEWAL_SHARE = 1 / 3;
+export const RENEWAL_SHARE: number = 1 / 3;
 /** A lease past this fraction of its TTL is renewed early, so that it can share a batch with a lease that is due. */
 const EARLY_RENEWAL_SHARE = 1 / 6;
 /** Jitter: maximum fraction by which each delay is randomly shortened, so that clients do not all renew at the same time. */
@@ -36,13 +36,20 @@ export class LeaseRenewer {
     const { signal } = lease;
     if (signal.aborted) return;
     this.#leases.add(lease);
-    signal.addEventListener('abort', () => this.#leases.delete(lease), { once: true });
+    signal.addEventListener('abort', () => this.#remove(lease), { once: true });
     if (!this.#isRenewing) this.#wakeAt(dueMs(lease, RENEWAL_SHARE));
   }
 
   /** Marks all leases, or only the lease with this id, as lost: aborts their signals and stops renewing them. */
   end(reason: string, id?: bigint): void {
     for (const lease of this.#leases) if (id === undefined || lease.id === id) lease.end(reason);
+  }
+
+  #remove(lease: Lease): void {
+    this.#leases.delete(lease);
+    if (this.#leases.size > 0) return;
+    clearTimeout(this.#timer);
+    this.#nextMs = Infinity;
   }
 
   #wakeAt(timeMs: number): void {

@@ -7,7 +7,7 @@ import {
   LIST_MAX,
 } from '../../core/machine/store/keys/lease-requests.ts';
 import { StoreError } from '../../lib/base/errors.ts';
-import { performance, setImmediate } from '../../lib/process/node-globals.ts';
+import { setImmediate } from '../../lib/process/node-globals.ts';
 import { binaryText } from '../bytes.ts';
 import { NO_KEEP_ALIVE } from '../calls/process-keep-alive.ts';
 import { timeLeft } from '../calls/time-left.ts';
@@ -18,6 +18,7 @@ import { allItems } from '../paged-items.ts';
 import { fromLeaseId, type LeaseId, toLeaseId } from './lease-id.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import { Lease, type LeaseTime } from './lease.ts';
+import { obtainLease } from './obtain-lease.ts';
 
 export interface GrantOptions extends CallOptions {
   /** Lease TTL in ms: the lease expires this long after its last renewal. From 1 ms to 285 years. */
@@ -60,7 +61,8 @@ export class LeasesClient {
   }
 
   /**
-   * Grants a lease, and renews it until it is revoked or lost, or the client is closed.
+   * Grants a lease, and renews it until it is revoked or lost, or the client is closed. The lease is valid when
+   * the call resolves, unless its TTL is shorter than the cluster's response time.
    *
    * @throws StoreError LEASE_EXISTS if the id is in use
    */
@@ -78,12 +80,17 @@ export class LeasesClient {
    * @internal
    */
   async open({ ttlMs, id, ...options }: GrantOptions): Promise<Lease> {
-    const sentMs = performance.now();
+    const left = timeLeft(options, this.#channel.timeoutMs);
     const wanted = id === undefined ? {} : { id: toLeaseId(id) };
-    const { result } = await this.#machine.command({ kind: 'grant', ttlMs, ...wanted }, options);
-    if (result.kind === 'refused') throw refusal(result.reason, id);
-    const granted = expectKind(result, 'granted');
-    const lease = new Lease(fromLeaseId(granted.id), ttlMs, sentMs, {
+    const obtained = await obtainLease(ttlMs, {
+      grant: async () => {
+        const { result } = await this.#machine.command({ kind: 'grant', ttlMs, ...wanted }, left());
+        if (result.kind === 'refused') throw refusal(result.reason, id);
+        return fromLeaseId(expectKind(result, 'granted').id);
+      },
+      renew: async (own) => (await this.#keepAlive([own], left()))[0] !== 0,
+    });
+    const lease = new Lease(obtained.id, ttlMs, obtained.sentMs, {
       revoke: (own, call) => this.revoke(own, call),
       timeToLive: (own, call) => this.timeToLive(own, call),
       keys: (own, call) => this.keys(own, call),

@@ -16,7 +16,7 @@ import { LockSession } from './lock-session.ts';
 const TTL_MS = 10_000;
 
 /** Maximum time in ms that a cancelled call waits for the cluster to withdraw its lock request. */
-const WITHDRAW_MS = 1_000;
+export const WITHDRAW_MS = 1_000;
 
 /** Minimum and maximum backoff before requesting a lease again, in ms. */
 const BACKOFF_MIN_MS = 20;
@@ -99,7 +99,11 @@ export class LockAcquirer implements LockSource {
         const turn = asked.then((result) => waitForGrant(session, name, key, result));
         try {
           const held = await deadline.during(turn);
-          if (held !== 'lost') return held;
+          if (held !== 'lost') {
+            // A busy process may read the grant only after the lease has ended.
+            if (held?.signal.aborted !== true) return held;
+            void held.release();
+          }
           const result = await asked;
           if ('token' in result) lost = result.token;
         } catch (error) {

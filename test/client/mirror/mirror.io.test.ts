@@ -186,3 +186,10 @@ test('replacing the keys of a mirror reports exactly the differences', () => {
     }),
   );
 });
+
+test('a mirror that is closed before it is ready reports CLOSED', async () => {
+  const { client } = await setUp();
+  const mirror = client.mirror('a/');
+  await mirror.close();
+  await expect(mirror.ready).rejects.toMatchObject({ code: 'CLOSED' });
+});
