@@ -84,7 +84,12 @@ export class PresentedCertificate {
 
   #check(): string | undefined {
     const { authorities } = this.#tls;
+    const trusted = new Set(authorities.map(({ fingerprint256 }) => fingerprint256));
+    const hasLostNoCa =
+      this.#authorities?.every(({ fingerprint256 }) => trusted.has(fingerprint256)) === true;
     this.#authorities = authorities;
+    // A resumed session lacks its intermediate CAs, so verifying it again would refuse it.
+    if (hasLostNoCa && this.#problem === undefined) return undefined;
     return certificateProblem(this.#certificate, { authorities, purpose: this.#purpose });
   }
 }

@@ -59,7 +59,9 @@ export class CertificateAlarms {
   #verify(): string | undefined {
     const own = this.#certificate;
     if (this.#isVerified && ![own, ...this.#chain].some((each) => problemOfDates(each))) return undefined;
-    const restriction = this.#chain.map(problemOfUsages).find(Boolean);
+    const restriction = this.#chain
+      .map((each) => problemOfDates(each) ?? problemOfUsages(each))
+      .find(Boolean);
     const problem =
       certificateProblem(own, this.#expectation) ??
       problemOfUsages(own) ??

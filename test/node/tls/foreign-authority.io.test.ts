@@ -1,7 +1,10 @@
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import type { TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { DAY_MS, HOUR_MS } from '../../../src/lib/base/time-units.ts';
 import { loadTls } from '../../../src/lib/tls/load-tls.ts';
+import { PresentedCertificate } from '../../../src/lib/tls/presented-certificate.ts';
 import { ReloadingTls } from '../../../src/lib/tls/reloading-tls.ts';
 import { CertificateAlarms } from '../../../src/node/tls/certificate-alarms.ts';
 import { clientOf } from '../../client/fixture.ts';
@@ -16,11 +19,11 @@ import { until } from '../../support/until.ts';
 import { InProcessCluster } from '../in-process-cluster.ts';
 
 const ROOT = foreignAuthority('root');
+const SETTINGS = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key', mode: 'require' } as const;
 
 function alarmsOf(profile: Profile, intermediate: Profile = {}) {
   const { cert, key } = foreignCertificate(profile, foreignAuthority('issuing', ROOT, intermediate));
-  const settings = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key', mode: 'require' } as const;
-  return new CertificateAlarms(loadTls({ ca: ROOT.cert, cert, key }), settings);
+  return new CertificateAlarms(loadTls({ ca: ROOT.cert, cert, key }), SETTINGS);
 }
 
 function filesOf(profile: Profile) {
@@ -43,6 +46,34 @@ test.each<[Profile, Profile, string[]]>([
   expect(alarmsOf(profile, intermediate).current).toMatchObject(
     texts.map((text) => ({ message: expect.stringContaining(text) })),
   );
+});
+
+test('the root above a trusted intermediate CA counts, and an expired copy of a renewed one does not', () => {
+  const expired = { ageMs: DAY_MS, leftMs: -HOUR_MS };
+  const root = foreignAuthority('old', undefined, expired);
+  const issuing = foreignAuthority('issuing', root);
+  const below = loadTls({ ...foreignCertificate({}, issuing), ca: issuing.cert + root.cert });
+  expect(new CertificateAlarms(below, SETTINGS).current.at(-1)?.message).toContain('a CA that expired');
+
+  const { cert, key } = foreignCertificate(
+    {},
+    foreignAuthority('issuing', ROOT, { ...expired, keyType: 'rsa' }),
+  );
+  const renewed = foreignAuthority('issuing', ROOT, { keyType: 'rsa' });
+  expect(
+    new CertificateAlarms(loadTls({ ca: ROOT.cert, cert: cert + renewed.cert, key }), SETTINGS).current,
+  ).toEqual([]);
+});
+
+test('a resumed session, which lacks its intermediate CA, stays valid until a CA is removed', () => {
+  const other = foreignAuthority('other').cert;
+  const tls = { ...loadTls({ ca: ROOT.cert }) };
+  const leaf = new X509Certificate(foreignCertificate({}, foreignAuthority('issuing', ROOT)).cert);
+  const shown = new PresentedCertificate(leaf, { authorized: true } as TLSSocket, 'client', tls);
+  Object.assign(tls, loadTls({ ca: ROOT.cert + other }));
+  expect(shown.problem).toBeUndefined();
+  Object.assign(tls, loadTls({ ca: other }));
+  expect(shown.problem).toContain('not by "other"');
 });
 
 test('the alarms follow the clock in both directions', () => {

@@ -82,26 +82,26 @@ export class GatewayCertificates {
 
   /** Metrics with the certificates' validity periods, for alerting. */
   get metrics(): readonly Metric[] {
-    const gauge = (name: string, field: 'validFrom' | 'validTo', help: string): Metric => ({
-      kind: 'gauge',
-      name,
-      help,
-      samples: this.hosts.served.map(([host, certificate]) => ({
-        labels: { host },
-        value: Date.parse(certificate[field]) / 1_000,
-      })),
-    });
+    const { served } = this.hosts;
     return [
-      gauge(
-        'kvorum_gateway_certificate_start_seconds',
-        'validFrom',
-        "Time from which a host's certificate is valid, in seconds since 1970.",
-      ),
-      gauge(
-        'kvorum_gateway_certificate_end_seconds',
-        'validTo',
-        "Expiry time of a host's certificate, in seconds since 1970.",
-      ),
+      {
+        kind: 'gauge',
+        name: 'kvorum_gateway_certificate_start_seconds',
+        help: "Time from which a host's certificate is valid, in seconds since 1970.",
+        samples: served.map(([host, { validFrom }]) => ({
+          labels: { host },
+          value: Date.parse(validFrom) / 1_000,
+        })),
+      },
+      {
+        kind: 'gauge',
+        name: 'kvorum_gateway_certificate_end_seconds',
+        help: "Expiry time of a host's certificate, in seconds since 1970.",
+        samples: served.map(([host, { validTo }]) => ({
+          labels: { host },
+          value: Date.parse(validTo) / 1_000,
+        })),
+      },
     ];
   }
 
