@@ -208,15 +208,30 @@ test('each request that a busy CA defers is repeated within the same order', asy
   expect(authority.ordered).toHaveLength(1);
 });
 
-test.each(['/dir', '/nonce', '/order'])(
-  'a Retry-After of %s beyond the claim becomes the backoff',
-  async (busy) => {
-    const { authority, start } = await startSite();
-    authority.busyFor = (path) => (path === busy ? '3600' : undefined);
-    const earliestMs = Date.now() + 3_600_000;
-    expect((await start('ann@shop.example')).nextMs).toBeGreaterThanOrEqual(earliestMs);
-  },
-);
+test.each([
+  ['/dir', 15],
+  ['/nonce', 15],
+  ['/order', 60],
+])('a Retry-After of an hour at %s causes a backoff of %i minutes', async (busy, minutes) => {
+  const { authority, start } = await startSite();
+  authority.busyFor = (path) => (path === busy ? '3600' : undefined);
+  const startMs = Date.now();
+  const failedMs = (await start('ann@shop.example')).nextMs! - minutes * 60_000;
+  expect(failedMs).toBeGreaterThanOrEqual(startMs);
+  expect(failedMs).toBeLessThanOrEqual(Date.now());
+});
+
+test('the wait for a busy CA is reported, and ends when another one is configured', async () => {
+  const [busy, other] = [await startAuthority(), await startAuthority()];
+  busy.authority.busyFor = () => '300';
+  const faults = vi.fn();
+  const options = { client: (await setUp(1)).client, pollIntervalMs: 20, onCertificateFault: faults };
+  const { port, settings } = await startWithSettings(busy.document, options);
+  other.ports.push(port);
+  expect(await until('a report', () => faults.mock.calls[0]?.[0])).toContain('the CA is busy');
+  await settings.replace(2, other.document);
+  await vi.waitFor(async () => expect(await reach(port, 'shop.example')).toBe(200), WAIT_OPTIONS);
+});
 
 test('other account settings end a backoff once each, and replace no certificate', async () => {
   const { authority, start } = await startSite();

@@ -19,8 +19,8 @@ export interface AcmeClientOptions {
   readonly externalAccount?: { readonly id: string; readonly key: string } | undefined;
   /** Trust store for the CA's server certificate. Defaults to Node's. */
   readonly trust?: SecureContext | undefined;
-  /** Time until which requests to a busy CA are repeated, in ms since 1970. */
-  readonly retryUntilMs: number;
+  /** Waits this many ms for a busy CA. Resolves to whether the request is then repeated. */
+  readonly waitForCa: (waitMs: number) => Promise<boolean>;
   readonly signal: AbortSignal;
 }
 
@@ -221,15 +221,13 @@ export class AcmeClient {
     url: string,
     createBody?: () => Promise<string>,
   ): Promise<AcmeResponse> {
-    const { trust, signal, retryUntilMs } = this.#options;
+    const { trust, signal, waitForCa } = this.#options;
     for (;;) {
       const answer = await sendAcmeRequest(url, { method, body: await createBody?.(), trust, signal });
       if (answer.status === 429) this.#keepsBackoff = true;
       const afterMs = retryAfterMs(answer.headers['retry-after']);
       if (answer.status !== 503 || afterMs === undefined) return answer;
-      const waitMs = Math.max(afterMs, POLL_INTERVAL_MS);
-      if (Date.now() + waitMs > retryUntilMs) throw errorOf(answer);
-      await sleep(waitMs, undefined, { signal });
+      if (!(await waitForCa(Math.max(afterMs, POLL_INTERVAL_MS)))) throw errorOf(answer);
     }
   }
 

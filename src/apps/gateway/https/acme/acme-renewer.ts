@@ -215,6 +215,23 @@ export class AcmeRenewer {
     );
   }
 
+  /** Returns `waitForCa` for an order. It gives up near the end of the claim, or once another CA is configured. */
+  #createBusyWait(host: string, { nextMs, directory }: HostState): (waitMs: number) => Promise<boolean> {
+    const { onFault, pollIntervalMs = POLL_INTERVAL_MS } = this.#options;
+    const untilMs = Math.min(nextMs, Date.now() + INITIAL_BACKOFF_MS) - ORDER_RESERVE_MS;
+    const isWanted = (): boolean =>
+      this.#hosts.includes(host) && (this.#settings?.directory ?? LETS_ENCRYPT) === directory;
+    let isReported = false;
+    return async (waitMs) => {
+      if (Date.now() + waitMs > untilMs) return false;
+      if (!isReported) onFault(failureText(host, 'the CA is busy', Date.now() + waitMs));
+      isReported = true;
+      for (let leftMs = waitMs; leftMs > 0 && isWanted(); leftMs -= pollIntervalMs)
+        await pause(Math.min(leftMs, pollIntervalMs), undefined, { signal: this.#stop.signal });
+      return isWanted();
+    };
+  }
+
   /** Orders a certificate. Returns the resulting state, which retains the previous certificate if the order fails. */
   async #stateAfter(host: string, settings: AcmeSettings, claimed: HostState): Promise<HostState> {
     const { directory = LETS_ENCRYPT, email, ca, externalAccount } = settings;
@@ -230,7 +247,7 @@ export class AcmeRenewer {
         accountKey,
         externalAccount: externalAccount && { ...externalAccount, key: secretOf(externalAccount.key) },
         trust: trust?.context,
-        retryUntilMs: Math.min(claimed.nextMs, Date.now() + INITIAL_BACKOFF_MS) - ORDER_RESERVE_MS,
+        waitForCa: this.#createBusyWait(host, claimed),
         signal,
       });
       const { cert, key } = await client.order(host, (token, answer) =>
@@ -252,13 +269,14 @@ export class AcmeRenewer {
       const waitMs = error instanceof AcmeError ? (error.retryAfterMs ?? 0) : 0;
       if (client?.countsAgainstLimits !== true) {
         // The failure does not count towards the CA's rate limits, so retry at the next poll. Report each reason once.
-        const nextMs = Date.now() + Math.max(waitMs, (this.#options.pollIntervalMs ?? POLL_INTERVAL_MS) / 2);
+        const { pollIntervalMs = POLL_INTERVAL_MS } = this.#options;
+        const nextMs = Date.now() + Math.max(Math.min(waitMs, INITIAL_BACKOFF_MS), pollIntervalMs / 2);
         if (problem !== claimed.problem) this.#options.onFault(failureText(host, problem, nextMs));
         return { ...others, tries: claimed.tries - 1, nextMs, problem };
       }
       const nextMs = Math.max(claimed.nextMs, Date.now() + waitMs);
       this.#options.onFault(failureText(host, problem, nextMs));
-      if (client.keepsBackoff || waitMs > 0) return { ...others, nextMs, problem };
+      if (client.keepsBackoff) return { ...others, nextMs, problem };
       return { ...others, nextMs, problem, failedSettings: [...failedSettings, digestOf(settings)] };
     } finally {
       trust?.close();
