@@ -101,3 +101,13 @@ test('the limit is lifted soon after the load ends', () => {
   }
   expect(max).toBe(1_024);
 });
+
+test('a period in which only a light client sends lowers no limit below an even share', () => {
+  const gauge = new LoadGauge(LIMITS);
+  const [busy, light] = [newClient(), newClient()];
+  gauge.arrived(busy, 1_000, 999);
+  gauge.update(20);
+  gauge.arrived(light, 1);
+  gauge.update(40);
+  expect(gauge.inFlightMax(light)).toBe(LIMITS.requestsAtOnce / 2);
+});
