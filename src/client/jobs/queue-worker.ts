@@ -80,8 +80,8 @@ export class QueueWorker implements AsyncDisposable {
   readonly #running = new Set<Delivery>();
   readonly #unsettled = new Set<Promise<unknown>>();
   readonly #prefetched: PrefetchBuffer;
-  /** The job that must run alone, while it waits for the running ones. */
-  #nextAlone: QueueMessage | undefined;
+  /** Messages without a slot that are renewed too; see `renewDuring`. */
+  readonly #waiting = new Set<QueueMessage>();
   #onFreed: () => void = () => undefined;
   #done: Promise<void> | undefined;
 
@@ -145,6 +145,16 @@ export class QueueWorker implements AsyncDisposable {
     if (tookMs === undefined) this.#prefetched.release();
     else this.#prefetched.onDone(message, tookMs);
     this.#onFreed();
+  }
+
+  /** Extends the visibility timeout of a message that occupies no slot, until a wait is over. */
+  async renewDuring(message: QueueMessage, wait: Promise<unknown>): Promise<void> {
+    this.#waiting.add(message);
+    try {
+      await wait;
+    } finally {
+      this.#waiting.delete(message);
+    }
   }
 
   async #work(signals: boolean, workers: Set<AsyncDisposable>): Promise<void> {
@@ -242,9 +252,7 @@ export class QueueWorker implements AsyncDisposable {
 
   /** Runs a job while no other one runs, so that a crash is not blamed on the wrong job. */
   async #runAlone(message: QueueMessage): Promise<void> {
-    this.#nextAlone = message;
-    await this.#waitUntilIdle();
-    this.#nextAlone = undefined;
+    await this.renewDuring(message, this.#waitUntilIdle());
     if (this.#closing.signal.aborted) await message.giveBackUnseen({ timeoutMs: SETTLE_MS });
     else this.#startJob(message);
     await this.#waitUntilIdle();
@@ -286,7 +294,7 @@ export class QueueWorker implements AsyncDisposable {
 
   #renew(): void {
     for (const run of this.#running) void run.renew();
-    void this.#nextAlone?.extend(JOB_VISIBILITY_TIMEOUT_MS).catch(() => false);
+    for (const message of this.#waiting) void message.extend(JOB_VISIBILITY_TIMEOUT_MS).catch(() => false);
   }
 
   /** Waits up to `stopMs` for running jobs. Unfinished jobs return to the queue without using up an attempt. */
