@@ -1,49 +1,35 @@
 import type { StoreError } from '../../lib/base/errors.ts';
-import { performance } from '../../lib/process/node-globals.ts';
-import type { RequestId } from '../../wire/client-frames.ts';
+import type { Queue } from '../../lib/base/queue.ts';
 import type { ClientSettings } from '../options.ts';
 import { tooBusyError } from './call-outcome.ts';
+import { type Call, isRenewal, isSheddable, LazyBody } from './call.ts';
 
 /** Number of calls that a client may have in flight until the node reports its own limit. */
 const NODE_IN_FLIGHT_MAX = 1_024;
-/** The client always allows a queue of this fraction of the node's in-flight limit, however fast calls arrive. */
-const WAITING_SHARE = 0.25;
-/** Minimum batch size assumed in latency estimates: a cluster handles this many calls about as fast as a few. */
-const BATCH_SIZE_MIN = 256;
-/** Time in ms for which the client counts as busy after rejecting a call. */
-const BUSY_MS = 1_000;
-
-/** Counts of a client's calls that have no response yet. */
-export interface OpenCalls {
-  readonly inFlight: number;
-  readonly waiting: number;
-}
-
-/** Number of times that the backlog may grow before the client starts rejecting calls that arrive too fast. */
-const RISES_MAX = 3;
-/** The backlog of pending calls counts as having grown only when it exceeds its previous peak by this factor. */
-const GROWTH_FACTOR = 1.25;
-/** Each rejected call lowers the backlog limit by `1 + DECAY_SHARE × (limit − usual)`; see `BurstLimiter.admits`. */
-const DECAY_SHARE = 1 / 32;
-/** Time in ms without a rejected call after which the client accepts bursts again. */
-const COOLDOWN_MS = 1_000;
-
-/** TTL in ms of the latency estimate in an idle client. It expires because the cluster may have become faster. */
-const ESTIMATE_TTL_MS = 5_000;
-/** Timeout in ms for a latency sample. After it, the response is presumed lost and another request is sampled. */
-const SAMPLE_TIMEOUT_MS = 5_000;
+/** Time in ms for which a call may be queued in an overload, unless half of its timeout is less. */
+const OVERLOAD_WAIT_MS = 500;
+/** The default of `queueBytesMax`, which applies only in an overload. */
+const OVERLOAD_BYTES_MAX = 64 * 1_024 * 1_024;
+const SCALAR_BYTES = 8;
 
 /**
- * Client-side admission control and load shedding. Limits the calls in flight and rejects calls when the cluster is too
- * busy, based on the limit that the node reports and on the measured latency.
+ * Client-side admission control and load shedding, like CoDel. It predicts nothing, since the first seconds of an overload
+ * look exactly like an import.
+ *
+ * An overload begins when a call times out after a wait in the queue, although there was a leader throughout. It ends when
+ * the client is idle, or has shed no call for that timeout; an empty queue proves nothing, since shedding empties it.
+ * Shedding takes the oldest calls, because a pool of workers whose new calls failed at once would run through all its work.
  */
 export class Admission {
   readonly #settings: ClientSettings;
-  readonly #burstLimiter = new BurstLimiter();
-  readonly #latency = new LatencyEstimator();
   /** The in-flight limit that the node last reported. */
   #nodeMax = NODE_IN_FLIGHT_MAX;
-  #refusedMs = -Infinity;
+  #leaderSinceMs = Infinity;
+  /** The longest timeout that has run out in this overload, which does not affect calls with a longer one. */
+  #expiredTimeoutMs = -Infinity;
+  #overloadEndsMs = 0;
+  /** Size of the unsent calls to which a limit in bytes applies. Others are not measured. */
+  #queuedBytes = 0;
 
   constructor(settings: ClientSettings) {
     this.#settings = settings;
@@ -60,166 +46,100 @@ export class Admission {
 
   /** Discards what is known about the previous node, after the client has switched nodes or disconnected. */
   onNodeChanged(): void {
-    this.#latency.discardSample();
+    this.#leaderSinceMs = Infinity;
+    this.#expiredTimeoutMs = -Infinity;
     this.#nodeMax = NODE_IN_FLIGHT_MAX;
   }
 
-  /** Returns the error for a new call that cannot be admitted now; undefined if it can. */
-  refusal(
-    calls: OpenCalls,
-    isPostponable: boolean,
-    timeoutMs: number,
+  update(
+    { hasLeader, isIdle }: { readonly hasLeader: boolean; readonly isIdle: boolean },
     nowMs: number,
-  ): StoreError | undefined {
-    const reason = this.#reason(calls, isPostponable, timeoutMs, nowMs);
-    if (reason === undefined) return undefined;
-    this.#refusedMs = nowMs;
-    const workMs = (calls.inFlight + calls.waiting) * this.#latency.msPerCall(nowMs);
-    return tooBusyError(reason, Math.max(workMs, this.#settings.backoffMinMs));
+  ): void {
+    this.#leaderSinceMs = hasLeader ? Math.min(this.#leaderSinceMs, nowMs) : Infinity;
+    if (!hasLeader || isIdle || nowMs > this.#overloadEndsMs) this.#expiredTimeoutMs = -Infinity;
   }
 
-  /** Returns a TOO_BUSY error if a call sent now is not expected to get its response within `leftMs`; else undefined. */
-  lateness(inFlight: number, leftMs: number, nowMs: number): StoreError | undefined {
-    const takesMs = inFlight * this.#latency.msPerCall(nowMs);
-    return takesMs <= leftMs ? undefined : tooBusyError(TOO_LATE, takesMs);
+  /** Returns the error for a new call if `queueMax` calls are waiting. */
+  refuseByCount(waiting: number): StoreError | undefined {
+    const { queueMax, backoffMinMs } = this.#settings;
+    if (waiting < queueMax) return undefined;
+    return tooBusyError(`${queueMax} calls are already waiting`, backoffMinMs);
   }
 
-  /** @param inFlight - calls in flight, including this call */
-  sent(request: RequestId, inFlight: number, nowMs: number): void {
-    if (!this.#latency.isFree(nowMs)) return;
-    // Assumes a full minimum batch even if few calls are in flight: the cluster could have handled more in the same time.
-    const together = Math.max(inFlight, Math.min(BATCH_SIZE_MIN, this.inFlightMax));
-    this.#latency.measure(request, together, nowMs);
+  /** Returns the error for a new call if `queueBytesMax` bytes are waiting. */
+  refuseByBytes(timeoutMs: number, nowMs: number): StoreError | undefined {
+    const bytesMax = this.#bytesMax(timeoutMs);
+    if (this.#queuedBytes < bytesMax) return undefined;
+    return this.#shed(`${bytesMax} bytes are already waiting (queueBytesMax)`, nowMs);
   }
 
-  onResponse(request: RequestId): void {
-    this.#burstLimiter.onResponse();
-    if (this.#latency.measures(request)) this.#latency.onResponse(performance.now());
+  /** Returns the error for the next call of a queue, if it has waited too long. */
+  refuseByWait(call: Call, queue: Queue<Call>, nowMs: number): StoreError | undefined {
+    const { startMs, timeoutMs } = call;
+    const { queueTimeoutMs = Infinity } = this.#settings;
+    const waitedMs = nowMs - startMs;
+    const isOverload = timeoutMs <= this.#expiredTimeoutMs && waitedMs > overloadWaitMs(call);
+    if (!isOverload && waitedMs <= queueTimeoutMs) return undefined;
+    // A retry is always sent: it may reveal its outcome, and its caller needs the true error.
+    if (call.request !== 0 || startMs < this.#leaderSinceMs || !isSheddable(call)) return undefined;
+    // Without a window of newer calls, this is the rest of a burst, and refusing it would serve no other call.
+    const newerMs = queue.at(-this.inFlightMax)?.startMs ?? startMs;
+    if (!isOverload && newerMs - startMs <= queueTimeoutMs) return undefined;
+    const option = isOverload ? 'timeoutMs' : 'queueTimeoutMs';
+    return this.#shed(
+      `the call was queued for ${Math.round(waitedMs)} ms: start fewer at once, or raise ${option}`,
+      nowMs,
+    );
   }
 
-  /** Records that the node could not serve the request, and discards its latency sample, which would be misleading. */
-  failed(request: RequestId): void {
-    if (this.#latency.measures(request)) this.#latency.discardSample();
+  onQueued(call: Call): void {
+    if (this.#bytesMax(call.timeoutMs) === Infinity || isRenewal(call)) return;
+    call.queuedBytes = approximateBytes(call.body);
+    this.#queuedBytes += call.queuedBytes;
   }
 
-  #reason(
-    { inFlight, waiting }: OpenCalls,
-    isPostponable: boolean,
-    timeoutMs: number,
-    nowMs: number,
-  ): string | undefined {
-    const { queueMax } = this.#settings;
-    if (waiting >= queueMax) return `${queueMax} calls are already waiting`;
-    if (!isPostponable) return undefined;
-    // After a recent rejection, counts the calls in flight twice, because some responses take twice as long as most.
-    const margin = this.#isBusy(nowMs) ? inFlight : 0;
-    if ((inFlight + waiting + margin) * this.#latency.msPerCall(nowMs) > timeoutMs) return TOO_LATE;
-    const usual = this.inFlightMax + this.#nodeMax * WAITING_SHARE;
-    if (this.#burstLimiter.admits(inFlight + waiting, usual, nowMs)) return undefined;
-    return 'calls arrive faster than the cluster can process them';
+  /** Called when a call is sent, and when it ends. */
+  onDequeued(call: Call): void {
+    this.#queuedBytes -= call.queuedBytes;
+    call.queuedBytes = 0;
   }
 
-  /** Returns whether the client has rejected a call recently. */
-  #isBusy(nowMs: number): boolean {
-    return nowMs - this.#refusedMs < BUSY_MS;
+  /** Calls in flight count too: in an overload, every call is sent just too late, and none expires in the queue. */
+  onTimeout(call: Call, nowMs: number): void {
+    const waitedMs = (call.state === 'sent' ? call.sentMs : nowMs) - call.startMs;
+    if (call.startMs < this.#leaderSinceMs || waitedMs <= overloadWaitMs(call)) return;
+    // Rounding covers the calls that get what is left of the same timeout.
+    this.#expiredTimeoutMs = Math.max(this.#expiredTimeoutMs, Math.ceil(call.timeoutMs));
+    this.#overloadEndsMs = nowMs + this.#expiredTimeoutMs;
+  }
+
+  #bytesMax(timeoutMs: number): number {
+    return (
+      this.#settings.queueBytesMax ?? (timeoutMs <= this.#expiredTimeoutMs ? OVERLOAD_BYTES_MAX : Infinity)
+    );
+  }
+
+  #shed(message: string, nowMs: number): StoreError {
+    this.#overloadEndsMs = nowMs + this.#expiredTimeoutMs;
+    return tooBusyError(message, OVERLOAD_WAIT_MS);
   }
 }
 
-const TOO_LATE = 'the cluster is too busy to respond before the deadline';
-
-/**
- * Load shedding that tolerates bursts: decides whether a client accepts another call while many are already pending.
- *
- * An application may start many calls at once, or start a new call whenever one completes. All of these are accepted,
- * since the backlog does not grow while responses arrive. If the backlog grows repeatedly, calls are arriving faster
- * than the cluster can serve them, and queueing them would only delay all calls.
- */
-export class BurstLimiter {
-  /** Current backlog limit. A call is accepted while fewer calls are pending, even if there are more than `usual`. */
-  #callsMax = 0;
-  #rises = 0;
-  /** Whether any response has arrived since the backlog last grew. */
-  #hasResponses = true;
-  #refusedMs = -Infinity;
-
-  /** Records that a response has arrived. */
-  onResponse(): void {
-    this.#hasResponses = true;
-  }
-
-  /**
-   * Returns whether to accept another call.
-   *
-   * @param calls - number of pending calls
-   * @param usual - number of pending calls that is always allowed
-   */
-  admits(calls: number, usual: number, nowMs: number): boolean {
-    if (calls < usual) {
-      if (this.#rises > 0 && nowMs - this.#refusedMs > COOLDOWN_MS) this.#rises = this.#callsMax = 0;
-      return true;
-    }
-    if (calls < this.#callsMax) return true;
-    if (this.#hasResponses && this.#rises === RISES_MAX) {
-      this.#refusedMs = nowMs;
-      this.#callsMax -= 1 + (this.#callsMax - usual) * DECAY_SHARE;
-      return false;
-    }
-    if (this.#hasResponses) this.#rises++;
-    this.#hasResponses = false;
-    this.#callsMax = Math.ceil((calls + 1) * GROWTH_FACTOR);
-    return true;
-  }
+function overloadWaitMs({ timeoutMs }: Call): number {
+  return Math.min(OVERLOAD_WAIT_MS, timeoutMs / 2);
 }
 
-/** Estimates the latency of calls by sampling one request at a time. */
-export class LatencyEstimator {
-  #msPerCall = 0;
-  #measuredMs = -Infinity;
-  /** Id of the request being measured; 0 if there is none. */
-  #request: RequestId = 0;
-  #sentMs = 0;
-  #batchSize = 0;
-
-  /** Returns whether a new request can be measured. */
-  isFree(nowMs: number): boolean {
-    return this.#request === 0 || nowMs - this.#sentMs >= SAMPLE_TIMEOUT_MS;
-  }
-
-  /**
-   * Starts measuring a request that is being sent now.
-   *
-   * @param batchSize - number of calls that the cluster can serve while it serves this request
-   */
-  measure(request: RequestId, batchSize: number, nowMs: number): void {
-    this.#request = request;
-    this.#sentMs = nowMs;
-    this.#batchSize = batchSize;
-  }
-
-  /** Returns whether this is the request being measured. */
-  measures(request: RequestId): boolean {
-    return request === this.#request;
-  }
-
-  /** Records the response to the measured request. */
-  onResponse(nowMs: number): void {
-    const before = this.msPerCall(nowMs);
-    const msPerCall = (nowMs - this.#sentMs) / this.#batchSize;
-    this.#msPerCall = before === 0 ? msPerCall : (before + msPerCall) / 2;
-    this.#measuredMs = nowMs;
-    this.#request = 0;
-  }
-
-  /** Discards the current measurement, because its request got no response, or none that reflects the cluster's load. */
-  discardSample(): void {
-    this.#request = 0;
-  }
-
-  /** Returns the cluster's time per call in ms while many calls are in flight; 0 if unknown. */
-  msPerCall(nowMs: number): number {
-    // The estimate does not age during a measurement, since an application that is starting many calls reads no
-    // responses in the meantime.
-    const idleMs = (this.#request === 0 ? nowMs : this.#sentMs) - this.#measuredMs;
-    return idleMs < ESTIMATE_TTL_MS ? this.#msPerCall : 0;
-  }
+/** Returns the size of a body's strings and bytes. The body is not validated yet, so it may contain a cycle. */
+function approximateBytes(body: unknown): number {
+  if (body instanceof LazyBody) return body.key.length + Buffer.byteLength(body.value);
+  const objects = new Set<object>([[body]]);
+  let bytes = 0;
+  for (const object of objects)
+    for (const value of Object.values(object) as unknown[]) {
+      if (typeof value === 'string') bytes += Buffer.byteLength(value);
+      else if (ArrayBuffer.isView(value)) bytes += value.byteLength;
+      else if (typeof value === 'object' && value !== null) objects.add(value);
+      else bytes += SCALAR_BYTES;
+    }
+  return bytes;
 }

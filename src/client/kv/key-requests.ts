@@ -46,7 +46,7 @@ export function putCommand(
     return expect === undefined ? whole : { ...whole, expect };
   };
   return typeof value === 'string' && value.length > BATCH_FIELD_BYTES_MAX
-    ? new LazyBody(name, make)
+    ? new LazyBody(name, value, make)
     : make();
 }
 

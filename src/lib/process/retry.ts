@@ -1,6 +1,6 @@
 /** Retries, polling and exponential backoff with jitter. They use real timers even if a test installs fake timers. */
 import { backoffMs } from '../base/backoff-ms.ts';
-import { pause } from './node-globals.ts';
+import { pause, setImmediate } from './node-globals.ts';
 
 export interface SleepOptions {
   readonly signal?: AbortSignal | undefined;
@@ -74,4 +74,12 @@ export class Backoff {
   reset(): void {
     this.#retries = 0;
   }
+}
+
+/**
+ * Rejects after a turn of the event loop. For retryable errors that need no I/O: a caller that retries at once would
+ * otherwise never let its process read a response or run a timer.
+ */
+export function rejectLater(error: unknown): Promise<never> {
+  return new Promise((_, reject) => setImmediate(() => reject(error)));
 }

@@ -6,8 +6,10 @@ import type { FaultKind, FaultContext } from './fault-context.ts';
 /** Number of puts started for each acknowledged put. */
 const OVERLOAD_FACTOR = 2;
 const CLIENTS = 2;
-/** Shorter than the fault, like the timeout of the workloads' calls. */
-const TIMEOUT_MS = 3_000;
+/** Shedding begins only after a timeout, so it is much shorter than the fault. */
+const TIMEOUT_MS = 1_000;
+/** A fast host completes all open puts within their timeout, and then only a full queue refuses some. */
+const QUEUE_MAX = 3_000;
 /** Maximum number of in-flight puts across all clients. */
 const IN_FLIGHT_MAX = 10_000;
 const TICK_MS = 10;
@@ -55,7 +57,7 @@ class Overload {
   constructor({ cluster, ownKeys }: FaultContext) {
     this.#singleWriterKeys = ownKeys;
     this.#clients = Array.from({ length: CLIENTS }, (_, at) =>
-      connect(cluster.endpoints, { name: `overload-${at}`, timeoutMs: TIMEOUT_MS }),
+      connect(cluster.endpoints, { name: `overload-${at}`, timeoutMs: TIMEOUT_MS, queueMax: QUEUE_MAX }),
     );
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }

@@ -1,0 +1,76 @@
+import { Queue } from '../../lib/base/queue.ts';
+import { type Call, isForAnyNode, isRenewal } from './call.ts';
+
+/** Sends or fails the first calls of a queue. Returns false if they must wait. */
+type Send = (queue: Queue<Call>, first: Call, nowMs: number) => boolean;
+
+/** The calls that wait for an in-flight slot. Their queues take turns, so that neither reads, writes nor renewals starve. */
+export class CallQueues {
+  readonly writes: Queue<Call> = new Queue();
+  readonly renewals: Queue<Call> = new Queue();
+  /** Commands that open, renew or close the session. A renewal may need them, so they do not wait behind reads. */
+  readonly #session = new Queue<Call>();
+  readonly #toLeader = new Queue<Call>();
+  readonly #toAny = new Queue<Call>();
+  readonly all: readonly Queue<Call>[] = [
+    this.#toAny,
+    this.#toLeader,
+    this.#session,
+    this.writes,
+    this.renewals,
+  ];
+  readonly #send: Send;
+  #nextQueue = 0;
+  /** Renewals that may go next: as many as the last turn took calls, since they form no batches themselves. */
+  #renewalTurns = 0;
+
+  constructor(send: Send) {
+    this.#send = send;
+  }
+
+  get length(): number {
+    let length = 0;
+    for (const queue of this.all) length += queue.length;
+    return length;
+  }
+
+  of(call: Call): Queue<Call> {
+    if (call.kind === 'session-command') return isRenewal(call) ? this.renewals : this.writes;
+    if (call.kind === 'command') return this.#session;
+    return isForAnyNode(call) ? this.#toAny : this.#toLeader;
+  }
+
+  /** Puts calls that are retried before all others. */
+  pushFront(returned: readonly Call[]): void {
+    for (const queue of this.all) {
+      const calls = returned.filter((call) => this.of(call) === queue);
+      if (calls.length > 0) queue.pushFront(calls);
+    }
+  }
+
+  /** Gives the next queue its turn. Returns false if none can send. */
+  sendNext(nowMs: number): boolean {
+    if (this.#renewalTurns > 0 && this.#sendFrom(this.renewals, nowMs)) {
+      this.#renewalTurns--;
+      return true;
+    }
+    for (let tries = 0; tries < this.all.length; tries++) {
+      const queue = this.all[this.#nextQueue] ?? this.writes;
+      this.#nextQueue = (this.#nextQueue + 1) % this.all.length;
+      const { length } = queue;
+      if (!this.#sendFrom(queue, nowMs)) continue;
+      this.#renewalTurns = length - queue.length;
+      return true;
+    }
+    return false;
+  }
+
+  #sendFrom(queue: Queue<Call>, nowMs: number): boolean {
+    const first = queue.peek();
+    if (first === undefined) return false;
+    // Only renewals overtake: a release or an acknowledgement stays behind earlier ones.
+    const isNewWrite = queue === this.writes && first.request === 0;
+    if (isNewWrite && (this.renewals.peek()?.startMs ?? Infinity) <= first.startMs) return false;
+    return this.#send(queue, first, nowMs);
+  }
+}
