@@ -2,6 +2,7 @@ import type { StoreError } from '../lib/base/errors.ts';
 import type { Revision } from '../lib/base/flavor.ts';
 import type { WatchTarget } from '../lib/base/key-selection.ts';
 import { Queue } from '../lib/base/queue.ts';
+import { rejectLater } from '../lib/process/retry.ts';
 import type { RequestId } from '../wire/client-frames.ts';
 import { nameOfWatch } from './calls/call-name.ts';
 import type { EventBatch, Shape } from './calls/event-batch.ts';
@@ -120,7 +121,7 @@ export class Watch<Event> implements AsyncIterableIterator<Event>, Subscriber {
     if (this.#failure !== undefined) {
       const failure = this.#failure;
       this.#failure = undefined;
-      return this.#fail(failure);
+      return failure.retryable ? this.#fail(failure).catch(rejectLater) : this.#fail(failure);
     }
     if (this.#ended) return Promise.resolve({ done: true, value: undefined });
     return this.#keepAliveDuring(new Promise((resolve) => this.#readers.push({ resolve })));

@@ -90,6 +90,8 @@ export class LockAcquirer implements LockSource {
     const releaseProcess = this.#channel.hold?.();
     let lost: number | undefined;
     try {
+      // The signal was aborted before the call; see `rejectLater`.
+      if (deadline.isOver) await sleep(0);
       for (;;) {
         const session = await this.#sessionFor(ttlMs, wait, deadline);
         // Releases the lost request first; otherwise it could get the lock and hold it until its lease expires.

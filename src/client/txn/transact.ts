@@ -5,7 +5,7 @@ import { prefixEnd } from '../../core/records/records.ts';
 import { TIMER_MS_MAX } from '../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import { isObject } from '../../lib/base/is-object.ts';
-import { clearTimeout, pause, setTimeout } from '../../lib/process/node-globals.ts';
+import { clearTimeout, pause, setImmediate, setTimeout } from '../../lib/process/node-globals.ts';
 import { Backoff } from '../../lib/process/retry.ts';
 import { type Bytes, fromBinary, toBinary, toKey, toValue } from '../bytes.ts';
 import { onAbort } from '../calls/on-abort.ts';
@@ -70,7 +70,7 @@ export async function transactInterruptibly<Result>(
   const call = (tx: Transaction): Promise<Result> =>
     new Promise((resolve, reject) => {
       interrupt = reject;
-      if (signal?.aborted === true) abort();
+      if (signal?.aborted === true) setImmediate(abort);
       else Promise.resolve(body(tx)).then(resolve, reject);
     });
   try {

@@ -1,5 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import { StoreError } from '../base/errors.ts';
+import { rejectLater } from '../process/retry.ts';
 
 /** Arguments of Node's `scryptSync`. */
 export interface HashRequest {
@@ -58,7 +59,7 @@ export class HashThreads {
   hash(request: HashRequest): Promise<Uint8Array> {
     if (this.#waiting.length >= HASHES_WAITING_MAX) {
       const message = `${HASHES_WAITING_MAX} passwords are already waiting to be hashed`;
-      return Promise.reject(new StoreError('TOO_BUSY', message));
+      return rejectLater(new StoreError('TOO_BUSY', message));
     }
     return new Promise((resolve, reject) => {
       this.#waiting.push({ request, resolve, reject });

@@ -24,6 +24,7 @@ import { REPLICA_LIMITS } from '../../core/replica/shared/config.ts';
 import type { WatchOutput } from '../../core/replica/shared/output.ts';
 import { StoreError } from '../../lib/base/errors.ts';
 import type { WatchTarget } from '../../lib/base/key-selection.ts';
+import { rejectLater } from '../../lib/process/retry.ts';
 import type { MembersFrame } from '../../wire/admin-frames.ts';
 import type { RequestId } from '../../wire/client-frames.ts';
 import type { ClientFrame } from '../../wire/frames.ts';
@@ -90,7 +91,7 @@ export class MemoryChannel implements ClusterChannel {
     shape: (reply: Reply) => T,
   ): Promise<T> {
     if (isFenced(machine, make, options)) return sendFenced(this, machine, make, options, shape);
-    this.#check(options);
+    if (this.#isInterrupted(options)) return this.#interrupt(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
       const made = tracedMake();
       const sent = copyViaCodec(made instanceof LazyBody ? made.make() : made);
@@ -105,7 +106,7 @@ export class MemoryChannel implements ClusterChannel {
     options: ReadOptions,
     shape: (reply: Reply) => T,
   ): Promise<T> {
-    this.#check(options);
+    if (this.#isInterrupted(options)) return this.#interrupt(options);
     checkRequestOptions(options, READ_OPTIONS, machine, make);
     const { consistency, maxStaleMs } = resolveReadOptions(options);
     return traceStoreCall(machine, make, shape, async (tracedMake, tracedShape) => {
@@ -128,7 +129,7 @@ export class MemoryChannel implements ClusterChannel {
   }
 
   async adminQuery<T>(_: AdminRequest, options: ReadOptions, shape: (reply: Reply) => T): Promise<T> {
-    this.#check(options);
+    if (this.#isInterrupted(options)) return this.#interrupt(options);
     const member = { id: 1, address: MEMORY_ADDRESS, incarnation: 'memory', role: 'voter' } as const;
     const result: MembersFrame = {
       kind: 'members',
@@ -148,7 +149,7 @@ export class MemoryChannel implements ClusterChannel {
 
   /** See `MemoryStore.upgrade`. */
   async upgrade(machines: readonly AnyMachine[]): Promise<void> {
-    this.#check({});
+    if (this.#isClosed) return this.#interrupt({});
     // Lets the calls that were already made reach the old modules.
     await setImmediate();
     this.cluster.restart(machines);
@@ -157,11 +158,11 @@ export class MemoryChannel implements ClusterChannel {
   }
 
   async ready(options: CallOptions): Promise<void> {
-    this.#check(options);
+    if (this.#isInterrupted(options)) return this.#interrupt(options);
   }
 
   async probe(_: string, options: CallOptions): Promise<StatusProbe> {
-    this.#check(options);
+    if (this.#isInterrupted(options)) return this.#interrupt(options);
     const { id, timerFailures, ...status } = this.cluster.status;
     const alarms = timerFailures.map(
       (message) => ({ code: 'MACHINE_FAILED', kind: 'machine-failed', message }) as const,
@@ -201,14 +202,17 @@ export class MemoryChannel implements ClusterChannel {
     this.cluster.stop();
   }
 
-  #check(options: CallOptions): void {
+  /** @throws StoreError BAD_REQUEST */
+  #isInterrupted(options: CallOptions): boolean {
     const invalid = checkCallOptions(options);
     if (invalid !== undefined) throw invalid;
-    const { signal } = options;
+    return this.#isClosed || options.signal?.aborted === true;
+  }
+
+  #interrupt({ signal }: CallOptions): Promise<never> {
     const outcome = 'not-applied';
-    if (this.#isClosed) throw new StoreError('CLOSED', 'the client is closed', { outcome });
-    if (signal?.aborted === true)
-      throw new StoreError('ABORTED', 'the call was aborted', { outcome, cause: signal.reason });
+    if (this.#isClosed) return rejectLater(new StoreError('CLOSED', 'the client is closed', { outcome }));
+    return rejectLater(new StoreError('ABORTED', 'the call was aborted', { outcome, cause: signal?.reason }));
   }
 
   /** Applies a command, opening a new session if the current one has expired. */

@@ -1,6 +1,7 @@
 import { TIMER_MS_MAX } from '../../../lib/base/cap-timer-delays.ts';
 import { StoreError } from '../../../lib/base/errors.ts';
 import { clearTimeout, setTimeout } from '../../../lib/process/node-globals.ts';
+import { rejectLater } from '../../../lib/process/retry.ts';
 import { bindContext } from '../../bind-context.ts';
 import { onAbort } from '../../calls/on-abort.ts';
 import { checkCallOptions } from '../../calls/option-names.ts';
@@ -60,7 +61,7 @@ export class WriteOrder {
       const { signal, timeoutMs = Infinity } = write.options();
       const invalid = checkCallOptions({ signal, timeoutMs });
       if (invalid !== undefined) throw invalid;
-      if (signal?.aborted === true) throw interrupted('ABORTED', signal.reason);
+      if (signal?.aborted === true) return resolve(rejectLater(interrupted('ABORTED', signal.reason)));
       const leave = (): void => {
         queue.waiting.delete(waiter);
         clearTimeout(timer);
