@@ -19,6 +19,7 @@ export async function connectCallers(
   const options = {
     ...given,
     timeoutMs: flags.timeout,
+    queueTimeoutMs: flags.queueTimeout,
     ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
     // Responses report unavailable nodes to the callers themselves.
     onConnection: () => undefined,

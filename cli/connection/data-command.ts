@@ -30,6 +30,8 @@ export interface DataFlags extends AccessFlags {
   readonly json?: boolean;
   /** Timeout of a call, in ms. */
   readonly timeout: number;
+  /** See `queueTimeoutOption`. */
+  readonly queueTimeout?: number;
 }
 
 /** The client, abort signal and call options that a command receives. */
@@ -84,6 +86,12 @@ function defaultTimeoutOption(): Option {
     .helpGroup(CONNECTION_GROUP);
 }
 
+/** For commands that serve other processes' calls. It sets `queueTimeoutMs` of their clients. */
+export function queueTimeoutOption(): Option {
+  const summary = 'how long a request is queued in a lasting overload before it is refused';
+  return timeOption('--queue-timeout <time>', summary, { parse: parseTime, usual: '750ms' });
+}
+
 interface ClientFlags extends DataFlags {
   /** Whether the command keeps running until Ctrl-C. */
   readonly follow?: boolean;
@@ -116,6 +124,7 @@ export async function withClient<Result>(
   try {
     client = await connectTo(flags.target, {
       timeoutMs,
+      queueTimeoutMs: flags.queueTimeout,
       ...accessOf(flags),
       ...own,
     });

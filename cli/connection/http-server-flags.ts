@@ -14,6 +14,7 @@ import type { JoinOptions } from '../../src/service/join.ts';
 import { parseListenPort, parsePause, parseTime, timeOption } from '../input/parsers.ts';
 import { badUsage } from '../output/failure.ts';
 import { note } from '../output/output.ts';
+import { queueTimeoutOption } from './data-command.ts';
 
 export interface HttpServerFlags {
   readonly port: number;
@@ -46,6 +47,7 @@ export function addHttpServerFlags(command: Command, port: number): Command {
         usual: '2s',
       }),
     )
+    .addOption(queueTimeoutOption())
     .addOption(heartbeatGraceOption())
     .hook('preAction', checkHeartbeatGrace);
 }

@@ -10,7 +10,12 @@ import { readHostPort } from '../../../../src/lib/text/read-host-port.ts';
 import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
 import { abortWhenReplaced } from '../../../connection/abort-on-stop.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
-import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import {
+  dataCommand,
+  type DataFlags,
+  queueTimeoutOption,
+  withClient,
+} from '../../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { collect, parsePause, timeOption } from '../../../input/parsers.ts';
 import { note, print, printJson } from '../../../output/output.ts';
@@ -79,6 +84,7 @@ export function addConsulStartCommand(parent: Command): void {
       'further admin partition, which shares all data with the others',
       collect,
     )
+    .addOption(queueTimeoutOption())
     .action(start);
   bindEnvironmentVariables(command, 'KVORUM_CONSUL_');
 }
@@ -123,6 +129,7 @@ async function serve(client: Client, directory: string, flags: StartFlags): Prom
       connect(flags.endpoints, {
         name: 'kvorum-consul',
         timeoutMs: flags.timeout,
+        queueTimeoutMs: flags.queueTimeout,
         target,
         ...(typeof tls === 'object' && { tls: { ca: tls.ca } }),
         ...(token === undefined ? { anonymous: true } : { token }),

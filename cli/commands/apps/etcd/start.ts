@@ -6,7 +6,12 @@ import type { NodeHttp } from '../../../../src/client/access/node-http.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import type { HostPort } from '../../../../src/service/registry/reachable-address.ts';
 import { accessOf } from '../../../connection/access-flags.ts';
-import { dataCommand, type DataFlags, withClient } from '../../../connection/data-command.ts';
+import {
+  dataCommand,
+  type DataFlags,
+  queueTimeoutOption,
+  withClient,
+} from '../../../connection/data-command.ts';
 import { bindEnvironmentVariables } from '../../../input/bind-environment-variables.ts';
 import { note, noteWarning, print, printJson } from '../../../output/output.ts';
 import { parseHostPortFlag } from '../consul/start.ts';
@@ -55,6 +60,7 @@ export function addEtcdStartCommand(parent: Command): void {
       "give a client certificate the permissions of its user, instead of this server's",
     )
     .addHelpText('after', HELP)
+    .addOption(queueTimeoutOption())
     .action(start);
   bindEnvironmentVariables(command, 'KVORUM_ETCD_');
 }
@@ -75,6 +81,7 @@ async function serve(client: Client, flags: StartFlags): Promise<void> {
       connect(endpoints, {
         name: CALLER_CLIENT,
         timeoutMs,
+        queueTimeoutMs: flags.queueTimeout,
         ...accessFor({ token, user }, flags),
         currentToken,
         target: flags.target,
