@@ -12,6 +12,7 @@ import { BenchRun } from './bench-run.ts';
 import type { Measurements, Benchmark } from './benchmark.ts';
 import { benchmarksAgainst } from './benchmarks/against.ts';
 import { BENCHMARKS } from './benchmarks/all.ts';
+import { overloadAgainst } from './benchmarks/overload.ts';
 import { reconnectBenchmark } from './benchmarks/reconnect.ts';
 import { measureInTurns } from './measure/turns.ts';
 import { parseRtt } from './network/parse-rtt.ts';
@@ -80,8 +81,10 @@ async function benchmarksFor(commit: string | undefined): Promise<readonly Bench
   note(`building ${commit}, unless it is already built`);
   const built = await builtCommit(commit).catch((error: Error) => refuse(error.message));
   const other = { name: commit, ...built };
-  // It compares durations instead of CPU time, so it runs only on request.
-  const requested = flags.only?.includes('reconnect') === true ? [reconnectBenchmark(other)] : [];
+  // These do not compare CPU time, so they run only on request.
+  const requested = [reconnectBenchmark(other), overloadAgainst(other)].filter(({ name }) =>
+    flags.only?.includes(name),
+  );
   return [...benchmarksAgainst(other, limit), ...requested];
 }
 

@@ -1,7 +1,11 @@
+import type { StoreError } from '../../src/lib/base/errors.ts';
 import type { Bench, Measurements, Benchmark, Subject } from '../benchmark.ts';
 import { runLoad } from '../measure/closed-load.ts';
-import { runOpenLoad } from '../measure/open-load.ts';
+import { type OpenLoadOptions, runOpenLoad } from '../measure/open-load.ts';
+import { OWN_LIBRARY } from '../targets/built-commit.ts';
+import { type KvorumOptions, KvorumTarget } from '../targets/kvorum.ts';
 import type { Target } from '../targets/target.ts';
+import type { OtherBuild } from './against.ts';
 import { keyOf } from './keys.ts';
 
 /** Offered loads, as multiples of the store's capacity in puts per second. */
@@ -14,12 +18,16 @@ const IN_FLIGHT = 128;
 /** With distance, only a full `requestBytesAtOnce` shows the capacity. */
 const DISTANT_IN_FLIGHT = 256;
 /**
- * Maximum number of pending puts. Further puts fail, as in a service that sheds load; a client that queued every put
- * would run out of memory. With their copies, this many values take about 0.5 GiB.
+ * Maximum number of pending puts of a peer, whose client would queue every put and run out of memory. With their copies,
+ * this many values take about 0.5 GiB.
  */
-const PENDING_MAX = 4_096;
-/** Multiplier for the duration of each load, which must exceed the 5 s timeout of a put. */
+const PEER_PENDING_MAX = 4_096;
+/** Multiplier for the duration of each load. */
 const LONG_LOADS = 3;
+/** Minimum duration of an overload: four timeouts of a put, since load shedding begins only after the first. */
+const OVERLOAD_MS_MIN = 20_000;
+const MEMORY_SAMPLE_MS = 200;
+const RATED_FACTORS = [2, 5] as const;
 
 /** Measures how many puts are still acknowledged when clients send more than the store can handle. */
 export const OVERLOAD_BENCHMARK: Benchmark = {
@@ -34,17 +42,34 @@ export const OVERLOAD_BENCHMARK: Benchmark = {
   rounds: 3,
   supportsRtt: true,
   begin: async (bench) => {
-    const stores = await bench.stores(['etcd']);
-    for (const store of stores) {
-      // The store has handled smaller values since it was last warmed up.
-      await bench.warmUp(store, { kind: 'put', operation: putOn(store), inFlight: IN_FLIGHT, again: true });
-    }
-    return stores.map((store): Subject => ({
-      name: store.name,
-      measure: () => measure(putOn(store), bench),
-    }));
+    const subjects: Subject[] = [];
+    for (const store of await bench.stores(['etcd']))
+      subjects.push(await subjectOf(store, bench, OVERLOAD_FACTORS));
+    return subjects;
   },
 };
+
+/** Compares the goodput with that of another build, each with its own client. */
+export function overloadAgainst({ name, program, library }: OtherBuild): Benchmark {
+  return {
+    ...OVERLOAD_BENCHMARK,
+    asks: "puts of 32 KiB at 2 and 5 times each build's capacity, from one client",
+    bars: RATED_FACTORS.map((factor) => ({
+      figure: `kept${factor}x`,
+      over: name,
+      wants: 'at least',
+      bar: 0.9,
+    })),
+    begin: async (bench) => {
+      const start = async (client: string, nodes?: string): Promise<Subject> => {
+        const { connect } = (await import(client)) as Pick<KvorumOptions, 'connect'>;
+        const target = await KvorumTarget.create({ firstPort: bench.nextPort(), program: nodes, connect });
+        return subjectOf(await bench.start(target), bench, RATED_FACTORS);
+      };
+      return [await start(OWN_LIBRARY), { ...(await start(library, program)), name }];
+    },
+  };
+}
 
 /** Returns the name of the measurement of acknowledged puts per second at an offered load. */
 export function acknowledgedAt(factor: OverloadFactor): string {
@@ -53,28 +78,54 @@ export function acknowledgedAt(factor: OverloadFactor): string {
 
 type Put = (sequence: number) => Promise<void>;
 
-function putOn(target: Pick<Target, 'put'>): Put {
-  return (sequence) => target.put(keyOf(sequence, KEYS), VALUE);
+async function subjectOf(store: Target, bench: Bench, factors: readonly OverloadFactor[]): Promise<Subject> {
+  const put: Put = (sequence) => store.put(keyOf(sequence, KEYS), VALUE);
+  // The store has handled smaller values since it was last warmed up.
+  await bench.warmUp(store, { kind: 'put', operation: put, inFlight: IN_FLIGHT, again: true });
+  const unansweredMax = store instanceof KvorumTarget ? Infinity : PEER_PENDING_MAX;
+  return { name: store.name, measure: () => measure(put, bench, factors, unansweredMax) };
 }
 
 /** Measures the store's capacity, then offers it each multiple of that. */
-async function measure(put: Put, { warmUpMs, durationMs, rttMs }: Bench): Promise<Measurements> {
+async function measure(
+  put: Put,
+  { warmUpMs, durationMs, rttMs, isQuick }: Bench,
+  factors: readonly OverloadFactor[],
+  unansweredMax: number,
+): Promise<Measurements> {
   const longMs = LONG_LOADS * durationMs;
   const inFlight = rttMs > 0 ? DISTANT_IN_FLIGHT : IN_FLIGHT;
   const { perSecond: taken } = await runLoad(put, { inFlight, warmUpMs, durationMs: longMs });
   const measurements: Record<string, number> = { taken };
-  for (const factor of OVERLOAD_FACTORS) {
-    const load = { perSecond: factor * taken, durationMs: longMs, unansweredMax: PENDING_MAX };
-    const { acknowledged, failed, p99Ms } = await runOpenLoad(put, load);
-    measurements[acknowledgedAt(factor)] = (acknowledged * 1000) / longMs;
-    measurements[`failed${factor}x`] = (failed * 1000) / longMs;
-    measurements[`p99Ms${factor}x`] = p99Ms;
+  for (const factor of factors) {
+    const loadMs = factor > 1 && !isQuick ? Math.max(longMs, OVERLOAD_MS_MIN) : longMs;
+    const found = await offer(put, { perSecond: factor * taken, durationMs: loadMs, unansweredMax });
+    for (const [name, value] of Object.entries(found)) measurements[`${name}${factor}x`] = value;
   }
-  const best = Math.max(
-    taken,
-    ...OVERLOAD_FACTORS.map((factor) => measurements[acknowledgedAt(factor)] ?? 0),
-  );
+  const best = Math.max(taken, ...factors.map((factor) => measurements[acknowledgedAt(factor)] ?? 0));
   const goodputRatio = (factor: OverloadFactor): number =>
     (measurements[acknowledgedAt(factor)] ?? 0) / Math.min(factor * taken, best);
   return { ...measurements, kept2x: goodputRatio(2), kept5x: goodputRatio(5) };
+}
+
+/** `clientMiB` is the peak of this process's heap and buffers. Its resident size would include the earlier loads. */
+async function offer(put: Put, load: OpenLoadOptions): Promise<Measurements> {
+  let [unknown, peakBytes] = [0, 0];
+  const sampling = setInterval(() => {
+    const { heapUsed, external } = process.memoryUsage();
+    peakBytes = Math.max(peakBytes, heapUsed + external);
+  }, MEMORY_SAMPLE_MS);
+  const onError = (error: unknown): void => {
+    if ((error as Partial<StoreError>).outcome !== 'not-applied') unknown++;
+  };
+  const { acknowledged, failed, p99Ms } = await runOpenLoad(put, { ...load, onError });
+  clearInterval(sampling);
+  const seconds = load.durationMs / 1000;
+  return {
+    acknowledged: acknowledged / seconds,
+    failed: failed / seconds,
+    p99Ms,
+    unknown,
+    clientMiB: peakBytes / 2 ** 20,
+  };
 }

@@ -9,6 +9,7 @@ export interface OpenLoadOptions {
   readonly durationMs: number;
   /** Maximum number of calls in flight. Further calls fail immediately without being sent. */
   readonly unansweredMax: number;
+  readonly onError?: (error: unknown) => void;
 }
 
 export interface OpenLoadResult {
@@ -28,7 +29,7 @@ export interface OpenLoadResult {
  */
 export async function runOpenLoad(
   operation: (sequence: number) => Promise<void>,
-  { perSecond, durationMs, unansweredMax }: OpenLoadOptions,
+  { perSecond, durationMs, unansweredMax, onError }: OpenLoadOptions,
   clock: Clock = SYSTEM_CLOCK,
 ): Promise<OpenLoadResult> {
   const latencies = new Latencies();
@@ -43,7 +44,8 @@ export async function runOpenLoad(
       latencies.record(nowMs - dueMs);
       if (nowMs <= endMs) calls.acknowledged++;
       else calls.late++;
-    } catch {
+    } catch (error) {
+      onError?.(error);
       calls.failed++;
     } finally {
       calls.unanswered--;
