@@ -3,10 +3,11 @@ import { EAGER_DETECTION } from '../../../../src/testing/simulation/faults/condi
 import type { NetworkSwarm, Swarm } from '../../../../src/testing/simulation/faults/swarm.ts';
 import { builtInSubject, execute } from '../../../../src/testing/simulation/run.ts';
 import { quietSwarm } from '../../../../src/testing/simulation/schedule.ts';
+import { ShrinkingArbitrary } from '../../../support/shrinking-arbitrary.ts';
 import { PROPERTIES } from './partition-properties.ts';
 import { type Schedule, schedules } from './partition-schedule.ts';
 import { ScheduleRunner } from './schedule-runner.ts';
-import { ShrinkingSchedules } from './shrinking-schedules.ts';
+import { simplerSchedules } from './simpler-schedules.ts';
 
 export interface Report {
   readonly cases: number;
@@ -50,7 +51,9 @@ export function checkSchedules(
 ): Report {
   const counts = { observed: {}, faults: {} };
   const details = fc.check(
-    fc.property(new ShrinkingSchedules(schedules(nodes)), (schedule) => runCase(nodes, schedule, counts)),
+    fc.property(new ShrinkingArbitrary(schedules(nodes), simplerSchedules), (schedule) =>
+      runCase(nodes, schedule, counts),
+    ),
     {
       seed: Number(SEED),
       numRuns: Number(CASES ?? SHORT_CASES),

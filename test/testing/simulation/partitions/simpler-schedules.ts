@@ -1,32 +1,7 @@
-import fc from 'fast-check';
 import type { Schedule, Step } from './partition-schedule.ts';
 
-/**
- * Generates schedules, and shrinks them as flat lists of steps. Shrinking them in the shape in which they were generated
- * would take many more runs, and keep steps that only that shape requires.
- */
-export class ShrinkingSchedules extends fc.Arbitrary<Schedule> {
-  readonly #source: fc.Arbitrary<Schedule>;
-
-  constructor(source: fc.Arbitrary<Schedule>) {
-    super();
-    this.#source = source;
-  }
-
-  generate(random: fc.Random): fc.Value<Schedule> {
-    return this.#source.generate(random, undefined);
-  }
-
-  canShrinkWithoutContext(_value: unknown): _value is Schedule {
-    return false;
-  }
-
-  shrink(schedule: Schedule): fc.Stream<fc.Value<Schedule>> {
-    return fc.stream(simplerSchedules(schedule)).map((each) => new fc.Value(each, undefined));
-  }
-}
-
-function* simplerSchedules(schedule: Schedule): Generator<Schedule> {
+/** Yields the schedules to try in place of a failing one, boldest first. */
+export function* simplerSchedules(schedule: Schedule): Generator<Schedule> {
   const { steps, links } = schedule;
   for (let count = steps.length >> 1; count > 0; count >>= 1)
     for (let at = steps.length - count; at >= 0; at -= count)
