@@ -63,7 +63,7 @@ const CONCURRENCY = 10;
 /** Default shutdown grace period in ms. It is below 30 s, after which platforms such as Heroku kill the process. */
 const STOP_MS = 25_000;
 /** Extra time after `stopMs` for reporting the jobs' outcomes to the cluster. */
-const SETTLE_MS = 3_000;
+export const SETTLE_MS = 3_000;
 /** Number of microtasks that a job takes to complete if its handler returns immediately. */
 const MICROTASKS = 16;
 
