@@ -11,3 +11,8 @@ export function cases(full: number): number {
 
 /** Schedules for each cluster size in `npm run test:partitions`, unless `CASES` is set. */
 export const PARTITION_CASES = 60;
+
+/** Returns how many cases the shipped client runs beside this many simulated schedules. `THOROUGH=1` runs six times as many. */
+export function clientCases(schedules: number): number {
+  return IS_THOROUGH ? 2 * schedules : Math.ceil(schedules * QUICK_SHARE);
+}
